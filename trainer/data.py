@@ -155,12 +155,12 @@ def _plain_answers(tasks: Sequence[SqlTask], config: TrainConfig, pool: Executor
     """With sft.answers=plain: the rewritten gold queries that still give the same result, by task id."""
     if not config.sft.enabled or config.sft.answers != "plain":
         return {}
-    written = []
+    written, spaced = [], config.prompt.schema_format == "spaced"
     for task in tasks:
         if not task.needs_query:
             continue
         dialect = dialect_of(task)
-        sql = plain(task.gold_sqls[0], dialect.schema(task.databases[0]), dialect)
+        sql = plain(task.gold_sqls[0], dialect.schema(task.databases[0]), dialect, spaced=spaced)
         if sql is not None:
             written.append((task, sql))
     verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), pool)

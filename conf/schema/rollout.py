@@ -104,9 +104,10 @@ class RolloutConfig(Section):
 class PromptConfig(Section):
     """How a question and its database become a prompt."""
 
-    schema_format: Literal["ddl", "columns", "compact", "names"] = "ddl"
+    schema_format: Literal["ddl", "columns", "compact", "spaced", "names"] = "ddl"
     """How the database is described. ddl: CREATE TABLE statements with example values. columns: FINER-SQL's list of
-    table.column. compact: one line a table. names: only the names of the tables, for agents."""
+    table.column. compact: one line a table. spaced: the same with every name in lower case and after a space, which a
+    small pretrained model copies best. names: only the names of the tables, for agents."""
     template: Literal["finer", "bare", "agent"] = "finer"
     """The text around it. finer: FINER-SQL's messages. bare: only schema and question, for tiny policies. agent: what
     an agent should do, and its tools."""

@@ -46,7 +46,7 @@ class SftConfig(Section):
     answers: Literal["gold", "plain"] = "gold"
     """How the gold query of a question without a worked answer is written for imitation. gold: as it is. plain: with
     the names of the schema, without T1 and T2, if it then still gives the same result. A small model copies such names
-    more reliably."""
+    more reliably. With prompt.schema_format=spaced, they are in lower case and follow a space."""
     spellings: Annotated[PositiveInt, Needs("prompt.thinking=false")] = 1
     """In how many ways the names of each database are written, such as pet_type and PetType (1: only its own). Tables
     and columns then also change places. So a small model learns to copy names instead of remembering databases.

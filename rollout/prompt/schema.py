@@ -1,4 +1,4 @@
-"""Describes a database for a prompt: its columns in order, with keys and example values, in one of three forms.
+"""Describes a database for a prompt: its columns in order, with keys and example values, in one of several forms.
 
 The engine's dialect reads the schema, chooses example values and quotes names (rewards/sql/dialect.py).
 """
@@ -185,6 +185,36 @@ def serialise_compact(columns: Sequence[DescribedColumn], quoted: Quoted) -> str
     return "\n".join(f"{quoted(table)}({', '.join(map(entry, own))})" for table, own in by_table(columns).items())
 
 
+def serialise_spaced(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
+    """One line for each table, `# table: column, column, ...`, for small pretrained policies. A foreign key is written
+    as `column -> table`, or `column -> table . other` if the referenced column has another name.
+
+    Every name is in lower case and follows a space. So it has the same tokens here, in a query and often in the
+    question. Tokenizers split `Stadium` at the start of a line in another way than ` stadium` in a sentence.
+    """
+    targets = {(a.table, a.name): b for a, b in foreign_keys(columns)}
+    written = lower_case(quoted)
+
+    def entry(column: DescribedColumn) -> str:
+        words = [written(column.name)]
+        if (other := targets.get((column.table, column.name))) is not None:
+            words += ["->", written(other.table)]
+            if written(other.name) != words[0]:
+                words += [".", written(other.name)]
+        return " ".join([*words, "|".join(column.examples)]).rstrip()
+
+    return "\n".join(f"# {written(table)}: {', '.join(map(entry, own))}" for table, own in by_table(columns).items())
+
+
+def lower_case(quoted: Quoted) -> Quoted:
+    """Like `quoted`, but a name that needs no quotes is written in lower case, which every engine reads alike.
+
+    >>> lower_case(str)("Pet_Type")
+    'pet_type'
+    """
+    return lambda name: fold(name) if quoted(name) == name else quoted(name)
+
+
 def serialise_names(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
     """The names of the tables, for agents, which look at their columns themselves."""
     return ", ".join(map(quoted, by_table(columns)))
@@ -194,6 +224,7 @@ SERIALISERS: dict[str, Callable[[Sequence[DescribedColumn], Quoted], str]] = {
     "ddl": serialise_ddl,
     "columns": serialise_columns,
     "compact": serialise_compact,
+    "spaced": serialise_spaced,
     "names": serialise_names,
 }
 """The functions by prompt.schema_format."""

@@ -88,3 +88,14 @@ def test_most_steps_read_as_few_schemas_as_they_may():
     steps = steps_of(examples, SftConfig(packing="shared_prefix", epochs=1.0, batch_size=32), seed=1)
     read = [len({examples[place].database for place in step}) for step in steps]
     assert read.count(4) >= len(steps) - 2
+
+
+def test_a_part_of_an_epoch_has_whole_portions_of_different_databases():
+    examples = [
+        Example(input_ids=(1,), prompt_tokens=1, database=str(n), spelling=place // 4)
+        for n in range(8)
+        for place in range(48)
+    ]
+    steps = steps_of(examples, SftConfig(packing="shared_prefix", steps=6, batch_size=16), seed=1)
+    assert [len({examples[place] for place in step}) for step in steps] == [4] * 6
+    assert [len({examples[place].database for place in step}) for step in steps] == [4] * 6

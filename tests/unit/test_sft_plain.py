@@ -10,6 +10,7 @@ from conf.load import load
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_named
+from rollout.prompt.schema import SchemaReader
 from rollout.tasks import TaskSet, Trace
 from trainer.data import checked
 from trainer.sft.plain import plain
@@ -72,6 +73,40 @@ def test_a_gold_is_written_with_the_names_of_the_schema(database, gold, learned)
     connection.close()
 
 
+@pytest.mark.parametrize(
+    ("gold", "learned"),
+    [
+        ("SELECT max(NAME),[Seats left] FROM Stadium", "SELECT max( name), `Seats left` FROM stadium"),
+        (
+            "SELECT b.Name, a.Year FROM concert a JOIN Stadium b ON a.concert_ID = b.Stadium_ID WHERE b.City = 'Rome'",
+            "SELECT stadium . name, year FROM concert JOIN stadium ON concert . concert_id = stadium . stadium_id"
+            " WHERE city = 'Rome'",
+        ),
+        (  # without its table, the name would be that of the output
+            "SELECT -a.Year AS year FROM concert a JOIN Stadium ORDER BY a.Year",
+            "SELECT - concert . year AS year FROM concert JOIN stadium ORDER BY concert . year",
+        ),
+    ],
+)
+def test_spaced_names_are_in_lower_case_and_follow_a_space(database, gold, learned):
+    sqlite = dialect_named("sqlite")
+    assert plain(gold, sqlite.schema(database), sqlite, spaced=True) == learned
+
+
+def test_a_spaced_schema_shows_the_same_names(database):
+    with sqlite3.connect(database) as connection:
+        connection.execute(
+            "CREATE TABLE Fan (Stadium_ID REFERENCES Stadium (Stadium_ID), Home REFERENCES Stadium (City))"
+        )
+    connection.close()
+    task = SqlTask(id="q", db_id="concerts", question="q", gold_sqls=(), databases=(database,))
+    assert SchemaReader(0).text(task, "spaced").splitlines() == [
+        "# stadium: stadium_id, name, city, `Seats left`",
+        "# concert: concert_id, name, stadium_id, year",
+        "# fan: stadium_id -> stadium, home -> stadium . city",
+    ]
+
+
 def test_a_query_stays_as_it_is_if_an_inner_table_would_hide_an_outer_one(database):
     """The outer stadium has no name of its own without its alias."""
     gold = "SELECT name FROM stadium AS s WHERE city = (SELECT max(city) FROM stadium WHERE stadium_id = s.stadium_id)"
@@ -94,13 +129,14 @@ def test_a_stage_imitates_plain_golds_that_give_the_same_result_and_traces_as_th
 
 
 @pytest.mark.skipif(not SPIDER.is_dir(), reason=f"needs {SPIDER}")
-def test_spiders_golds_can_all_be_written_plainly():
+@pytest.mark.parametrize("spaced", [False, True])
+def test_spiders_golds_can_all_be_written_plainly(spaced):
     """One question in twenty: the plain query names no T1 and gives the rows of the gold."""
     sqlite = dialect_named("sqlite")
     rows = json.loads((SPIDER / "train_rows.json").read_text())[::20]
     for row in rows:
         file = SPIDER / f"database/{row['db_id']}/{row['db_id']}.sqlite"
-        written = plain(row["query"], sqlite.schema(str(file)), sqlite)
+        written = plain(row["query"], sqlite.schema(str(file)), sqlite, spaced=spaced)
         assert written is not None, row["query"]
         connection = sqlite3.connect(f"file:{file}?mode=ro&immutable=1", uri=True)
         connection.text_factory = bytes

@@ -12,7 +12,7 @@ from rollout.prompt.schema import SchemaReader, by_table, serialise_ddl
 from rollout.tasks.carriers import TaskSet
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.corpus import build_corpus
-from trainer.sft.spellings import Spellings
+from trainer.sft.spellings import Spellings, dealt
 
 PETS = """
 CREATE TABLE Student (StuID INTEGER PRIMARY KEY, LName TEXT, "home town" TEXT);
@@ -36,7 +36,7 @@ def tasks_of(folder: Path) -> list[SqlTask]:
 
 def test_queries_fit_the_schema_that_the_prompt_shows(tmp_path: Path) -> None:
     tasks, own = tasks_of(tmp_path), SchemaReader(0)
-    spellings = Spellings(own, 5)
+    spellings = Spellings(own, dealt(tasks, 5, 1))
     seen = {}
     for task in tasks:
         columns, sql = spellings.read(task), spellings.sql(task, SQL)
@@ -50,7 +50,7 @@ def test_queries_fit_the_schema_that_the_prompt_shows(tmp_path: Path) -> None:
     assert len(seen) == 5
     assert len(set(seen.values())) >= 4
     assert seen[0] == (("Student", "Has_Pet"), SQL)
-    assert all(Spellings(own, 1).read(task) == own.read(task) for task in tasks)
+    assert all(Spellings(own, dealt(tasks, 1, 1)).read(task) == own.read(task) for task in tasks)
 
 
 def test_questions_with_one_spelling_share_a_schema(tmp_path: Path) -> None:
@@ -64,15 +64,32 @@ def test_questions_with_one_spelling_share_a_schema(tmp_path: Path) -> None:
         "max_tokens": 10_000,
     }
     examples = build_corpus(tasks, **settings, spellings=3).examples
-    prompts = {(one.database, one.input_ids[: one.prompt_tokens]) for one in examples}
-    assert len(prompts) == len({database for database, _ in prompts}) == 3
+    prompts = {(one.spelling, one.input_ids[: one.prompt_tokens]) for one in examples}
+    assert len(prompts) == len({spelling for spelling, _ in prompts}) == 3
     later = replace(tasks.sft[0], earlier=(("Who?", "SELECT LName FROM Student"),))
     numbers = range(20)
     turns = replace(tasks, sft=tuple(replace(later, id=f"q{number}") for number in numbers))
     for example in build_corpus(turns, **settings, spellings=3).examples:
         text = tokenizer.decode(example.input_ids)
-        assert ("SELECT LName FROM Student" in text) == example.database.endswith("#0")
+        assert ("SELECT LName FROM Student" in text) == (example.spelling == 0)
     told = replace(tasks, sft=tuple(replace(task, evidence="LName is the name") for task in tasks.sft))
-    assert {one.database[-2:] for one in build_corpus(told, **settings, spellings=3).examples} == {"#0"}
+    assert {one.spelling for one in build_corpus(told, **settings, spellings=3).examples} == {0}
     plain = build_corpus(tasks, **settings).examples
-    assert Counter(one.database for one in plain) == {f"{tasks.sft[0].databases[0]}#0": 60}
+    assert Counter((one.database, one.spelling) for one in plain) == {(tasks.sft[0].databases[0], 0): 60}
+
+
+def test_each_spelling_gets_whole_portions(tmp_path: Path) -> None:
+    assert Counter(dealt(tasks_of(tmp_path), 5, 8).values()) == {0: 16, 1: 16, 2: 12, 3: 8, 4: 8}
+
+
+def test_a_spaced_prompt_and_its_answer_spell_a_name_alike(tmp_path: Path) -> None:
+    sft = tuple(replace(task, gold_sqls=("SELECT pet_type FROM has_pet",)) for task in tasks_of(tmp_path))
+    prompt = PromptConfig(thinking=False, template="bare", schema_format="spaced")
+    tokenizer, tasks = train_tokenizer([PETS, SQL], 400, 10_000), TaskSet(sft=sft, train=(), heldout=())
+    corpus = build_corpus(tasks, prompt=prompt, tokenizer=tokenizer, end_token=0, max_tokens=1000, spellings=20)
+    columns = set()
+    for one in corpus.examples:
+        _, column, _, table = tokenizer.decode(one.input_ids[one.prompt_tokens : -1]).split()
+        assert f" {column}" in tokenizer.decode(one.input_ids[: one.prompt_tokens]).partition(f"# {table}:")[2]
+        columns.add(column)
+    assert columns == {"pet_type", "pettype"}

@@ -26,7 +26,7 @@ from rollout.prompt.schema import SchemaReader
 from rollout.prompt.tokens import TextEncoder
 from rollout.tasks.carriers import Dropped, TaskSet, Trace, WorkedEpisode
 from trainer.sft.plain import single_spaced
-from trainer.sft.spellings import Spellings
+from trainer.sft.spellings import LOWER_STYLES, STYLES, Spellings, dealt
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -37,7 +37,9 @@ class Example:
     prompt_tokens: int
     """Number of tokens at the start that have no loss."""
     database: str = ""
-    """The database file of the question, and how its names are spelled. Questions with the same share a schema."""
+    """The database file of the question."""
+    spelling: int = 0
+    """How its names are written. Questions with the same database and spelling share a schema."""
     source: str = ""
     """The source of the question in a mix."""
     turns: tuple[tuple[int, int], ...] = ()
@@ -86,12 +88,15 @@ def build_corpus(
     end_token: int,
     max_tokens: int,
     spellings: int = 1,
+    portion: int = 1,
 ) -> Corpus:
     """One example for each SFT task. A task that does not fit, or cannot be written exactly, is dropped with its
-    reason. `spellings`: sft.spellings.
+    reason. `spellings`: sft.spellings. `portion`: questions that share a schema in a step.
     """
     # An agent reads the schema of the real database.
-    spelled = Spellings(SchemaReader(prompt.example_values), 1 if tasks.episodes else spellings)
+    numbers = {} if tasks.episodes else dealt(tasks.sft, spellings, portion)
+    styles = LOWER_STYLES if prompt.schema_format == "spaced" else STYLES
+    spelled = Spellings(SchemaReader(prompt.example_values), numbers, styles)
     renderer = DialogRenderer(prompt, tokenizer, spelled)
     writer = _Writer(tokenizer, end_token, thinking=prompt.thinking)
     examples: list[Example] = []
@@ -121,7 +126,8 @@ def build_corpus(
         example = Example(
             input_ids=ids,
             prompt_tokens=len(rendered.token_ids),
-            database=f"{task.databases[0]}#{spelled.number(task)}",
+            database=task.databases[0],
+            spelling=spelled.number(task),
             source=task.source,
             turns=tuple((turn.start, turn.end) for turn in turns if turn.learned),
         )

@@ -20,17 +20,24 @@ def step_count(config: SftConfig, examples: int) -> int:
     return config.steps if config.epochs is None else max(1, round(config.epochs * examples / config.batch_size))
 
 
+def portion_size(config: SftConfig) -> int:
+    """Questions that follow one copy of a schema."""
+    return max(1, config.batch_size // config.databases) if config.packing == "shared_prefix" else 1
+
+
 def steps_of(
     examples: Sequence[Example], config: SftConfig, *, seed: int, weights: Mapping[str, float] | None = None
 ) -> list[list[int]]:
     """For each step, the places of its `config.batch_size` examples. Every example comes once in each epoch. With the
     `weights` of a mix, the sources have their shares instead.
     """
-    count = step_count(config, len(examples)) * config.batch_size
+    steps, shared = step_count(config, len(examples)), config.packing == "shared_prefix"
+    # A short stage is the beginning of an epoch. A sample of the questions would leave many portions incomplete.
+    count = max(steps * config.batch_size, len(examples) - len(examples) % config.batch_size if shared else 0)
     sources = [example.source for example in examples]
     drawn = list(islice(weighted_order(sources, weights or {}, seed=seed), count))
-    make = mixed_databases if config.packing == "shared_prefix" else similar_lengths
-    return make(examples, drawn, config, random.Random(f"sft/{seed}"))
+    make = mixed_databases if shared else similar_lengths
+    return make(examples, drawn, config, random.Random(f"sft/{seed}"))[:steps]
 
 
 def similar_lengths(
@@ -58,20 +65,20 @@ def mixed_databases(
     remains of each database comes in steps of its own. Otherwise one small portion would shift all later ones, and
     steps would begin and end in the middle of a portion, with one schema more.
     """
-    size = max(1, config.batch_size // config.databases)
-    begins: dict[str, float] = defaultdict(rng.random)
+    size = portion_size(config)
+    begins: dict[tuple[str, int], float] = defaultdict(rng.random)
     whole: list[_Portion] = []
     remaining: list[_Portion] = []
     for epoch, start in enumerate(range(0, len(drawn), len(examples))):
-        by_database: dict[str, list[int]] = defaultdict(list)
+        by_schema: dict[tuple[str, int], list[int]] = defaultdict(list)
         for place in drawn[start : start + len(examples)]:
-            by_database[examples[place].database].append(place)
-        for name, places in by_database.items():
+            by_schema[examples[place].database, examples[place].spelling].append(place)
+        for (name, spelling), places in by_schema.items():
             parts = ceil(len(places) / size)
             for part in range(parts):
                 own = places[part * size : (part + 1) * size]
                 kind = whole if len(own) == size else remaining
-                kind.append((epoch + (part + begins[name]) / parts, name, own))
+                kind.append((epoch + (part + begins[name, spelling]) / parts, name, own))
     steps: list[_Step] = []
     last: _Step = []
     for kind in (whole, remaining):

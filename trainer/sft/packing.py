@@ -27,10 +27,10 @@ def packed(examples: Sequence[Example], packing: Packing, *, budget: int) -> lis
 
 
 def by_database(examples: Sequence[Example]) -> list[list[Example]]:
-    """The examples grouped by database."""
-    groups: dict[str, list[Example]] = {}
+    """The examples grouped by database and spelling."""
+    groups: dict[tuple[str, int], list[Example]] = {}
     for example in examples:
-        groups.setdefault(example.database, []).append(example)
+        groups.setdefault((example.database, example.spelling), []).append(example)
     return list(groups.values())
 
 

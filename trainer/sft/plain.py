@@ -7,6 +7,11 @@ Joined tables are called by their own names, and columns have a table's name onl
     SELECT T2.name ,  count(*) FROM concert AS T1 JOIN stadium AS T2 ON T1.stadium_id  =  T2.stadium_id GROUP BY T2.name
     SELECT stadium.Name, count(*) FROM concert JOIN stadium ON concert.Stadium_ID = stadium.Stadium_ID GROUP BY ...
 
+For prompt.schema_format=spaced, every name is in lower case and follows a space, as in the prompt. Outside ON, only a
+column that two joined tables have gets its table's name. So the model need not decide on a join at its first word:
+
+    SELECT name, max( year) FROM concert JOIN stadium ON concert . stadium_id = stadium . stadium_id GROUP BY name
+
 Only names, strings in double quotes and white space change. Execute the result before you use it in place of the gold
 query: trainer/data.py does.
 """
@@ -23,6 +28,7 @@ from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.dialect import Dialect
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import DatabaseSchema, fold
+from rollout.prompt.schema import lower_case
 
 _SPACE = re.compile(r"""("(?:[^"]|"")*"|'(?:[^']|'')*'|`[^`]*`|\[[^\]]*\])|\s+(?=[,;)])|(?<=\()\s+|(\s+)""")
 """Matches text in quotes or brackets, white space that nothing needs, and other white space."""
@@ -39,8 +45,8 @@ def single_spaced(sql: str) -> str:
     return sql if commented else _SPACE.sub(lambda found: found[1] or (" " if found[2] else ""), sql).strip()
 
 
-def plain(sql: str, schema: DatabaseSchema, dialect: Dialect) -> str | None:
-    """The query with the schema's names; None if it cannot be rewritten.
+def plain(sql: str, schema: DatabaseSchema, dialect: Dialect, *, spaced: bool = False) -> str | None:
+    """The query with the schema's names; None if it cannot be rewritten. `spaced`: as that format shows them.
 
     >>> from rewards.sql.dialect import dialect_named
     >>> from rewards.sql.schema import Column, Table
@@ -50,14 +56,15 @@ def plain(sql: str, schema: DatabaseSchema, dialect: Dialect) -> str | None:
     >>> plain(sql, DatabaseSchema(tables=(dog, owner)), dialect_named("sqlite"))
     "SELECT Dog.Name FROM Dog JOIN Owner ON Dog.Owner_ID = Owner.ID WHERE Owner.City = 'Rome'"
     """
-    text = sql.lstrip(LEADING_SPACE)
+    text = single_spaced(sql.lstrip(LEADING_SPACE))
     try:
-        edits = dict(_Names(schema, dialect).edits(dialect.parse(text)))
+        edits = dict(_Names(schema, dialect, spaced=spaced).edits(dialect.parse(text)))
     except (ParseFailure, SqlglotError, _Captured):
         return None
     for (start, end), new in sorted(edits.items(), reverse=True):
-        text = text[:start] + new + text[end:]
-    return single_spaced(text.rstrip().removesuffix(";"))
+        space = " " if spaced and not text[start - 1].isspace() else ""
+        text = text[:start] + space + new + text[end:]
+    return text.rstrip().removesuffix(";")
 
 
 class _Captured(Exception):
@@ -79,9 +86,10 @@ class _Source:
 
 
 class _Names:
-    def __init__(self, schema: DatabaseSchema, dialect: Dialect) -> None:
+    def __init__(self, schema: DatabaseSchema, dialect: Dialect, *, spaced: bool) -> None:
         self._tables = {fold(table.name): table for table in schema.tables}
-        self._quoted = dialect.quoted
+        self._quoted = lower_case(dialect.quoted) if spaced else dialect.quoted
+        self._spaced = spaced
         self._sources: dict[int, dict[str, _Source]] = {}
 
     def edits(self, tree: exp.Expr) -> Iterator[_Edit]:
@@ -95,7 +103,7 @@ class _Names:
             outputs = {fold(select.alias) for select in selects if isinstance(select, exp.Alias)}
             for column in scope.find_all(exp.Column):
                 if column.table or fold(column.name) not in outputs:
-                    yield from self._in_column(column, scope)
+                    yield from self._in_column(column, scope, outputs)
 
     def _in_from(self, scope: Scope) -> Iterator[_Edit]:
         """Notes the tables of a FROM clause, and removes the aliases of those that appear in it once."""
@@ -118,7 +126,7 @@ class _Names:
             columns = {fold(column.name): self._quoted(column.name) for column in table.columns}
             own[fold(alias)] = _Source(called=called, columns=columns)
 
-    def _in_column(self, column: exp.Column, scope: Scope) -> Iterator[_Edit]:
+    def _in_column(self, column: exp.Column, scope: Scope, outputs: set[str]) -> Iterator[_Edit]:
         start = _place(column.args["table"] if column.table else column.this)[0]
         found = self._found(column, scope)
         if found is None:
@@ -132,8 +140,12 @@ class _Names:
         if source.columns is None:
             return
         name = source.columns.get(fold(column.name), column.name)
-        alone = len(self._sources[id(scope)]) == 1 and not outside
-        yield (start, _place(column.this)[1]), name if alone else f"{source.called}.{name}"
+        others = [other for other in self._sources[id(scope)].values() if other is not source]
+        joining = isinstance(column.find_ancestor(exp.Join, exp.Select), exp.Join)
+        if self._spaced and not joining and fold(column.name) not in outputs:
+            others = [other for other in others if other.columns is None or fold(column.name) in other.columns]
+        dot = " . " if self._spaced else "."
+        yield (start, _place(column.this)[1]), f"{source.called}{dot}{name}" if others or outside else name
 
     def _found(self, column: exp.Column, scope: Scope | None) -> tuple[_Source, bool] | None:
         """The table of a column, and whether it belongs to an outer query; None for an unknown column."""

@@ -11,6 +11,7 @@ Tables and columns also change places. Only prompts and answers change, not the 
 """
 
 import re
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from random import Random
@@ -24,7 +25,8 @@ from rollout.prompt.schema import Described, SchemaReader, by_table
 _WORDS = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
 _NAMES = re.compile(r"""'(?:[^']|'')*'|"(?:[^"]|"")*"|`[^`]*`|\[[^\]]*\]|\b[^\W\d]\w*\b(?!\s*\()""")
 """Matches texts and quoted names, which stay, and words that are no function."""
-STYLES: tuple[Callable[[Sequence[str]], str], ...] = (
+Style = Callable[[Sequence[str]], str]
+STYLES: tuple[Style, ...] = (
     lambda words: "_".join(words),
     lambda words: "_".join(map(str.capitalize, words)),
     lambda words: "".join(map(str.capitalize, words)),
@@ -32,6 +34,8 @@ STYLES: tuple[Callable[[Sequence[str]], str], ...] = (
     lambda words: "".join(words),
 )
 """Ways to write the lower-case words of a name: pet_type, Pet_Type, PetType, petType and pettype."""
+LOWER_STYLES = (STYLES[0], STYLES[0], STYLES[-1])
+"""For a prompt that shows names in lower case. Most real names have underscores."""
 NUMBER = 0.4
 """Share of tables whose name changes between singular and plural."""
 
@@ -43,16 +47,30 @@ class _Spelling:
     """The new spelling by folded name."""
 
 
-class Spellings:
-    """Reads schemas in one of `count` spellings, which depends on the question. The first is that of the database."""
+def dealt(tasks: Sequence[SqlTask], count: int, portion: int) -> dict[str, int]:
+    """Which of `count` spellings each question gets, by its id. `portion` questions about a database get the same one
+    in a row, so that they fill their part of a step. Questions with evidence are left out, because it quotes names.
+    """
+    seen: Counter[str] = Counter()
+    numbers = {}
+    # Neighbours in a file are often the same question in other words.
+    for task in sorted(tasks, key=lambda task: crc32(task.id.encode())):
+        if not task.evidence:
+            numbers[task.id] = seen[task.databases[0]] // portion % count
+            seen[task.databases[0]] += 1
+    return numbers
 
-    def __init__(self, schemas: SchemaReader, count: int) -> None:
-        self._schemas, self._count = schemas, count
+
+class Spellings:
+    """Reads schemas in the spelling that `numbers` gives a question. Spelling 0 is that of the database."""
+
+    def __init__(self, schemas: SchemaReader, numbers: Mapping[str, int], styles: Sequence[Style] = STYLES) -> None:
+        self._schemas, self._numbers, self._styles = schemas, numbers, styles
         self._known: dict[tuple[str, int], _Spelling] = {}
 
     def number(self, task: SqlTask) -> int:
-        """Which spelling a question gets. One with evidence gets the first, because evidence quotes names."""
-        return 0 if task.evidence else crc32(task.id.encode()) % self._count
+        """Which spelling a question gets."""
+        return self._numbers.get(task.id, 0)
 
     def read(self, task: SqlTask) -> Described:
         """The description of a task's primary database. Raises DatabaseUnreadable."""
@@ -69,14 +87,15 @@ class Spellings:
         if key not in self._known:
             found = _Spelling(columns=self._schemas.read(task), names={})
             if number:
-                found = _respelled(found.columns, dialect_of(task).quoted, Random(f"{task.db_id}/{number}"))
+                draw = Random(f"{task.db_id}/{number}")
+                found = _respelled(found.columns, dialect_of(task).quoted, draw.choice(self._styles), draw)
             self._known[key] = found
         return self._known[key]
 
 
-def _respelled(columns: Described, quoted: Callable[[str], str], draw: Random) -> _Spelling:
+def _respelled(columns: Described, quoted: Callable[[str], str], style: Style, draw: Random) -> _Spelling:
     tables = by_table(columns)
-    style, names = draw.choice(STYLES), dict[str, str]()
+    names: dict[str, str] = {}
     taken = {fold(name) for column in columns for name in (column.table, column.name)}
     for name in dict.fromkeys([*tables, *(column.name for column in columns)]):
         words = [word.lower() for word in _WORDS.findall(name)]

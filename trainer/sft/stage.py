@@ -36,7 +36,7 @@ from trainer.sft.cache import (
     working,
 )
 from trainer.sft.corpus import Corpus, build_corpus
-from trainer.sft.order import steps_of
+from trainer.sft.order import portion_size, steps_of
 from trainer.sft.packing import check_sharing
 from trainer.sft.trainer import Report, SftProgress, fine_tune
 
@@ -117,6 +117,7 @@ def _corpus(config: TrainConfig, tasks: TaskSet, base: Path) -> Corpus:
         end_token=end,
         max_tokens=longest,
         spellings=config.sft.spellings,
+        portion=portion_size(config.sft),
     )
     if not corpus.examples:
         first = f": {corpus.dropped[0].detail}" if corpus.dropped else ""
