@@ -84,11 +84,12 @@ class Pair:
     only_second: int
     p_value: float
     """The p-value, Holm-corrected over all pairs of the comparison."""
+    alpha: float = ALPHA
 
     @property
     def shown(self) -> bool:
         """Whether the difference is significant."""
-        return self.p_value < ALPHA
+        return self.p_value < self.alpha
 
     COLUMNS: ClassVar = ("second - first", "difference", "95 %", "better in first", "better in second", "p (Holm)", "")
 

@@ -19,7 +19,8 @@ from conf.output import replace_text
 
 LOCK = ".lock"
 SCORES, GENERATIONS = "scores.json", "generations.jsonl"
-WRITTEN = (SCORES, "verdicts.jsonl", "candidates.jsonl", "report.html", "config.yaml", "official")
+COUNTEREXAMPLES = "counterexamples.jsonl"
+WRITTEN = (SCORES, "verdicts.jsonl", "candidates.jsonl", "report.html", "config.yaml", "official", COUNTEREXAMPLES)
 """The files that a run writes at its end, the scores last."""
 
 

@@ -19,6 +19,8 @@ from benchmarks.carriers import BenchmarkError, Prediction, Predictions, Questio
 from benchmarks.metrics.spider.execution import read_prediction
 from benchmarks.pairing import BIRD_MARK, Line, line_predictions, object_names, strange_databases
 from rewards.cases import load_json
+from rewards.sql.dialect import dialect_named
+from rewards.sql.query import ParseFailure
 from rollout.tasks.records import read_parquet
 from selection.candidate import logprobs_fault
 
@@ -44,6 +46,19 @@ def read_predictions(path: str, questions: QuestionSet) -> Predictions:
     else:
         found = _lines(file, text, questions)
     return Predictions(source=str(path), predictions=tuple(found))
+
+
+def parses(sql: str, dialect: str) -> bool:
+    """Whether an answer can be parsed.
+
+    >>> parses("SELECT 1", "duckdb"), parses("SELECT FROM", "sqlite"), parses(NO_ANSWER, "duckdb")
+    (True, False, False)
+    """
+    try:
+        dialect_named(dialect).parse(sql)
+    except ParseFailure:
+        return False
+    return True
 
 
 def read_text(file: Path, setting: str) -> str:

@@ -18,7 +18,7 @@ from benchmarks.carriers import (
     ScoredQuestion,
     Table,
 )
-from benchmarks.folder import SCORES, held, refuse_results, write_whole
+from benchmarks.folder import COUNTEREXAMPLES, SCORES, held, refuse_results, write_whole
 from benchmarks.predictions import candidate_lines, read_predictions
 from benchmarks.report.page import write_report
 from benchmarks.scores import Summary, show, summarise
@@ -184,6 +184,11 @@ def _write_details(
     _write_lines(output / "verdicts.jsonl", [one.verdict for one in scored])
     key = next(iter(scored[0].verdict))
     _write_lines(output / "candidates.jsonl", candidate_lines(key, questions.questions, predictions.predictions))
+    if config.refute:
+        found = (one for one in scored if "small" in one.exhibit)
+        names = (key, "question", benchmark.metrics[0])
+        lines = ({name: one.verdict[name] for name in names} | one.exhibit["small"] for one in found)
+        _write_lines(output / COUNTEREXAMPLES, lines)
     write_whole(output / "config.yaml", to_yaml(config))
 
 

@@ -5,6 +5,7 @@
   tune=[NAME=VALUE]  settings of `quorum sft`, above all experiment=NAME, which chooses the model to tune
   grpo=[NAME=VALUE]  settings of `quorum train`: GRPO goes on from the tuned model, and both are compared
   output=DIR         receives data/, the models in tuned/ and grpo/, and the result in comparison/report.html
+  config=FILE        the same settings as a YAML file; those of the command line replace them
 
 It builds the data, lets the other models answer the test questions, tunes yours, and compares all of them. The other
 models answer first, because a wrong key or address then shows before the long step. Use preview=10 to look at the data
@@ -19,7 +20,7 @@ Examples:
 import json
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from hashlib import file_digest
@@ -39,7 +40,8 @@ from conf.schema.data import JsonlData
 from conf.schema.head_to_head import HeadToHeadConfig
 from conf.schema.reward import BudgetConfig
 from conf.schema.root import TrainConfig
-from conf.terminal import say, table, visible
+from conf.settings_file import expanded
+from conf.terminal import say, table, tell, visible
 from curation.single_table.build import build
 from measure.runs import PlannedRun, finished, train
 from rewards.sql.executor import ExecutorPool
@@ -87,6 +89,8 @@ def planned(config: ContestConfig) -> Steps:
     if made.format != "parquet":
         raise ConfigError(f"build=[format={made.format}]: the steps of a contest read Parquet files: leave format out")
     compared = load(HeadToHeadConfig, "head_to_head", ["prompt=single_table", *config.compare, *comparison])
+    if compared.plan:
+        raise ConfigError("compare=[plan=true] would end the contest without a result: leave plan out")
     return Steps(build=absolute(made, here), trainings=trainings, comparison=absolute(compared, here))
 
 
@@ -187,5 +191,14 @@ def samples(file: Path, count: int) -> Iterator[str]:
             yield f"and {len(result.rows) - SHOWN_ROWS} more rows"
 
 
+def main(arguments: Sequence[str]) -> int:
+    """See conf.cli for exit codes."""
+    try:
+        settings = expanded(arguments, lists=("build", "tune", "grpo", "compare"))
+    except ConfigError as error:
+        return tell(error)
+    return run_entrypoint(ContestConfig, "contest", run, __doc__ or "", settings)
+
+
 if __name__ == "__main__":
-    sys.exit(run_entrypoint(ContestConfig, "contest", run, __doc__ or "", sys.argv[1:]))
+    sys.exit(main(sys.argv[1:]))

@@ -3,9 +3,10 @@
 from pathlib import Path
 
 from conf.schema.learner import PretrainedModel
+from conf.schema.rollout import PromptConfig
 from records.checkpoint import check_whole
 from records.index.collect import best_checkpoint, checkpoints
-from records.run_folder import CHECKPOINTS
+from records.run_folder import CHECKPOINTS, CONFIG, read_config
 from rollout.errors import ModelFolderMissing
 from rollout.models.gguf import converted
 from rollout.models.hub import NAME, downloaded
@@ -48,3 +49,11 @@ def policy_of(folder: Path) -> Path:
         raise ModelFolderMissing(f"{folder} is a run without a finished checkpoint: there is no policy to take")
     check_whole(chosen)
     return chosen / "policy"
+
+
+def trained_prompt(path: str) -> PromptConfig | None:
+    """The prompt with which a run was trained; None for another model. Raises RecordsDamaged."""
+    run = Path(path)
+    if not (run / CONFIG).is_file() or not (run / CHECKPOINTS).is_dir():
+        return None
+    return PromptConfig.model_validate(read_config(run).get("prompt", {}))

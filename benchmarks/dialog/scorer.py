@@ -10,15 +10,14 @@ from typing import Any, Literal
 from benchmarks.carriers import Prediction, Question, QuestionSet, ScoredQuestion
 from benchmarks.dialog.follow_ups import follow_up
 from benchmarks.jsonl import JsonlScorer
+from benchmarks.predictions import parses
 from benchmarks.scoring.runner import Known, Runner
 from benchmarks.scoring.voting import Voting
 from benchmarks.spider import SpiderScorer
 from conf.schema.benchmark import DialogBenchmark
 from rewards.carriers import Execution
-from rewards.sql.dialect import dialect_of
 from rewards.sql.gold_answer import Gold
 from rewards.sql.levels import NAMES, Level, agrees
-from rewards.sql.query import ParseFailure
 from rollout.tasks.notes import slot_scores
 
 OWN, OFFICIAL = ("value", "strict", "strict_folded", "parses", "runs"), ("exact", "exec")
@@ -68,7 +67,7 @@ class DialogScorer(JsonlScorer):
             "planted": int(bool(before and before[0].mistake)),
             "value": None if right is None else int(right),
             **{name: None if agrees is None else int(agrees) for name, agrees in levels.items()},
-            "parses": int(_parses(question, sql)),
+            "parses": int(parses(sql, task.dialect)),
             "runs": None if right is None else int(all(run.status == "ok" for run in runs)),
             "fault": _fault(runs[0]) if right is False else None,
         }
@@ -79,14 +78,6 @@ def _agree(golds: Sequence[Gold], sql: str, runs: Sequence[Execution], level: Le
         all(agrees(gold, sql, run, level=level, dialect=dialect, instance=place) for place, run in enumerate(runs))
         for gold in golds
     )
-
-
-def _parses(question: Question, sql: str) -> bool:
-    try:
-        dialect_of(question.task).parse(sql)
-    except ParseFailure:
-        return False
-    return True
 
 
 def _fault(run: Execution) -> Literal["error", "empty", "rows"]:

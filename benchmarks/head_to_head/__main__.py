@@ -3,6 +3,7 @@
   data.questions=FILE  the questions (docs/data.md, "jsonl")
   models=[A,B,...]     runs, folders, model names, files of predictions, and api:NAME@URL for hosted models
   judge=api:NAME@URL   a hosted model that also compares answers with gold queries (optional)
+  plan=true            only says how many questions are needed, after a pilot of 50
   output=DIR           receives report.html, scores.json, rows.parquet, and a folder for each model
 
 A run answers with the prompt that it was trained with, and all other models with `prompt`. What decides is written

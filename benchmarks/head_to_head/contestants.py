@@ -1,5 +1,6 @@
 """The models of a comparison, and their answers. Each is one run of `quorum bench jsonl` in a folder of its own."""
 
+import os
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -11,9 +12,9 @@ from benchmarks.carriers import BenchmarkError
 from benchmarks.folder import SCORES
 from conf.schema.benchmark import JsonlBenchmark, ModelSource
 from conf.schema.head_to_head import HOSTED_MODEL, HeadToHeadConfig
-from conf.schema.rollout import PromptConfig
 from conf.web.address import is_loopback
-from records.run_folder import CONFIG, read_config
+from records.model_folder import local_folder, trained_prompt
+from rollout.models.hub import NAME
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -31,7 +32,12 @@ class Contestant:
 
     @property
     def provider(self) -> tuple[str, str]:
-        return provider(self.name)
+        return provider(self.path)
+
+    @property
+    def path(self) -> str:
+        """The name without folder: or hub: before it."""
+        return re.sub("^(folder|hub):", "", self.name)
 
 
 def contestants(config: HeadToHeadConfig) -> list[Contestant]:
@@ -40,6 +46,21 @@ def contestants(config: HeadToHeadConfig) -> list[Contestant]:
         Contestant(name=name, folder=Path(config.output) / f"{number}-{re.sub(r'[^a-zA-Z0-9]+', '-', name)[-60:]}")
         for number, name in enumerate(config.models, start=1)
     ]
+
+
+def check_source(one: Contestant) -> None:
+    """Raises QuorumError for a model that is not where its name says, before any model answers."""
+    if HOSTED_MODEL.fullmatch(one.name) or (one.folder / SCORES).exists():
+        return
+    place = Path(one.path)
+    if one.name.startswith("folder:") and not (one.path and place.is_dir()):
+        raise BenchmarkError(f"{one.name}: there is no such folder")
+    if one.name.startswith("hub:") and not NAME.fullmatch(one.path):
+        raise BenchmarkError(f"{one.name}: a name on the hub expected, such as hub:Qwen/Qwen3-0.6B")
+    if one.name.startswith("hub:") and place.exists():
+        raise BenchmarkError(f"{one.name} is also a path on this machine: start the command in another folder")
+    if not place.is_file():
+        local_folder(one.path)
 
 
 def answer(config: HeadToHeadConfig, one: Contestant) -> None:
@@ -54,7 +75,7 @@ def answer(config: HeadToHeadConfig, one: Contestant) -> None:
     elif Path(one.name).is_file() and not one.name.endswith(".gguf"):
         predictions = one.name
     else:
-        model = ModelSource(path=one.name)
+        model = ModelSource(path=one.path)
     jsonl.measure(
         JsonlBenchmark(
             data=config.data,
@@ -62,7 +83,7 @@ def answer(config: HeadToHeadConfig, one: Contestant) -> None:
             predictions=predictions,
             model=model,
             sampling=config.sampling,
-            prompt=_own_prompt(one.name) or config.prompt,
+            prompt=trained_prompt(one.path) or config.prompt,
             engine=config.engine,
             workers=config.workers,
             cluster=config.cluster,
@@ -72,12 +93,6 @@ def answer(config: HeadToHeadConfig, one: Contestant) -> None:
             output=str(one.folder),
         )
     )
-
-
-def _own_prompt(model: str) -> PromptConfig | None:
-    """The prompt with which a run was trained; None for another model. Raises RecordsDamaged."""
-    run = Path(model)
-    return PromptConfig.model_validate(read_config(run)["prompt"]) if (run / CONFIG).is_file() else None
 
 
 def provider(model: str) -> tuple[str, str]:
@@ -98,15 +113,40 @@ def provider(model: str) -> tuple[str, str]:
     return (address.netloc if is_loopback(hosted["url"]) else ".".join(host.split(".")[-2:])), family[0]
 
 
-def refuse_own_judge(config: HeadToHeadConfig, models: Sequence[Contestant]) -> None:
+def related_to_judge(config: HeadToHeadConfig) -> list[str]:
+    """The models that have the provider or the family of the judge."""
+    judge = provider(config.judge) if config.judge else ("", "")
+    return [
+        one.name
+        for one in contestants(config)
+        if any(part and part == own for part, own in zip(judge, one.provider, strict=True))
+    ]
+
+
+def refuse_own_judge(config: HeadToHeadConfig) -> None:
     """Raises BenchmarkError when the judge and a model share their provider or family."""
-    if config.judge is None or config.judging.same_provider == "allow":
+    related = related_to_judge(config)
+    if related and config.judging.same_provider == "refuse":
+        raise BenchmarkError(
+            f"the judge {config.judge} has the provider or the family of {related[0]}, and may prefer it: choose "
+            "another judge, or set judging.same_provider=allow, which the page will say"
+        )
+
+
+def refuse_shared_key(config: HeadToHeadConfig) -> None:
+    """Raises BenchmarkError when the key of one provider would be sent to another."""
+    variable = config.hosted.key_variable
+    if not os.environ.get(variable, "").strip():
         return
-    host, family = provider(config.judge)
-    for one in models:
-        other, its_family = one.provider
-        if (host and host == other) or (family and family == its_family):
-            raise BenchmarkError(
-                f"the judge {config.judge} has the provider or the family of {one.name}, and may prefer it: choose "
-                "another judge, or set judging.same_provider=allow, which the page will say"
-            )
+    hosts = _remote_hosts(config.models)
+    advice = "let one answer with `quorum bench jsonl`, and name its candidates.jsonl in models"
+    if len(hosts) == 1 and config.judge and config.judging.key_variable == variable:
+        hosts = _remote_hosts([*config.models, config.judge])
+        advice = "give the judge its own with judging.key_variable=NAME"
+    if len(hosts) > 1:
+        raise BenchmarkError(f"the key in {variable} would be sent to {' and '.join(hosts)}: {advice}")
+
+
+def _remote_hosts(models: Sequence[str]) -> list[str]:
+    hosted = filter(None, map(HOSTED_MODEL.fullmatch, models))
+    return sorted({provider(one[0])[0] for one in hosted if not is_loopback(one["url"])})

@@ -11,10 +11,11 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks.carriers import Table
-from benchmarks.comparison import Comparison, Run, compare, read_run
+from benchmarks.comparison import ALPHA, Comparison, Run, compare, read_run
 from benchmarks.folder import GENERATIONS
 from benchmarks.head_to_head.clauses import different_clauses
 from benchmarks.head_to_head.contestants import Contestant
+from benchmarks.predictions import parses
 from conf.schema.endpoint import EndpointSettings
 from conf.schema.head_to_head import HOSTED_MODEL
 from records.statistics.intervals import Z95, Interval, clustered_difference, clustered_share, design_effect
@@ -30,30 +31,35 @@ LENGTHS = (0, 8, 12, 16, inf)
 """Questions are grouped by their number of words: 1 to 8, 9 to 12, and so on."""
 TO_SHOW = 0.05
 """The difference for which the number of questions is given."""
+Judged = tuple[bool | None, str]
+"""The judge's verdict on an answer (None: no verdict), and its reason."""
 
 
-def scored_run(one: Contestant, judged: Sequence[bool | None] | None) -> Run:
-    """The run of a model with all METRICS; without a judge there is no `judged`. Raises BenchmarkError."""
+def scored_run(one: Contestant, dialects: Sequence[str], judged: Sequence[Judged] | None) -> Run:
+    """The run of a model with all METRICS; without a judge there is no `judged`. `dialects` and `judged` have one
+    entry for each question. Raises BenchmarkError.
+    """
     run = read_run(str(one.folder))
     found = {}
     for place, verdict in run.verdicts.items():
         level, right = verdict["agreement"], verdict["exec"]
         refuted = verdict["counterexample"] == "different"
-        metrics: dict[str, int | None] = {
+        metrics: dict[str, int | str | None] = {
+            "syntax": int(parses(verdict["sql"], dialects[place])),
             "string": right and int(level == "string"),
             "string_normalised": right and int(level in ("string", "string_normalised")),
             "exec": right,
             "equal": right and int(not refuted),
         }
         if judged is not None:
-            vote = judged[place]
+            vote, metrics["reason"] = judged[place]
             metrics["judged"] = None if vote is None else int(vote)
         found[place] = {**verdict, **metrics}
     names: dict[str, dict[str, float]] = {name: {} for name in METRICS if name != "judged" or judged is not None}
     return replace(run, name=one.name, scores={**run.scores, "totals": names}, verdicts=found)
 
 
-def compared(runs: Sequence[Run], metric: str) -> Comparison:
+def compared(runs: Sequence[Run], metric: str, alpha: float = ALPHA) -> Comparison:
     """The comparison of the runs under one metric. Questions about one database count as a cluster, in the tests too:
     equal models that are good at different tables would otherwise have a winner in up to a third of all comparisons.
     """
@@ -65,7 +71,7 @@ def compared(runs: Sequence[Run], metric: str) -> Comparison:
         differences = [b - a for a, b in zip(values[pair.first], values[pair.second], strict=True)]
         pairs.append(replace(pair, difference=clustered_difference(differences, clusters)))
         p_values.append(clustered_mcnemar(pair.only_first, pair.only_second, design_effect(differences, clusters)))
-    pairs = [replace(pair, p_value=p_value) for pair, p_value in zip(pairs, holm(p_values), strict=True)]
+    pairs = [replace(pair, p_value=p_value, alpha=alpha) for pair, p_value in zip(pairs, holm(p_values), strict=True)]
     means = {name: clustered_share(own, clusters) for name, own in values.items()}
     return replace(plain, means=means, pairs=tuple(pairs))
 
@@ -81,8 +87,9 @@ def scores_table(runs: Sequence[Run]) -> Table:
             databases = [run.verdicts[key]["db_id"] for key in keys]
             cells.append(_share(clustered_share(run.values(metric, keys), databases)) if keys else "-")
         ran = sum(not verdict["error"] for verdict in run.verdicts.values()) / len(run.verdicts)
-        rows.append([run.name, *cells, f"{100 * ran:.1f} %"])
-    return "Metrics", ["", *metrics, "runs"], rows
+        parsed = statistics.fmean(verdict["syntax"] for verdict in run.verdicts.values())
+        rows.append([run.name, *cells, f"{100 * parsed:.1f} %", f"{100 * ran:.1f} %"])
+    return "Metrics", ["", *metrics, "syntax", "runs"], rows
 
 
 def _share(one: Interval) -> str:
@@ -130,8 +137,8 @@ def _has_more_than_sql(text: str) -> bool:
     return "\n" in answer or answer != (extract_sql(answer, thinking=False).sql or "").strip()
 
 
-def cost_table(costs: Mapping[str, Cost]) -> Table:
-    """Tokens, dollars and seconds of every model."""
+def cost_table(costs: Mapping[str, Cost], prices_date: str | None) -> Table:
+    """Tokens, dollars and seconds of every model, and of the judge."""
     head = ["", "prompt tokens", "completion tokens", "dollars", "seconds, median", "95 %", "more than one line of SQL"]
     rows = []
     for name, one in costs.items():
@@ -140,7 +147,7 @@ def cost_table(costs: Mapping[str, Cost]) -> Table:
         rows.append(
             [name, f"{one.prompt_tokens:,}", f"{one.completion_tokens:,}", dollars, *times, str(one.beside_sql)]
         )
-    return "Cost", head, rows
+    return f"Cost, at the prices of {prices_date}" if prices_date else "Cost", head, rows
 
 
 def not_worse_table(result: Comparison, margin: float) -> Table:
@@ -151,7 +158,7 @@ def not_worse_table(result: Comparison, margin: float) -> Table:
     for pair in result.pairs:
         mean, low, high = pair.difference
         share = (pair.only_first + pair.only_second) / len(result.keys)
-        needed = f"{questions_needed(share, TO_SHOW):,}" if share >= TO_SHOW else "-"
+        needed = f"{questions_needed(share, TO_SHOW, alpha=pair.alpha):,}" if share >= TO_SHOW else "-"
         for one, other, ahead, reach in (
             (pair.second, pair.first, mean, mean - low),
             (pair.first, pair.second, -mean, high - mean),
@@ -161,6 +168,19 @@ def not_worse_table(result: Comparison, margin: float) -> Table:
             rows.append([f"{one} against {other}", f"{100 * ahead:+.1f}", f"{least:+.1f}", shown, needed])
     head = ["", "difference, points", "at least", f"by more than {margin:g} points", "questions to show 5 points"]
     return "Not worse", head, rows
+
+
+def plan_table(pilot: Comparison, available: int) -> Table:
+    """For each pair, how many questions would show a difference of 5 points, if the two disagree as often as in the
+    pilot. Two models that differ by 5 points disagree on at least 5 % of the questions.
+    """
+    rows = []
+    for pair in pilot.pairs:
+        share = (pair.only_first + pair.only_second) / len(pilot.keys)
+        needed = questions_needed(max(share, TO_SHOW), TO_SHOW, alpha=pair.alpha)
+        rows.append([f"{pair.first} and {pair.second}", f"{100 * share:.0f} %", f"{needed:,}", f"{available:,}"])
+    head = ["", "only one is right", "independent questions to show 5 points", "questions at hand"]
+    return f"Pilot of {len(pilot.keys)} questions", head, rows
 
 
 def clause_table(runs: Sequence[Run], golds: Sequence[tuple[str, str]]) -> Table:
@@ -229,13 +249,13 @@ def write_rows(file: Path, runs: Sequence[Run], golds: Sequence[tuple[str, str]]
         "gold": [gold for gold, _ in golds],
     }
     for run in runs:
-        for field in ("sql", *run.scores["totals"], "counterexample", "error"):
+        for field in ("sql", *run.scores["totals"], "syntax", "counterexample", "error"):
             columns[f"{run.name}/{field}"] = [run.verdicts[place][field] for place in verdicts]
     parquet.write_table(pyarrow.table(columns), file)
 
 
-def summary(result: Comparison, runs: Sequence[Run], costs: Mapping[str, Cost], declared: Mapping[str, Any]) -> str:
-    """The content of scores.json."""
+def summary(result: Comparison, runs: Sequence[Run], costs: Mapping[str, Cost], about: Mapping[str, Any]) -> str:
+    """The content of scores.json, which begins with `about`."""
     models = {
         run.name: {
             "mean": result.means[run.name].mean,
@@ -248,5 +268,5 @@ def summary(result: Comparison, runs: Sequence[Run], costs: Mapping[str, Cost], 
     pairs = [
         {"first": p.first, "second": p.second, "difference": p.difference.mean, "p": p.p_value} for p in result.pairs
     ]
-    found = {"declared": declared, "conclusion": result.conclusion, "models": models, "pairs": pairs}
+    found = {**about, "conclusion": result.conclusion, "models": models, "pairs": pairs}
     return json.dumps(found, indent=1) + "\n"

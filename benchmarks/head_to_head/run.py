@@ -8,10 +8,19 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks.carriers import BenchmarkError, Question, Table
-from benchmarks.comparison import Comparison, read_run
+from benchmarks.comparison import ALPHA, Run, read_run
 from benchmarks.folder import held, write_whole
 from benchmarks.head_to_head import results
-from benchmarks.head_to_head.contestants import Contestant, answer, contestants, refuse_own_judge
+from benchmarks.head_to_head.contestants import (
+    Contestant,
+    answer,
+    check_source,
+    contestants,
+    refuse_own_judge,
+    refuse_shared_key,
+    related_to_judge,
+)
+from benchmarks.head_to_head.examples import contradictions, counterexamples
 from benchmarks.head_to_head.judge import Verdicts, known_verdicts
 from benchmarks.predictions import NO_ANSWER
 from benchmarks.questions import load_jsonl
@@ -27,6 +36,8 @@ from rewards.hosted.spending import cost_usd
 
 DECLARED, VERDICTS = "declared.json", "judge.jsonl"
 NEEDS_NO_JUDGE = ("string", "string_normalised")
+PILOT = 50
+"""Questions that plan=true asks."""
 
 
 def begin(config: HeadToHeadConfig, names: Collection[str]) -> None:
@@ -34,38 +45,69 @@ def begin(config: HeadToHeadConfig, names: Collection[str]) -> None:
     Raises BenchmarkError and DataError.
     """
     questions = load_jsonl(config.data, config.limit).questions
+    models = [one for one in contestants(config) if one.name in names]
     with held(config.output) as output:
-        _declare(config, questions, output)
-        _answer(config, [one for one in contestants(config) if one.name in names])
+        _declare(config, questions, models, output)
+        _answer(config, models)
 
 
 def measure(config: HeadToHeadConfig) -> int:
     """Raises BenchmarkError and DataError."""
     models = contestants(config)
     questions = load_jsonl(config.data, config.limit).questions
+    if config.plan:
+        return _plan(config, questions)
     with held(config.output) as output:
-        declared = _declare(config, questions, output)
+        declared = _declare(config, questions, models, output)
         _answer(config, models)
-        judged = _judged(config, questions, models, output) if config.judge else None
-        runs = [
-            results.scored_run(one, judged[place] if judged is not None else None) for place, one in enumerate(models)
-        ]
-        result = results.compared(runs, config.primary)
-        costs = {one.name: results.cost_of(one, run, config.hosted) for one, run in zip(models, runs, strict=True)}
-        golds = [(question.gold, question.task.dialect) for question in questions]
-        tables = [
-            results.scores_table(runs),
-            results.not_worse_table(result, config.margin),
-            results.cost_table(costs),
-            *([results.judge_table(runs)] if judged is not None else []),
-            results.clause_table(runs, golds),
-            results.length_table(runs, config.primary),
-        ]
-        results.write_rows(output / "rows.parquet", runs, golds)
-        write_comparison(output / "report.html", result, tables)
-        write_whole(output / "scores.json", results.summary(result, runs, costs, declared))
-    _print(result, tables[:2], output)
+        judged = _judged(config, questions, models, output) if config.judge else [None] * len(models)
+        dialects = [question.task.dialect for question in questions]
+        runs = [results.scored_run(one, dialects, votes) for one, votes in zip(models, judged, strict=True)]
+        _report(config, questions, runs, declared)
     return 0
+
+
+def _plan(config: HeadToHeadConfig, questions: Sequence[Question]) -> int:
+    """Lets the models answer a few questions in a folder of their own, and names no winner."""
+    limit = min(PILOT, len(questions))
+    pilot = config.model_copy(update={"limit": limit, "judge": None, "output": f"{config.output}/pilot"})
+    begin(pilot, pilot.models)
+    dialects = [question.task.dialect for question in questions]
+    runs = [results.scored_run(one, dialects, None) for one in contestants(pilot)]
+    _print([results.plan_table(results.compared(runs, config.primary, config.alpha), len(questions))])
+    return 0
+
+
+def _report(
+    config: HeadToHeadConfig, questions: Sequence[Question], runs: Sequence[Run], declared: Mapping[str, Any]
+) -> None:
+    """Writes rows, page and scores, and prints the result."""
+    models, output = contestants(config), Path(config.output)
+    result = results.compared(runs, config.primary, config.alpha)
+    costs = {one.name: results.cost_of(one, run, config.hosted) for one, run in zip(models, runs, strict=True)}
+    if config.judge:
+        costs[f"judge {config.judge}"] = _judge_cost(config, output / VERDICTS)
+    golds = [(question.gold, question.task.dialect) for question in questions]
+    tables = [
+        results.scores_table(runs),
+        results.not_worse_table(result, config.margin),
+        results.cost_table(costs, config.prices_date),
+        *([results.judge_table(runs)] if config.judge else []),
+        results.clause_table(runs, golds),
+        results.length_table(runs, config.primary),
+    ]
+    queries = [question.gold for question in questions]
+    examples = {
+        "Counterexamples": counterexamples(models),
+        "Right for the judge, wrong by the results": contradictions(runs, queries, judged=True),
+        "Wrong for the judge, right by the results": contradictions(runs, queries, judged=False),
+    }
+    warnings = [f"The judge has the provider or the family of {name}." for name in related_to_judge(config)]
+    results.write_rows(output / "rows.parquet", runs, golds)
+    write_comparison(output / "report.html", result, tables, examples=examples, warnings=warnings)
+    about = {"declared": declared, "warnings": warnings}
+    write_whole(output / "scores.json", results.summary(result, runs, costs, about))
+    _print(tables[:2], "", *warnings, result.conclusion, str(output / "report.html"))
 
 
 def _answer(config: HeadToHeadConfig, models: Sequence[Contestant]) -> None:
@@ -75,23 +117,29 @@ def _answer(config: HeadToHeadConfig, models: Sequence[Contestant]) -> None:
         answer(config, one)
 
 
-def _declare(config: HeadToHeadConfig, questions: Sequence[Question], output: Path) -> dict[str, Any]:
+def _declare(
+    config: HeadToHeadConfig, questions: Sequence[Question], models: Sequence[Contestant], output: Path
+) -> dict[str, Any]:
     """Writes down what decides, before there is an answer. Raises BenchmarkError when the folder has another
-    comparison, or the judge cannot be used.
+    comparison, or the judge or one of `models` cannot be used.
     """
-    refuse_own_judge(config, contestants(config))
+    refuse_own_judge(config)
+    refuse_shared_key(config)
+    for one in models:
+        check_source(one)
     if config.judge is not None:
         OpenAIEndpoint(_judge(config))  # refuses a key that is not there
     texts = [[question.task.question, question.task.gold_sqls] for question in questions]
     declared = {
         "primary": config.primary,
+        "alpha": config.alpha,
         "margin": config.margin,
         "models": list(config.models),
         "questions": digest_of(texts),
     }
     file = output / DECLARED
     if file.is_file():
-        if load_json(file.read_bytes()) != declared:
+        if {"alpha": ALPHA, **load_json(file.read_bytes())} != declared:
             raise BenchmarkError(f"{output} holds another comparison ({DECLARED}): choose another output=DIR")
     else:
         write_whole(file, json.dumps(declared, indent=1) + "\n")
@@ -100,28 +148,31 @@ def _declare(config: HeadToHeadConfig, questions: Sequence[Question], output: Pa
 
 def _judged(
     config: HeadToHeadConfig, questions: Sequence[Question], models: Sequence[Contestant], output: Path
-) -> list[list[bool | None]]:
+) -> list[list[results.Judged]]:
     """The judge's verdict on every answer of every model. A text that is the gold query is right, and no answer is
     wrong, without asking.
     """
     assert config.judge is not None
-    free: dict[tuple[int, int], bool] = {}
+    free: dict[tuple[int, int], results.Judged] = {}
     cases: dict[tuple[int, int], Case] = {}
     for place, one in enumerate(models):
         for number, verdict in read_run(str(one.folder)).verdicts.items():
             question = questions[number]
             if verdict["agreement"] in NEEDS_NO_JUDGE or verdict["sql"] == NO_ANSWER:
-                free[place, number] = verdict["sql"] != NO_ANSWER
+                free[place, number] = verdict["sql"] != NO_ANSWER, "The judge was not asked."
                 continue
             schema, asked = schema_text(question.task), question.task.question
             cases[place, number] = Case(question=asked, schema=schema, gold=question.gold, answer=verdict["sql"])
     found = asyncio.run(_ask(config, list(cases.values()), output / VERDICTS))
-    votes: dict[tuple[int, int], bool | None] = {**free, **dict(zip(cases, found, strict=True))}
+    votes = {**free, **dict(zip(cases, found, strict=True))}
     return [[votes[place, number] for number in range(len(questions))] for place in range(len(models))]
 
 
-def _tokens(line: Mapping[str, Any]) -> tuple[int, int]:
-    return line["prompt_tokens"], line["completion_tokens"]
+def _judge_cost(config: HeadToHeadConfig, file: Path) -> results.Cost:
+    lines = known_verdicts(file).values()
+    read, written = (sum(line[name] for line in lines) for name in ("prompt_tokens", "completion_tokens"))
+    usd = cost_usd(config.judging, read, written)
+    return results.Cost(prompt_tokens=read, completion_tokens=written, usd=usd, seconds=None, beside_sql=0)
 
 
 def _judge(config: HeadToHeadConfig) -> EndpointConfig:
@@ -131,16 +182,15 @@ def _judge(config: HeadToHeadConfig) -> EndpointConfig:
     return EndpointConfig(**given, api=hosted["url"], name=hosted["name"])
 
 
-async def _ask(config: HeadToHeadConfig, cases: Sequence[Case], file: Path) -> list[bool | None]:
+async def _ask(config: HeadToHeadConfig, cases: Sequence[Case], file: Path) -> list[results.Judged]:
     endpoint = _judge(config)
-    spent = sum(cost_usd(endpoint, *_tokens(line)) for line in known_verdicts(file).values())
-    async with OpenAIEndpoint(endpoint, spent_usd=spent) as client:
+    async with OpenAIEndpoint(endpoint, spent_usd=_judge_cost(config, file).usd) as client:
         verdicts = Verdicts(client, config.judging, file, name=config.judge or "")
-        return [line["equivalent"] for line in await verdicts.compare(cases, endpoint.concurrency)]
+        return [(line["equivalent"], line["reason"]) for line in await verdicts.compare(cases, endpoint.concurrency)]
 
 
-def _print(result: Comparison, tables: Sequence[Table], output: Path) -> None:
+def _print(tables: Sequence[Table], *lines: str) -> None:
     for title, head, rows in tables:
         sys.stdout.write(f"\n{title}\n")
         sys.stdout.writelines(f"{line}\n" for line in aligned([head, *rows], right=range(1, len(head))))
-    sys.stdout.write(f"\n{visible(result.conclusion)}\n{visible(str(output / 'report.html'))}\n")
+    sys.stdout.writelines(f"{visible(line)}\n" for line in lines)

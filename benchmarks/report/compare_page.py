@@ -34,9 +34,16 @@ def refuse_other_file(file: Path) -> None:
 
 
 def write_comparison(
-    file: Path, result: Comparison, tables: Sequence[tuple[str, Sequence[str], Sequence[Sequence[str]]]] = ()
+    file: Path,
+    result: Comparison,
+    tables: Sequence[tuple[str, Sequence[str], Sequence[Sequence[str]]]] = (),
+    *,
+    examples: Mapping[str, Sequence[Mapping[str, Any]]] | None = None,
+    warnings: Sequence[str] = (),
 ) -> None:
-    """One self-contained page, with more tables if given: title, head and rows. Raises BenchmarkError."""
+    """One self-contained page, with more tables if given: title, head and rows. `examples` are answers to show in
+    full, by title (benchmarks/head_to_head/examples.py). Raises BenchmarkError.
+    """
     text = render(
         "comparison.html.j2",
         package=PACKAGE,
@@ -47,6 +54,8 @@ def write_comparison(
         by_level=_levels(result),
         pairs=(Pair.COLUMNS, [pair.cells for pair in result.pairs]),
         tables=tables,
+        examples={title: found for title, found in (examples or {}).items() if found},
+        warnings=warnings,
         disagreements=[_disagreements(result, pair) for pair in result.pairs],
     )
     write_whole(file, text)

@@ -31,11 +31,17 @@ class HeadToHeadConfig(Section):
     """Use only this many questions, from the start of the file (null: all)."""
     models: tuple[Word, ...] = Field(min_length=2)
     """The models: a run, a folder or a name as in model.path; api:NAME@URL for a hosted one; or a file of predictions,
-    such as candidates.jsonl of an earlier benchmark."""
+    such as candidates.jsonl of an earlier benchmark. folder:PATH is never looked for on the hub, and hub:NAME never
+    on this machine."""
+    plan: bool = False
+    """Only let the models answer the first 50 questions, and say how many questions would show a difference of 5
+    points."""
     primary: Primary = "equal"
     """The metric that decides. It is written down before the first answer. equal: the same result as a gold query, also
     on small databases. exec: on the given content. string, string_normalised: the same text. judged: equivalent for the
     judge."""
+    alpha: float = Field(default=0.05, gt=0, lt=0.5)
+    """A difference is shown if its p-value is below this. It is written down before the first answer."""
     margin: PositiveFloat = 3.0
     """A model is "not worse" than another if it loses fewer points than this."""
     judge: Word | None = None
@@ -43,6 +49,8 @@ class HeadToHeadConfig(Section):
     judging: Annotated[JudgingConfig, Needs("judge!=null")] = JudgingConfig()
     hosted: EndpointSettings = EndpointSettings()
     """Settings of all hosted models except the judge."""
+    prices_date: Word | None = None
+    """The day of the prices in `hosted` and `judging`, such as 2026-11-30. The page shows it beside the cost."""
     sampling: BenchmarkSampling = BenchmarkSampling()
     prompt: PromptConfig = PromptConfig()
     engine: EngineConfig = EngineConfig()
@@ -64,6 +72,8 @@ class HeadToHeadConfig(Section):
         wrong = [one for one in self.models if one.startswith("api:") and HOSTED_MODEL.fullmatch(one) is None]
         if wrong:
             raise ValueError(f"{wrong[0]}: a hosted model is written api:NAME@URL")
+        if self.plan and self.primary == "judged":
+            raise ValueError("plan=true asks no judge: choose another primary for it")
         if len(set(self.models)) < len(self.models):
             raise ValueError("a model is named twice")
         return self

@@ -16,7 +16,7 @@ from typing import Any
 from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.terminal import aligned, tell, visible
-from records.digests import WeightsUnreadable, weights_digest
+from records.digests import WeightsUnreadable, digest_of, weights_digest
 from records.index.collect import checkpoints, collect, garbage
 from records.index.index import RunIndex, RunRow
 from records.run_folder import is_open
@@ -55,6 +55,7 @@ def full(row: RunRow) -> str:
         ("job", row.job),
         ("code", row.code),
         ("parent", row.parent),
+        ("config", config_digest(row)),
         ("weights", weights(row)),
         ("started", row.started),
         ("ended", row.ended),
@@ -78,6 +79,7 @@ def comparison(rows: Sequence[RunRow]) -> str:
         {
             "code": row.code,
             "parent": row.parent,
+            "config": config_digest(row),
             "weights": weights(row),
             **{f"data.{name}": split["sha256"] for name, split in row.data.items()},
             **dict(flat(row.config)),
@@ -89,6 +91,13 @@ def comparison(rows: Sequence[RunRow]) -> str:
         if len(set(values)) > 1:
             table.append((name, *values))
     return _lines(table)
+
+
+def config_digest(row: RunRow) -> str:
+    """A digest of the settings, without those that only name, continue or log the run."""
+    return digest_of(
+        sorted(one for one in flat(row.config) if one[0].split(".")[0] not in ("run", "resume", "logging"))
+    )
 
 
 def weights(row: RunRow) -> str | None:

@@ -2,11 +2,12 @@
 
 from collections.abc import Sequence
 from math import ceil, sqrt
+from statistics import NormalDist
 from typing import NamedTuple
 
 import numpy as np
 
-from records.statistics.intervals import Z95, Interval, difference_interval
+from records.statistics.intervals import Interval, difference_interval
 
 Z80 = 0.841621
 """The 80 % point of the normal distribution."""
@@ -107,8 +108,8 @@ def kappa(first: Sequence[bool], second: Sequence[bool]) -> float | None:
     return (agreed - chance) / (1 - chance) if chance < 1 else None
 
 
-def questions_needed(discordance: float, difference: float) -> int:
-    """How many questions show a difference between two models in about 80 % of all tries, at a significance of 5 %.
+def questions_needed(discordance: float, difference: float, *, alpha: float = 0.05) -> int:
+    """How many questions show a difference between two models in about 80 % of all tries, at a significance `alpha`.
 
     `discordance` is the share of questions that only one of them answers. The formula is that of Connor (1987) for
     McNemar's test. Raises ValueError unless 0 < difference <= discordance.
@@ -118,5 +119,5 @@ def questions_needed(discordance: float, difference: float) -> int:
     """
     if not 0 < difference <= discordance:
         raise ValueError("the difference must be positive, and cannot exceed the discordance")
-    shown = Z95 * sqrt(discordance) + Z80 * sqrt(discordance - difference**2)
+    shown = NormalDist().inv_cdf(1 - alpha / 2) * sqrt(discordance) + Z80 * sqrt(discordance - difference**2)
     return ceil((shown / difference) ** 2)

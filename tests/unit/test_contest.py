@@ -4,13 +4,14 @@ import json
 from pathlib import Path
 
 import pytest
+import yaml
 
 from benchmarks.carriers import BenchmarkError
 from conf.errors import ConfigError, QuorumError
 from conf.load import load
 from conf.schema.contest import ContestConfig
 from conf.schema.root import TrainConfig
-from measure.contest import planned, run
+from measure.contest import main, planned, run
 from tests.unit.chat_server import Serve
 
 BIG = "models=[api:big@http://127.0.0.1:9/v1]"
@@ -85,3 +86,37 @@ def test_samples_come_first_and_a_wrong_key_shows_before_the_training(
     file.write_text(file.read_text() + "\n")
     with pytest.raises(QuorumError, match="questions.jsonl has changed since"):
         run(config(output, *settings))
+
+
+def test_settings_come_from_a_file_and_the_command_line_wins(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file = tmp_path / "contest.yaml"
+    file.write_text(
+        "input: my, questions.csv\nmodels: [api:big@http://127.0.0.1:9/v1]\noutput: a\ngrpo: {}\n"
+        "build: {columns: {question: it's asked}}\ncompare: [primary=exec]\n"
+        "tune: {experiment: single_table_smollm2, sft: {learning_rate: 2e-4}}\n"
+    )
+    assert main([f"output={tmp_path}/b", f"config={file}", "--cfg", "job"]) == 0
+    steps = planned(ContestConfig(**yaml.safe_load(capsys.readouterr().out)))
+    assert (Path(steps.build.input).name, steps.build.columns.question) == ("my, questions.csv", "it's asked")
+    assert (steps.comparison.primary, steps.comparison.output) == ("exec", f"{tmp_path}/b/comparison")
+    assert load(TrainConfig, "train", steps.trainings[1].arguments).sft.learning_rate == 2e-4
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        (None, "cannot be read"),
+        ("models: [a", "is no YAML"),
+        ("- a", "`name: value` expected"),
+        ("models: [a]\noutput: b\ninptu: c", "inptu is not a setting"),
+    ],
+)
+def test_a_wrong_file_of_settings(
+    text: str | None, message: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    if text is not None:
+        (tmp_path / "contest.yaml").write_text(text)
+    assert main([f"config={tmp_path}/contest.yaml"]) == 2
+    assert message in capsys.readouterr().err

@@ -2,19 +2,25 @@
 
 import asyncio
 import json
+import threading
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from benchmarks.carriers import BenchmarkError
+from benchmarks.generation.policy import other_prompt
 from benchmarks.head_to_head.clauses import NO_SQL, different_clauses
 from benchmarks.head_to_head.judge import Verdicts
 from benchmarks.head_to_head.run import measure
-from conf.errors import ConfigError
+from benchmarks.questions import load_jsonl
+from conf.errors import ConfigError, QuorumError
 from conf.load import load
+from conf.schema.benchmark import JsonlQuestions
 from conf.schema.endpoint import EndpointConfig, JudgeSettings
 from conf.schema.head_to_head import HeadToHeadConfig
+from conf.schema.rollout import PromptConfig
+from measure import scripted_model
 from records.statistics.intervals import clustered_difference, clustered_share, difference_interval, share_interval
 from rewards.hosted.client import OpenAIEndpoint
 from rewards.hosted.judge import Case
@@ -195,3 +201,87 @@ def test_questions_about_one_table_count_less_than_independent_ones() -> None:
     mean, low, high = clustered_difference(alike, names)
     assert mean == 0.5
     assert high - low > 2.5 * (difference_interval(alike).high - difference_interval(alike).low)
+
+
+def test_the_page_shows_counterexamples_and_the_mistakes_of_a_related_judge(
+    questions: Path, tmp_path: Path, serve: Serve
+) -> None:
+    lucky = "SELECT name FROM dog WHERE age BETWEEN 2 AND 20"
+    (tmp_path / "lucky.txt").write_text("\n".join([lucky, "SELECT FROM", *RIGHT[2:]]))
+    both = serve(lambda number, body: (judge if body["model"] == "wise" else model)(number, body))
+    found = run(
+        questions,
+        *(f"models=[{tmp_path / 'lucky.txt'},api:big@{both.url}]", f"judge=api:wise@{both.url}"),
+        *("hosted.requests_per_minute=60000", "judging.requests_per_minute=60000", "judging.same_provider=allow"),
+        *("judging.prompt_usd=1000", "prices_date=2026-11-30"),
+    )
+    page = (tmp_path / "out" / "report.html").read_text()
+    assert found["warnings"] == [f"The judge has the provider or the family of api:big@{both.url}."]
+    assert found["warnings"][0] in page
+    assert "Counterexamples (1 shown)" in page
+    assert "Right on the given rows, but not on these." in page
+    assert "the ages" in page.partition("Right for the judge, wrong by the results (1 shown)")[2]
+    assert "Wrong for the judge" not in page
+    assert "<td>91.7 %</td><td>91.7 %</td>" in page  # 11 of 12 can be parsed, and run
+    assert "<td>400</td><td>40</td><td>0.4000</td>" in page.partition("prices of 2026-11-30")[2]
+
+
+def test_the_declared_alpha_decides(questions: Path, tmp_path: Path) -> None:
+    models = f"models=[{tmp_path / 'same.txt'},{tmp_path / 'half.txt'}]"
+    found = run(questions, models, "alpha=0.01")
+    assert found["pairs"][0]["p"] == pytest.approx(2 / 2**6)
+    assert found["conclusion"].startswith("no difference shown")
+    with pytest.raises(BenchmarkError, match="holds another comparison"):
+        run(questions, models)
+
+
+def test_a_pilot_says_how_many_questions_are_needed(
+    questions: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    questions.write_text(questions.read_text().splitlines(keepends=True)[0] * 60)
+    (tmp_path / "a.txt").write_text("\n".join(RIGHT[:1] * 60))
+    (tmp_path / "b.txt").write_text("\n".join(RIGHT[:1] * 40 + ["no"] * 20))
+    given = [f"data.questions={questions}", f"output={tmp_path}/out", f"models=[{tmp_path}/a.txt,{tmp_path}/b.txt]"]
+    assert measure(load(HeadToHeadConfig, "head_to_head", [*given, "plan=true"])) == 0
+    assert capsys.readouterr().out.split()[-4:] == ["20", "%", "626", "60"]
+    assert [file.name for file in (tmp_path / "out").iterdir()] == ["pilot"]
+
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [("folder:runs/absent", "no such folder"), ("hub:a/b/c", "a name on the hub"), ("/absent/run", "no such folder")],
+)
+def test_a_missing_model_shows_before_another_is_paid(name: str, message: str, questions: Path, serve: Serve) -> None:
+    hosted = serve(model)
+    with pytest.raises(QuorumError, match=message):
+        run(questions, f"models=[api:big@{hosted.url},{name}]")
+    assert not hosted.bodies
+    assert not (questions.parent / "out" / "declared.json").exists()
+
+
+def test_a_key_goes_to_one_provider(questions: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("OPENAI_API_KEY", "sk-of-the-first")
+    first, second = "api:big@https://one.example/v1", "api:wise@https://two.example/v1"
+    with pytest.raises(BenchmarkError, match="sent to one.example and two.example: give the judge its own"):
+        run(questions, f"models=[{first},a]", f"judge={second}")
+    with pytest.raises(BenchmarkError, match="sent to one.example and two.example: let one answer"):
+        run(questions, f"models=[{first},{second}]")
+
+
+def test_the_scripted_model_makes_its_share_of_mistakes(questions: Path, tmp_path: Path) -> None:
+    tasks = [one.task for one in load_jsonl(JsonlQuestions(questions=str(questions)), None).questions]
+    with scripted_model.server(scripted_model.answers(tasks, 0.25), 0) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        name = f"api:scripted@http://127.0.0.1:{server.server_port}/v1"
+        found = run(
+            questions, f"models=[{name},{tmp_path}/same.txt]", "hosted.requests_per_minute=60000", "primary=string"
+        )
+        server.shutdown()
+    assert found["models"][name]["mean"] == 0.75
+
+
+def test_a_benchmark_names_the_prompt_that_a_run_was_trained_with(tmp_path: Path) -> None:
+    assert other_prompt(str(tmp_path), PromptConfig()) == ""
+    (tmp_path / "checkpoints").mkdir()
+    (tmp_path / "config.yaml").write_text("prompt: {schema_format: spaced, thinking: false, max_tokens: 700}")
+    assert other_prompt(str(tmp_path), PromptConfig()) == "prompt.schema_format=spaced prompt.thinking=false"

@@ -1,0 +1,63 @@
+"""Reads config=FILE: the settings of a command line, written as YAML."""
+
+import json
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import yaml
+from omegaconf import OmegaConf
+from omegaconf.errors import OmegaConfBaseException
+
+from conf.errors import ConfigError
+from conf.load import quoted
+
+NAME = "config="
+
+
+def expanded(arguments: Sequence[str], *, lists: Collection[str]) -> list[str]:
+    """The arguments with the settings of each config=FILE before them, so that the command line wins.
+
+    `lists` are settings that hold the settings of another command. A file may write them as sections. Raises
+    ConfigError.
+    """
+    found: list[str] = []
+    for file in (one.removeprefix(NAME) for one in arguments if one.startswith(NAME)):
+        values = _read(file)
+        values |= {name: [*settings(values[name])] for name in lists if isinstance(values.get(name), dict)}
+        found += settings(values)
+    return [*found, *(one for one in arguments if not one.startswith(NAME))]
+
+
+def settings(values: Mapping[str, Any], prefix: str = "") -> Iterator[str]:
+    """Nested values as a command line has them.
+
+    >>> list(settings({"sft": {"steps": 3, "epochs": None}, "models": ["a", "b,c"]}))
+    ['sft.steps=3', 'sft.epochs=null', "models=[a,'b,c']"]
+    """
+    for name, value in values.items():
+        if isinstance(value, dict) and value:
+            yield from settings(value, f"{prefix}{name}.")
+        else:
+            yield f"{prefix}{name}={_written(value)}"
+
+
+def _written(value: Any) -> str:
+    if isinstance(value, list):
+        return f"[{','.join(map(_written, value))}]"
+    if isinstance(value, dict):
+        return "{" + ",".join(f"{name}:{_written(one)}" for name, one in value.items()) + "}"
+    return quoted(value) if isinstance(value, str) else json.dumps(value)
+
+
+def _read(file: str) -> dict[str, Any]:
+    try:
+        # OmegaConf reads 2e-4 as a number and a date as text, as the command line does.
+        values = OmegaConf.to_container(OmegaConf.load(Path(file).expanduser()), resolve=True)
+    except OSError as error:
+        raise ConfigError(f"{NAME}{file} cannot be read: {error.strerror or error}") from error
+    except (yaml.YAMLError, OmegaConfBaseException, UnicodeDecodeError) as error:
+        raise ConfigError(f"{NAME}{file} is no YAML that can be read: {' '.join(str(error).split())}") from error
+    if not isinstance(values, dict) or not values:
+        raise ConfigError(f"{NAME}{file}: lines of the form `name: value` expected")
+    return {str(name): value for name, value in values.items()}
