@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from statistics import fmean, pstdev
 
-from records.metrics_keys import ERROR_KINDS, PASS_AT, RESPONSES
+from records.metrics_keys import ERROR_KINDS, MISTAKES, PASS_AT, RESPONSES
 from rewards.carriers import Outcome, RewardResult
 from rewards.components.list import COMPONENTS
 from rollout.carriers import ScoredGroup
@@ -64,7 +64,7 @@ def reward_metrics(groups: Sequence[ScoredGroup]) -> dict[str, float]:
         for kind in ERROR_KINDS:
             metrics[f"reward/error/{kind}"] = fmean(r.error_kind == kind for r in scored)
     shares = {f"reward/response/{kind}": share for kind, share in response_shares(groups).items()}
-    return metrics | shares | _accuracy(groups) | _variance(groups)
+    return metrics | shares | _mistakes(groups) | _accuracy(groups) | _variance(groups)
 
 
 def response_shares(groups: Sequence[ScoredGroup]) -> dict[Outcome, float]:
@@ -74,6 +74,14 @@ def response_shares(groups: Sequence[ScoredGroup]) -> dict[Outcome, float]:
     episodes = [one for group in groups for one in group.group.trajectories if one.ended != "lost"]
     given = Counter(one.answer.outcome for one in episodes if one.ended == "answered")
     return {kind: given[kind] / len(episodes) for kind in RESPONSES} if episodes else {}
+
+
+def _mistakes(groups: Sequence[ScoredGroup]) -> dict[str, float]:
+    episodes = [one for group in groups for one in group.group.trajectories]
+    if all(len(one.turns) == 1 for one in episodes):
+        return {}
+    made = Counter[str | None](turn.mistake for one in episodes for turn in one.turns)
+    return {f"agent/mistake/{kind}": made[kind] / made.total() for kind in MISTAKES}
 
 
 def _accuracy(groups: Sequence[ScoredGroup]) -> dict[str, float]:

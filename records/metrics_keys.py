@@ -11,6 +11,7 @@ from typing import Literal, get_args
 from conf.schema.data import MixData
 from rewards.carriers import ErrorKind, Outcome
 from rewards.components.list import COMPONENTS
+from rollout.carriers import Mistake
 
 Reduction = Literal["mean", "sum", "max", "min", "last"]
 """How several values of one key in a step are combined. mean: weighted by the weight of each value."""
@@ -27,6 +28,15 @@ RESPONSES: Mapping[Outcome, str] = {
     "clarify": "a question back",
     "unanswerable": "that the database lacks the answer",
 }
+MISTAKES: tuple[str, ...] = get_args(Mistake)
+FLOORS = {
+    "sql": "always a wrong query",
+    "clarify": "always a question back",
+    "unanswerable": "always a refusal",
+    "question": "knows only the question",
+    "schema": "knows only the schema",
+}
+"""Policies that never look into the database (records/statistics/floors.py)."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -244,6 +254,7 @@ _ASYNC = _keys(
         ),
         ("resampled", "groups", "sum", "Groups drawn in place of others that teach nothing (algo.resample)."),
         ("worker_restarts", "count", "last", "Rollout workers replaced since the engines were last started."),
+        ("token_mismatches", "count", "last", "Of these, workers whose tokens differed from ours; 0 is expected."),
         ("reward_queue", "groups", "max", "Most groups that waited for a reward actor at once."),
         ("reward_queue_s", "s", "max", "Longest time that a group waited for a reward actor."),
         ("reward_restarts", "count", "last", "Reward actors replaced since the engines were last started."),
@@ -334,12 +345,24 @@ _DATA = _keys(
     ],
 )
 
+_AGENT = _keys(
+    "agent",
+    [
+        *(
+            (f"floor/{name}", "reward", "mean", f'Outcome reward of the policy "{what}".')
+            for name, what in FLOORS.items()
+        ),
+        *((f"mistake/{kind}", "share", "mean", f"Turns with the mistake `{kind}`.") for kind in MISTAKES),
+    ],
+)
+
 GROUPS: Mapping[str, tuple[MetricKey, ...]] = MappingProxyType(
     {
         "sft": tuple(_SFT),
         "policy": tuple(_POLICY),
         "mismatch": tuple(_MISMATCH),
         "reward": tuple(_REWARD),
+        "agent": tuple(_AGENT),
         "length": tuple(_LENGTH),
         "async": tuple(_ASYNC),
         "perf": tuple(_PERF),

@@ -3,10 +3,17 @@
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Literal, Self
 
 from rewards.carriers import Answer, RewardResult, SqlTask
 from rollout.errors import LogprobsDamaged
+
+Mistake = Literal[
+    "no_call", "bad_json", "unknown_tool", "bad_arguments", "trailing_text", "several_calls", "repeated_call",
+    "unknown_table", "failed_query",
+]  # fmt: skip
+"""What an agent can do wrong in one turn."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -83,6 +90,11 @@ class Turn:
     """The observation as text."""
     wasted: float = 0.0
     """The share of the turn that brought nothing, in [0, 1], as the environment knows it. 0 for the last turn."""
+    mistake: Mistake | None = None
+    """What the environment found wrong with the turn."""
+    context_ids: tuple[int, ...] | None = None
+    """All tokens that the engine read before this turn, the prompt included, if the history was rewritten for it. None:
+    the turn continues the tokens of the turn before."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -106,6 +118,12 @@ class Trajectory:
     def text(self) -> str:
         """Everything after the prompt: what the policy said, and what it observed."""
         return "\n".join(part for turn in self.turns for part in (turn.completion.text, turn.observation) if part)
+
+    @property
+    def branches(self) -> list[slice]:
+        """The runs of turns in which tokens were only appended. There is one, unless the history was rewritten."""
+        starts = [place for place, turn in enumerate(self.turns) if place == 0 or turn.context_ids is not None]
+        return [slice(start, end) for start, end in pairwise([*starts, len(self.turns)])]
 
     @property
     def wasted_turns(self) -> float:

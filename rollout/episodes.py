@@ -6,8 +6,9 @@ tokens and the tokens of the observations, in this order. The text of an observa
 control tokens in it are text, and the model's own chat template surrounds it. A turn that reaches its token budget ends
 the episode, because nothing may follow an unfinished turn. The first turn of the whole group is one request.
 
-Not guaranteed: the same tokens as from rendering the whole conversation. A template may drop the thoughts of earlier
-turns, and text may be tokenised differently where two pieces meet.
+With `MultiTurn.thoughts`, later turns do not see the thoughts of earlier ones, and each records the context that it
+had. Not guaranteed: the same tokens as from rendering the whole conversation. Text may be tokenised differently where
+two pieces meet.
 
 Who waits for whom: `group` waits for all its episodes. An episode waits only for the pool and for its own environment.
 The pool has its own time limits, and `MultiTurn.call_timeout_s` limits an environment.
@@ -25,6 +26,7 @@ from rollout.carriers import Completion, Group, Prompt, Trajectory, Turn
 from rollout.environments.protocol import Environment, EpisodeLost, Observation, Text
 from rollout.prompt.chat import ChatTokenizer, rendered
 from rollout.prompt.messages import TemplateUnfit
+from rollout.prompt.thoughts import Thoughts
 from rollout.prompt.tokens import TextEncoder
 
 T = TypeVar("T")
@@ -109,6 +111,8 @@ class MultiTurn:
     """Most turns in one episode."""
     call_timeout_s: float
     """Longest wait for one reply of an environment, seconds. After that it counts as lost."""
+    thoughts: Thoughts | None = None
+    """Removes the thoughts of earlier turns (environment.history=branch). None: they stay."""
 
 
 class Episodes:
@@ -150,6 +154,8 @@ class _Episode:
         self._sampler, self._multi_turn, self._prompt, self._id = sampler, multi_turn, prompt, id
         self._sampling = sampling
         self._turns: list[Turn] = []
+        self._context = prompt.token_ids
+        """What the engine read before the last turn."""
 
     async def play(self, first: Completion) -> Trajectory:
         """Continues from the first completion to the end."""
@@ -177,23 +183,27 @@ class _Episode:
         found = await self._within_limit(environment.step(Text(text=self._prompt.opened + completion.text)))
         if isinstance(found, Answer):
             return self._ended("answered", found)
+        self._turns[-1] = replace(self._turns[-1], mistake=found.mistake)
         if len(self._turns) == self._multi_turn.turns:
             return self._ended("turns", _NO_ANSWER)
         observed = self._multi_turn.encoder.encode(found, after=completion.token_ids)
-        context = self._following + observed
-        left = self._sampling.max_tokens - len(context)
+        left = self._sampling.max_tokens - self._used - len(observed)
         if left < 1:
             return self._ended("length", _NO_ANSWER)
-        self._turns[-1] = Turn(
-            completion=completion, observation_ids=observed, observation=found.content, wasted=found.wasted
+        self._turns[-1] = replace(
+            self._turns[-1], observation_ids=observed, observation=found.content, wasted=found.wasted
         )
+        kept = whole = self._context + completion.token_ids
+        if (thoughts := self._multi_turn.thoughts) is not None:
+            kept = thoughts.removed(self._context, completion.token_ids, opened=bool(self._prompt.opened))
+        self._context = kept + observed
         [completion] = await self._sampler.sample(
-            self._prompt.token_ids + context,
+            self._context,
             id=f"{self._id}.{len(self._turns)}",
             n=1,
             sampling=self._sampling.model_copy(update={"max_tokens": left}),
         )
-        self._turns.append(Turn(completion=completion))
+        self._turns.append(Turn(completion=completion, context_ids=None if kept == whole else self._context))
         return None
 
     async def _within_limit(self, call: Awaitable[T]) -> T:
@@ -206,15 +216,15 @@ class _Episode:
             raise EpisodeLost(f"the environment did not answer within {limit:g} s") from error
 
     @property
-    def _following(self) -> tuple[int, ...]:
-        """All tokens after the prompt, sampled and observed, unchanged."""
-        return tuple(token for turn in self._turns for token in (*turn.completion.token_ids, *turn.observation_ids))
+    def _used(self) -> int:
+        """Number of tokens that were sampled and observed, removed thoughts included."""
+        return sum(len(turn.completion.token_ids) + len(turn.observation_ids) for turn in self._turns)
 
     def _ended(
         self, ended: Literal["answered", "length", "turns", "lost"], answer: Answer | None = None, error: str = ""
     ) -> Trajectory:
         answer = answer or Answer(text=self._prompt.opened + self._turns[-1].completion.text)
-        share = len(self._following) / self._sampling.max_tokens
+        share = self._used / self._sampling.max_tokens
         return Trajectory(
             turns=tuple(self._turns),
             ended=ended,

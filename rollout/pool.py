@@ -13,18 +13,21 @@ silence, and their sum for a group that no worker can take. Call every method fr
 import asyncio
 import dataclasses
 from collections import deque
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Mapping, Sequence
 
 from conf.events import report
 from conf.schema.rollout import RolloutConfig, SamplingConfig
+from rewards.sql.results import BoundedCache
 from rollout.carriers import Completion
-from rollout.errors import PoolExhausted, RolloutError, WeightUpdateFailed
+from rollout.errors import PoolExhausted, RolloutError, TokensDiffer, WeightUpdateFailed
 from rollout.port import GenerationRequest, PortFactory, State, check_length
 from rollout.replica import PendingGroup, Replica
 from rollout.weights.handle import Incarnation, NcclHandle, SyncReport, WeightHandle
 
 _ATTEMPTS = 3
 """A caller gets an error when its group was lost with this many workers."""
+_REMEMBERED = 65_536
+"""Groups whose worker is remembered for their later turns."""
 
 
 class RolloutPool:
@@ -58,6 +61,9 @@ class RolloutPool:
         self._replicas = [Replica(index, factory, config, self) for index, factory in enumerate(factories)]
         self._waiting: deque[PendingGroup] = deque()
         self._ids: set[str] = set()
+        self._cached_on: BoundedCache[str, Replica] = BoundedCache(_REMEMBERED)
+        self.token_mismatches = 0
+        """Number of workers that were lost because of TokensDiffer."""
         self._dispatching = False
         self._changed = asyncio.Event()
         self._publishing = asyncio.Lock()
@@ -110,7 +116,7 @@ class RolloutPool:
         """Sample `n` completions of a prompt in one request.
 
         Args:
-            id: unique among the requests in flight.
+            id: unique among the requests in flight. One of the form "GROUP/..." continues the prompt of GROUP.
 
         Raises:
             PromptTooLongForEngine: the prompt leaves no room for sampling.max_tokens.
@@ -180,6 +186,7 @@ class RolloutPool:
 
     def replica_lost(self, replica: Replica, groups: Sequence[PendingGroup], error: RolloutError) -> None:
         self._last_error = error
+        self.token_mismatches += isinstance(error, TokensDiffer)
         left = self._config.max_restarts - replica.health.restarts
         why = f"{error} ({len(groups)} groups to sample again, {left} restarts left)"
         report("rollout_worker_lost", f"rollout worker {replica.index}", why)
@@ -220,7 +227,7 @@ class RolloutPool:
             asyncio.get_running_loop().call_soon(self._dispatch)
 
     def _dispatch(self) -> None:
-        """Gives every waiting group to the ready worker with the fewest outstanding completions."""
+        """Gives every waiting group to a ready worker."""
         self._dispatching = False
         load = {replica: replica.outstanding for replica in self._replicas if replica.health.state is State.READY}
         shares: dict[Replica, list[PendingGroup]] = {replica: [] for replica in load}
@@ -230,12 +237,24 @@ class RolloutPool:
                 continue
             if group.expiry is not None:
                 group.expiry.cancel()
-            replica = min(load, key=lambda each: (load[each], each.index))
+            replica = self._choose(group.request.id, load)
             load[replica] += group.request.n
             shares[replica].append(group)
         for replica, groups in shares.items():
             if groups:
                 replica.assign(groups)
+
+    def _choose(self, id: str, load: Mapping[Replica, int]) -> Replica:
+        """The worker with the fewest outstanding completions. A later turn goes to the worker that has its beginning in
+        the prefix cache, unless it would have to queue there and not elsewhere.
+        """
+        group, continues, _ = id.partition("/")
+        least = min(load, key=lambda each: (load[each], each.index))
+        cached = self._cached_on.get(group) if continues else None
+        if cached is not None and cached in load:
+            return least if load[least] < self._config.engine.max_num_seqs <= load[cached] else cached
+        self._cached_on.put(group, least)
+        return least
 
     def _forget(self, group: PendingGroup) -> None:
         """Removes a group whose caller has its result, got an error, or was cancelled."""

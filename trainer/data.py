@@ -13,6 +13,7 @@ from conf.schema.reward import RewardConfig
 from conf.schema.root import TrainConfig
 from conf.schema.stages import EvaluationConfig
 from records.checkpoint import Checkpoint, damaged
+from records.statistics.floors import Floors, floors
 from rewards.carriers import SqlTask
 from rewards.combine import RIGHT
 from rewards.sql.dialect import dialect_of
@@ -49,6 +50,8 @@ class PreparedData:
     """Makes further prompts for the same policy."""
     cut: Mapping[str, tuple[CutPrompt, ...]] = field(default_factory=dict)
     """Prompts that lack columns of their schema, for "training" and "held-out" tasks."""
+    floors: Floors | None = None
+    """What agents earn on the training tasks without looking. None if every task needs a query."""
 
     def cut_sentences(self, limit: int, file: Path) -> Iterator[str]:
         """One sentence for each split about the columns that prompt.max_tokens=`limit` leaves out. `file` lists them
@@ -116,10 +119,12 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
     dropped = (*tasks.dropped, *too_long, *heldout_too_long)
     remaining = _remaining(train, len(tasks.train), dropped)
     check_heldout(config.evaluation, heldout)
+    trained = [prompt.task for prompt in remaining]
     return PreparedData(
+        floors=None if all(task.needs_query for task in trained) else floors(trained),
         stream=build_stream(
             config.algo.sampler,
-            [prompt.task for prompt in remaining],
+            trained,
             seed=config.seed,
             group_size=config.rollout.group_size,
             weights=mix_weights(config.data),

@@ -18,6 +18,7 @@ from rollout.cluster import check_answers
 from rollout.errors import EngineStartFailed
 from rollout.preflight import check_context, check_memory, check_model_folder, stop_tokens
 from rollout.prompt import PromptRenderer
+from rollout.prompt.thoughts import Thoughts, drops_thoughts
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
@@ -114,6 +115,14 @@ def _check_folder(config: TrainConfig, folder: Path) -> None:
     renderer.check()
     if renderer.remark:
         logger.info(renderer.remark)
+    if config.environment.type != "none" and config.prompt.thinking:
+        if config.environment.history == "branch":
+            Thoughts(tokenizer)  # refuses a tokenizer without tokens for the tags
+        elif drops_thoughts(tokenizer):
+            logger.warning(
+                "the chat template leaves out the thoughts of earlier turns, and training keeps them: "
+                "environment.history=branch trains the policy as a chat server will prompt it"
+            )
     shape = check_model_folder(folder, weights=not config.sft.enabled)  # the SFT stage reads them next
     length = config.prompt.max_tokens + config.rollout.sampling.max_tokens
     check_context(folder, shape, config.rollout.engine.max_model_len or length)

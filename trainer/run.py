@@ -259,6 +259,8 @@ class _Session:
             data = rendered(self._config, tasks, policy)
         self._record.leave_out(data.dropped[len(tasks.dropped) :])
         self._record.say_what_is_cut(data)
+        if data.floors is not None:
+            logger.info(data.floors.sentence)
         return data
 
     def _check_resumed(self, identity: Identity, data: PreparedData) -> None:

@@ -198,6 +198,8 @@ class Training:
 
     def _record(self, outcome: StepOutcome, step_s: float) -> None:
         metrics = outcome_metrics(outcome)
+        if self.data.floors is not None:
+            metrics |= self.data.floors.metrics([one.group.prompt.task for one in outcome.groups])
         completions = metrics["perf/completions"]
         consumed = self.buffer.consumed
         self._emit(
@@ -208,6 +210,7 @@ class Training:
                 "perf/step_s": step_s,
                 "perf/completions_per_s": completions / step_s,
                 "async/worker_restarts": float(self.services.pool.restarts),
+                "async/token_mismatches": float(self.services.pool.token_mismatches),
                 "data/position": float(consumed),
                 "data/epoch": consumed / len(self.data.stream),
             },

@@ -96,11 +96,33 @@ def summary(questions: Sequence[Question], floors: Floors) -> dict[str, Any]:
             for name, right in _right(difficulties).items()
         },
         "twins": twin_share(scored),
+        "decisions": decisions(scored),
         "responses": _responses(scored),
         "reliability": {str(c): reliability(scored, c) for c in (*PENALTIES, len(scored))} if scored else {},
         "attempts": {name: attempts(own) for name, own in rows.items() if own},
         "behaviour": _behaviour([one.main for one in scored]),
     }
+
+
+def decisions(questions: Sequence[Question]) -> dict[str, float | None]:
+    """How well the kind of response is chosen. Each is a share, and None without questions that it is about.
+
+    `overall_strict`: the published rule with queries that have exactly the gold's result. `non_sql`: the right kind,
+    where it is no query. `macro_f1`: the mean F1 of the kinds that were needed or given. `false_ask`, `false_abstain`:
+    a question back, or a refusal, where a query is right.
+    """
+    answerable = [one.main.response for one in questions if one.kind == "sql"]
+    hits = Counter(one.kind for one in questions if one.main.response == one.kind)
+    named = Counter(name for one in questions for name in (one.kind, one.main.response))
+    values: dict[str, Sequence[float]] = {
+        "overall_strict": [bool(one.main.right) if one.kind == "sql" else one.published for one in questions],
+        "non_sql": [one.published for one in questions if one.kind != "sql"],
+        "macro_f1": [2 * hits[kind] / named[kind] for kind in KINDS if named[kind]],
+        "false_ask": [given == "clarify" for given in answerable],
+        "false_abstain": [given == "unanswerable" for given in answerable],
+        "no_response": [one.main.response == NONE for one in questions],
+    }
+    return {name: fmean(own) if own else None for name, own in values.items()}
 
 
 def twin_share(questions: Sequence[Question]) -> float | None:

@@ -10,6 +10,14 @@ from rewards.carriers import Expected
 
 MOST_SHOWN = 200
 """Most episodes on the page. Wrong ones come first."""
+DECISIONS = {
+    "overall_strict": "published rule, with exact results",
+    "non_sql": "right kind where no query is right",
+    "macro_f1": "mean F1 of the three kinds",
+    "false_ask": "asks back where a query is right",
+    "false_abstain": "declines where a query is right",
+    "no_response": "gives no response",
+}
 HABITS = {
     "turns": "turns",
     "tokens": "tokens",
@@ -46,6 +54,7 @@ def page(found: Mapping[str, Any], questions: Sequence[Question], records: Seque
             ),
             *_difficulties(found["difficulties"]),
             ("Responses", ["right response", *KINDS, NONE], responses),
+            ("Decisions", ["", ""], [[DECISIONS[name], share(one)] for name, one in found["decisions"].items()]),
             (
                 "Agents that never look, by the published rule",
                 ["policy", "right"],

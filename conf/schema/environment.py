@@ -4,7 +4,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field, PositiveFloat, PositiveInt
 
-from conf.schema.base import Section
+from conf.schema.base import Needs, Section
 
 
 class PlainAnswer(Section):
@@ -18,6 +18,9 @@ class Episode(Section):
 
     turns: PositiveInt = 6
     """Most turns in one episode. The last one must give the final answer."""
+    history: Annotated[Literal["append", "branch"], Needs("prompt.thinking=true", off="append")] = "append"
+    """What a turn sees of the earlier ones. append: everything. branch: not their thoughts, as with chat templates that
+    leave them out. An episode is then trained as several rows, each with the context that its turns had."""
     executors: PositiveInt = 2
     """Processes that run the policy's queries during episodes."""
     call_timeout_s: PositiveFloat = 120.0

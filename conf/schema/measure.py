@@ -291,7 +291,7 @@ class DataSizesConfig(Section):
 
 
 Measure = Literal[
-    "throughput", "engines", "agents", "votes", "counterexamples", "memory", "reference", "soak", "gaming"
+    "throughput", "engines", "agents", "votes", "counterexamples", "memory", "reference", "soak", "gaming", "skyrl"
 ]
 
 
@@ -309,7 +309,7 @@ class RewardBenchmarkConfig(Section):
     results, and to group those of one vote. counterexamples: how fast databases are found on which two queries differ,
     and how many differences are missed. memory: the speed of the memory component alone. reference: the speed of
     scoring completions one by one, as the published implementation does. soak: memory use over many completions.
-    gaming: the reward of answers that cheat."""
+    gaming: the reward of answers that cheat. skyrl: the agent's environment beside that of the package skyrl-gym."""
     executors: PositiveInt = 2
     """Processes that run SQL."""
     repeats: Annotated[PositiveInt, Needs(".measures=throughput", ".measures=engines", ".measures=votes")] = 3

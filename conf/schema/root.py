@@ -24,6 +24,8 @@ from conf.schema.stages import (
     SftConfig,
 )
 
+TOKEN_LOSSES = ("dapo", "dr_grpo", "bnpo", "cispo")
+"""The losses that weigh all tokens alike, however they are divided into rows."""
 ORACLE = "oracle"
 """A word in the names of runs that know a part of the answers."""
 
@@ -126,6 +128,22 @@ class TrainConfig(Section):
             raise ValueError(
                 "learner.packing=shared_prefix needs learner.dtype=bfloat16 on a GPU, where its attention has no "
                 "float32: choose one of learner.dtype=bfloat16 and learner.packing=padded"
+            )
+        return self
+
+    @model_validator(mode="after")
+    def _branches_can_be_trained(self) -> "TrainConfig":
+        if isinstance(self.environment, PlainAnswer) or self.environment.history == "append":
+            return self
+        if self.algo.loss.type not in TOKEN_LOSSES or self.algo.importance.mode.startswith("sequence"):
+            raise ValueError(
+                "environment.history=branch divides an episode into rows, so nothing may be computed by sequence: "
+                f"choose algo.loss.type={'|'.join(TOKEN_LOSSES)}, and an algo.importance.mode by token"
+            )
+        if self.sft.enabled:
+            raise ValueError(
+                "environment.history=branch has no effect on SFT, whose scripts have no thoughts: run `quorum sft` "
+                "without it, and go on with model=pretrained model.path=RUN sft=none"
             )
         return self
 

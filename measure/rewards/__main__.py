@@ -22,7 +22,7 @@ from conf.cli import run_entrypoint
 from conf.output import refuse_existing, replace_text
 from conf.schema.data import Denotation
 from conf.schema.measure import Measure, RewardBenchmarkConfig
-from measure.rewards import agents, counterexamples, engines, gaming, reference, soak, throughput, votes
+from measure.rewards import agents, counterexamples, engines, gaming, reference, skyrl, soak, throughput, votes
 
 Figures = dict[str, float]
 
@@ -41,6 +41,7 @@ MEASURES: dict[Measure, dict[str, Callable[[RewardBenchmarkConfig], Figures]]] =
         "duckdb agent": lambda config: agents.measure(config, "duckdb"),
         "postgres agent": lambda config: agents.measure(config, "postgres"),
     },
+    "skyrl": {"skyrl": skyrl.measure},
     "votes": {name: partial(votes.measure, denotation=name) for name in get_args(Denotation)},
     "counterexamples": {
         "sqlite pairs": lambda config: counterexamples.measure(config, "sqlite"),
@@ -66,6 +67,8 @@ def run(config: RewardBenchmarkConfig) -> int:
         raise BenchmarkError(f"output={config.output}: a file in a folder that exists expected")
     if config.output is not None:
         refuse_existing("output", Path(config.output))
+    if "skyrl" in config.measures:
+        skyrl.check_installed()
     found: dict[str, Figures | str] = {"machine": f"{platform.machine()}, {os.cpu_count()} CPUs"}
     for measure in config.measures:
         for name, take in MEASURES[measure].items():

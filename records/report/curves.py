@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from records.metrics_keys import ERROR_KINDS, KEYS, RESPONSES, SOURCES, STAGES
+from records.metrics_keys import ERROR_KINDS, FLOORS, KEYS, MISTAKES, RESPONSES, SOURCES, STAGES
 from records.report.chart import Chart, Drawn, Series, draw
 from rewards.components.list import COMPONENTS
 
@@ -84,6 +84,20 @@ _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
                 title="Responses of an agent",
                 note="Share of episodes",
                 keys=tuple((f"reward/response/{name}", what) for name, what in RESPONSES.items()),
+                kind="stack",
+            ),
+            MetricChart(
+                title="An agent and its floor",
+                note="Outcome reward, beside that of policies that never look",
+                keys=(
+                    ("reward/outcome/mean", "the agent"),
+                    *((f"agent/floor/{name}", what) for name, what in FLOORS.items()),
+                ),
+            ),
+            MetricChart(
+                title="Mistakes of an agent",
+                note="Share of turns",
+                keys=tuple((f"agent/mistake/{kind}", kind.replace("_", " ")) for kind in MISTAKES),
                 kind="stack",
             ),
             MetricChart(

@@ -6,10 +6,11 @@ alone, and from the names of the database's tables and columns alone. These two 
 whenever they guess the right kind of response, so their values are upper limits. None of the five writes a right query.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from statistics import fmean
 
+from records.metrics_keys import FLOORS, RESPONSES
 from records.statistics.text_classifier import Guesses, guessed
 from rewards.carriers import Answer, Expected, Outcome, SqlTask
 from rewards.components.component import Facts
@@ -17,11 +18,6 @@ from rewards.components.outcome import response_value
 from rewards.sql.completion import Extraction
 from rewards.sql.dialect import dialect_of
 
-CONSTANT: dict[str, Outcome] = {
-    "always a wrong query": "sql",
-    "always a question back": "clarify",
-    "always a refusal": "unanswerable",
-}
 NOTHING = Extraction(sql=None, reasoning="", well_formed=True)
 
 
@@ -32,8 +28,10 @@ class Floor:
     policy: str
     accuracy: float
     """By the published rule: of a question back or a refusal only the kind counts."""
+    rewards: Mapping[str, float]
+    """The value of `reward.outcome` by task id."""
     reward: float
-    """The mean value of `reward.outcome`."""
+    """Their mean."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -49,6 +47,17 @@ class Floors:
         """The policy with the highest accuracy."""
         return max(self.policies, key=lambda one: one.accuracy)
 
+    @property
+    def sentence(self) -> str:
+        """The rewards of all policies."""
+        rewards = ", ".join(f"{one.policy} {one.reward:.2f}" for one in self.policies)
+        return f"reward without looking into the database: {rewards}"
+
+    def metrics(self, tasks: Sequence[SqlTask]) -> dict[str, float]:
+        """The mean reward of each policy on some of the tasks, such as those of a step, by metric key."""
+        keys = {policy: f"agent/floor/{name}" for name, policy in FLOORS.items()}
+        return {keys[one.policy]: fmean(one.rewards[task.id] for task in tasks) for one in self.policies if tasks}
+
 
 def floors(tasks: Sequence[SqlTask]) -> Floors:
     """The floors of some tasks. Reads their schemas. Raises DatabaseUnreadable, and ValueError without tasks."""
@@ -57,8 +66,8 @@ def floors(tasks: Sequence[SqlTask]) -> Floors:
     names = {task.databases[0]: _names(task) for task in {task.databases[0]: task for task in tasks}.values()}
     by_question = guessed(questions, kinds, questions)
     by_schema = guessed([names[task.databases[0]] for task in tasks], kinds, questions)
-    constant = {name: [Answer(text="", outcome=kind)] * len(tasks) for name, kind in CONSTANT.items()}
-    guessing = {"knows only the question": by_question, "knows only the schema": by_schema}
+    constant = {FLOORS[kind]: [Answer(text="", outcome=kind)] * len(tasks) for kind in RESPONSES}
+    guessing = {FLOORS["question"]: by_question, FLOORS["schema"]: by_schema}
     informed = {name: _informed(expected, guesses) for name, guesses in guessing.items()}
     return Floors(
         policies=tuple(_floor(name, tasks, kinds, answers) for name, answers in (constant | informed).items()),
@@ -88,8 +97,10 @@ def _informed(expected: Sequence[Expected], guesses: Guesses) -> list[Answer]:
 
 def _floor(policy: str, tasks: Sequence[SqlTask], kinds: Sequence[Outcome], answers: Sequence[Answer]) -> Floor:
     pairs = list(zip(tasks, answers, strict=True))
+    values = [response_value(Facts(task=t, answer=a, extraction=NOTHING, level=0)) for t, a in pairs]
     return Floor(
         policy=policy,
         accuracy=fmean(kind == answer.outcome != "sql" for kind, answer in zip(kinds, answers, strict=True)),
-        reward=fmean(response_value(Facts(task=t, answer=a, extraction=NOTHING, level=0)) for t, a in pairs),
+        rewards={task.id: value for task, value in zip(tasks, values, strict=True)},
+        reward=fmean(values),
     )

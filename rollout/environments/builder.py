@@ -14,6 +14,7 @@ from rollout.environments.lookup import Lookup
 from rollout.environments.protocol import Environment
 from rollout.environments.sql_agent import agent_episodes
 from rollout.episodes import MultiTurn, ObservationEncoder
+from rollout.prompt.thoughts import Thoughts
 from rollout.prompt.tokenizer import load_tokenizer
 
 Make = Callable[[], Environment]
@@ -50,9 +51,11 @@ def open_multi_turn(
         if isinstance(config, PlainAnswer) or make is None:
             yield None
             return
+        tokenizer = load_tokenizer(policy)
         yield MultiTurn(
             environment=make,
-            encoder=ObservationEncoder(load_tokenizer(policy), thinking=thinking),
+            encoder=ObservationEncoder(tokenizer, thinking=thinking),
             turns=config.turns,
             call_timeout_s=config.call_timeout_s,
+            thoughts=Thoughts(tokenizer) if config.history == "branch" else None,
         )

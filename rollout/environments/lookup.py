@@ -26,6 +26,8 @@ CELL_CHARS = 100
 """Longest cell that is shown, characters."""
 KEPT = 20_000
 """Replies that are remembered."""
+NO_TABLE = "error: there is no table"
+"""Begins the lines about unknown tables, which end a description."""
 
 
 class Lookup:
@@ -61,7 +63,7 @@ class Lookup:
         for name in wanted:
             if name not in tables:
                 near = get_close_matches(name, tables, n=3) or list(tables)[:10]
-                parts.append(f"error: there is no table {name}, but {', '.join(near)}")
+                parts.append(f"{NO_TABLE} {name}, but {', '.join(near)}")
         return "\n".join(parts), [own[0].table for own in found]
 
     def _table(self, task: SqlTask, columns: Sequence[DescribedColumn]) -> Callable[[], Awaitable[str]]:

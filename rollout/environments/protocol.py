@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Literal, Protocol
 
 from rewards.carriers import Answer, SqlTask
+from rollout.carriers import Mistake
 from rollout.errors import RolloutError
 
 
@@ -35,6 +36,8 @@ class Observation:
     """A template that shows no tool messages gets a user's."""
     wasted: float = 0.0
     """The share of the turn before it that brought nothing, in [0, 1]. The policy does not see it (algo.credit)."""
+    mistake: Mistake | None = None
+    """What was wrong with that turn. It is counted in the metrics."""
 
 
 class Environment(Protocol):

@@ -9,8 +9,9 @@ from collections.abc import Callable
 from conf.schema.environment import SqlAgent
 from rewards.carriers import Answer, SqlTask
 from rewards.exploration import wasted_look
+from rollout.carriers import Mistake
 from rollout.environments.calls import Arguments, BadCall, read_call
-from rollout.environments.lookup import Lookup
+from rollout.environments.lookup import NO_TABLE, Lookup
 from rollout.environments.protocol import Observation, Text
 from rollout.environments.tools import TOOLS, ExecuteSql, FinalAnswer, GetTableSchema
 
@@ -32,35 +33,36 @@ class AgentEpisode:
         self._turn += 1
         call = read_call(action.text, TOOLS)
         if isinstance(call, BadCall):
-            return self._observation(f"error: {call.message}", wasted=1.0)
+            return self._observation(f"error: {call.message}", wasted=1.0, mistake=call.kind)
         if isinstance(call.arguments, FinalAnswer):
             return self._answer(action, call.arguments)
         key = f"{call.name} {call.arguments.model_dump_json()}"
         known = self._replies.get(key)
         if known is not None:
-            return self._observation(f"{known}\nYou have made this call before.", wasted=1.0)
-        reply, wasted = await self._reply(call.arguments)
+            return self._observation(f"{known}\nYou have made this call before.", wasted=1.0, mistake="repeated_call")
+        reply, wasted, mistake = await self._reply(call.arguments)
         self._replies[key] = reply
         more = f"\nOnly the first of {call.more + 1} calls was made." if call.more else ""
-        return self._observation(reply + more, wasted=wasted)
+        return self._observation(reply + more, wasted=wasted, mistake="several_calls" if more else mistake)
 
     async def close(self) -> None: ...
 
-    async def _reply(self, arguments: Arguments) -> tuple[str, float]:
-        """The text, and the wasted share of the turn (rewards/exploration.py)."""
+    async def _reply(self, arguments: Arguments) -> tuple[str, float, Mistake | None]:
+        """The text, the wasted share of the turn (rewards/exploration.py), and its mistake."""
         if isinstance(arguments, GetTableSchema):
             text, read = await self._lookup.describe(self._task, arguments.tables)
             new = [table for table in read if table not in self._read]
             self._read += new
-            return text, wasted_look(self._task, arguments.tables, new)
+            unknown = text.rpartition("\n")[2].startswith(NO_TABLE)
+            return text, wasted_look(self._task, arguments.tables, new), "unknown_table" if unknown else None
         assert isinstance(arguments, ExecuteSql)
         text = await self._lookup.execute(self._task, arguments.sql)
-        return text, float(text.startswith("error: "))
+        return (text, 1.0, "failed_query") if text.startswith("error: ") else (text, 0.0, None)
 
-    def _observation(self, text: str, *, wasted: float) -> Observation:
+    def _observation(self, text: str, *, wasted: float, mistake: Mistake | None) -> Observation:
         limit, left = self._config.chars, self._config.turns - self._turn
         cut = text if len(text) <= limit else f"{text[:limit]}\nThe rest is cut off."
-        return Observation(content=f"{cut}\nturns left: {left}", role="tool", wasted=wasted)
+        return Observation(content=f"{cut}\nturns left: {left}", role="tool", wasted=wasted, mistake=mistake)
 
     def _answer(self, action: Text, final: FinalAnswer) -> Answer:
         return Answer(

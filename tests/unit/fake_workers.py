@@ -47,6 +47,8 @@ class Fleet:
     """Groups that kill every worker that has them."""
     deadly_once: set[str] = field(default_factory=set)
     """Groups that kill the next worker that has them."""
+    death: type[RolloutError] = WorkerDied
+    """The error with which such a group ends its worker."""
     start_errors: list[RolloutError] = field(default_factory=list)
     deaf_incarnations: set[int] = field(default_factory=set)
     """Incarnations that never finish a group."""
@@ -95,7 +97,7 @@ class FakeWorker:
         if self._dead or held & (self._fleet.deadly | self._fleet.deadly_once):
             self._dead = True
             self._fleet.deadly_once -= held
-            raise WorkerDied(f"incarnation {self._incarnation} ended")
+            raise self._fleet.death(f"incarnation {self._incarnation} ended")
         groups: list[SampledGroup] = []
         if self._queue and not deaf:
             groups.append(sampled(self._queue.pop(0), self._version))
@@ -130,7 +132,7 @@ class FakeWorker:
 
 
 @asynccontextmanager
-async def started(fleet: Fleet, workers: int, **settings: float | str) -> AsyncIterator[RolloutPool]:
+async def started(fleet: Fleet, workers: int, **settings: object) -> AsyncIterator[RolloutPool]:
     """A pool of the fleet's workers, closed at the block's end; `settings`: of the rollout section."""
     config = RolloutConfig.model_validate({"start_timeout_s": 2.0, "group_timeout_s": 2.0} | settings)
     pool = RolloutPool(config, [fleet.factory] * workers, max_model_len=100)

@@ -66,6 +66,16 @@ def test_an_agent_that_always_declines_has_no_twin_right(tmp_path: Path) -> None
     assert [one.episodes[1].right for one in scored] == [False] * 3
     assert found["twins"] == 0.0
     assert found["responses"]["sql"] == {"sql": 1, "clarify": 0, "unanswerable": 1, "no response": 0}
+    assert found["decisions"] == pytest.approx(
+        {
+            "overall_strict": 2 / 3,
+            "non_sql": 1,
+            "macro_f1": 2 / 3,
+            "false_ask": 0,
+            "false_abstain": 0.5,
+            "no_response": 0,
+        }
+    )
     # Of two sampled episodes of a question the second never responds.
     assert found["attempts"]["unanswerable"] == {"1": {"any": 0.5, "all": 0.5}, "2": {"any": 1.0, "all": 0.0}}
     assert found["attempts"]["sql"]["2"] == {"any": 0.5, "all": 0.0}

@@ -68,3 +68,18 @@ def test_texts_known_by_heart_tell_nothing() -> None:
     labels = ["yes" if number // 4 % 2 else "no" for number in range(400)]
     assert guessed(texts, labels, texts).auc["yes"].mean == 0.5
     assert guessed(texts, labels, list(map(str, range(400)))).auc["yes"].mean > 0.9
+
+
+def test_the_floor_of_a_step_is_that_of_its_own_questions(databases: dict[str, str]) -> None:
+    tasks = [
+        task(
+            number,
+            f"What does dog {number // 2} cost?",
+            *((databases["whole"], None), (databases["lacking"], LACKS))[number % 2],
+        )
+        for number in range(20)
+    ]
+    found = floors(tasks)
+    assert "always a refusal 0.17" in found.sentence
+    assert found.metrics(tasks[:3])["agent/floor/unanswerable"] == pytest.approx(1 / 9)
+    assert found.metrics(tasks[1:2])["agent/floor/schema"] == 1

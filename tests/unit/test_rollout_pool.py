@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from conf.schema.rollout import SamplingConfig
-from rollout.errors import EngineStartFailed, PoolExhausted, PromptTooLongForEngine
+from rollout.errors import EngineStartFailed, PoolExhausted, PromptTooLongForEngine, TokensDiffer
 from tests.unit.fake_workers import Fleet, ask, started
 
 
@@ -62,5 +62,30 @@ def test_what_cannot_be_asked_is_refused_at_once() -> None:
             await first
         with pytest.raises(PoolExhausted):
             await asyncio.wait_for(ask(pool, "after"), 5)
+
+    asyncio.run(run())
+
+
+def test_later_turns_go_where_their_beginning_is_cached() -> None:
+    async def run() -> None:
+        fleet = Fleet()
+        async with started(fleet, 2, engine={"max_num_seqs": 3}) as pool:
+            await asyncio.gather(ask(pool, "a"), ask(pool, "b"))
+            await asyncio.gather(*(ask(pool, f"b/{episode}.1", 1) for episode in range(4)))
+            workers = {name: incarnation for incarnation, name, _ in fleet.begun}
+            # The fourth would have to queue, and the other worker is idle.
+            assert workers == {"a": 0, "b": 1, "b/0.1": 1, "b/1.1": 1, "b/2.1": 1, "b/3.1": 0}
+            fleet.deadly_once.add("b/0.2")
+            assert len((await ask(pool, "b/0.2", 1)).completions) == 1
+            assert (pool.restarts, pool.token_mismatches) == (1, 0)
+
+    asyncio.run(run())
+
+
+def test_a_worker_that_reads_other_tokens_is_counted() -> None:
+    async def run() -> None:
+        async with started(Fleet(deadly_once={"a"}, death=TokensDiffer), 1) as pool:
+            await ask(pool, "a")
+            assert pool.token_mismatches == 1
 
     asyncio.run(run())

@@ -210,3 +210,13 @@ def test_a_template_with_another_form_of_calls_is_refused() -> None:
     config = PromptConfig(template="agent", schema_format="names", thinking=False)
     with pytest.raises(TemplateUnfit, match="does not write tool calls as '<tool_call>"):
         PromptRenderer(config, tokenizer_of(OTHER)).check()
+
+
+def test_every_mistake_is_an_observation_with_a_kind(task: SqlTask, pool: ExecutorPool) -> None:
+    said = [
+        *("SELECT 1", QUERY, QUERY, written("execute_sql", {"sql": "SELECT tail FROM dog"})),
+        *(written("get_table_schema", {"tables": names}) for names in (["cat", "dog"], ["dog"])),
+        written("execute_sql", {"sql": "SELECT 2"}) * 2,
+    ]
+    kinds = ["no_call", None, "repeated_call", "failed_query", "unknown_table", None, "several_calls"]
+    assert [one.mistake for one in replies(task, pool, said, turns=9)] == kinds

@@ -9,10 +9,11 @@ penalty in the reward needs the reference policy's log-probabilities of all grou
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import takewhile
 from typing import Any, Literal
 
 from conf.schema.algo import AlgoConfig
-from rollout.carriers import ScoredGroup, Trajectory
+from rollout.carriers import Group, ScoredGroup, Turn
 from trainer.batch.advantage import (
     CREDITS,
     Rewards,
@@ -173,7 +174,7 @@ class Batcher:
         return drop_reason(group, rewards, explorations(group, rewards) if self.algo.credit == "dual" else ())
 
     def all_sequences(self, groups: Sequence[ScoredGroup]) -> list[TrainingSequence]:
-        """Every trajectory of every group, in order, as input for the reference policy."""
+        """Every branch of every trajectory, in order, as input for the reference policy."""
         nothing = [[0.0] * len(group.results) for group in groups]
         return training_sequences(groups, nothing, mask_truncated=False, version=0)
 
@@ -206,10 +207,12 @@ def training_sequences(
     All sampled tokens of a trajectory have its advantage, or that of their turn in `turns`. Masked are unscorable
     trajectories, those without a sampled token, and truncated ones if `mask_truncated` is set. A truncated one still
     counts for the baseline of its group and for the number of sequences that a loss divides by, as in TRL. `version` is
-    the policy version that is trained next.
+    the policy version that is trained next. A trajectory whose history was rewritten has a sequence for each of its
+    branches, and counts once.
     """
     sequences = []
     for index, (group, of_group) in enumerate(zip(groups, advantages, strict=True)):
+        prompt, shared = group.group.prompt.token_ids, _shared(group.group)
         members = zip(group.group.trajectories, group.results, of_group, strict=True)
         for place, (trajectory, result, advantage) in enumerate(members):
             if advantage is None:
@@ -217,29 +220,40 @@ def training_sequences(
             sampled = any(turn.completion.token_ids for turn in trajectory.turns)
             usable = result.status == "scored" and result.total is not None and sampled
             truncated = mask_truncated and trajectory.ended == "length"
-            sequences.append(
-                TrainingSequence(
-                    group_index=index,
-                    prompt_ids=group.group.prompt.token_ids,
-                    advantage=advantage,
-                    turn_advantages=turns[index][place] if turns else (),
-                    masked=truncated or not usable,
-                    counted=usable,
-                    **_tokens(trajectory, version),
+            for branch in trajectory.branches:
+                own = trajectory.turns[branch]
+                sequences.append(
+                    TrainingSequence(
+                        group_index=index,
+                        prompt_ids=prompt[:shared],
+                        advantage=advantage,
+                        turn_advantages=turns[index][place][branch] if turns else (),
+                        masked=truncated or not usable,
+                        counted=usable and branch.start == 0,
+                        **_tokens((own[0].context_ids or prompt)[shared:], own, version),
+                    )
                 )
-            )
     return sequences
 
 
-def _tokens(trajectory: Trajectory, version: int) -> dict[str, Any]:
-    """The fields completion_ids, turns, logprobs and lags of a TrainingSequence. The observation after the last turn is
-    left out, because no sampled token has seen it.
+def _shared(group: Group) -> int:
+    """Number of tokens of the prompt that every turn has read. A removed thought takes an open <think> with it."""
+    contexts = [turn.context_ids for one in group.trajectories for turn in one.turns if turn.context_ids]
+    if not contexts:
+        return len(group.prompt.token_ids)
+    places = zip(group.prompt.token_ids, *contexts, strict=False)
+    return sum(1 for _ in takewhile(lambda tokens: len(set(tokens)) == 1, places))
+
+
+def _tokens(context: Sequence[int], played: Sequence[Turn], version: int) -> dict[str, Any]:
+    """The fields completion_ids, turns, logprobs and lags of a TrainingSequence. `context` comes before the first turn.
+    The observation after the last turn is left out, because no sampled token has seen it.
     """
-    ids: list[int] = []
+    ids = list(context)
     turns: list[tuple[int, int]] = []
     logprobs: list[float] = []
     lags: list[tuple[int, int]] = []
-    for turn in trajectory.turns:
+    for turn in played:
         completion = turn.completion
         lags += [(len(logprobs) + offset, version - sampled) for offset, sampled in completion.version_spans]
         logprobs += completion.logprobs
@@ -248,7 +262,7 @@ def _tokens(trajectory: Trajectory, version: int) -> dict[str, Any]:
         ids += turn.observation_ids
     return {
         "completion_ids": tuple(ids[: turns[-1][1]]),
-        "turns": tuple(turns) if len(turns) > 1 else (),
+        "turns": tuple(turns) if len(turns) > 1 or context else (),
         "logprobs": tuple(logprobs),
         "lags": tuple(lags),
     }

@@ -212,7 +212,7 @@ class TrainingLoop:
             return None
         with self._clock.stage("train"):
             values = iter(await self._policy.reference_kl(self._batcher.all_sequences(groups)))
-        return [[next(values) for _ in group.results] for group in groups]
+        return [[sum(next(values) for _ in one.branches) for one in group.group.trajectories] for group in groups]
 
     async def _collect(self) -> tuple[list[Produced], list[Stale[Produced]]]:
         """Admits groups and waits until the next batch is complete and young enough."""
