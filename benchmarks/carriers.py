@@ -85,6 +85,8 @@ class Prediction:
     completion_tokens: int = 0
     dropped_turns: int = 0
     """Earlier turns of the conversation that the prompt left out to meet its budget."""
+    retried: bool = False
+    """It is a second try, after a query that failed or found nothing."""
 
     @property
     def texts(self) -> tuple[str, ...]:

@@ -46,6 +46,7 @@ def summarise(
             "completion": sum(one.completion_tokens for one in predictions.predictions),
         },
         "requests": predictions.requests,
+        "retried": sum(one.retried for one in predictions.predictions),
         "dropped_turns": sum(one.dropped_turns for one in predictions.predictions),
     }
     return summary | _sampling(scored)
@@ -108,6 +109,8 @@ def show(summary: Summary, metrics: Sequence[str], output: Path, tables: Sequenc
         lines.append(f"{summary['incomplete']} questions lost answers: left out of recall, pass, mean@n and voters")
     if summary["gold_errors"]:
         lines.append(f"{len(summary['gold_errors'])} gold queries failed: {summary['gold_errors'][:10]}")
+    if summary["retried"]:
+        lines.append(f"{summary['retried']} turns were asked a second time")
     if summary["dropped_turns"]:
         lines.append(f"prompts left out {summary['dropped_turns']} earlier turns to meet prompt.max_tokens")
     refuted = summary["refuted"]

@@ -26,13 +26,13 @@ from functools import partial
 from benchmarks.carriers import QuestionSet
 from benchmarks.dialog.analysis import analyse
 from benchmarks.dialog.questions import LEVELS, load_dialogs
-from benchmarks.dialog.scorer import OFFICIAL, OWN, scorer
+from benchmarks.dialog.scorer import OF_NOTES, OFFICIAL, OWN, scorer
 from benchmarks.dialog.seeded import with_mistakes
 from benchmarks.folder import write_dialogs
 from benchmarks.run import Benchmark, run
 from conf.cli import run_entrypoint
 from conf.schema.benchmark import DialogBenchmark
-from rollout.tasks.notes import NOTED, hinted
+from rollout.tasks.notes import hinted
 
 
 def load(config: DialogBenchmark) -> QuestionSet:
@@ -49,7 +49,7 @@ def measure(config: DialogBenchmark) -> int:
     published = config.data.type != "jsonl"
     dialog = Benchmark(
         name="dialog",
-        metrics=(*OWN, *OFFICIAL * published, *NOTED * config.notes),
+        metrics=(*OWN, *OFFICIAL * published, *(OF_NOTES[config.data.arm] if config.notes else ())),
         levels=LEVELS,
         load=partial(load, config),
         scorer=partial(scorer, config),

@@ -18,9 +18,12 @@ from conf.schema.benchmark import DialogBenchmark
 from rewards.carriers import Execution
 from rewards.sql.gold_answer import Gold
 from rewards.sql.levels import NAMES, Level, agrees
-from rollout.tasks.notes import slot_scores
+from rollout.semantic.decomposition import DECOMPOSED, decomposition_scores
+from rollout.tasks.notes import NOTED, slot_scores
 
 OWN, OFFICIAL = ("value", "strict", "strict_folded", "parses", "runs"), ("exact", "exec")
+OF_NOTES = {"context": NOTED, "semantic": DECOMPOSED}
+"""The scores of what an arm writes before its SQL."""
 
 
 class DialogScorer(JsonlScorer):
@@ -33,14 +36,14 @@ class DialogScorer(JsonlScorer):
         super().__init__(runner, voting)
         self._official = official
         self._leakage = "oracle" if arm == "hints" else "none"
-        self._noted = noted
+        self._arm, self._noted = arm, noted
 
     def score(self, questions: Sequence[Question], predictions: Sequence[Prediction]) -> Iterator[ScoredQuestion]:
         """One score for each turn, in order."""
         scored = list(super().score(questions, predictions))
         if self._noted:
             scored = [
-                replace(one, verdict=one.verdict | slot_scores(said.reasonings[one.verdict["chosen"]], question.task))
+                replace(one, verdict=one.verdict | self._notes(question, said, one.verdict["chosen"]))
                 for one, said, question in zip(scored, predictions, questions, strict=True)
             ]
         if self._official is None:
@@ -49,6 +52,13 @@ class DialogScorer(JsonlScorer):
         chosen = [Prediction(candidates=(one.verdict["sql"],)) for one in scored]
         for one, official in zip(scored, self._official.score(questions, chosen), strict=True):
             yield replace(one, verdict=one.verdict | {name: official.verdict[name] for name in OFFICIAL})
+
+    def _notes(self, question: Question, said: Prediction, chosen: int) -> dict[str, float]:
+        if self._arm == "context":
+            return slot_scores(said.reasonings[chosen], question.task)
+        # The right carry is what the user asked to change, whatever the model answered before.
+        earlier = tuple((turn.task.question, turn.gold) for turn in question.earlier)
+        return decomposition_scores(said.reasonings[chosen], said.text(chosen), replace(question.task, earlier=earlier))
 
     def _verdict(
         self, question: Question, sql: str, right: bool | None, golds: Sequence[Gold], known: Known

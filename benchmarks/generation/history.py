@@ -1,18 +1,44 @@
 """What the prompt of a follow-up question shows of the earlier turns, and which questions can be answered together."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from benchmarks.carriers import Question
-from benchmarks.generation.progress import Progress
+from benchmarks.carriers import BenchmarkError, Question
+from benchmarks.generation.progress import FIRST_TRY, Progress
 from benchmarks.scoring.runner import Known, Runner
 from conf.schema.benchmark import BenchmarkConfig
 from rewards.carriers import Execution
 from rewards.sql.equality import is_trivial
 from rollout.prompt.dialog import Exchange, with_outcome
 
+Asked = tuple[Question, list[Exchange]]
+"""A question, and what its prompt shows before it."""
 
-def rounds(config: BenchmarkConfig, questions: Sequence[Question]) -> list[list[Question]]:
+
+def rounds(config: BenchmarkConfig, questions: Sequence[Question], progress: Progress) -> Iterator[list[Asked]]:
+    """What remains to be asked. A round must be answered before the next one is taken. Raises BenchmarkError."""
+    for together in _independent(config, questions):
+        if missing := [one for one in together if one.position not in progress.done]:
+            yield list(zip(missing, _histories(config, missing, progress), strict=True))
+        if config.tries_again and (again := _second_tries(config, together, progress)):
+            yield again
+
+
+def _second_tries(config: BenchmarkConfig, questions: Sequence[Question], progress: Progress) -> list[Asked]:
+    """The questions whose first query failed or found nothing. Their history ends with this try."""
+    once = [one for one in questions if FIRST_TRY not in progress.done[one.position]]
+    tried = [progress.prediction(one, thinking=config.prompt.thinking).candidates[0] for one in once]
+    known, again = _run(config, once, [[sql] for sql in tried]), []
+    for one, sql, history in zip(once, tried, _histories(config, once, progress), strict=True):
+        run = known[one.task.databases[0], sql]
+        if run.lost:  # it would cost the model its second try
+            raise BenchmarkError(f"{one.task.id}: {run.error}; the same command continues")
+        if (seen := _with_outcome(sql, run)) != sql:
+            again.append((one, [*history, (one.task.question, seen)]))
+    return again
+
+
+def _independent(config: BenchmarkConfig, questions: Sequence[Question]) -> list[list[Question]]:
     """The questions in groups, each of which needs only the answers to earlier groups. If prompts show the model's own
     answers, a group has one turn of every conversation. Otherwise there is one group.
     """
@@ -22,20 +48,26 @@ def rounds(config: BenchmarkConfig, questions: Sequence[Question]) -> list[list[
     return [[question for question in questions if len(question.earlier) == turn] for turn in turns]
 
 
-def histories(config: BenchmarkConfig, questions: Sequence[Question], progress: Progress) -> list[list[Exchange]]:
+def _histories(config: BenchmarkConfig, questions: Sequence[Question], progress: Progress) -> list[list[Exchange]]:
     """For each question the earlier ones with the model's own SQL, or with the gold queries and the mistake that is
     planted in the last of them.
     """
     found = [[(turn.task.question, _sql(config, one, turn, progress)) for turn in one.earlier] for one in questions]
     if not config.shows_outcomes:
         return found
+    known = _run(config, questions, [[sql for _, sql in own] for own in found])
+    return [
+        [(said, _with_outcome(sql, known[one.task.databases[0], sql])) for said, sql in own]
+        for one, own in zip(questions, found, strict=True)
+    ]
+
+
+def _run(config: BenchmarkConfig, questions: Sequence[Question], queries: Sequence[Sequence[str]]) -> Known:
+    """Runs the queries of each question on the instance that its user sees."""
     tasks, known = [replace(one.task, databases=one.task.databases[:1]) for one in questions], Known()
     with Runner(config.execution, "replace") as runner:
-        runner.run_tasks(((task, [sql for _, sql in own]) for task, own in zip(tasks, found, strict=True)), known)
-    return [
-        [(said, _with_outcome(sql, known[task.databases[0], sql])) for said, sql in own]
-        for task, own in zip(tasks, found, strict=True)
-    ]
+        runner.run_tasks(zip(tasks, queries, strict=True), known)
+    return known
 
 
 def _sql(config: BenchmarkConfig, question: Question, turn: Question, progress: Progress) -> str:

@@ -4,15 +4,15 @@ run.
 
 import asyncio
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import Any
 
 from benchmarks.carriers import BenchmarkError, Predictions, Question
-from benchmarks.generation.history import histories, rounds
-from benchmarks.generation.progress import Progress, settings
+from benchmarks.generation.history import rounds
+from benchmarks.generation.progress import Progress, settings, tokens, tries
 from conf.schema.benchmark import BenchmarkConfig
 from rewards.hosted.client import OpenAIEndpoint
 from rewards.hosted.endpoint import Choice, Endpoint, EndpointError
@@ -27,14 +27,14 @@ def ask(config: BenchmarkConfig, questions: Sequence[Question], output: Path) ->
     model = f"{config.model.api} {config.model.name}"
     started = time.perf_counter()
     with Progress(output, settings(config, questions, model), len(questions)) as progress:
-        endpoint = OpenAIEndpoint(config.model, spent_usd=sum(_cost(config, one) for one in progress.done.values()))
-        missing = [question for question in questions if question.position not in progress.done]
-        if missing:
-            later = _prompts(config, missing, progress)
-            prompts = chain([next(later)], later)  # a request costs money, so the first are rendered before it
+        spent = sum(cost_usd(config.model, *tokens(one)) for one in progress.done.values())
+        endpoint = OpenAIEndpoint(config.model, spent_usd=spent)
+        later = _prompts(config, questions, progress)
+        if (first := next(later, None)) is not None:
+            prompts = chain([first], later)  # a request costs money, so the first are rendered before it
             asyncio.run(_ask_all(config, endpoint, prompts, progress))
         predictions = progress.predictions(questions, thinking=config.prompt.thinking)
-        requests = sum(record["requests"] for record in progress.done.values())
+        requests = sum(one["requests"] for record in progress.done.values() for one in tries(record))
     return Predictions(source=model, predictions=predictions, seconds=time.perf_counter() - started, requests=requests)
 
 
@@ -68,9 +68,9 @@ def _prompts(
     DatabaseUnreadable.
     """
     reader, form = SchemaReader(config.prompt.example_values), config.prompt.schema_format
-    for together in rounds(config, questions):
+    for together in rounds(config, questions, progress):
         prompts = []
-        for question, history in zip(together, histories(config, together, progress), strict=True):
+        for question, history in together:
             template = continued(TEMPLATES[config.prompt.template], history)
             prompts.append((question, template(config.prompt, question.task, reader.text(question.task, form))))
         yield prompts
@@ -91,12 +91,6 @@ async def _record(config: BenchmarkConfig, endpoint: Endpoint, messages: Sequenc
         "requests": sum(reply.requests for reply in replies),
         "seconds": round(time.perf_counter() - started, 3),
     }
-
-
-def _cost(config: BenchmarkConfig, record: Mapping[str, Any]) -> float:
-    """Dollars of one line of generations.jsonl."""
-    used = [*record["completions"], *([record["greedy"]] if record["greedy"] else [])]
-    return cost_usd(config.model, record["prompt_tokens"], sum(completion["tokens"] for completion in used))
 
 
 def _completion(choice: Choice) -> dict[str, Any]:

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks.carriers import BenchmarkError, Predictions, Question
-from benchmarks.generation.history import histories, rounds
+from benchmarks.generation.history import rounds
 from benchmarks.generation.progress import Progress, folder_identity, settings
 from conf.events import Lines, listening
 from conf.schema.benchmark import BenchmarkConfig
@@ -52,10 +52,9 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
         say(f"{config.model.path} was trained with another prompt, and may answer better with {other}")
     started, start_s, seconds = time.perf_counter(), 0.0, 0.0
     with Progress(output, settings(config, questions, folder_identity(folder)), len(questions)) as progress:
-        missing = [question for question in questions if question.position not in progress.done]
-        if missing:
-            later = _prompts(config, folder, missing, progress, output)
-            prompts = chain([next(later)], later)  # what is wrong with a prompt is known before an engine starts
+        later = _prompts(config, folder, questions, progress, output)
+        if (first := next(later, None)) is not None:
+            prompts = chain([first], later)  # what is wrong with a prompt is known before an engine starts
             try:
                 with local_ray(config.cluster):
                     start_s, seconds = asyncio.run(_sample(config, folder, prompts, progress, output, started))
@@ -80,9 +79,9 @@ def _prompts(
     fit are finished at once, with empty answers.
     """
     renderer, shown = DialogRenderer(config.prompt, load_tokenizer(folder)), list[Prompt]()
-    for together in rounds(config, questions):
+    for together in rounds(config, questions, progress):
         prompts = []
-        for question, history in zip(together, histories(config, together, progress), strict=True):
+        for question, history in together:
             try:
                 prompt = renderer.render_turn(question.task, history)
                 prompts.append((question, prompt))

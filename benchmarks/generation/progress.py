@@ -22,6 +22,8 @@ from rewards.sql.completion import extract_sql
 
 TERMINAL_S, LOG_S = 0.2, 10.0
 """Seconds between two progress messages, in a terminal and in a log."""
+FIRST_TRY = "first_try"
+"""The field of a second try with the record of the first."""
 
 
 def settings(config: BenchmarkConfig, questions: Sequence[Question], model: str) -> dict[str, Any]:
@@ -34,6 +36,7 @@ def settings(config: BenchmarkConfig, questions: Sequence[Question], model: str)
             texts.update(f"{question.dialog}\0{question.gold}\n".encode())
     if shown:
         shown["outcomes"] = config.shows_outcomes
+        shown["retry"] = config.tries_again or None  # as in the files of earlier versions
     return {
         "model": model,
         "sampling": config.sampling.model_dump(),
@@ -93,7 +96,11 @@ class Progress:
         self._stream.close()
 
     def add(self, record: dict[str, Any]) -> None:
-        """Saves one finished question: key, completions, greedy, prompt_tokens. Raises BenchmarkError."""
+        """Saves one finished question: key, completions, greedy, prompt_tokens. A second record of a question replaces
+        the first, and holds it. Raises BenchmarkError.
+        """
+        if record["key"] in self.done:
+            record = record | {FIRST_TRY: self.done[record["key"]]}
         try:
             self._stream.write(json.dumps(record, allow_nan=False) + "\n")
             self._stream.flush()
@@ -133,17 +140,30 @@ def _check(file: Path, header: Mapping[str, Any], made_with: Mapping[str, Any]) 
         )
 
 
+def tries(record: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """The records of all requests for one question."""
+    return [record[FIRST_TRY], record] if FIRST_TRY in record else [record]
+
+
+def tokens(record: Mapping[str, Any]) -> tuple[int, int]:
+    """Prompt tokens and completion tokens of all tries of one question."""
+    used = [completion for one in tries(record) for completion in (*one["completions"], one["greedy"]) if completion]
+    return sum(one["prompt_tokens"] for one in tries(record)), sum(completion["tokens"] for completion in used)
+
+
 def _prediction(record: Mapping[str, Any], thinking: bool) -> Prediction:
     completions, greedy = record["completions"], record["greedy"]
     logprobs = [completion["logprob"] for completion in completions]
     used = [*completions, greedy] if greedy else completions
+    read, written = tokens(record)
     return Prediction(
         candidates=tuple(_sql(completion["text"], thinking) for completion in completions),
         logprobs=None if None in logprobs else tuple(logprobs),
         greedy=_sql(greedy["text"], thinking) if greedy else None,
         reasonings=tuple(extract_sql(completion["text"], thinking=thinking).reasoning for completion in used),
-        prompt_tokens=record["prompt_tokens"],
-        completion_tokens=sum(completion["tokens"] for completion in used),
+        prompt_tokens=read,
+        completion_tokens=written,
+        retried=FIRST_TRY in record,
         dropped_turns=record.get("dropped_turns", 0),
     )
 

@@ -35,6 +35,9 @@ NAMES = {
     "tables_f1": "notes: F1 of tables",
     "columns_f1": "notes: F1 of columns",
     "values_f1": "notes: F1 of values",
+    "parts_f1": "notes: F1 of the parts",
+    "carry_f1": "notes: F1 of keep, change and drop",
+    "consistent": "notes describe their query",
 }
 
 

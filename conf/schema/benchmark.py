@@ -231,6 +231,11 @@ class BenchmarkConfig(Section):
         """Whether prompts say which earlier queries failed or found nothing."""
         return False
 
+    @property
+    def tries_again(self) -> bool:
+        """Whether a question is asked once more if its query fails or finds nothing."""
+        return False
+
     @model_validator(mode="after")
     def _one_source(self) -> "BenchmarkConfig":
         sources = [
@@ -295,6 +300,9 @@ class DialogBenchmark(BenchmarkConfig):
     """The earlier SQL that each turn's prompt shows. generated: the model's own, right or wrong, as in use. gold: the
     gold queries. seeded: the same with a planted mistake in the last one: a wrong column, a wrong literal, a condition
     left out, or another kind of join. With predictions=FILE it says how the answers in the file were made."""
+    retry: Annotated[bool, SAMPLED, AUDITED] = False
+    """Ask a turn once more if its query fails or finds nothing. The prompt then shows this query and what became of it.
+    The second answer counts, and the tokens of both. SFT with data.arm=context teaches such second tries."""
     limit: PositiveInt | None = None
     """Use only this many conversations, from the start of the file (null: all). The scores cannot then be compared with
     published ones, and the report says so."""
@@ -308,9 +316,13 @@ class DialogBenchmark(BenchmarkConfig):
         return self.data.arm == "recovery"
 
     @property
+    def tries_again(self) -> bool:
+        return self.retry
+
+    @property
     def notes(self) -> bool:
         """Whether the model writes notes before its SQL."""
-        return self.generates and self.data.arm == "context"
+        return self.generates and self.data.writes_notes
 
     @model_validator(mode="after")
     def _one_answer_a_turn(self) -> "DialogBenchmark":
@@ -319,6 +331,10 @@ class DialogBenchmark(BenchmarkConfig):
                 "with history=generated the next turn continues the one answer of a turn: give sampling.n=1 "
                 "sampling.greedy=false, or history=gold"
             )
+        if self.retry and (self.sampling.n > 1 or self.sampling.greedy):
+            raise ValueError("retry=true runs the one answer of a turn: give sampling.n=1 sampling.greedy=false")
         if self.notes and not self.prompt.thinking:
-            raise ValueError("data.arm=context reads notes between <think> and </think>: set prompt.thinking=true")
+            raise ValueError(
+                f"data.arm={self.data.arm} reads notes between <think> and </think>: set prompt.thinking=true"
+            )
         return self

@@ -129,12 +129,18 @@ class JsonlData(Section):
 class Taught(Section):
     """How the turns of conversations are taught and asked."""
 
-    arm: Literal["direct", "context", "recovery", "hints"] = "direct"
+    arm: Literal["direct", "context", "semantic", "recovery", "hints"] = "direct"
     """The way to the SQL of a turn (docs/dialogs.md), the same in training and benchmarks. direct: the SQL alone.
     context: the policy first notes, within <think>, which tables, columns and values matter, and what has changed since
-    the turn before. recovery: prompts also say which earlier queries failed or found nothing, and SFT shows half of the
+    the turn before. semantic: the same as JSON with entity, measures, dimensions, filters, order and limit.
+    recovery: prompts also say which earlier queries failed or found nothing, and SFT shows half of the
     follow-ups after a wrong query. hints: prompts name the tables and columns of the gold query, which shows what
     knowing them would be worth."""
+
+    @property
+    def writes_notes(self) -> bool:
+        """Whether the policy writes something within <think> before its SQL."""
+        return self.arm in ("context", "semantic")
 
 
 class _Conversations(Taught):

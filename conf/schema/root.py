@@ -102,10 +102,11 @@ class TrainConfig(Section):
                 f"reward.format.thinking={self.reward.format.thinking}"
             )
         long = self.reward.format.enabled and self.reward.format.min_reasoning_chars
-        if isinstance(self.data, Taught) and self.data.arm == "context" and (long or not self.prompt.thinking):
+        if isinstance(self.data, Taught) and self.data.writes_notes and (long or not self.prompt.thinking):
             raise ValueError(
-                "data.arm=context writes short notes between <think> and </think>: set prompt.thinking=true "
-                "reward.format.thinking=true reward.format.min_reasoning_chars=0, or choose experiment=dialog_context"
+                f"data.arm={self.data.arm} writes short notes between <think> and </think>: set prompt.thinking=true "
+                "reward.format.thinking=true reward.format.min_reasoning_chars=0, or choose "
+                f"experiment=dialog_{self.data.arm}"
             )
         if isinstance(self.data, Taught) and self.data.arm == "hints" and ORACLE not in self.run.name:
             raise ValueError(

@@ -21,6 +21,8 @@ from rollout.prompt.schema import Schemas
 Exchange = tuple[str, str]
 """An earlier question and the SQL that answered it."""
 Template = Callable[[PromptConfig, SqlTask, str], list[Message]]
+OUTCOME = "\n-- "
+"""Stands between a query and what its user saw."""
 
 
 def continued(template: Template, history: Sequence[Exchange]) -> Template:
@@ -50,7 +52,7 @@ def with_outcome(sql: str, *, error: str | None, trivial: bool) -> str:
     'SELECT name FROM dog WHERE age > 99\\n-- nothing found'
     """
     seen = " ".join(error.split()) if error else "nothing found" if trivial else ""
-    return f"{sql}\n-- {seen}" if seen else sql
+    return f"{sql}{OUTCOME}{seen}" if seen else sql
 
 
 class DialogRenderer(PromptRenderer):

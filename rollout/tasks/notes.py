@@ -109,7 +109,7 @@ def slot_scores(said: str, task: SqlTask) -> dict[str, float]:
     """
     dialect = dialect_of(task)
     found, right = (_items(text.splitlines(), dialect) for text in (said, notes_of(task).text))
-    return {name: _f1(found[slot], right[slot]) for name, slot in zip(NOTED, SLOTS, strict=True)}
+    return {name: f1(found[slot], right[slot]) for name, slot in zip(NOTED, SLOTS, strict=True)}
 
 
 def _items(lines: Sequence[str], dialect: Dialect) -> dict[str, frozenset[str]]:
@@ -129,5 +129,6 @@ def _item(node: exp.Expr) -> str:
     return ".".join(fold(part.name) for part in node.parts) if isinstance(node, exp.Column) else node.sql()
 
 
-def _f1(found: frozenset[str], right: frozenset[str]) -> float:
+def f1(found: frozenset[str], right: frozenset[str]) -> float:
+    """The harmonic mean of precision and recall. Two empty sets agree."""
     return 2 * len(found & right) / (len(found) + len(right)) if found or right else 1.0

@@ -16,12 +16,14 @@ from conf.schema.benchmark import DialogBenchmark
 from conf.schema.root import TrainConfig
 from rewards.carriers import Answer, SqlTask
 from rewards.components.format import format_fault, read_answer
+from rollout.semantic.decomposition import DECOMPOSED, decomposition, decomposition_scores, parts_of
 from rollout.tasks import TaskSet
 from rollout.tasks.notes import NOTED, Notes, notes_of, slot_scores
 from tests.dogs import write_dogs
 from tests.unit.chat_server import Reply, Serve
 from tests.unit.test_benchmark_dialog import NAMES, OLD, layout
 from tests.unit.test_benchmark_dialog import run as benched
+from tests.unit.test_head_to_head import answer as answered
 from trainer.sft.arms import taught
 from trainer.sft.corpus import answer_text, trace_of
 
@@ -148,3 +150,66 @@ def test_a_hosted_model_sees_what_its_queries_returned(tmp_path: Path, serve: Se
     assert measure(load(DialogBenchmark, "benchmark_dialog", settings)) == 0
     shown = [message["content"] for message in server.bodies[-1]["messages"] if message["role"] == "assistant"]
     assert shown == [f"{answers[0]}\n-- no such column: nme", f"{answers[1]}\n-- nothing found"]
+
+
+def test_a_decomposition_says_what_is_kept_changed_and_dropped(task: SqlTask) -> None:
+    gold = (
+        "SELECT D.NAME, AVG(age) AS a FROM Dog d WHERE (age > 3 AND name = 'Bo') GROUP BY name ORDER BY COUNT(*) DESC"
+    )
+    turn = replace(task, earlier=(("?", f"{NAMES} LIMIT 2"),), gold_sqls=(gold,))
+    semantic = load(TrainConfig, "train", ["experiment=dialog_semantic", "data.train=x.jsonl"])
+    said = trace_of(turn, taught(TaskSet(sft=(turn,), train=(), heldout=()), semantic)).reasoning
+    assert json.loads(said) == {
+        "entity": ["keep", "dog"],
+        "measures": ["change", "avg(dog.age)"],
+        "dimensions": ["keep", "dog.name"],
+        "filters": ["change", "dog.age > 3", "dog.name = 'Bo'"],
+        "order": ["change", "count(*) DESC"],
+        "limit": ["drop"],
+    }
+    assert decomposition_scores(said, NAMES, turn) == {"parts_f1": 1, "carry_f1": 1, "consistent": 0}
+    for nonsense in ("", "[1]", '{"entity": 3}'):
+        assert decomposition_scores(nonsense, "no query", turn) == dict.fromkeys(DECOMPOSED, 0)
+    both = parts_of(f"{NAMES} EXCEPT {NAMES} LIMIT 2", task)
+    assert (both["filters"], both["limit"]) == (["EXCEPT SELECT dog.name FROM dog"], ["2"])
+
+
+def hosted(url: str, folder: Path, *settings: str) -> DialogBenchmark:
+    own = [f"model.api={url}", "model.name=big", "model.requests_per_minute=60000", "execution.executors=1"]
+    root = layout(folder, [("dogs", [NAMES, OLD])])
+    return load(DialogBenchmark, "benchmark_dialog", [*own, f"data.root={root}", f"output={folder}/run", *settings])
+
+
+def test_decompositions_are_scored(task: SqlTask, tmp_path: Path, serve: Serve) -> None:
+    said = f"<think>{decomposition(replace(task, gold_sqls=(NAMES,), earlier=()))}</think>{NAMES}"
+    assert measure(hosted(serve(lambda number, body: answered(said)).url, tmp_path, "data.arm=semantic")) == 0
+    verdicts = read_run(str(tmp_path / "run")).verdicts.values()
+    assert [[verdict[name] for name in DECOMPOSED] for verdict in verdicts] == [[1, 1, 1], [0.8, 0, 1]]
+
+
+def test_a_query_that_finds_nothing_gets_one_more_try_also_after_a_break(tmp_path: Path, serve: Serve) -> None:
+    said = (WRONG, None, NAMES, WRONG, WRONG)
+    server = serve(lambda number, body: answered(f"<think>x</think>{said[number]}") if said[number] else (401, {}, {}))
+    settings = hosted(server.url, tmp_path, "retry=true")
+    with pytest.raises(BenchmarkError, match="refused the key"):
+        measure(settings)
+    assert measure(settings) == 0
+    shown = [[one["content"] for one in body["messages"] if one["role"] == "assistant"] for body in server.bodies]
+    empty = f"{WRONG}\n-- nothing found"
+    assert shown == [[], [empty], [empty], [NAMES], [NAMES, empty]]
+    run = read_run(str(tmp_path / "run"))
+    assert [verdict["value"] for verdict in run.verdicts.values()] == [1, 0]
+    assert (run.scores["retried"], run.scores["requests"], run.scores["tokens"]["prompt"]) == (2, 4, 400)
+
+
+def test_sft_with_context_shows_second_tries(task: SqlTask) -> None:
+    golds = [f"SELECT {number} FROM dog WHERE age = 3 AND name = 'Rex'" for number in range(1, 13)]
+    turns = tuple(replace(task, id=gold, gold_sqls=(gold,)) for gold in golds)
+    context = load(TrainConfig, "train", ["experiment=dialog_context", "data.train=x.jsonl"])
+    found = taught(TaskSet(sft=turns, train=turns, heldout=()), context)
+    assert found.train == turns == found.sft[:12] != found.sft
+    for again in found.sft[12:]:
+        assert again.earlier[-1][0] == task.question
+        assert again.earlier[-1][1].endswith("-- nothing found")
+        assert trace_of(again, found).sql == again.gold_sqls[0]
+        assert trace_of(again, found).reasoning.endswith("changed: filter")

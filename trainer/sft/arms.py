@@ -2,7 +2,7 @@
 
 import random
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from conf.schema.data import Taught
@@ -13,8 +13,9 @@ from rewards.instances.mutants import mutants
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import ParseFailure
-from rewards.verdicts import CHECKED_TOGETHER, Verdicts
-from rollout.prompt.dialog import with_outcome
+from rewards.verdicts import CHECKED_TOGETHER, Comparison, Verdicts
+from rollout.prompt.dialog import OUTCOME, with_outcome
+from rollout.semantic.decomposition import decomposition
 from rollout.tasks.carriers import TaskSet
 from rollout.tasks.notes import hinted, notes_of
 from trainer.evaluate import evaluation_reward
@@ -24,12 +25,26 @@ MISTAKES = ("column", "literal", "condition", "join")
 """The kinds of mutants that stand for a policy's mistakes, as in quorum bench dialog history=seeded:KIND."""
 TRIED = 3
 """Mutants of a query that are run until one has another result."""
+RETRIED_EVERY = 2
+"""One of this many turns gets a mutant, which becomes a first try if it fails or finds nothing."""
+
+
+def _noted(tasks: TaskSet, notes: Callable[[SqlTask], str]) -> TaskSet:
+    """The reasoning to imitate is the notes on each gold query."""
+    noted = {task.id: replace(trace_of(task, tasks), reasoning=notes(task)) for task in tasks.sft}
+    return replace(tasks, traces={**tasks.traces, **noted})
 
 
 def _context(tasks: TaskSet, config: TrainConfig) -> TaskSet:
-    """The reasoning to imitate is the notes on each gold query."""
-    noted = {task.id: replace(trace_of(task, tasks), reasoning=notes_of(task).text) for task in tasks.sft}
-    return replace(tasks, traces={**tasks.traces, **noted})
+    """Notes come before each query. Some turns are also shown as a second try, after a query that found nothing."""
+    chosen = tasks.sft[::RETRIED_EVERY]
+    shown, again, traces = _shown(chosen, config), list[SqlTask](), dict(tasks.traces)
+    for task in chosen:
+        _, wrong = shown.get((task.databases[0], task.gold_sqls[0]), ("", None))
+        if wrong is not None and OUTCOME in wrong:
+            again.append(replace(task, id=f"{task.id}/again", earlier=(*task.earlier, (task.question, wrong))))
+            traces[again[-1].id] = trace_of(task, tasks)
+    return _noted(replace(tasks, sft=(*tasks.sft, *again), traces=traces), lambda task: notes_of(task).text)
 
 
 def _hints(tasks: TaskSet, config: TrainConfig) -> TaskSet:
@@ -46,9 +61,7 @@ def _recovery(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     different = {task.id: task for task in (*tasks.sft, *tasks.train, *tasks.heldout)}
     before = {(task.databases[0], sql) for task in different.values() for _, sql in task.earlier}
     turns = {(task.databases[0], task.gold_sqls[0]): task for task in different.values()}
-    with ExecutorPool(config.reward.server.executors) as pool:
-        verdicts = Verdicts(evaluation_reward(config.reward, "primary"), pool)
-        shown = _shown([task for place, task in turns.items() if place in before], verdicts)
+    shown = _shown([task for place, task in turns.items() if place in before], config)
     found, traces, twins = dict[str, SqlTask](), dict(tasks.traces), dict[str, SqlTask]()
     for task in different.values():
         seen = [shown.get((task.databases[0], sql), (sql, None)) for _, sql in task.earlier]
@@ -63,20 +76,27 @@ def _recovery(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     return replace(tasks, sft=sft, train=train, heldout=heldout, traces=traces)
 
 
-def _shown(tasks: Sequence[SqlTask], verdicts: Verdicts) -> dict[tuple[str, str], tuple[str, str | None]]:
+def _shown(tasks: Sequence[SqlTask], config: TrainConfig) -> dict[tuple[str, str], tuple[str, str | None]]:
     """By database and gold query: the gold query and a mutant with another result, if one was found, each with what its
     user saw.
     """
     shown = {}
-    for start in range(0, len(tasks), CHECKED_TOGETHER):
-        queries = [(task, [task.gold_sqls[0], *_mistakes(task)]) for task in tasks[start : start + CHECKED_TOGETHER]]
-        for (task, (gold, *mistakes)), found in zip(queries, verdicts.compare(queries), strict=True):
-            if found.usable:
-                runs = {sql: found.of(sql).executed for sql in (gold, *mistakes)}
-                texts = {sql: with_outcome(sql, error=run.error, trivial=run.trivial) for sql, run in runs.items()}
-                wrong = (texts[sql] for sql in mistakes if not runs[sql].unscorable and runs[sql].level != RIGHT)
-                shown[task.databases[0], gold] = texts[gold], next(wrong, None)
+    for task, (gold, *mistakes), found in _compared(tasks, config):
+        if found.usable:
+            runs = {sql: found.of(sql).executed for sql in (gold, *mistakes)}
+            texts = {sql: with_outcome(sql, error=run.error, trivial=run.trivial) for sql, run in runs.items()}
+            wrong = (texts[sql] for sql in mistakes if not runs[sql].unscorable and runs[sql].level != RIGHT)
+            shown[task.databases[0], gold] = texts[gold], next(wrong, None)
     return shown
+
+
+def _compared(tasks: Sequence[SqlTask], config: TrainConfig) -> Iterator[tuple[SqlTask, list[str], Comparison]]:
+    """Each task with its gold query and some mutants, and the verdicts on them."""
+    with ExecutorPool(config.reward.server.executors) as pool:
+        verdicts = Verdicts(evaluation_reward(config.reward, "primary"), pool)
+        for start in range(0, len(tasks), CHECKED_TOGETHER):
+            queries = [(one, [one.gold_sqls[0], *_mistakes(one)]) for one in tasks[start : start + CHECKED_TOGETHER]]
+            yield from ((*asked, found) for asked, found in zip(queries, verdicts.compare(queries), strict=True))
 
 
 def _mistakes(task: SqlTask) -> list[str]:
@@ -103,6 +123,7 @@ def _as_people_write(sql: str, task: SqlTask) -> str:
 ARMS: Mapping[str, Callable[[TaskSet, TrainConfig], TaskSet]] = {
     "direct": lambda tasks, config: tasks,
     "context": _context,
+    "semantic": lambda tasks, config: _noted(tasks, decomposition),
     "recovery": _recovery,
     "hints": _hints,
 }

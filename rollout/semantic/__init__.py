@@ -1,0 +1,1 @@
+"""Questions in the terms of a semantic layer: entities, measures and dimensions."""
