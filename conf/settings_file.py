@@ -18,15 +18,21 @@ NAME = "config="
 def expanded(arguments: Sequence[str], *, lists: Collection[str]) -> list[str]:
     """The arguments with the settings of each config=FILE before them, so that the command line wins.
 
-    `lists` are settings that hold the settings of another command. A file may write them as sections. Raises
-    ConfigError.
+    `lists` are settings that hold the settings of another command. A file may write them as sections, and the command
+    line adds to them. Raises ConfigError.
     """
     found: list[str] = []
     for file in (one.removeprefix(NAME) for one in arguments if one.startswith(NAME)):
         values = _read(file)
         values |= {name: [*settings(values[name])] for name in lists if isinstance(values.get(name), dict)}
         found += settings(values)
-    return [*found, *(one for one in arguments if not one.startswith(NAME))]
+    found += (one for one in arguments if not one.startswith(NAME))
+    so_far: dict[str, str] = {}
+    for place, (name, _, value) in enumerate([one.partition("=") for one in found]):
+        if name in lists and value.startswith("[") and value.endswith("]"):
+            so_far[name] = ",".join(filter(None, (so_far.get(name), value[1:-1].strip())))
+            found[place] = f"{name}=[{so_far[name]}]"
+    return found
 
 
 def settings(values: Mapping[str, Any], prefix: str = "") -> Iterator[str]:

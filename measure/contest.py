@@ -5,7 +5,7 @@
   tune=[NAME=VALUE]  settings of `quorum sft`, above all experiment=NAME, which chooses the model to tune
   grpo=[NAME=VALUE]  settings of `quorum train`: GRPO goes on from the tuned model, and both are compared
   output=DIR         receives data/, the models in tuned/ and grpo/, and the result in comparison/report.html
-  config=FILE        the same settings as a YAML file; those of the command line replace them
+  config=FILE        the same settings as a YAML file; where both give one, the command line wins
 
 It builds the data, lets the other models answer the test questions, tunes yours, and compares all of them. The other
 models answer first, because a wrong key or address then shows before the long step. Use preview=10 to look at the data

@@ -78,7 +78,7 @@ def response_shares(groups: Sequence[ScoredGroup]) -> dict[Outcome, float]:
 
 def _mistakes(groups: Sequence[ScoredGroup]) -> dict[str, float]:
     episodes = [one for group in groups for one in group.group.trajectories]
-    if all(len(one.turns) == 1 for one in episodes):
+    if all(len(one.turns) == 1 and one.ended != "turns" for one in episodes):
         return {}
     made = Counter[str | None](turn.mistake for one in episodes for turn in one.turns)
     return {f"agent/mistake/{kind}": made[kind] / made.total() for kind in MISTAKES}

@@ -38,7 +38,8 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
             "model": folder_identity(folder),
             "sampling": config.sampling.model_dump(),
             "prompt": config.prompt.model_dump(),
-            "environment": config.environment.model_dump(exclude={"executors", "call_timeout_s"}),
+            "environment": config.environment.model_dump(exclude={"executors", "call_timeout_s", "history"}),
+            "branch": config.environment.history == "branch" or None,  # as in the files of earlier versions
             "seed": config.seed,
             "questions": split_digest([question.task for question in questions]).whole,
         }

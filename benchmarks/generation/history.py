@@ -33,7 +33,7 @@ def _second_tries(config: BenchmarkConfig, questions: Sequence[Question], progre
         run = known[one.task.databases[0], sql]
         if run.lost:  # it would cost the model its second try
             raise BenchmarkError(f"{one.task.id}: {run.error}; the same command continues")
-        if (seen := _with_outcome(sql, run)) != sql:
+        if not run.rows and (seen := _with_outcome(sql, run)) != sql:  # a count of 0 is an answer
             again.append((one, [*history, (one.task.question, seen)]))
     return again
 

@@ -2,7 +2,6 @@
 
 import os
 import re
-from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -70,7 +69,7 @@ def answer(config: HeadToHeadConfig, one: Contestant) -> None:
     hosted = HOSTED_MODEL.fullmatch(one.name)
     model, predictions = ModelSource(), None
     if hosted is not None:
-        given = config.hosted.model_dump(exclude_unset=True)
+        given = config.endpoint(one.name).model_dump(exclude_unset=True)
         model = ModelSource(**given, api=hosted["url"], name=hosted["name"])
     elif Path(one.name).is_file() and not one.name.endswith(".gguf"):
         predictions = one.name
@@ -134,19 +133,14 @@ def refuse_own_judge(config: HeadToHeadConfig) -> None:
 
 
 def refuse_shared_key(config: HeadToHeadConfig) -> None:
-    """Raises BenchmarkError when the key of one provider would be sent to another."""
-    variable = config.hosted.key_variable
-    if not os.environ.get(variable, "").strip():
-        return
-    hosts = _remote_hosts(config.models)
-    advice = "let one answer with `quorum bench jsonl`, and name its candidates.jsonl in models"
-    if len(hosts) == 1 and config.judge and config.judging.key_variable == variable:
-        hosts = _remote_hosts([*config.models, config.judge])
-        advice = "give the judge its own with judging.key_variable=NAME"
-    if len(hosts) > 1:
-        raise BenchmarkError(f"the key in {variable} would be sent to {' and '.join(hosts)}: {advice}")
-
-
-def _remote_hosts(models: Sequence[str]) -> list[str]:
-    hosted = filter(None, map(HOSTED_MODEL.fullmatch, models))
-    return sorted({provider(one[0])[0] for one in hosted if not is_loopback(one["url"])})
+    """Raises BenchmarkError when the key in one variable would be sent to two other machines."""
+    callers = [(model, config.endpoint(model), "per_model=[NAME:key_variable=VARIABLE]") for model in config.models]
+    hosts: dict[str, str | None] = {}
+    for model, settings, advice in (*callers, (config.judge or "", config.judging, "judging.key_variable=VARIABLE")):
+        hosted, variable = HOSTED_MODEL.fullmatch(model), settings.key_variable
+        if hosted and not is_loopback(hosted["url"]) and os.environ.get(variable, "").strip():
+            host = urlsplit(hosted["url"]).hostname
+            if hosts.setdefault(variable, host) != host:
+                raise BenchmarkError(
+                    f"the key in {variable} would be sent to {hosts[variable]} and {host}: set {advice}"
+                )

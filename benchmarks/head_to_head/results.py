@@ -4,7 +4,7 @@ import json
 import statistics
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import pairwise
 from math import inf
 from pathlib import Path
@@ -12,17 +12,12 @@ from typing import Any
 
 from benchmarks.carriers import Table
 from benchmarks.comparison import ALPHA, Comparison, Run, compare, read_run
-from benchmarks.folder import GENERATIONS
 from benchmarks.head_to_head.clauses import different_clauses
 from benchmarks.head_to_head.contestants import Contestant
+from benchmarks.head_to_head.costs import Cost
 from benchmarks.predictions import parses
-from conf.schema.endpoint import EndpointSettings
-from conf.schema.head_to_head import HOSTED_MODEL
 from records.statistics.intervals import Z95, Interval, clustered_difference, clustered_share, design_effect
 from records.statistics.significance import clustered_mcnemar, holm, kappa, questions_needed
-from rewards.cases import load_json
-from rewards.hosted.spending import cost_usd
-from rewards.sql.completion import END_THINK, extract_sql
 
 METRICS = ("string", "string_normalised", "exec", "equal", "judged")
 Z_ONE_SIDED = 1.644854
@@ -48,6 +43,7 @@ def scored_run(one: Contestant, dialects: Sequence[str], judged: Sequence[Judged
             "syntax": int(parses(verdict["sql"], dialects[place])),
             "string": right and int(level == "string"),
             "string_normalised": right and int(level in ("string", "string_normalised")),
+            "runs": None if right is None else int(not verdict["error"]),
             "exec": right,
             "equal": right and int(not refuted),
         }
@@ -76,78 +72,30 @@ def compared(runs: Sequence[Run], metric: str, alpha: float = ALPHA) -> Comparis
     return replace(plain, means=means, pairs=tuple(pairs))
 
 
+def shares(run: Run) -> dict[str, tuple[int, Interval | None]]:
+    """For each metric, the number of questions with a verdict, and the share of right ones."""
+    found = {}
+    for metric in (*run.scores["totals"], "syntax", "runs"):
+        keys = [key for key, verdict in run.verdicts.items() if verdict[metric] is not None]
+        databases = [run.verdicts[key]["db_id"] for key in keys]
+        found[metric] = len(keys), clustered_share(run.values(metric, keys), databases) if keys else None
+    return found
+
+
 def scores_table(runs: Sequence[Run]) -> Table:
-    """Every metric of every model."""
-    metrics = list(runs[0].scores["totals"])
-    rows = []
-    for run in runs:
-        cells = []
-        for metric in metrics:
-            keys = [key for key, verdict in run.verdicts.items() if verdict[metric] is not None]
-            databases = [run.verdicts[key]["db_id"] for key in keys]
-            cells.append(_share(clustered_share(run.values(metric, keys), databases)) if keys else "-")
-        ran = sum(not verdict["error"] for verdict in run.verdicts.values()) / len(run.verdicts)
-        parsed = statistics.fmean(verdict["syntax"] for verdict in run.verdicts.values())
-        rows.append([run.name, *cells, f"{100 * parsed:.1f} %", f"{100 * ran:.1f} %"])
-    return "Metrics", ["", *metrics, "syntax", "runs"], rows
+    """Every metric of every model. The number of questions is given where some have no verdict."""
+    rows = [
+        [
+            run.name,
+            *(_share(one) + f" of {n}" * (n < len(run.verdicts)) if one else "-" for n, one in shares(run).values()),
+        ]
+        for run in runs
+    ]
+    return "Metrics", ["", *shares(runs[0])], rows
 
 
 def _share(one: Interval) -> str:
     return f"{100 * one.mean:.1f} % ({100 * one.low:.1f} to {100 * one.high:.1f})"
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Cost:
-    """What the answers of one model took."""
-
-    prompt_tokens: int
-    completion_tokens: int
-    usd: float
-    """0 for a model on this machine."""
-    seconds: tuple[float, float] | None
-    """Half and 95 % of the questions were answered within this time; None where answers are made together or come from
-    a file.
-    """
-    beside_sql: int
-    """Answers with more than one line of SQL."""
-
-
-def cost_of(one: Contestant, run: Run, prices: EndpointSettings) -> Cost:
-    """Reads the completions of a model."""
-    tokens = run.scores["tokens"]
-    hosted = HOSTED_MODEL.fullmatch(one.name) is not None
-    lines = _generations(one.folder / GENERATIONS)
-    seconds = sorted(line["seconds"] for line in lines if "seconds" in line)
-    texts = [completion["text"] for line in lines for completion in line["completions"]]
-    return Cost(
-        prompt_tokens=tokens["prompt"],
-        completion_tokens=tokens["completion"],
-        usd=cost_usd(prices, tokens["prompt"], tokens["completion"]) if hosted else 0.0,
-        seconds=(statistics.median(seconds), seconds[int(0.95 * (len(seconds) - 1))]) if seconds else None,
-        beside_sql=sum(map(_has_more_than_sql, texts)),
-    )
-
-
-def _generations(file: Path) -> list[Mapping[str, Any]]:
-    return [load_json(line) for line in file.read_bytes().splitlines()[1:]] if file.is_file() else []
-
-
-def _has_more_than_sql(text: str) -> bool:
-    answer = text.rpartition(END_THINK)[2].strip()
-    return "\n" in answer or answer != (extract_sql(answer, thinking=False).sql or "").strip()
-
-
-def cost_table(costs: Mapping[str, Cost], prices_date: str | None) -> Table:
-    """Tokens, dollars and seconds of every model, and of the judge."""
-    head = ["", "prompt tokens", "completion tokens", "dollars", "seconds, median", "95 %", "more than one line of SQL"]
-    rows = []
-    for name, one in costs.items():
-        times = [f"{seconds:.2f}" for seconds in one.seconds] if one.seconds else ["-", "-"]
-        dollars = f"{one.usd:.4f}" if one.usd else "-"
-        rows.append(
-            [name, f"{one.prompt_tokens:,}", f"{one.completion_tokens:,}", dollars, *times, str(one.beside_sql)]
-        )
-    return f"Cost, at the prices of {prices_date}" if prices_date else "Cost", head, rows
 
 
 def not_worse_table(result: Comparison, margin: float) -> Table:
@@ -156,9 +104,10 @@ def not_worse_table(result: Comparison, margin: float) -> Table:
     """
     rows = []
     for pair in result.pairs:
+        alpha = pair.alpha / len(result.pairs)  # Holm's strictest level
         mean, low, high = pair.difference
         share = (pair.only_first + pair.only_second) / len(result.keys)
-        needed = f"{questions_needed(share, TO_SHOW, alpha=pair.alpha):,}" if share >= TO_SHOW else "-"
+        needed = f"{questions_needed(share, TO_SHOW, alpha=alpha):,}" if share >= TO_SHOW else "-"
         for one, other, ahead, reach in (
             (pair.second, pair.first, mean, mean - low),
             (pair.first, pair.second, -mean, high - mean),
@@ -177,7 +126,7 @@ def plan_table(pilot: Comparison, available: int) -> Table:
     rows = []
     for pair in pilot.pairs:
         share = (pair.only_first + pair.only_second) / len(pilot.keys)
-        needed = questions_needed(max(share, TO_SHOW), TO_SHOW, alpha=pair.alpha)
+        needed = questions_needed(max(share, TO_SHOW), TO_SHOW, alpha=pair.alpha / len(pilot.pairs))
         rows.append([f"{pair.first} and {pair.second}", f"{100 * share:.0f} %", f"{needed:,}", f"{available:,}"])
     head = ["", "only one is right", "independent questions to show 5 points", "questions at hand"]
     return f"Pilot of {len(pilot.keys)} questions", head, rows
@@ -255,18 +204,19 @@ def write_rows(file: Path, runs: Sequence[Run], golds: Sequence[tuple[str, str]]
 
 
 def summary(result: Comparison, runs: Sequence[Run], costs: Mapping[str, Cost], about: Mapping[str, Any]) -> str:
-    """The content of scores.json, which begins with `about`."""
+    """The content of scores.json, which ends with `about`."""
     models = {
         run.name: {
             "mean": result.means[run.name].mean,
             "low": result.means[run.name].low,
             "high": result.means[run.name].high,
             "usd": costs[run.name].usd,
+            "metrics": {name: {"n": n, **(one._asdict() if one else {})} for name, (n, one) in shares(run).items()},
         }
         for run in runs
     }
     pairs = [
         {"first": p.first, "second": p.second, "difference": p.difference.mean, "p": p.p_value} for p in result.pairs
     ]
-    found = {**about, "conclusion": result.conclusion, "models": models, "pairs": pairs}
+    found = {"conclusion": result.conclusion, "models": models, "pairs": pairs, **about}
     return json.dumps(found, indent=1) + "\n"

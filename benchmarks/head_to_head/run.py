@@ -20,6 +20,7 @@ from benchmarks.head_to_head.contestants import (
     refuse_shared_key,
     related_to_judge,
 )
+from benchmarks.head_to_head.costs import Cost, cost_of, cost_table, violation_table
 from benchmarks.head_to_head.examples import contradictions, counterexamples
 from benchmarks.head_to_head.judge import Verdicts, known_verdicts
 from benchmarks.predictions import NO_ANSWER
@@ -84,14 +85,15 @@ def _report(
     """Writes rows, page and scores, and prints the result."""
     models, output = contestants(config), Path(config.output)
     result = results.compared(runs, config.primary, config.alpha)
-    costs = {one.name: results.cost_of(one, run, config.hosted) for one, run in zip(models, runs, strict=True)}
+    costs = {one.name: cost_of(one, run, config.endpoint(one.name)) for one, run in zip(models, runs, strict=True)}
     if config.judge:
         costs[f"judge {config.judge}"] = _judge_cost(config, output / VERDICTS)
     golds = [(question.gold, question.task.dialect) for question in questions]
     tables = [
         results.scores_table(runs),
         results.not_worse_table(result, config.margin),
-        results.cost_table(costs, config.prices_date),
+        cost_table(costs, config.prices_date),
+        violation_table(models),
         *([results.judge_table(runs)] if config.judge else []),
         results.clause_table(runs, golds),
         results.length_table(runs, config.primary),
@@ -105,7 +107,11 @@ def _report(
     warnings = [f"The judge has the provider or the family of {name}." for name in related_to_judge(config)]
     results.write_rows(output / "rows.parquet", runs, golds)
     write_comparison(output / "report.html", result, tables, examples=examples, warnings=warnings)
-    about = {"declared": declared, "warnings": warnings}
+    about = {
+        "declared": declared,
+        "warnings": warnings,
+        "tables": {title: [head, *rows] for title, head, rows in tables},
+    }
     write_whole(output / "scores.json", results.summary(result, runs, costs, about))
     _print(tables[:2], "", *warnings, result.conclusion, str(output / "report.html"))
 
@@ -168,11 +174,11 @@ def _judged(
     return [[votes[place, number] for number in range(len(questions))] for place in range(len(models))]
 
 
-def _judge_cost(config: HeadToHeadConfig, file: Path) -> results.Cost:
+def _judge_cost(config: HeadToHeadConfig, file: Path) -> Cost:
     lines = known_verdicts(file).values()
     read, written = (sum(line[name] for line in lines) for name in ("prompt_tokens", "completion_tokens"))
     usd = cost_usd(config.judging, read, written)
-    return results.Cost(prompt_tokens=read, completion_tokens=written, usd=usd, seconds=None, beside_sql=0)
+    return Cost(prompt_tokens=read, completion_tokens=written, usd=usd)
 
 
 def _judge(config: HeadToHeadConfig) -> EndpointConfig:

@@ -301,7 +301,7 @@ class DialogBenchmark(BenchmarkConfig):
     gold queries. seeded: the same with a planted mistake in the last one: a wrong column, a wrong literal, a condition
     left out, or another kind of join. With predictions=FILE it says how the answers in the file were made."""
     retry: Annotated[bool, SAMPLED, AUDITED] = False
-    """Ask a turn once more if its query fails or finds nothing. The prompt then shows this query and what became of it.
+    """Ask a turn once more if its query fails or returns no row. The prompt shows this query and what became of it.
     The second answer counts, and the tokens of both. SFT with data.arm=context teaches such second tries."""
     limit: PositiveInt | None = None
     """Use only this many conversations, from the start of the file (null: all). The scores cannot then be compared with

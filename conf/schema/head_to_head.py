@@ -3,7 +3,7 @@
 import re
 from typing import Annotated, Literal, Self
 
-from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
+from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, ValidationError, model_validator
 
 from conf.schema.base import Needs, PathText, Section, Word
 from conf.schema.benchmark import BenchmarkExecution, BenchmarkSampling, JsonlQuestions
@@ -14,6 +14,7 @@ from conf.schema.stages import ClusterConfig
 Primary = Literal["string", "string_normalised", "exec", "equal", "judged"]
 HOSTED_MODEL = re.compile(r"api:(?P<name>[^@\s]+)@(?P<url>https?://\S+)")
 """A hosted model, such as api:gpt-4o@https://host/v1."""
+_OWN_SETTING = re.compile(r"(?P<name>\S+):(?P<setting>\w+)=(?P<value>.+)")
 
 
 class JudgingConfig(JudgeSettings):
@@ -49,6 +50,9 @@ class HeadToHeadConfig(Section):
     judging: Annotated[JudgingConfig, Needs("judge!=null")] = JudgingConfig()
     hosted: EndpointSettings = EndpointSettings()
     """Settings of all hosted models except the judge."""
+    per_model: tuple[Word, ...] = ()
+    """Settings of `hosted` for one model alone, as NAME:setting=value, such as gpt-4o:prompt_usd=2.5. So each model can
+    have its own prices and its own key_variable."""
     prices_date: Word | None = None
     """The day of the prices in `hosted` and `judging`, such as 2026-11-30. The page shows it beside the cost."""
     sampling: BenchmarkSampling = BenchmarkSampling()
@@ -62,6 +66,25 @@ class HeadToHeadConfig(Section):
     """Seed of sampling."""
     output: PathText
     """Folder for the results. The same command continues an interrupted comparison."""
+
+    def endpoint(self, model: str) -> EndpointSettings:
+        """How one of `models` is called, if it is hosted."""
+        given = filter(None, map(_OWN_SETTING.fullmatch, self.per_model))
+        own = {one["setting"]: one["value"] for one in given if model.startswith(f"api:{one['name']}@")}
+        return EndpointSettings.model_validate(self.hosted.model_dump(exclude_unset=True) | own, strict=False)
+
+    @model_validator(mode="after")
+    def _own_settings_fit(self) -> Self:
+        names = [one["name"] for one in map(HOSTED_MODEL.fullmatch, self.models) if one]
+        if not all(one and one["name"] in names for one in map(_OWN_SETTING.fullmatch, self.per_model)):
+            raise ValueError(f"per_model takes NAME:setting=value for a hosted model ({', '.join(names) or 'none'})")
+        for model in self.models:
+            try:
+                self.endpoint(model)
+            except ValidationError as error:  # its own text would repeat the value, which may be a key
+                first = error.errors()[0]
+                raise ValueError(": ".join(map(str, (f"per_model for {model}", *first["loc"], first["msg"])))) from None
+        return self
 
     @model_validator(mode="after")
     def _can_be_judged(self) -> Self:

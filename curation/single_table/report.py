@@ -37,6 +37,10 @@ class Outcome:
             lines.append(
                 f"gold queries that return rows on made content: {self.made[0]} of {self.made[1]} ({share:.1f} %)"
             )
+            if share < 97:
+                lines.append(
+                    "  fewer than the expected 97 %: give the real rows in the column `table` to keep the others"
+                )
         sizes = (
             f"{name} {questions} ({tables} tables)" for name, (questions, tables) in self.splits.items() if questions
         )

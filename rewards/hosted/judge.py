@@ -74,14 +74,16 @@ class Judge:
         """Raises EndpointError when the model cannot be asked."""
         orders = []
         tokens: Counter[str] = Counter(prompt_tokens=0, completion_tokens=0)
-        reason = ""
+        reasons: dict[bool | None, str] = {}
         for first, second in ((case.gold, case.answer), (case.answer, case.gold)):
             votes = []
             for vote, why in await self._votes(case, first, second, tokens):
                 votes.append(vote)
-                reason = reason or why
+                reasons[vote] = reasons.get(vote) or why
             orders.append(majority(votes))
-        return Verdict(equivalent=orders[0] if orders[0] == orders[1] else None, reason=reason, **tokens)
+        equivalent = orders[0] if orders[0] == orders[1] else None
+        reason = reasons.get(equivalent) or next(filter(None, reasons.values()), "")
+        return Verdict(equivalent=equivalent, reason=reason, **tokens)
 
     async def _votes(self, case: Case, first: str, second: str, tokens: Counter[str]) -> list[tuple[bool | None, str]]:
         """The answers for one order. One that cannot be read is asked for again, once."""

@@ -4,8 +4,9 @@
      "filters": ["drop"]}
 
 Tables are the entities. Aggregates are the measures, and what else is selected or grouped by is a dimension. A list
-begins with its carry. A part that neither turn has is left out. Conditions of joins are no filters. A set operation is
-described by its first query, and the rest counts as a filter.
+begins with its carry. A part that neither turn has is left out. Conditions after ON are no filters. A set operation is
+described by its first query, and the rest counts as a filter. The description is coarser than SQL: it says nothing
+of DISTINCT and OFFSET, and of a subquery in FROM only its tables.
 """
 
 import json
@@ -72,7 +73,7 @@ def parts_of(sql: str, task: SqlTask) -> Parts:
     shown, group = [one.unalias() for one in query.expressions], query.args.get("group")
     conditions = (one for name in ("where", "having") if query.args.get(name) for one in _terms(query.args[name].this))
     found = {
-        "entity": [fold(table.name) for table in _tables(query)],
+        "entity": [fold(table.name) for table in _tables(query) or query.find_all(exp.Table)],
         "measures": [text(one) for one in shown if _aggregates(one)],
         "dimensions": [text(one) for one in (*shown, *(group.expressions if group else ())) if not _aggregates(one)],
         "filters": [*map(text, conditions), *rest],
@@ -87,13 +88,17 @@ def _qualified(tree: exp.Expr, task: SqlTask) -> exp.Expr:
     schema = dialect_of(task).schema(task.databases[0])
     known = {(fold(table.name), fold(column.name)) for table in schema.tables for column in table.columns}
     for column in list(tree.find_all(exp.Column)):
-        for table in _tables(column.parent_select or tree):
+        for table in (*_tables(column.parent_select or tree), *tree.find_all(exp.Table)):  # its own tables first
             owner, name = fold(table.name), fold(column.name)
-            if (owner, name) in known and fold(column.table) in ("", fold(table.alias_or_name)):
-                column.replace(exp.column(name, owner))
+            if (column.is_star or (owner, name) in known) and fold(column.table) in ("", fold(table.alias_or_name)):
+                column.replace(exp.column(exp.Star() if column.is_star else name, owner))
                 break
+        else:
+            if not column.table and column.this.args.get("quoted"):  # SQLite reads an unknown name in quotes as text
+                column.replace(exp.Literal.string(column.name))
     for table in tree.find_all(exp.Table):
         table.set("alias", None)
+        table.set("this", exp.to_identifier(fold(table.name)))
     return tree
 
 

@@ -170,6 +170,11 @@ def test_a_decomposition_says_what_is_kept_changed_and_dropped(task: SqlTask) ->
     assert decomposition_scores(said, NAMES, turn) == {"parts_f1": 1, "carry_f1": 1, "consistent": 0}
     for nonsense in ("", "[1]", '{"entity": 3}'):
         assert decomposition_scores(nonsense, "no query", turn) == dict.fromkeys(DECOMPOSED, 0)
+    assert parts_of('SELECT d.* FROM dog d WHERE EXISTS (SELECT 1 FROM CAT WHERE d.name = "Bo")', task) == {
+        "entity": ["dog"],
+        "dimensions": ["dog.*"],
+        "filters": ["EXISTS(SELECT 1 FROM cat WHERE dog.name = 'Bo')"],
+    }
     both = parts_of(f"{NAMES} EXCEPT {NAMES} LIMIT 2", task)
     assert (both["filters"], both["limit"]) == (["EXCEPT SELECT dog.name FROM dog"], ["2"])
 

@@ -97,10 +97,11 @@ def test_settings_come_from_a_file_and_the_command_line_wins(
         "build: {columns: {question: it's asked}}\ncompare: [primary=exec]\n"
         "tune: {experiment: single_table_smollm2, sft: {learning_rate: 2e-4}}\n"
     )
-    assert main([f"output={tmp_path}/b", f"config={file}", "--cfg", "job"]) == 0
+    assert main([f"output={tmp_path}/b", f"config={file}", "compare=[margin=5]", "--cfg", "job"]) == 0
     steps = planned(ContestConfig(**yaml.safe_load(capsys.readouterr().out)))
     assert (Path(steps.build.input).name, steps.build.columns.question) == ("my, questions.csv", "it's asked")
     assert (steps.comparison.primary, steps.comparison.output) == ("exec", f"{tmp_path}/b/comparison")
+    assert steps.comparison.margin == 5
     assert load(TrainConfig, "train", steps.trainings[1].arguments).sft.learning_rate == 2e-4
 
 

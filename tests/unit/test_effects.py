@@ -175,7 +175,7 @@ def documented() -> Iterator[tuple[str, str, list[str]]]:
                 arguments = shlex.split(command[3].partition("  ")[0], comments=True)
                 # data=spider|bird stands for two commands.
                 settings = [one.partition("|")[0] for one in arguments if re.match(r"[\w.+]+=", one)]
-                if not EXTENDED & set(settings):
+                if not EXTENDED & set(settings) and "config=FILE" not in settings:  # test_contest.py reads files
                     yield page.name, module, settings
 
 

@@ -155,6 +155,8 @@ def test_nothing_is_sent_that_could_pass_the_limit(questions: Path, tmp_path: Pa
     ("settings", "message"),
     [
         (["models=[a,b]", "judge=gpt"], "a hosted model expected, as api:NAME@URL"),
+        (["models=[a,b]", "per_model=[a:prompt_usd=1]"], "for a hosted model"),
+        (["models=[a,api:b@http://h]", "per_model=[b:prompt_usd=cheap]"], "per_model for api:b@http://h: prompt_usd"),
         (["models=[a,a]"], "named twice"),
         (["models=[a,b]", "primary=judged"], "needs a judge"),
         (["models=[a,b]", "hosted.limit_usd=1"], "limit_usd needs the prices"),
@@ -222,7 +224,8 @@ def test_the_page_shows_counterexamples_and_the_mistakes_of_a_related_judge(
     assert "Right on the given rows, but not on these." in page
     assert "the ages" in page.partition("Right for the judge, wrong by the results (1 shown)")[2]
     assert "Wrong for the judge" not in page
-    assert "<td>91.7 %</td><td>91.7 %</td>" in page  # 11 of 12 can be parsed, and run
+    metrics = found["models"][str(tmp_path / "lucky.txt")]["metrics"]
+    assert [metrics[name]["mean"] for name in ("syntax", "runs", "equal")] == pytest.approx([11 / 12, 11 / 12, 10 / 12])
     assert "<td>400</td><td>40</td><td>0.4000</td>" in page.partition("prices of 2026-11-30")[2]
 
 
@@ -262,9 +265,9 @@ def test_a_missing_model_shows_before_another_is_paid(name: str, message: str, q
 def test_a_key_goes_to_one_provider(questions: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("OPENAI_API_KEY", "sk-of-the-first")
     first, second = "api:big@https://one.example/v1", "api:wise@https://two.example/v1"
-    with pytest.raises(BenchmarkError, match="sent to one.example and two.example: give the judge its own"):
+    with pytest.raises(BenchmarkError, match="sent to one.example and two.example: set judging.key_variable"):
         run(questions, f"models=[{first},a]", f"judge={second}")
-    with pytest.raises(BenchmarkError, match="sent to one.example and two.example: let one answer"):
+    with pytest.raises(BenchmarkError, match="sent to one.example and two.example: set per_model"):
         run(questions, f"models=[{first},{second}]")
 
 
@@ -285,3 +288,20 @@ def test_a_benchmark_names_the_prompt_that_a_run_was_trained_with(tmp_path: Path
     (tmp_path / "checkpoints").mkdir()
     (tmp_path / "config.yaml").write_text("prompt: {schema_format: spaced, thinking: false, max_tokens: 700}")
     assert other_prompt(str(tmp_path), PromptConfig()) == "prompt.schema_format=spaced prompt.thinking=false"
+
+
+def test_hosted_models_have_their_own_keys_prices_and_violations(
+    questions: Path, serve: Serve, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("OPENAI_API_KEY", "first")
+    monkeypatch.setenv("OTHER_KEY", "second")
+    big, small = serve(model), serve(lambda number, body: answer("SELECT\n1" if number else "```sql\nSELECT 1\n```"))
+    found = run(
+        questions,
+        *(f"models=[api:big@{big.url},api:small:1b@{small.url}]", "hosted.requests_per_minute=60000"),
+        *("hosted.prompt_usd=10", "per_model=[small:1b:prompt_usd=0.5,small:1b:key_variable=OTHER_KEY]"),
+    )
+    assert (set(big.keys), set(small.keys)) == ({"Bearer first"}, {"Bearer second"})
+    assert [one["usd"] for one in found["models"].values()] == pytest.approx([0.012, 0.0006])
+    counts = [row[1:] for row in found["tables"]["Answers that are not one line of SQL"][1:]]
+    assert counts == [["0", "0", "0"], ["1", "1", "12"]]

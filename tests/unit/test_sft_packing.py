@@ -51,7 +51,7 @@ def test_a_shared_schema_changes_neither_loss_nor_gradients(monkeypatch, budget,
         policies[packing] = Policy(model, temperature=1.0, chunk=16)
     loss, gradients = loss_and_gradients(policies["padded"], examples, "padded", 1000)
     shared, others = loss_and_gradients(policies["shared_prefix"], examples, "shared_prefix", budget)
-    assert shared == pytest.approx(loss, rel=1e-5)
+    assert shared == pytest.approx(loss, rel=1e-6)
     for one, other in zip(gradients, others, strict=True):
         torch.testing.assert_close(other, one, rtol=0, atol=1e-5 * float(one.norm()))
     assert len(packed(examples, "shared_prefix", budget=1000)[0].layout.parts or [None]) == parts
@@ -93,9 +93,37 @@ def test_most_steps_read_as_few_schemas_as_they_may():
 def test_a_part_of_an_epoch_has_whole_portions_of_different_databases():
     examples = [
         Example(input_ids=(1,), prompt_tokens=1, database=str(n), spelling=place // 4)
-        for n in range(8)
+        for n in range(60)
         for place in range(48)
     ]
     steps = steps_of(examples, SftConfig(packing="shared_prefix", steps=6, batch_size=16), seed=1)
     assert [len({examples[place] for place in step}) for step in steps] == [4] * 6
     assert [len({examples[place].database for place in step}) for step in steps] == [4] * 6
+
+
+def test_a_large_database_keeps_its_share_in_a_part_of_an_epoch():
+    names = ["large"] * 800 + [str(n) for n in range(40) for _ in range(20)]
+    examples = [Example(input_ids=(1,), prompt_tokens=1, database=name) for name in names]
+    steps = steps_of(examples, SftConfig(packing="shared_prefix", epochs=0.6, batch_size=16), seed=1)
+    assert Counter(names[place] == "large" for step in steps for place in step) == {True: 480, False: 480}
+
+
+def test_the_loss_is_that_of_trls_own_trainer(tmp_path):
+    from datasets import Dataset
+    from trl import SFTConfig, SFTTrainer
+
+    from trainer.sft.base_model import train_tokenizer
+
+    rng = random.Random(1)
+    examples = [question(rng, database) for database in (1, 2) for _ in range(4)]
+    masks = [[int(place >= one.prompt_tokens) for place in range(len(one.input_ids))] for one in examples]
+    options = {"max_steps": 1, "per_device_train_batch_size": 8, "completion_only_loss": True, "save_strategy": "no"}
+    theirs = SFTTrainer(
+        model=tiny_qwen2(),
+        processing_class=train_tokenizer(["SELECT"], 300, 512),
+        args=SFTConfig(output_dir=str(tmp_path), use_cpu=True, bf16=False, report_to="none", **options),
+        train_dataset=Dataset.from_dict({"input_ids": [one.input_ids for one in examples], "completion_mask": masks}),
+    )
+    policy = Policy(tiny_qwen2(attn_implementation=prefix.NAME), temperature=1.0, chunk=16)
+    loss, _ = loss_and_gradients(policy, examples, "shared_prefix", 1000)
+    assert loss == pytest.approx(theirs.train().training_loss, rel=1e-5)

@@ -79,7 +79,10 @@ def test_questions_with_one_spelling_share_a_schema(tmp_path: Path) -> None:
 
 
 def test_each_spelling_gets_whole_portions(tmp_path: Path) -> None:
-    assert Counter(dealt(tasks_of(tmp_path), 5, 8).values()) == {0: 16, 1: 16, 2: 12, 3: 8, 4: 8}
+    tasks = tasks_of(tmp_path)
+    assert sorted(Counter(dealt(tasks, 5, 8).values()).values()) == [8, 8, 12, 16, 16]
+    alone = [replace(task, db_id=task.id, databases=(task.id,)) for task in tasks]
+    assert set(dealt(alone, 5, 8).values()) == set(range(5))
 
 
 def test_a_spaced_prompt_and_its_answer_spell_a_name_alike(tmp_path: Path) -> None:

@@ -33,11 +33,11 @@ def steps_of(
     """
     steps, shared = step_count(config, len(examples)), config.packing == "shared_prefix"
     # A short stage is the beginning of an epoch. A sample of the questions would leave many portions incomplete.
-    count = max(steps * config.batch_size, len(examples) - len(examples) % config.batch_size if shared else 0)
+    count = max(steps * config.batch_size, len(examples) if shared else 0)
     sources = [example.source for example in examples]
     drawn = list(islice(weighted_order(sources, weights or {}, seed=seed), count))
     make = mixed_databases if shared else similar_lengths
-    return make(examples, drawn, config, random.Random(f"sft/{seed}"))[:steps]
+    return make(examples, drawn, config, random.Random(f"sft/{seed}"))
 
 
 def similar_lengths(
@@ -67,8 +67,7 @@ def mixed_databases(
     """
     size = portion_size(config)
     begins: dict[tuple[str, int], float] = defaultdict(rng.random)
-    whole: list[_Portion] = []
-    remaining: list[_Portion] = []
+    portions: list[_Portion] = []
     for epoch, start in enumerate(range(0, len(drawn), len(examples))):
         by_schema: dict[tuple[str, int], list[int]] = defaultdict(list)
         for place in drawn[start : start + len(examples)]:
@@ -77,12 +76,13 @@ def mixed_databases(
             parts = ceil(len(places) / size)
             for part in range(parts):
                 own = places[part * size : (part + 1) * size]
-                kind = whole if len(own) == size else remaining
-                kind.append((epoch + (part + begins[name, spelling]) / parts, name, own))
+                portions.append((epoch + (part + begins[name, spelling]) / parts, name, own))
+    chosen = list(_first(sorted(portions), step_count(config, len(examples)) * config.batch_size))
+    whole, remaining = [one for one in chosen if len(one[2]) == size], [one for one in chosen if len(one[2]) < size]
     steps: list[_Step] = []
     last: _Step = []
     for kind in (whole, remaining):
-        order = [(when, place) for when, _, own in _apart(sorted(kind), config.databases) for place in own]
+        order = [(when, place) for when, _, own in _apart(kind, config.databases) for place in own]
         full = len(order) - len(order) % config.batch_size
         steps += [order[first : first + config.batch_size] for first in range(0, full, config.batch_size)]
         last += order[full:]
@@ -94,6 +94,14 @@ _Portion = tuple[float, str, list[int]]
 """When it comes, in epochs; its database; the places of its examples."""
 _Step = list[tuple[float, int]]
 """When each example comes, and its place."""
+
+
+def _first(portions: Sequence[_Portion], count: int) -> Iterator[_Portion]:
+    """The portions that hold the first `count` examples."""
+    for when, name, own in portions:
+        if count > 0:
+            yield when, name, own[:count]
+        count -= len(own)
 
 
 def _apart(portions: list[_Portion], databases: int) -> Iterator[_Portion]:

@@ -56,7 +56,8 @@ def dealt(tasks: Sequence[SqlTask], count: int, portion: int) -> dict[str, int]:
     # Neighbours in a file are often the same question in other words.
     for task in sorted(tasks, key=lambda task: crc32(task.id.encode())):
         if not task.evidence:
-            numbers[task.id] = seen[task.databases[0]] // portion % count
+            first = crc32(task.db_id.encode())  # with 0, a database of one portion would never be respelled
+            numbers[task.id] = (first + seen[task.databases[0]] // portion) % count
             seen[task.databases[0]] += 1
     return numbers
 
