@@ -1,5 +1,5 @@
 # @package _global_
-# A part of smollm2_spider, to see within 20 minutes on two cores that everything works: 1,056 questions of SFT, and a few
+# A part of smollm2_spider, to see on two cores that everything works: 1,056 questions of SFT, and a few
 # steps of GRPO. Steps of 24 questions compute 90 tokens for each, and steps of 8 would compute 150.
 defaults:
   - smollm2_spider

@@ -4,11 +4,11 @@
 defaults:
   - override /data: spider
   - override /model: smollm2_135m
-  - override /prompt: spaced
+  - override /prompt: bare
   - override /sft: real
 run: {name: smollm2_spider}
 data: {heldout_databases: 10}
-sft: {spellings: 16, learning_rate: 4.0e-4}
+prompt: {max_tokens: 700}
 reward:
   format: {thinking: false}
   memory: {enabled: false}

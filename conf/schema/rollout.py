@@ -106,8 +106,8 @@ class PromptConfig(Section):
 
     schema_format: Literal["ddl", "columns", "compact", "spaced", "names"] = "ddl"
     """How the database is described. ddl: CREATE TABLE statements with example values. columns: FINER-SQL's list of
-    table.column. compact: one line a table. spaced: the same with every name in lower case and after a space, which a
-    small pretrained model copies best. names: only the names of the tables, for agents."""
+    table.column. compact: one line a table. spaced: the same with every name in lower case and after a space, so
+    that it has the same tokens in a query. names: only the names of the tables, for agents."""
     template: Literal["finer", "bare", "agent"] = "finer"
     """The text around it. finer: FINER-SQL's messages. bare: only schema and question, for tiny policies. agent: what
     an agent should do, and its tools."""
