@@ -35,6 +35,7 @@ EventKind = Literal[
     "rollout_worker_back",
     "rollout_worker_lost",
     "schema_cut",
+    "tokens_differ",
     "training_back",
     "update_skipped",
 ]

@@ -356,6 +356,19 @@ _AGENT = _keys(
     ],
 )
 
+_TOKENS = _keys(
+    "tokens",
+    [
+        ("turns", "count", "sum", "Turns that were checked."),
+        ("prompt_mismatch", "count", "sum", "Turns with other tokens before them than the engine was sent."),
+        ("mask_mismatch", "count", "sum", "Turns without exactly one log-probability for each sampled token."),
+        ("control_mismatch", "count", "sum", "Observations with other control tokens than those of the template."),
+        ("end_mismatch", "count", "sum", "Turns that follow an unfinished one."),
+        ("text_mismatch", "count", "sum", "Turns whose tokens spell another text than the environment read."),
+        ("redraw_share", "share", "mean", "Turns that would change if their text were tokenised again."),
+    ],
+)
+
 GROUPS: Mapping[str, tuple[MetricKey, ...]] = MappingProxyType(
     {
         "sft": tuple(_SFT),
@@ -363,6 +376,7 @@ GROUPS: Mapping[str, tuple[MetricKey, ...]] = MappingProxyType(
         "mismatch": tuple(_MISMATCH),
         "reward": tuple(_REWARD),
         "agent": tuple(_AGENT),
+        "tokens": tuple(_TOKENS),
         "length": tuple(_LENGTH),
         "async": tuple(_ASYNC),
         "perf": tuple(_PERF),

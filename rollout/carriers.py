@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Literal, Self
 
@@ -95,6 +95,8 @@ class Turn:
     context_ids: tuple[int, ...] | None = None
     """All tokens that the engine read before this turn, the prompt included, if the history was rewritten for it. None:
     the turn continues the tokens of the turn before."""
+    sent_hash: int | None = field(default=None, compare=False)
+    """`hash` of the tokens that the engine was sent, for rollout/token_audit.py. None for a plain answer."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -160,7 +160,7 @@ class _Episode:
     async def play(self, first: Completion) -> Trajectory:
         """Continues from the first completion to the end."""
         environment = self._multi_turn.environment()
-        self._turns.append(Turn(completion=first))
+        self._turns.append(Turn(completion=first, sent_hash=hash(self._context)))
         try:
             try:
                 await self._within_limit(environment.open(self._prompt.task))
@@ -203,7 +203,8 @@ class _Episode:
             n=1,
             sampling=self._sampling.model_copy(update={"max_tokens": left}),
         )
-        self._turns.append(Turn(completion=completion, context_ids=None if kept == whole else self._context))
+        rewritten = None if kept == whole else self._context
+        self._turns.append(Turn(completion=completion, context_ids=rewritten, sent_hash=hash(self._context)))
         return None
 
     async def _within_limit(self, call: Awaitable[T]) -> T:

@@ -20,6 +20,8 @@ from rollout.environments.builder import open_multi_turn
 from rollout.episodes import MultiTurn
 from rollout.launch import ray_workers, transfer_backend
 from rollout.pool import RolloutPool
+from rollout.prompt.tokenizer import load_tokenizer
+from rollout.token_audit import TokenAudit
 from trainer.evaluate import evaluation_reward
 from trainer.learner.agreement import difference_limit
 from trainer.learner.group import LearnerGroup, LearnerPolicy
@@ -39,6 +41,8 @@ class Services:
     policy: LearnerPolicy
     multi_turn: MultiTurn | None = None
     """The environment of episodes; None: the first completion is the answer."""
+    audit: TokenAudit | None = None
+    """Checks the tokens of episodes."""
 
     async def watch(self) -> NoReturn:
         """Raises when the learner, or the transfer of its weights, is lost. It ends only by raising."""
@@ -83,13 +87,15 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
                 start.cancel()
             await asyncio.gather(*starts, return_exceptions=True)
         pool, *_ = await asyncio.gather(*starts)
+        multi_turn = stack.enter_context(_multi_turn(config, policy))
         yield Services(
             pool=pool,
             rewards=rewards,
             verdicts=verdicts,
             learner=learner,
             policy=LearnerPolicy(learner, pool),
-            multi_turn=stack.enter_context(_multi_turn(config, policy)),
+            multi_turn=multi_turn,
+            audit=TokenAudit(load_tokenizer(policy), thinking=config.prompt.thinking) if multi_turn else None,
         )
 
 

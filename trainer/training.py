@@ -200,6 +200,8 @@ class Training:
         metrics = outcome_metrics(outcome)
         if self.data.floors is not None:
             metrics |= self.data.floors.metrics([one.group.prompt.task for one in outcome.groups])
+        if self.services.audit is not None:
+            metrics |= self.services.audit.after(outcome.step, [one.group for one in outcome.groups])
         completions = metrics["perf/completions"]
         consumed = self.buffer.consumed
         self._emit(

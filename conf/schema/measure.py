@@ -75,12 +75,13 @@ class ThroughputConfig(Section):
 
     against: Literal["trl"] | None = None
     """The trainer to compare with; null: measure this trainer alone."""
-    workload: Annotated[Literal["short", "long", "both", "spider", "sft"], Needs(".weights=trained")] = "both"
+    workload: Annotated[Literal["short", "long", "both", "spider", "sft", "agent"], Needs(".weights=trained")] = "both"
     """The questions and sizes. short: the demo's questions, 32 prompts x 16 completions. long: prompts of 600 tokens,
     completions of 100 tokens, 32 completions a prompt. spider: questions of `data_root` for a pretrained model, 4
-    prompts x 16 completions. sft: supervised fine-tuning on the same questions, compared with TRL's SFTTrainer."""
-    data_root: Annotated[PathText | None, Needs(".workload=spider", ".workload=sft")] = None
-    """Folder of Spider in its published layout."""
+    prompts x 16 completions. sft: supervised fine-tuning on the same questions, compared with TRL's SFTTrainer.
+    agent: 2 prompts x 8 episodes, compared with TRL's tool loop. The model's chat template must know tools."""
+    data_root: Annotated[PathText | None, Needs(".workload=spider", ".workload=sft", ".workload=agent")] = None
+    """Folder of Spider in its published layout. For workload=agent, a folder of `quorum data twins`."""
     steps: PositiveInt = 8
     """Measured optimizer steps in each block."""
     rounds: PositiveInt = 2
@@ -92,8 +93,8 @@ class ThroughputConfig(Section):
     learning: Annotated[LearningConfig, DEMO_QUESTIONS] = LearningConfig()
     trl: Annotated[PeerConfig, Needs(".against=trl")] = PeerConfig()
     model: ModelConfig
-    """The shape of the policy. With weights=random it may be any published one. For workload=spider and sft this is the
-    model itself."""
+    """The shape of the policy. With weights=random it may be any published one. For workload=spider, sft and agent this
+    is the model itself."""
     policy: PathText | None = None
     """Folder of a fine-tuned policy (null: the quickstart's policy for `seed`, which is trained if it is not in the
     cache). With weights=random only its tokenizer is used."""
@@ -123,9 +124,10 @@ class ThroughputConfig(Section):
             raise ValueError("give against=trl, or weights=random to measure this trainer alone")
         if self.trl.generation == "vllm" and self.device == "cpu":
             raise ValueError("trl.generation=vllm needs device=gpu: its weight updates do not work on the CPU")
-        if self.workload in ("spider", "sft"):
+        if self.workload in ("spider", "sft", "agent"):
             if self.data_root is None:
-                raise ValueError(f"workload={self.workload} asks Spider's questions: give data_root=DIR")
+                asked = "the questions of `quorum data twins`" if self.workload == "agent" else "Spider's questions"
+                raise ValueError(f"workload={self.workload} asks {asked}: give data_root=DIR")
             if self.policy is None and self.model.type == "tiny":
                 raise ValueError(
                     f"workload={self.workload} needs a pretrained model: give model=smollm2_135m or policy=FOLDER"
@@ -151,6 +153,9 @@ FaultName = Literal[
     "sigterm",
     "disk_full_stops",
     "disk_full_goes_on",
+    "episode_executor_dies",
+    "episode_database_dies",
+    "episode_worker_dies",
 ]
 
 

@@ -35,7 +35,7 @@ from conf.terminal import aligned, visible
 from curation.folders import new_folder
 from curation.twins.databases import Alteration, alterations, altered
 from curation.twins.giveaway import checked, floor_lines
-from curation.twins.pairs import pairs
+from curation.twins.pairs import pairs, unpaired
 from records.statistics.floors import Floors
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
@@ -74,11 +74,14 @@ def _write(
             found = pairs(split, changes, pool=pool, budget=config.budget, seed=config.seed)
             if split and not found:
                 raise QuorumError(f"no question of the split {name} depends on a column that can be altered")
+            if not config.paired and name != "heldout":
+                found = unpaired(split, found, changes)
             with (output / f"{name}.jsonl").open("w", encoding="utf-8") as file:
                 lines = (_line(task, output) | _taught(task, traces) for task in found)
                 file.writelines(json.dumps(line, ensure_ascii=False) + "\n" for line in lines)
             outcomes = Counter(task.expected.outcome for task in found if task.expected)
-            counts = (len(split), len(found) // 3, outcomes["unanswerable"], outcomes["clarify"])
+            twins = sum(bool(task.expected and task.expected.twin) for task in found)
+            counts = (len(split), twins // 2, outcomes["unanswerable"], outcomes["clarify"])
             table.append([name, *map(str, counts)])
             if found:
                 reached[name] = checked(name, found, config.max_auc)

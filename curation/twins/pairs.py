@@ -66,6 +66,28 @@ def pairs(
     return found
 
 
+def unpaired(
+    tasks: Sequence[SqlTask], twins: Sequence[SqlTask], changes: Mapping[str, Sequence[Alteration]]
+) -> list[SqlTask]:
+    """Each question at most once, as in a set without twins. `twins` is the result of `pairs`.
+
+    In each database, the first altered column is always missing, and the second is always divided. Questions that need
+    neither are asked about the unchanged database.
+    """
+    altered = {(twin.id.rpartition("-")[0], twin.databases): twin for twin in twins if not twin.needs_query}
+    found = []
+    for task in (task for task in tasks if task.needs_query):
+        own = changes[task.databases[0]]
+        kinds = dict(zip(dict.fromkeys(change.key for change in own), ("missing", "divided"), strict=False))
+        read = dialect_of(task).columns_read(task.databases[0], task.gold_sqls[0]) or ()
+        needed = [change for change in own if change.key in read and kinds.get(change.key) == change.change]
+        if not needed:
+            found.append(replace(task, id=f"{task.id}-plain", expected=Expected(outcome="sql")))
+        elif (twin := altered.get((task.id, needed[0].databases))) and twin.expected:
+            found.append(replace(twin, expected=replace(twin.expected, twin=None)))
+    return found
+
+
 def _candidate(task: SqlTask, changes: Sequence[Alteration], seed: int) -> _Candidate | None:
     """The pair that the seed chooses for a task; None if no change concerns it."""
     if not task.needs_query:

@@ -5,6 +5,7 @@ import psutil
 from conf.schema.measure import FaultName
 from measure.chaos.damage import half_applied, infinite_gradients
 from measure.chaos.disk import full_disk
+from measure.chaos.episodes import in_mid_episode, of_database_server, of_tools
 from measure.chaos.kills import (
     HANG_S,
     KILLED,
@@ -49,6 +50,9 @@ FAULTS: dict[FaultName, Opening] = {
     "sigterm": of_the_driver(psutil.Process.terminate, LEFT, within(_LEAVE_S + _RESUME_S)),
     "disk_full_stops": full_disk(stops=True),
     "disk_full_goes_on": full_disk(stops=False),
+    "episode_executor_dies": in_mid_episode(of_tools),
+    "episode_database_dies": in_mid_episode(of_database_server),
+    "episode_worker_dies": in_mid_episode(_WORKER),
 }
 
 SOAK_FAULTS: dict[FaultName, Opening] = {

@@ -6,7 +6,7 @@ much faster a step would be at the machine's peak speed. learning.enabled=true a
 of samples.
 
 workload=spider does so with a pretrained model on real questions, and workload=sft compares supervised fine-tuning
-with TRL's SFTTrainer.
+with TRL's SFTTrainer. workload=agent compares an agent's episodes with TRL's tool loop.
 
 weights=random uses random weights of any published shape, without a download, and the sizes in measure.*. Without
 against=trl only this trainer is measured.
@@ -36,7 +36,8 @@ from measure.throughput.learning import learn, learning_plot
 from measure.throughput.sft import compare_sft, sft_table
 from measure.throughput.workloads import make_workload
 
-WORKLOADS = {"short": ("short",), "long": ("long",), "both": ("short", "long"), "spider": ("spider",), "sft": ("sft",)}
+WORKLOADS = {"both": ("short", "long")}
+"""The names that stand for several workloads."""
 
 
 def run(config: ThroughputConfig) -> int:
@@ -57,7 +58,7 @@ def run(config: ThroughputConfig) -> int:
         found["alone"] = measure(config, folder)
         sys.stdout.write(show(found["alone"]))
     else:
-        for name in ("device",) if config.weights == "random" else WORKLOADS[config.workload]:
+        for name in ("device",) if config.weights == "random" else WORKLOADS.get(config.workload, (config.workload,)):
             if name == "sft":
                 found[name] = compare_sft(config, folder)
                 shown = sft_table(found[name])

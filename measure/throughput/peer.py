@@ -4,12 +4,15 @@ It has the same policy folder, prompts in the same order, rewards by our own sco
 optimizer settings. It writes one JSON line for each optimizer step.
 """
 
+import asyncio
 import json
 import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import IO, Any
+from unittest.mock import patch
 
 import torch
 from datasets import Dataset
@@ -19,11 +22,14 @@ from trl import GRPOConfig, GRPOTrainer
 from conf.errors import QuorumError
 from conf.load import load
 from conf.schema.root import TrainConfig
+from measure.throughput.peer_episodes import PeerEpisode, message_of
 from measure.throughput.peer_options import grpo_options
-from rewards.carriers import ScoreRequest, plain_answers
+from rewards.carriers import Answer, ScoreRequest, plain_answers
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Prompt
+from rollout.engine import Detokenizer
+from rollout.environments.builder import open_environment
 from rollout.tasks import load_tasks
 from trainer.data import checked, rendered
 
@@ -73,6 +79,12 @@ class TimedTrainer(GRPOTrainer):
 
     tally: Tally
 
+    def _tokenize_prompts(self, prompts: list[Any]) -> Any:
+        if not self.environments:
+            return super()._tokenize_prompts(prompts)
+        # TRL would describe the tools in words of its own.
+        return [list(episode.prompt.token_ids) for episode in self.environments], None, {}
+
     def _generate_single_turn(self, *arguments: Any, **named: Any) -> Any:
         began = time.perf_counter()
         generated = super()._generate_single_turn(*arguments, **named)
@@ -104,19 +116,36 @@ def reward_of(scorer: Scorer, rendered: Sequence[Prompt], tally: Tally) -> Calla
     """The reward function for TRL. Consecutive completions of one task are scored together, as a group."""
 
     def reward(
-        prompts: Sequence[str], completions: Sequence[str], place: Sequence[int], **_: Any
+        completions: Sequence[Any], place: Sequence[int], environments: Sequence[PeerEpisode] = (), **_: Any
     ) -> list[float | None]:
-        groups: dict[int, list[str]] = {}
-        for where, completion in zip(place, completions, strict=True):
-            groups.setdefault(where, []).append(rendered[where].opened + completion)
-        requests = [
-            ScoreRequest(task=rendered[where].task, answers=plain_answers(texts)) for where, texts in groups.items()
-        ]
+        if environments:
+            answers = tuple(one.answer(said) for one, said in zip(environments, completions, strict=True))
+        else:
+            answers = plain_answers([rendered[at].opened + text for at, text in zip(place, completions, strict=True)])
+        groups: dict[int, list[Answer]] = {}
+        for where, answer in zip(place, answers, strict=True):
+            groups.setdefault(where, []).append(answer)
+        requests = [ScoreRequest(task=rendered[where].task, answers=tuple(own)) for where, own in groups.items()]
         totals = [result.total for results in scorer.score_batch(requests) for result in results]
         tally.rewards += [total for total in totals if total is not None]
         return totals
 
     return reward
+
+
+@contextmanager
+def episodes_of(
+    config: TrainConfig, prompts: Sequence[Prompt], tokenizer: Any
+) -> Iterator[Callable[[], PeerEpisode] | None]:
+    """TRL's `environment_factory`; None for plain answers. Inside the block, TRL reads turns with our parser."""
+    with open_environment(config.environment, config.reward.execution.budget) as make, asyncio.Runner() as runner:
+        if make is None:
+            yield None
+            return
+        texts = Detokenizer(tokenizer).texts
+        tokenizer.response_template = {}  # TRL parses turns only if there is one
+        with patch("trl.trainer.grpo_trainer.parse_response", lambda _, ids, **__: message_of(texts([ids])[0])):
+            yield lambda: PeerEpisode(make, prompts, runner)
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -126,13 +155,14 @@ def main(arguments: Sequence[str]) -> int:
     tokenizer = AutoTokenizer.from_pretrained(spec["policy"], trust_remote_code=False)
     per_step = config.pipeline.prompts_per_step
     prompts = prompts_of(config, Path(spec["policy"]), count=spec["steps"] * per_step)
-    with ExecutorPool(config.reward.server.executors) as pool:
+    with ExecutorPool(config.reward.server.executors) as pool, episodes_of(config, prompts, tokenizer) as episodes:
         texts = [prompt.text for prompt in prompts]
         if [tuple(ids) for ids in tokenizer(texts)["input_ids"]] != [prompt.token_ids for prompt in prompts]:
             raise QuorumError(
                 "TRL would read other prompts: the tokenizer adds special tokens of its own, or the data names a "
                 "control token, which TRL does not read as text"
             )
+        asked = texts if episodes is None else [[{"role": "user", "content": text}] for text in texts]
         tally = Tally(prompts, per_step, config.rollout.group_size)
         dtype = torch.bfloat16 if config.cluster.accelerator == "gpu" else torch.float32
         with Path(spec["output"]).open("w", encoding="utf-8") as file:
@@ -140,8 +170,9 @@ def main(arguments: Sequence[str]) -> int:
                 model=AutoModelForCausalLM.from_pretrained(spec["policy"], dtype=dtype, trust_remote_code=False),
                 processing_class=tokenizer,
                 args=GRPOConfig(**grpo_options(config, spec)),
-                train_dataset=Dataset.from_dict({"prompt": texts, "place": list(range(len(texts)))}),
+                train_dataset=Dataset.from_dict({"prompt": asked, "place": list(range(len(texts)))}),
                 reward_funcs=reward_of(Scorer(config.reward, pool), prompts, tally),
+                environment_factory=episodes,
                 callbacks=[StepWriter(tally, file)],
             )
             trainer.tally = tally

@@ -26,7 +26,11 @@ def grpo_options(config: TrainConfig, spec: Mapping[str, Any]) -> dict[str, Any]
         "vllm_gpu_memory_utilization": config.rollout.engine.gpu_memory_utilization,
         "vllm_max_model_length": config.prompt.max_tokens + sampling.max_tokens,
     }
-    return (engine if spec["generation"] == "vllm" else {}) | {
+    options: dict[str, Any] = engine if spec["generation"] == "vllm" else {}
+    if config.environment.type == "sql_agent":
+        options["max_tool_calling_iterations"] = config.environment.turns - 1
+        options["chat_template_kwargs"] = {"enable_thinking": config.prompt.thinking}
+    return options | {
         "output_dir": str(Path(spec["output"]).with_suffix("")),
         "use_cpu": not on_gpu,
         "bf16": learner.dtype == "bfloat16",

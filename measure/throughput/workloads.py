@@ -5,6 +5,7 @@
   ever end a completion. So this shows only speed: no answer earns anything, and groups that teach nothing must be kept
 * device: the same with a policy of any published shape and the sizes in `measure`
 * spider: real questions for a pretrained policy, as in experiment=smollm2_spider
+* agent: episodes with tools for a pretrained policy, as in experiment=agent_smollm2, but with all weights trained
 
 Every workload runs on config.device, and config.settings apply to both trainers.
 """
@@ -98,7 +99,7 @@ LONG_COMPLETION = 100
 LONG_PROMPTS_PER_STEP = 4
 LONG_TASKS = 256
 MOST_TASKS = 1024
-MICRO_BATCH = {"short": 64, "long": 32, "device": 16, "spider": 8, "sft": 8}
+MICRO_BATCH = {"short": 64, "long": 32, "device": 16, "spider": 8, "sft": 8, "agent": 2}
 """Completions, or examples, in one of TRL's forward passes. With a vocabulary of 49,152 and real prompts, more than 8
 may not fit into 24 GiB."""
 POLICY_TIMEOUT_S = 3600.0
@@ -116,9 +117,9 @@ class Workload:
 
 def two_cores(workload: str, variant: Variant) -> tuple[str, ...]:
     """The fastest placement found (docs/performance.md): two engines and two ranks with one thread each. If generation
-    runs during training and prompts are long, it uses only one core. spider: the placement of the experiment.
+    runs during training and prompts are long, it uses only one core. Pretrained policies keep that of their experiment.
     """
-    if workload == "spider":
+    if workload in ("spider", "agent"):
         return ()
     engines = 1 if workload != "short" and variant.endswith("one_step_ahead") else 2
     return (f"rollout.workers={engines}", *_RANKS)
@@ -126,7 +127,9 @@ def two_cores(workload: str, variant: Variant) -> tuple[str, ...]:
 
 def make_workload(name: str, config: ThroughputConfig, folder: Path) -> Workload:
     """Makes or finds the workload's policy and data. Raises RunFailed."""
-    workload = {"short": _short, "long": _long, "spider": _spider, "device": _device}[name](config, folder)
+    workload = {"short": _short, "long": _long, "spider": _spider, "agent": _agent, "device": _device}[name](
+        config, folder
+    )
     return replace(workload, settings=(*workload.settings, *config.settings))
 
 
@@ -205,6 +208,23 @@ def _spider(config: ThroughputConfig, folder: Path) -> Workload:
             "pipeline.prompts_per_step=4",
         ),
         micro_batch=config.trl.micro_batch or MICRO_BATCH["spider"],
+        variants=("synchronous", *config.variants),
+    )
+
+
+def _agent(config: ThroughputConfig, folder: Path) -> Workload:
+    policy = pretrained(config)
+    return Workload(
+        name="agent",
+        policy=policy,
+        settings=(
+            "experiment=agent_smollm2",
+            *(DEVICES["gpu"] if config.device == "gpu" else ()),
+            f"data.train={quoted(f'{config.data_root}/train.jsonl')}",
+            *_training_alone(policy),
+            *("learner.lora.rank=0", "learner.learning_rate=1.0e-6", "pipeline.prompts_per_step=2"),
+        ),
+        micro_batch=config.trl.micro_batch or MICRO_BATCH["agent"],
         variants=("synchronous", *config.variants),
     )
 

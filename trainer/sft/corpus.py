@@ -37,7 +37,8 @@ class Example:
     prompt_tokens: int
     """Number of tokens at the start that have no loss."""
     database: str = ""
-    """The database file of the question."""
+    """The database file of the question. Empty for an agent: its prompts begin with the description of the tools, which
+    all databases can share."""
     spelling: int = 0
     """How its names are written. Questions with the same database and spelling share a schema."""
     source: str = ""
@@ -126,7 +127,7 @@ def build_corpus(
         example = Example(
             input_ids=ids,
             prompt_tokens=len(rendered.token_ids),
-            database=task.databases[0],
+            database=task.databases[0] if worked is None else "",
             spelling=spelled.number(task),
             source=task.source,
             turns=tuple((turn.start, turn.end) for turn in turns if turn.learned),
