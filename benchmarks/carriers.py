@@ -5,7 +5,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from conf.errors import QuorumError
+from rewards.acts import gold_reply
 from rewards.carriers import SqlTask
+from rollout.tasks.interact import User
 
 Key = int | str
 """The name of a question in its file."""
@@ -38,11 +40,13 @@ class Question:
     """The earlier turns of the conversation, the oldest first."""
     mistake: str | None = None
     """A wrong query that the next turn sees in place of the gold query (history=seeded:KIND)."""
+    user: User | None = None
+    """Answers the model's questions back, after which the turn goes on."""
 
     @property
     def gold(self) -> str:
-        """The first gold query. The official scripts use only one."""
-        return self.task.gold_sqls[0]
+        """The first gold query, or the right reply of a turn without SQL. The official scripts use only one."""
+        return gold_reply(self.task)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -87,6 +91,8 @@ class Prediction:
     """Earlier turns of the conversation that the prompt left out to meet its budget."""
     retried: bool = False
     """It is a second try, after a query that failed or found nothing."""
+    asked: int = 0
+    """Questions back that a user answered before it."""
 
     @property
     def texts(self) -> tuple[str, ...]:

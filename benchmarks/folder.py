@@ -14,8 +14,8 @@ from pathlib import Path
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.metrics.spider.execution import PIECES
 from benchmarks.pairing import BIRD_MARK
-from benchmarks.predictions import NO_ANSWER
 from conf.output import replace_text
+from rewards.sql.completion import NO_ANSWER
 
 LOCK = ".lock"
 SCORES, GENERATIONS = "scores.json", "generations.jsonl"

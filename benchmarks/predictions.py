@@ -24,8 +24,6 @@ from rewards.sql.query import ParseFailure
 from rollout.tasks.records import read_parquet
 from selection.candidate import logprobs_fault
 
-NO_ANSWER = "no answer"
-"""Text for a missing query, if there must be one. It is no SQL, so it is wrong everywhere."""
 KEYS = ("index", "question_id")
 QUOTED = 80
 """Longest quotation of a question, characters."""

@@ -56,7 +56,7 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
     "Make data": {
         ("data", "build"): ("curation.build", "make a data set of single-table questions"),
         ("data", "twins"): ("curation.twins", "make questions for agents, some without an answer"),
-        ("data", "dialogs"): ("curation.dialogs", "make conversations about the demo databases"),
+        ("data", "dialogs"): ("curation.dialogs", "make conversations from single questions"),
         ("data", "instances"): ("curation.instances", "make more instances of a database"),
         ("instances",): ("curation.instances", "the same"),
     },

@@ -64,7 +64,7 @@ def reward_metrics(groups: Sequence[ScoredGroup]) -> dict[str, float]:
         for kind in ERROR_KINDS:
             metrics[f"reward/error/{kind}"] = fmean(r.error_kind == kind for r in scored)
     shares = {f"reward/response/{kind}": share for kind, share in response_shares(groups).items()}
-    return metrics | shares | _mistakes(groups) | _accuracy(groups) | _variance(groups)
+    return metrics | shares | _conversations(groups) | _mistakes(groups) | _accuracy(groups) | _variance(groups)
 
 
 def response_shares(groups: Sequence[ScoredGroup]) -> dict[Outcome, float]:
@@ -76,8 +76,17 @@ def response_shares(groups: Sequence[ScoredGroup]) -> dict[Outcome, float]:
     return {kind: given[kind] / len(episodes) for kind in RESPONSES} if episodes else {}
 
 
+def _conversations(groups: Sequence[ScoredGroup]) -> dict[str, float]:
+    turns = [one for group in groups for one in group.turns]
+    found = {
+        "reward/recovery": [rights[-1] for rights in turns if len(rights) > 1 and not rights[-2]],
+        "reward/interaction": [all(rights) for rights in turns if len(rights) > 1],
+    }
+    return {name: fmean(own) for name, own in found.items() if own}
+
+
 def _mistakes(groups: Sequence[ScoredGroup]) -> dict[str, float]:
-    episodes = [one for group in groups for one in group.group.trajectories]
+    episodes = [one for group in groups if not group.group.prompt.task.dialog for one in group.group.trajectories]
     if all(len(one.turns) == 1 and one.ended != "turns" for one in episodes):
         return {}
     made = Counter[str | None](turn.mistake for one in episodes for turn in one.turns)

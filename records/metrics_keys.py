@@ -158,6 +158,8 @@ _REWARD = _keys(
         ),
         ("all_right_share", "share", "mean", "Groups of zero variance in which every completion is right."),
         ("all_wrong_share", "share", "mean", "Groups of zero variance in which every completion is wrong."),
+        ("recovery", "share", "mean", "For conversations: right turns directly after a wrong one."),
+        ("interaction", "share", "mean", "For conversations: follow-ups that are right, with all turns before them."),
         ("unscorable", "count", "sum", "Completions the infrastructure could not score; masked out of the loss."),
         (
             "unscorable_share",

@@ -34,7 +34,7 @@ class Expected:
 
     outcome: Outcome
     options: tuple[str, ...] = ()
-    """For outcome=clarify: the possible meanings of the question."""
+    """For outcome=clarify: the possible meanings of the question. CoSQL has one entry: the question that was asked."""
     missing: str | None = None
     """For outcome=unanswerable: what the database lacks."""
     tables: tuple[str, ...] = ()
@@ -60,6 +60,8 @@ class SqlTask:
     db_id: str
     question: str
     evidence: str = ""
+    dialog: str = ""
+    """For a turn of a conversation: the name that all its turns have."""
     earlier: tuple[tuple[str, str], ...] = ()
     """For a turn of a conversation: the earlier questions, each with the SQL that answered it, the oldest first."""
     gold_sqls: tuple[str, ...]

@@ -28,6 +28,8 @@ def earned(expected: Expected, answer: Answer) -> float:
     if answer.outcome != expected.outcome:
         return 0.0
     if expected.outcome == "clarify":
+        if len(expected.options) == 1:  # only the wording of a question is known, so any question back counts
+            return 1.0
         overlap = options_named(answer.options, expected.options)
         return overlap if overlap >= NAMED else 0.0
     read = {name.lower() for name in answer.tables_read}
@@ -42,8 +44,8 @@ def options_named(options: Sequence[str], meanings: Sequence[str]) -> float:
     >>> options_named(["the name", "the first name"], ["name", "first_name"])
     1.0
     """
-    wanted = [_words(meaning) for meaning in meanings]
-    named = [[words for words in wanted if words <= _words(option)] for option in options]
+    wanted = [words(meaning) for meaning in meanings]
+    named = [[own for own in wanted if own <= words(option)] for option in options]
     clear = [max(found, key=len) for found in named if found and frozenset[str]().union(*found) == max(found, key=len)]
     return _f1(len(set(clear)), len(options), len(meanings))
 
@@ -54,11 +56,12 @@ def words_shared(text: str, other: str) -> float:
     >>> words_shared("the price", "book_price")
     0.5
     """
-    one, two = _words(text), _words(other)
+    one, two = words(text), words(other)
     return _f1(len(one & two), len(one), len(two))
 
 
-def _words(text: str) -> frozenset[str]:
+def words(text: str) -> frozenset[str]:
+    """The words of a text, without case and accents."""
     letters = (letter for letter in normalize("NFKD", text) if not combining(letter))
     return frozenset(_WORD.findall("".join(letters).casefold()))
 

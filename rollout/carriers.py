@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Literal, Self
 
+from rewards.acts import with_act
 from rewards.carriers import Answer, RewardResult, SqlTask
 from rollout.errors import LogprobsDamaged
 
@@ -166,9 +167,12 @@ class Group:
             Trajectory(
                 turns=(Turn(completion=completion),),
                 ended="answered" if completion.finish_reason == "stop" else "length",
-                answer=Answer(
-                    text=prompt.opened + completion.text,
-                    length_share=None if budget is None else len(completion.token_ids) / budget,
+                answer=with_act(
+                    Answer(
+                        text=prompt.opened + completion.text,
+                        length_share=None if budget is None else len(completion.token_ids) / budget,
+                    ),
+                    prompt.task,
                 ),
             )
             for completion in completions
@@ -206,3 +210,5 @@ class ScoredGroup:
 
     group: Group
     results: tuple[RewardResult, ...]
+    turns: tuple[tuple[bool, ...], ...] = ()
+    """For conversations on the policy's own history. For each trained turn: whether each turn up to it was right."""

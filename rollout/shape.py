@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +29,8 @@ class ModelShape:
     """Input and output embeddings are the same matrix."""
     biases: bool
     """Query, key and value projections have biases (Qwen2)."""
+    linear_layers: int = 0
+    """Layers with linear attention. Sizes are estimated as if they had the usual one."""
 
     @property
     def parameters(self) -> int:
@@ -82,6 +84,9 @@ PUBLISHED = {
     "Qwen/Qwen3-0.6B": _qwen3(1024, 3072),
     "Qwen/Qwen3-1.7B": _qwen3(2048, 6144),
     "Qwen/Qwen3-4B-Thinking-2507": _qwen3(2560, 9728, layers=36, heads=32),
+    "Qwen/Qwen3.5-9B": replace(
+        _qwen3(4096, 12288, layers=32), kv_heads=4, head_dim=256, vocabulary=248320, tied=False, linear_layers=24
+    ),
     "HuggingFaceTB/SmolLM2-135M-Instruct": ModelShape(
         hidden=576,
         intermediate=1536,
@@ -137,6 +142,7 @@ def from_config(config: Mapping[str, Any]) -> ModelShape:
         vocabulary=config["vocab_size"],
         tied=config.get("tie_word_embeddings", False),
         biases=config.get("attention_bias", config.get("model_type") == "qwen2"),
+        linear_layers=(config.get("layer_types") or []).count("linear_attention"),
     )
 
 

@@ -82,6 +82,7 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
         heldout = _check(tasks.heldout, config, evaluation_reward(config.reward, config.evaluation.instances), pool)
         good = {task.id: task for task in train.tasks}
         answers = _plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
+    good = _with_history(good, answers)
     usable = {task.id: task for task in tasks.sft if task.id not in learned} | good
     sft = tuple(usable[task.id] for task in tasks.sft if task.id in usable)
     traces = {**tasks.traces, **answers}
@@ -121,7 +122,7 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
     check_heldout(config.evaluation, heldout)
     trained = [prompt.task for prompt in remaining]
     return PreparedData(
-        floors=None if all(task.needs_query for task in trained) else floors(trained),
+        floors=None if all(task.needs_query or task.dialog for task in trained) else floors(trained),
         stream=build_stream(
             config.algo.sampler,
             trained,
@@ -177,6 +178,16 @@ def _plain_answers(tasks: Sequence[SqlTask], config: TrainConfig, pool: Executor
                 answers[task.id] = Trace(reasoning="", sql=sql)
     logger.info(f"{len(answers)} of {len(tasks)} gold queries are imitated in plain form")
     return answers
+
+
+def _with_history(tasks: dict[str, SqlTask], answers: Mapping[str, Trace]) -> dict[str, SqlTask]:
+    """The tasks with `answers` in their earlier turns too, because the policy will read what it learns to write."""
+    own = {(tasks[id].dialog, len(tasks[id].earlier)): trace.sql for id, trace in answers.items()}
+
+    def earlier(task: SqlTask) -> tuple[tuple[str, str], ...]:
+        return tuple((said, own.get((task.dialog, place), sql)) for place, (said, sql) in enumerate(task.earlier))
+
+    return {id: replace(task, earlier=earlier(task)) if task.earlier else task for id, task in tasks.items()}
 
 
 def _remaining(train: Sequence[T], of: int, dropped: Sequence[Dropped]) -> tuple[T, ...]:

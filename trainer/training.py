@@ -7,9 +7,11 @@ records, but no tensor.
 import json
 import time
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from conf.events import report
+from conf.schema.data import Taught
 from conf.schema.root import TrainConfig
 from conf.schema.stages import CheckpointConfig
 from records.checkpoint import STREAM, Checkpoint, CheckpointFailed, CheckpointStore, RunState
@@ -28,10 +30,10 @@ from trainer.data import PreparedData, restore
 from trainer.evaluate import evaluate, nothing_scored
 from trainer.learner.agreement import difference_limit
 from trainer.pipeline.buffer import GroupBuffer
+from trainer.pipeline.conversations import Conversations
 from trainer.pipeline.fresh import FreshCheck
-from trainer.pipeline.histories import Histories
 from trainer.pipeline.loop import StepOutcome, TrainingLoop
-from trainer.pipeline.producer import Produced, Producer
+from trainer.pipeline.producer import Produced, Producer, score
 from trainer.preemption import Preempted, Preemption
 from trainer.responses import ResponseWatch
 from trainer.services import Services
@@ -119,7 +121,7 @@ class Training:
             scoring=self.services.rewards,
             group_size=config.rollout.group_size,
             sampling=config.rollout.sampling,
-            histories=self._histories(),
+            conversations=self._conversations(),
         )
         return TrainingLoop(
             buffer=self.buffer,
@@ -140,12 +142,21 @@ class Training:
             states=self._states,
         )
 
-    def _histories(self) -> Histories | None:
+    def _conversations(self) -> Conversations | None:
         """None for single questions, and for conversations on gold queries."""
-        data, renderer = self.config.data, self.data.renderer
-        if data.type not in ("dialogs", "sparc", "cosql") or data.history == "gold" or renderer is None:
+        config, renderer = self.config, self.data.renderer
+        if not config.reads_own_answers or renderer is None:
             return None
-        return Histories(renderer, self.config.seed, outcomes=data.arm == "recovery")
+        return Conversations(
+            (prompt.task for prompt in self.data.prompts.values()),
+            renderer=renderer,
+            episodes=self._episodes(),
+            score=partial(score, self.services.rewards),
+            sampling=config.rollout.sampling,
+            thinking=config.prompt.thinking,
+            outcomes=isinstance(config.data, Taught) and config.data.arm == "recovery",
+            whole=config.algo.credit == "episode",
+        )
 
     def _fresh_check(self) -> FreshCheck | None:
         """None in a synchronous run, in which all tokens are of the trained version."""

@@ -3,6 +3,7 @@
 The answers are a file of predictions, or come from a policy or a hosted model:
 
   data=sparc|cosql     with data.root=DIR, the data set in its published layout
+  data=interact        with data.root=DIR, BIRD-Interact's tasks for SQLite; a user answers questions back
   data=jsonl           with data.questions=FILE, your own conversations (docs/data.md, "jsonl")
   history=generated    each turn's prompt shows the model's own earlier SQL; history=gold: the gold queries;
                        history=seeded:column and others: the gold queries with a planted mistake in the last
@@ -32,7 +33,7 @@ from benchmarks.folder import write_dialogs
 from benchmarks.run import Benchmark, run
 from conf.cli import run_entrypoint
 from conf.schema.benchmark import DialogBenchmark
-from rollout.tasks.notes import hinted
+from rollout.linking.hints import hinted
 
 
 def load(config: DialogBenchmark) -> QuestionSet:
@@ -46,7 +47,7 @@ def load(config: DialogBenchmark) -> QuestionSet:
 
 def measure(config: DialogBenchmark) -> int:
     """Runs one configuration. Raises BenchmarkError and DataError."""
-    published = config.data.type != "jsonl"
+    published = config.official
     dialog = Benchmark(
         name="dialog",
         metrics=(*OWN, *OFFICIAL * published, *(OF_NOTES[config.data.arm] if config.notes else ())),

@@ -4,7 +4,7 @@ The turns of one conversation resemble each other, so every interval counts them
 """
 
 from collections.abc import Callable, Mapping, Sequence
-from itertools import groupby
+from itertools import groupby, takewhile
 from typing import Any
 
 from benchmarks.carriers import ScoredQuestion, Table
@@ -15,6 +15,8 @@ DECISIVE = ("value", "exact", "exec")
 """The metrics that can call a whole conversation right."""
 BEFORE = {None: "right", "rows": "wrong rows", "empty": "no rows", "error": "an error"}
 """The answers to the turn before, by `fault`."""
+PHASES = ((0.7, 0.5), (0.3, 0.2))
+"""What BIRD-Interact pays for a question and for its follow-up, at the first try and at the second."""
 
 
 def analyse(
@@ -35,6 +37,8 @@ def analyse(
         metrics,
         lambda turn: "planted mistake" if turn["planted"] else "gold query",
     )
+    replies = _grouped(verdicts, ("value", "act"), lambda turn: turn["expected"])
+    interact = {"all": _interaction(dialogs)} if "asked" in verdicts[0] else {}
     figures = {
         "history": history,
         "arm": arm,
@@ -45,12 +49,16 @@ def analyse(
         "by_follow_up": kinds,
         "by_answer_before": after,
         "by_query_before": planted,
+        "by_reply": replies,
+        "interact": interact.get("all"),
     }
     tables = [
         _table(f"Conversations ({len(dialogs)})", whole),
         _table("By what a follow-up changes", kinds),
         _table("By the answer to the turn before", after),
         *([_table("By the query that the prompt shows before", planted)] if planted else []),
+        *([_table("By the right kind of reply", replies)] if len(replies) > 1 else []),
+        *([_table("With a user who answers", interact)] if interact else []),
     ]
     return {name: _plain(figure) for name, figure in figures.items()}, tables
 
@@ -73,6 +81,17 @@ def conversations(dialogs: Sequence[Sequence[int | None]]) -> dict[str, Interval
         "interaction": mean_interval([all(own) for own in whole.values()]) if whole else None,
         "carry_error": gap_interval(after_right, after_wrong) if after_right and after_wrong else None,
         "recovery": _share([(now, place) for now, before, place in later if not before[-1]]),
+    }
+
+
+def _interaction(dialogs: Sequence[Sequence[Verdict]]) -> dict[str, Any]:
+    """BIRD-Interact's reward: a follow-up pays only after a right answer. Unscorable conversations are left out."""
+    scored = [turns for turns in dialogs if all(turn["value"] is not None for turn in turns)]
+    solved = [takewhile(lambda turn: turn["value"], turns) for turns in scored]
+    rewards = [sum(paid[turn["retried"]] for paid, turn in zip(PHASES, own, strict=False)) for own in solved]
+    return {
+        "reward": mean_interval(rewards) if rewards else None,
+        "questions_back": sum(turns[0]["asked"] for turns in dialogs),
     }
 
 

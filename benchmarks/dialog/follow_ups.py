@@ -1,5 +1,6 @@
 """What a turn asks to change, found by comparing its gold query with that of the turn before."""
 
+from rewards.acts import act_of
 from rewards.sql.clauses import CLAUSES, clauses
 from rewards.sql.query import ParseFailure
 
@@ -22,6 +23,10 @@ def follow_up(before: str, now: str, dialect: str) -> str:
     >>> follow_up("SELECT name FROM dog", "SELECT name FROM dog WHERE age > 3", "sqlite")
     'filter'
     """
+    if act_of(now) != "sql":
+        return "no query"
+    if act_of(before) != "sql":
+        return "after no query"
     try:
         left, right = clauses(before, dialect), clauses(now, dialect)
     except ParseFailure:

@@ -7,8 +7,9 @@ from typing import Any
 
 from benchmarks.carriers import BenchmarkError, Question, QuestionSet
 from benchmarks.questions import first_place
-from conf.schema.benchmark import CosqlQuestions, DialogLines, SparcQuestions
+from conf.schema.benchmark import CosqlQuestions, DialogLines, InteractQuestions, SparcQuestions
 from rollout.tasks.dialogs import Dialog, read_own_dialogs, read_published_dialogs
+from rollout.tasks.interact import read_interactions
 from rollout.tasks.records import read_json_list
 
 PUBLISHED = {
@@ -22,15 +23,23 @@ LEVELS = ("turn 1", "turn 2", "turn 3", "turn 4+")
 """The levels of reports, by turn."""
 
 
-def load_dialogs(data: SparcQuestions | CosqlQuestions | DialogLines, limit: int | None) -> QuestionSet:
+def load_dialogs(
+    data: SparcQuestions | CosqlQuestions | InteractQuestions | DialogLines, limit: int | None
+) -> QuestionSet:
     """The turns of all conversations, or of the first `limit`. Raises BenchmarkError, DataError."""
     if isinstance(data, DialogLines):
         return _turns(Path(data.questions).name, read_own_dialogs(Path(data.questions), data.databases), limit)
+    if isinstance(data, InteractQuestions):
+        tasks = list(read_interactions(Path(data.root) / data.questions, Path(data.root), patience=data.patience))
+        dialogs = [Dialog(name=turns[0].dialog, turns=turns, user=user) for turns, user in tasks]
+        return _turns("BIRD-Interact", dialogs, limit)
     root, (title, places) = Path(data.root), PUBLISHED[data.type, data.split]
     file = first_place(root, (data.questions,) if data.questions else places, f"the conversations of {title}")
     tables = first_place(root, (data.tables or "tables.json",), "tables.json")
     folder = first_place(root, (data.databases or "database",), "the database folder")
-    found = _turns(title, read_published_dialogs(file, folder, data.type), limit)
+    acts = data.type == "cosql" and data.acts
+    dialogs = read_published_dialogs(file, folder, data.type, acts=acts)
+    found = _turns(title + " with questions back" * acts, dialogs, limit)
     schemas: dict[str, Any] = {record.text("db_id"): record.fields for record in read_json_list(tables)}
     strange = next((one for one in found.questions if one.task.db_id not in schemas), None)
     if strange is not None:
@@ -46,8 +55,10 @@ def _turns(name: str, dialogs: Sequence[Dialog], limit: int | None) -> QuestionS
         earlier: tuple[Question, ...] = ()
         for task in dialog.turns:
             place, level = len(questions), LEVELS[min(len(earlier), len(LEVELS) - 1)]
-            turn = replace(task, difficulty=level)
-            questions.append(Question(position=place, key=place, task=turn, dialog=dialog.name, earlier=earlier))
+            turn, user = replace(task, difficulty=level), None if earlier else dialog.user
+            questions.append(
+                Question(position=place, key=place, task=turn, dialog=dialog.name, earlier=earlier, user=user)
+            )
             earlier = (*earlier, questions[-1])
     if not questions:
         raise BenchmarkError(f"{name}: at least one conversation expected")

@@ -2,7 +2,7 @@
 do.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from typing import Any, Literal
@@ -11,11 +11,13 @@ from benchmarks.carriers import Prediction, Question, QuestionSet, ScoredQuestio
 from benchmarks.dialog.follow_ups import follow_up
 from benchmarks.jsonl import JsonlScorer
 from benchmarks.predictions import parses
-from benchmarks.scoring.runner import Known, Runner
+from benchmarks.scoring.runner import Known, Runner, exhibit
 from benchmarks.scoring.voting import Voting
 from benchmarks.spider import SpiderScorer
 from conf.schema.benchmark import DialogBenchmark
-from rewards.carriers import Execution
+from rewards.acts import act_of, with_act
+from rewards.carriers import Answer, Execution
+from rewards.outcomes import earned
 from rewards.sql.gold_answer import Gold
 from rewards.sql.levels import NAMES, Level, agrees
 from rollout.semantic.decomposition import DECOMPOSED, decomposition_scores
@@ -43,7 +45,7 @@ class DialogScorer(JsonlScorer):
         scored = list(super().score(questions, predictions))
         if self._noted:
             scored = [
-                replace(one, verdict=one.verdict | self._notes(question, said, one.verdict["chosen"]))
+                replace(one, verdict={**one.verdict, **self._notes(question, said, one.verdict["chosen"])})
                 for one, said, question in zip(scored, predictions, questions, strict=True)
             ]
         if self._official is None:
@@ -53,7 +55,33 @@ class DialogScorer(JsonlScorer):
         for one, official in zip(scored, self._official.score(questions, chosen), strict=True):
             yield replace(one, verdict=one.verdict | {name: official.verdict[name] for name in OFFICIAL})
 
-    def _notes(self, question: Question, said: Prediction, chosen: int) -> dict[str, float]:
+    def _scored(
+        self, question: Question, prediction: Prediction, golds: Sequence[Gold], known: Known
+    ) -> ScoredQuestion:
+        if question.task.needs_query:
+            one = super()._scored(question, prediction, golds, known)
+        else:
+            one = self._without_sql(question, prediction, known)
+        asked = {"asked": prediction.asked} if question.user else {}
+        return replace(one, verdict=one.verdict | {"retried": int(prediction.retried)} | asked)
+
+    def _without_sql(self, question: Question, prediction: Prediction, known: Known) -> ScoredQuestion:
+        """The score of a turn that needs an act. Voters know only queries, so they choose one if any runs."""
+        task, expected = question.task, question.task.expected
+        assert expected is not None
+        right = {text: earned(expected, with_act(Answer(text=text), task)) == 1.0 for text in prediction.texts}
+        poll = self._voting.poll(question, prediction, {text: known[task.databases[0], text] for text in right}, right)
+        text = prediction.text(poll.chosen)
+        verdict = self._verdict(question, text, right[text], (), known) | dict.fromkeys((*OWN[1:], "error"))
+        verdict |= {"chosen": poll.chosen, "sql": text, "question": task.question}
+        shown = {} if right[text] else exhibit(question, Execution(status="ok"), known[task.databases[0], text])
+        level = task.difficulty or "unknown"
+        scored = poll.scored(prediction, right, verdict=verdict, level=level, gold_error=None, exhibit=shown)
+        return replace(scored, error_kinds=())
+
+    def _notes(self, question: Question, said: Prediction, chosen: int) -> Mapping[str, float | None]:
+        if not question.task.needs_query:
+            return dict.fromkeys(OF_NOTES[self._arm])
         if self._arm == "context":
             return slot_scores(said.reasonings[chosen], question.task)
         # The right carry is what the user asked to change, whatever the model answered before.
@@ -73,6 +101,8 @@ class DialogScorer(JsonlScorer):
             "db_id": task.db_id,
             "level": task.difficulty,
             "follow_up": follow_up(before[0].gold, question.gold, task.dialect) if before else None,
+            "expected": act_of(question.gold),
+            "act": int(act_of(sql) == act_of(question.gold)),
             "leakage": self._leakage,
             "planted": int(bool(before and before[0].mistake)),
             "value": None if right is None else int(right),
@@ -101,7 +131,7 @@ def scorer(config: DialogBenchmark, questions: QuestionSet) -> Iterator[DialogSc
     voting = Voting.configured(config, questions.questions)
     with ExitStack() as stack:
         official = None
-        if config.data.type != "jsonl":
+        if config.official:
             # The official scripts read text that is not UTF-8 differently.
             official = SpiderScorer(questions, stack.enter_context(Runner(config.execution, "ignore")), Voting("first"))
         runner = stack.enter_context(Runner(config.execution, "replace"))

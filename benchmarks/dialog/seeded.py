@@ -26,7 +26,7 @@ def with_mistakes(questions: QuestionSet, kind: str, execution: BenchmarkExecuti
     with Runner(execution, "replace") as runner:
         runner.run_tasks(zip(tasks, wrong, strict=True), known)
         for question, candidates, golds in zip(questions.questions, wrong, runner.golds(tasks), strict=True):
-            _, counting = checked(golds, "score")
+            counting = checked(golds, "score")[1] if candidates else []
             task = question.task
             different = (
                 sql
@@ -42,6 +42,8 @@ def with_mistakes(questions: QuestionSet, kind: str, execution: BenchmarkExecuti
 
 def _mutants(question: Question, kind: str) -> Sequence[str]:
     task = question.task
+    if not task.needs_query:
+        return ()
     engine = dialect_of(task)
     try:
         found = mutants(question.gold, engine.schema(task.databases[0]), kinds=(kind,), dialect=task.dialect)

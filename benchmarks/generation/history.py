@@ -2,11 +2,13 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import takewhile
 
 from benchmarks.carriers import BenchmarkError, Question
-from benchmarks.generation.progress import FIRST_TRY, Progress
+from benchmarks.generation.progress import Progress
 from benchmarks.scoring.runner import Known, Runner
 from conf.schema.benchmark import BenchmarkConfig
+from rewards.acts import act_of
 from rewards.carriers import Execution
 from rewards.sql.equality import is_trivial
 from rollout.prompt.dialog import Exchange, with_outcome
@@ -20,13 +22,39 @@ def rounds(config: BenchmarkConfig, questions: Sequence[Question], progress: Pro
     for together in _independent(config, questions):
         if missing := [one for one in together if one.position not in progress.done]:
             yield list(zip(missing, _histories(config, missing, progress), strict=True))
+        while answered := _answered_back(config, together, progress):
+            yield answered
         if config.tries_again and (again := _second_tries(config, together, progress)):
             yield again
 
 
+def _answered_back(config: BenchmarkConfig, questions: Sequence[Question], progress: Progress) -> list[Asked]:
+    """The questions in which the user has the last word. Only first turns have a user."""
+    found = []
+    for one in questions:
+        cleared, said = _clarified(config, one, progress)
+        if len(cleared) == len(progress.replies(one, thinking=config.prompt.thinking)):
+            found.append((_saying(one, said), cleared))
+    return found
+
+
+def _clarified(config: BenchmarkConfig, turn: Question, progress: Progress) -> tuple[list[Exchange], str]:
+    """The exchanges of a turn whose question back got an answer, and the last words of the user."""
+    if turn.user is None:
+        return [], turn.task.question
+    replies = progress.replies(turn, thinking=config.prompt.thinking)
+    asked = list(takewhile(lambda reply: act_of(reply) == "clarify", replies))
+    *said, last = turn.task.question, *turn.user.answers(asked)
+    return list(zip(said, asked, strict=False)), last
+
+
+def _saying(question: Question, said: str) -> Question:
+    return replace(question, task=replace(question.task, question=said))
+
+
 def _second_tries(config: BenchmarkConfig, questions: Sequence[Question], progress: Progress) -> list[Asked]:
     """The questions whose first query failed or found nothing. Their history ends with this try."""
-    once = [one for one in questions if FIRST_TRY not in progress.done[one.position]]
+    once = [one for one in questions if not progress.prediction(one, thinking=config.prompt.thinking).retried]
     tried = [progress.prediction(one, thinking=config.prompt.thinking).candidates[0] for one in once]
     known, again = _run(config, once, [[sql] for sql in tried]), []
     for one, sql, history in zip(once, tried, _histories(config, once, progress), strict=True):
@@ -34,7 +62,8 @@ def _second_tries(config: BenchmarkConfig, questions: Sequence[Question], progre
         if run.lost:  # it would cost the model its second try
             raise BenchmarkError(f"{one.task.id}: {run.error}; the same command continues")
         if not run.rows and (seen := _with_outcome(sql, run)) != sql:  # a count of 0 is an answer
-            again.append((one, [*history, (one.task.question, seen)]))
+            cleared, said = _clarified(config, one, progress)
+            again.append((_saying(one, said), [*history, *cleared, (said, seen)]))
     return again
 
 
@@ -52,7 +81,7 @@ def _histories(config: BenchmarkConfig, questions: Sequence[Question], progress:
     """For each question the earlier ones with the model's own SQL, or with the gold queries and the mistake that is
     planted in the last of them.
     """
-    found = [[(turn.task.question, _sql(config, one, turn, progress)) for turn in one.earlier] for one in questions]
+    found = [list(_exchanges(config, one, progress)) for one in questions]
     if not config.shows_outcomes:
         return found
     known = _run(config, questions, [[sql for _, sql in own] for own in found])
@@ -68,6 +97,12 @@ def _run(config: BenchmarkConfig, questions: Sequence[Question], queries: Sequen
     with Runner(config.execution, "replace") as runner:
         runner.run_tasks(zip(tasks, queries, strict=True), known)
     return known
+
+
+def _exchanges(config: BenchmarkConfig, question: Question, progress: Progress) -> Iterator[Exchange]:
+    for turn in question.earlier:
+        cleared, said = _clarified(config, turn, progress)
+        yield from (*cleared, (said, _sql(config, question, turn, progress)))
 
 
 def _sql(config: BenchmarkConfig, question: Question, turn: Question, progress: Progress) -> str:

@@ -15,15 +15,15 @@ from typing import Any, TextIO
 
 from benchmarks.carriers import BenchmarkError, Prediction, Question
 from benchmarks.folder import GENERATIONS
-from benchmarks.predictions import NO_ANSWER
 from conf.schema.benchmark import BenchmarkConfig
+from rewards.acts import act_of
 from rewards.cases import load_json
-from rewards.sql.completion import extract_sql
+from rewards.sql.completion import NO_ANSWER, extract_sql
 
 TERMINAL_S, LOG_S = 0.2, 10.0
 """Seconds between two progress messages, in a terminal and in a log."""
 FIRST_TRY = "first_try"
-"""The field of a second try with the record of the first."""
+"""The field of a further request for a question with the record of the one before."""
 
 
 def settings(config: BenchmarkConfig, questions: Sequence[Question], model: str) -> dict[str, Any]:
@@ -33,7 +33,7 @@ def settings(config: BenchmarkConfig, questions: Sequence[Question], model: str)
         task = question.task
         texts.update(f"{question.position}\0{task.db_id}\0{task.question}\0{task.evidence}\n".encode())
         if shown:  # gold queries can be in later prompts
-            texts.update(f"{question.dialog}\0{question.gold}\n".encode())
+            texts.update(f"{question.dialog}\0{question.gold}{question.user or ''}\n".encode())
     if shown:
         shown["outcomes"] = config.shows_outcomes
         shown["retry"] = config.tries_again or None  # as in the files of earlier versions
@@ -127,6 +127,10 @@ class Progress:
         """The prediction of a finished question."""
         return _prediction(self.done[question.position], thinking)
 
+    def replies(self, question: Question, *, thinking: bool) -> list[str]:
+        """The first candidate of each request for a question."""
+        return _replies(self.done[question.position], thinking)
+
 
 def _check(file: Path, header: Mapping[str, Any], made_with: Mapping[str, Any]) -> None:
     before = header.get("made_with", {})
@@ -142,7 +146,7 @@ def _check(file: Path, header: Mapping[str, Any], made_with: Mapping[str, Any]) 
 
 def tries(record: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """The records of all requests for one question."""
-    return [record[FIRST_TRY], record] if FIRST_TRY in record else [record]
+    return [*tries(record[FIRST_TRY]), record] if FIRST_TRY in record else [record]
 
 
 def tokens(record: Mapping[str, Any]) -> tuple[int, int]:
@@ -156,6 +160,7 @@ def _prediction(record: Mapping[str, Any], thinking: bool) -> Prediction:
     logprobs = [completion["logprob"] for completion in completions]
     used = [*completions, greedy] if greedy else completions
     read, written = tokens(record)
+    before = [act_of(reply) for reply in _replies(record, thinking)[:-1]]
     return Prediction(
         candidates=tuple(_sql(completion["text"], thinking) for completion in completions),
         logprobs=None if None in logprobs else tuple(logprobs),
@@ -163,9 +168,14 @@ def _prediction(record: Mapping[str, Any], thinking: bool) -> Prediction:
         reasonings=tuple(extract_sql(completion["text"], thinking=thinking).reasoning for completion in used),
         prompt_tokens=read,
         completion_tokens=written,
-        retried=FIRST_TRY in record,
+        retried=any(act != "clarify" for act in before),
+        asked=before.count("clarify"),
         dropped_turns=record.get("dropped_turns", 0),
     )
+
+
+def _replies(record: Mapping[str, Any], thinking: bool) -> list[str]:
+    return [_sql(one["completions"][0]["text"], thinking) for one in tries(record)]
 
 
 def _sql(text: str, thinking: bool) -> str:

@@ -23,7 +23,6 @@ from benchmarks.head_to_head.contestants import (
 from benchmarks.head_to_head.costs import Cost, cost_of, cost_table, violation_table
 from benchmarks.head_to_head.examples import contradictions, counterexamples
 from benchmarks.head_to_head.judge import Verdicts, known_verdicts
-from benchmarks.predictions import NO_ANSWER
 from benchmarks.questions import load_jsonl
 from benchmarks.report.compare_page import write_comparison
 from conf.schema.endpoint import EndpointConfig
@@ -34,6 +33,7 @@ from rewards.cases import load_json
 from rewards.hosted.client import OpenAIEndpoint
 from rewards.hosted.judge import Case, schema_text
 from rewards.hosted.spending import cost_usd
+from rewards.sql.completion import NO_ANSWER
 
 DECLARED, VERDICTS = "declared.json", "judge.jsonl"
 NEEDS_NO_JUDGE = ("string", "string_normalised")

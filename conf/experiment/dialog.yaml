@@ -12,6 +12,7 @@ reward:
   format: {thinking: false}
   atomic: {enabled: false}
   memory: {enabled: false}
+algo: {credit: comb}
 rollout: {sampling: {max_tokens: 80}}
 learner: {learning_rate: 1.0e-4}
 sft: {steps: 1500, batch_size: 16, max_tokens: 400}

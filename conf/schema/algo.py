@@ -189,15 +189,11 @@ class AlgoConfig(Section):
     """The policy-gradient loss. Its ratio is the probability of a token under the current policy, divided by its
     probability before the step's first update."""
     advantage: AdvantageConfig = AdvantageConfig()
-    credit: Annotated[
-        Literal["episode", "turn", "dual"],
-        Needs("environment.type!=none", off="episode"),
-        Needs("environment.turns>1", off="episode"),
-    ] = "episode"
+    credit: Literal["episode", "turn", "comb", "dual"] = "episode"
     """Which advantage the turns of an episode have. episode: all have the episode's. turn: each is compared with the
     same turn of the group's other episodes, by the final reward less a price for turns that were wasted from there on.
     dual: the last turn has the episode's, and the turns before it are compared by how much they wasted. docs/agents.md
-    says what is wasted."""
+    says what is wasted. comb, for conversations: a group answers one turn after the same history (docs/dialogs.md)."""
     kl: KlConfig = KlConfig()
     importance: ImportanceConfig = ImportanceConfig()
     entropy: EntropyConfig = EntropyConfig()

@@ -92,6 +92,21 @@ class CosqlQuestions(_PublishedDialogs):
     """CoSQL in its published layout: ROOT/sql_state_tracking/cosql_dev.json, tables.json, database/<db_id>/*.sqlite."""
 
     type: Literal["cosql"] = "cosql"
+    acts: bool = False
+    """Make each question back a turn of its own, in which the model must ask back (docs/dialogs.md). false: it stays a
+    part of the user's text, as in the official evaluation."""
+
+
+class InteractQuestions(Taught):
+    """BIRD-Interact's tasks for SQLite: ROOT/mini_interact.jsonl, <db>/<db>.sqlite, <db>/<db>_kb.jsonl."""
+
+    type: Literal["interact"] = "interact"
+    root: PathText
+    """Folder of the data set."""
+    questions: PathBelow = "mini_interact.jsonl"
+    """File of the tasks with their gold queries, relative to root."""
+    patience: NonNegativeInt = 3
+    """Questions back that the user answers, beside one for each critical vague term."""
 
 
 class DialogLines(Taught):
@@ -292,7 +307,7 @@ class JsonlBenchmark(BenchmarkConfig):
 class DialogBenchmark(BenchmarkConfig):
     """Everything `quorum bench dialog` needs."""
 
-    data: Annotated[SparcQuestions | CosqlQuestions | DialogLines, Field(discriminator="type")]
+    data: Annotated[SparcQuestions | CosqlQuestions | InteractQuestions | DialogLines, Field(discriminator="type")]
     """Where the conversations come from."""
     history: Literal["generated", "gold", "seeded:column", "seeded:literal", "seeded:condition", "seeded:join"] = (
         "generated"
@@ -320,6 +335,16 @@ class DialogBenchmark(BenchmarkConfig):
         return self.retry
 
     @property
+    def needs_acts(self) -> bool:
+        """Whether a published data set has turns in which the model should ask back."""
+        return self.data.type == "interact" or (self.data.type == "cosql" and self.data.acts)
+
+    @property
+    def official(self) -> bool:
+        """Whether the official scripts know the turns."""
+        return self.data.type != "jsonl" and not self.needs_acts
+
+    @property
     def notes(self) -> bool:
         """Whether the model writes notes before its SQL."""
         return self.generates and self.data.writes_notes
@@ -333,6 +358,12 @@ class DialogBenchmark(BenchmarkConfig):
             )
         if self.retry and (self.sampling.n > 1 or self.sampling.greedy):
             raise ValueError("retry=true runs the one answer of a turn: give sampling.n=1 sampling.greedy=false")
+        if self.generates and self.data.type == "interact" and not self.reads_own_answers:
+            raise ValueError("data=interact lets a user answer the model's own questions: set history=generated")
+        if self.generates and self.needs_acts and self.prompt.template == "finer":
+            raise ValueError(
+                "some of these turns need a question back, and the prompt allows none: set prompt.template=dialog"
+            )
         if self.notes and not self.prompt.thinking:
             raise ValueError(
                 f"data.arm={self.data.arm} reads notes between <think> and </think>: set prompt.thinking=true"

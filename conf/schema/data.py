@@ -9,8 +9,8 @@ from conf.schema.base import Needs, PathBelow, PathText, Section
 Denotation = Literal["bird", "spider", "value", "relaxed"]
 """When two results are equal. rewards/sql/equality.py documents each rule."""
 
-TRAINS = Needs("sft", "altered_columns")
-"""Marks settings that only commands with all splits read: those that train, and `quorum data twins`."""
+TRAINS = Needs("sft", "altered_columns", "turns")
+"""Marks settings that only commands with all splits read: those that train, and those that make data."""
 NO_FILE = Needs(".heldout_databases=null")
 
 
@@ -145,8 +145,8 @@ class Taught(Section):
 
 class _Conversations(Taught):
     history: Literal["generated", "gold"] = "generated"
-    """What prompts in GRPO show as the answers to the earlier turns. generated: what the policy itself answered when it
-    last met them. gold: the gold queries, as in SFT and evaluations."""
+    """What prompts in GRPO show as the answers to the earlier turns. generated: the policy's own (algo.credit).
+    gold: the gold queries, as in SFT and evaluations."""
     denotation: Denotation = "value"
     """When two results are equal. value: the same rows equally often, in the same order if the gold query sorts; floats
     up to 1e-6. relaxed: also with more columns, in another order, or rounded. spider: exact numbers; columns may be in
@@ -183,6 +183,9 @@ class CosqlData(_Conversations):
     """CoSQL in its published layout: ROOT/sql_state_tracking/cosql_train.json, database/<db_id>/*.sqlite."""
 
     type: Literal["cosql"] = "cosql"
+    acts: bool = False
+    """Make each question back a turn of its own, in which the model must ask back (docs/dialogs.md). false: it stays a
+    part of the user's text, as in the official evaluation."""
     root: PathText
     """Folder of the data set."""
     train_file: PathBelow = "sql_state_tracking/cosql_train.json"

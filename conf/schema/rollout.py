@@ -108,12 +108,12 @@ class PromptConfig(Section):
     """How the database is described. ddl: CREATE TABLE statements with example values. columns: FINER-SQL's list of
     table.column. compact: one line a table. spaced: the same with every name in lower case and after a space, so
     that it has the same tokens in a query. names: only the names of the tables, for agents."""
-    template: Literal["finer", "bare", "agent"] = "finer"
+    template: Literal["finer", "bare", "agent", "dialog"] = "finer"
     """The text around it. finer: FINER-SQL's messages. bare: only schema and question, for tiny policies. agent: what
-    an agent should do, and its tools."""
+    an agent should do, and its tools. dialog: as finer, and a turn of a conversation may ask back or decline."""
     example_values: NonNegativeInt = 3
     """Example values for each column (0: none)."""
-    aggregate_rule: Annotated[bool, Needs(".template=finer", off=False)] = False
+    aggregate_rule: Annotated[bool, Needs(".template=finer", ".template=dialog", off=False)] = False
     """Add a rule for Spider to the system message: with GROUP BY, list aggregates before the grouping columns."""
     thinking: bool = True
     """Ask for <think>reasoning</think> before the SQL, and pass enable_thinking to the chat template."""

@@ -101,18 +101,6 @@ class TrainConfig(Section):
                 f"prompt.thinking={self.prompt.thinking} contradicts "
                 f"reward.format.thinking={self.reward.format.thinking}"
             )
-        long = self.reward.format.enabled and self.reward.format.min_reasoning_chars
-        if isinstance(self.data, Taught) and self.data.writes_notes and (long or not self.prompt.thinking):
-            raise ValueError(
-                f"data.arm={self.data.arm} writes short notes between <think> and </think>: set prompt.thinking=true "
-                "reward.format.thinking=true reward.format.min_reasoning_chars=0, or choose "
-                f"experiment=dialog_{self.data.arm}"
-            )
-        if isinstance(self.data, Taught) and self.data.arm == "hints" and ORACLE not in self.run.name:
-            raise ValueError(
-                f"data.arm=hints gives away a part of each answer, in evaluations too: put the word {ORACLE} into "
-                f"run.name, such as run.name={self.run.name}-{ORACLE}, so that every table says so"
-            )
         if self.pipeline.prompts_per_step % (self.learner.ranks * self.algo.updates_per_step):
             raise ValueError(
                 f"pipeline.prompts_per_step={self.pipeline.prompts_per_step} must be a multiple of learner.ranks x "
@@ -132,11 +120,57 @@ class TrainConfig(Section):
             )
         return self
 
+    @property
+    def reads_own_answers(self) -> bool:
+        """Whether GRPO trains conversations on the policy's own history."""
+        return self.data.type in ("dialogs", "sparc", "cosql") and self.data.history == "generated"
+
+    @property
+    def _by_sequence(self) -> bool:
+        """Whether the loss depends on how an episode is divided into rows."""
+        return self.algo.loss.type not in TOKEN_LOSSES or self.algo.importance.mode.startswith("sequence")
+
+    @model_validator(mode="after")
+    def _conversations_can_be_taught(self) -> "TrainConfig":
+        long = self.reward.format.enabled and self.reward.format.min_reasoning_chars
+        if isinstance(self.data, Taught) and self.data.writes_notes and (long or not self.prompt.thinking):
+            raise ValueError(
+                f"data.arm={self.data.arm} writes short notes between <think> and </think>: set prompt.thinking=true "
+                "reward.format.thinking=true reward.format.min_reasoning_chars=0, or choose "
+                f"experiment=dialog_{self.data.arm}"
+            )
+        if isinstance(self.data, Taught) and self.data.arm == "hints" and ORACLE not in self.run.name:
+            raise ValueError(
+                f"data.arm=hints gives away a part of each answer, in evaluations too: put the word {ORACLE} into "
+                f"run.name, such as run.name={self.run.name}-{ORACLE}, so that every table says so"
+            )
+        if self.reads_own_answers and self.environment.type != "none":
+            raise ValueError("an agent cannot be trained on its own earlier answers: set data.history=gold")
+        return self
+
+    @model_validator(mode="after")
+    def _credit_has_turns(self) -> "TrainConfig":
+        credit, environment = self.algo.credit, self.environment
+        if credit in ("turn", "dual") and (isinstance(environment, PlainAnswer) or environment.turns == 1):
+            raise ValueError(
+                f"algo.credit={credit} has no effect without several turns of an agent: choose environment=sql_agent "
+                "with environment.turns above 1"
+            )
+        if credit == "comb" and not isinstance(self.data, Taught):
+            raise ValueError("algo.credit=comb has no effect without conversations: choose data=dialogs|sparc|cosql")
+        if credit == "episode" and self.reads_own_answers and (self._by_sequence or self.algo.overlong.buffer_tokens):
+            raise ValueError(
+                "algo.credit=episode divides a conversation into rows, so nothing may be computed by sequence: set "
+                f"algo.credit=comb, or choose algo.loss.type={'|'.join(TOKEN_LOSSES)}, an algo.importance.mode by "
+                "token and algo.overlong.buffer_tokens=0"
+            )
+        return self
+
     @model_validator(mode="after")
     def _branches_can_be_trained(self) -> "TrainConfig":
         if isinstance(self.environment, PlainAnswer) or self.environment.history == "append":
             return self
-        if self.algo.loss.type not in TOKEN_LOSSES or self.algo.importance.mode.startswith("sequence"):
+        if self._by_sequence:
             raise ValueError(
                 "environment.history=branch divides an episode into rows, so nothing may be computed by sequence: "
                 f"choose algo.loss.type={'|'.join(TOKEN_LOSSES)}, and an algo.importance.mode by token"

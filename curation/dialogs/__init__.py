@@ -1,1 +1,1 @@
-"""Makes conversations about the demo databases."""
+"""Makes conversations from single questions."""

@@ -1,12 +1,14 @@
-"""quorum data dialogs: makes conversations about the demo databases.
+"""quorum data dialogs: makes conversations from single questions.
 
-The first turn is one of the demo's questions. Each further turn changes it a little: one more condition, another
-column, the same by group. Every gold query runs, returns something, and has another result than the turn before.
+The first turn is one of the demo's questions, or one of `data`. Each further turn changes it a little: one more
+condition, another column, the same by group. The gold query of every follow-up runs, returns something, and has another
+result than the turn before.
 
 OUTPUT receives train.jsonl and heldout.jsonl (docs/data.md, "conversations").
 
 Examples:
   quorum data dialogs output=dialogs
+  quorum data dialogs data=spider data.root=SPIDER data.heldout_databases=10 output=dialogs
 """
 
 import json
@@ -15,90 +17,105 @@ import random
 import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from conf.cli import run_entrypoint
 from conf.schema.dialogs import DialogsConfig
 from conf.schema.reward import BudgetConfig
 from conf.terminal import visible
+from curation.dialogs.edits import edited
 from curation.dialogs.follow_ups import next_turn
 from curation.folders import new_folder
+from rewards.carriers import SqlTask
 from rewards.sql.equality import is_trivial
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.query import Query
+from rewards.sql.files import on_server
+from rewards.sql.query import ParseFailure, Query
+from rollout.prompt.schema import SchemaReader
+from rollout.tasks import TaskSet, load_tasks
 from rollout.tasks.demo.databases import build_databases
 from rollout.tasks.demo.questions import distinct_questions
-from rollout.tasks.demo.spec import Spec, question, sql
+from rollout.tasks.demo.spec import question, sql
+from rollout.tasks.records import evenly_spaced
 
-Turn = tuple[str, Spec]
+Dialog = list[SqlTask]
+VALUES = 5
+"""Stored values of each column from which a new condition chooses."""
 
 
 def build(config: DialogsConfig) -> int:
     """Raises QuorumError."""
-    output = Path(config.output)
+    output, tasks = Path(config.output), None if config.data is None else load_tasks(config.data)
     new_folder(output)
-    databases = build_databases(config.root, config.seed)
-    firsts = distinct_questions(config.seed, config.train + config.heldout)
     with ExecutorPool(config.executors) as pool:
-        dialogs = _sensible([_dialog(first, config, place) for place, first in enumerate(firsts)], databases, pool)
-    splits = {"heldout": dialogs[: config.heldout], "train": dialogs[config.heldout :]}
-    for name, found in splits.items():
-        with (output / f"{name}.jsonl").open("w", encoding="utf-8") as file:
-            for place, dialog in enumerate(found):
-                file.writelines(_lines(dialog, f"{name}-{place}", databases, output))
-        lengths = Counter(map(len, found))
-        shown = ", ".join(f"{count} of {length} turns" for length, count in sorted(lengths.items()))
-        sys.stdout.write(f"{name}: {len(found)} conversations ({shown})\n")
+        for name, dialogs in (_of_demo(config) if tasks is None else _of_tasks(tasks, config)).items():
+            found = [_sensible(dialog, pool) for dialog in dialogs]
+            with (output / f"{name}.jsonl").open("w", encoding="utf-8") as file:
+                for place, dialog in enumerate(found):
+                    file.writelines(_lines(dialog, f"{name}-{place}", output))
+            lengths = Counter(map(len, found))
+            shown = ", ".join(f"{count} of {length} turns" for length, count in sorted(lengths.items()))
+            sys.stdout.write(f"{name}: {len(found)} conversations ({shown})\n")
     sys.stdout.write(f"{visible(str(output))}\n")
     return 0
 
 
-def _dialog(first: Spec, config: DialogsConfig, place: int) -> list[Turn]:
-    rng = random.Random(f"dialog/{config.seed}/{place}")
-    turns = [(question(first), first)]
-    while len(turns) < config.turns:
-        following = next_turn(rng, turns[-1][1])
-        if following is None:
-            break
-        turns.append(following)
-    return turns
+def _of_demo(config: DialogsConfig) -> dict[str, list[Dialog]]:
+    databases, dialogs = build_databases(config.root, config.seed), []
+    for place, first in enumerate(distinct_questions(config.seed, config.train + config.heldout)):
+        rng, turns = random.Random(f"dialog/{config.seed}/{place}"), [(question(first), first)]
+        while len(turns) < config.turns and (following := next_turn(rng, turns[-1][1])):
+            turns.append(following)
+        db_id = first.domain.db_id
+        about = SqlTask(id=str(place), db_id=db_id, question="", gold_sqls=(), databases=databases[db_id])
+        dialogs.append([replace(about, question=said, gold_sqls=(sql(spec),)) for said, spec in turns])
+    return {"heldout": dialogs[: config.heldout], "train": dialogs[config.heldout :]}
 
 
-def _sensible(
-    dialogs: Sequence[Sequence[Turn]], databases: dict[str, tuple[str, ...]], pool: ExecutorPool
-) -> list[Sequence[Turn]]:
-    """Cuts each conversation before the first turn that returns nothing, or the same as the turn before."""
-    queries = [
-        Query(database=databases[spec.domain.db_id][0], sql=sql(spec), budget=BudgetConfig(), dialect="sqlite")
-        for dialog in dialogs
-        for _, spec in dialog
-    ]
-    results = iter(pool.run(queries))
-    found = []
-    for dialog in dialogs:
-        executions = [next(results) for _ in dialog]
-        length = 1
-        while length < len(dialog):
-            before, now = executions[length - 1], executions[length]
-            if now.status != "ok" or is_trivial(now) or now.rows == before.rows:
-                break
-            length += 1
-        found.append(dialog[:length])
-    return found
+def _of_tasks(tasks: TaskSet, config: DialogsConfig) -> dict[str, list[Dialog]]:
+    schemas = SchemaReader(VALUES)
+
+    def continued(first: SqlTask) -> Dialog:
+        rng, turns = random.Random(f"dialog/{config.seed}/{first.id}"), [first]
+        with suppress(ParseFailure):  # such a question stays alone
+            while len(turns) < config.turns and (following := edited(rng, turns, schemas.read(first))):
+                turns.append(replace(first, question=following[0], gold_sqls=following[1:], ordered=False))
+        return turns
+
+    splits = {
+        "heldout": evenly_spaced(tasks.heldout, config.heldout),
+        "train": evenly_spaced(tasks.train, config.train),
+    }
+    return {name: [continued(task) for task in own if task.needs_query] for name, own in splits.items()}
 
 
-def _lines(dialog: Sequence[Turn], name: str, databases: dict[str, tuple[str, ...]], folder: Path) -> Iterator[str]:
-    for number, (said, spec) in enumerate(dialog, start=1):
-        db_id = spec.domain.db_id
+def _sensible(dialog: Dialog, pool: ExecutorPool) -> Dialog:
+    """Cuts a conversation before the first follow-up that returns nothing, or the same as the turn before."""
+    budget = BudgetConfig()
+    runs = pool.run(
+        [Query(database=t.databases[0], sql=t.gold_sqls[0], budget=budget, dialect=t.dialect) for t in dialog]
+    )
+    for place, now in enumerate(runs[1:], start=1):
+        if now.status != "ok" or is_trivial(now) or now.rows == runs[place - 1].rows:
+            return dialog[:place]
+    return dialog
+
+
+def _lines(dialog: Sequence[SqlTask], name: str, folder: Path) -> Iterator[str]:
+    for number, task in enumerate(dialog, start=1):
         line = {
             "dialog": name,
             "turn": number,
-            "question": said,
-            "db_id": db_id,
-            "databases": [os.path.relpath(path, folder) for path in databases[db_id]],
-            "sql": sql(spec),
+            "question": task.question,
+            "evidence": task.evidence,
+            "db_id": task.db_id,
+            "databases": [path if on_server(path) else os.path.relpath(path, folder) for path in task.databases],
+            "sql": task.gold_sqls if len(task.gold_sqls) > 1 else task.gold_sqls[0],
+            "ordered": task.ordered,
         }
-        yield json.dumps(line, ensure_ascii=False) + "\n"
+        yield json.dumps({key: value for key, value in line.items() if value}, ensure_ascii=False) + "\n"
 
 
 if __name__ == "__main__":

@@ -101,6 +101,11 @@ _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
                 kind="stack",
             ),
             MetricChart(
+                title="Follow-up questions",
+                note="Share of right ones, on the policy's own history",
+                keys=(("reward/recovery", "after a wrong turn"), ("reward/interaction", "with all turns before")),
+            ),
+            MetricChart(
                 title="Errors by kind",
                 note="Share of completions",
                 keys=(*((f"reward/error/{kind}", kind.replace("_", " ")) for kind in ERROR_KINDS),),

@@ -9,6 +9,8 @@ fence, the whole text is left as it is, and does not run.
 from dataclasses import dataclass
 
 THINK, END_THINK = "<think>", "</think>"
+NO_ANSWER = "no answer"
+"""Text for a missing query, if there must be one. It is no SQL, so it is wrong everywhere."""
 SQLITE_SPACE = " \t\n\f\r"
 BYTE_ORDER_MARK = "\ufeff"
 LEADING_SPACE = SQLITE_SPACE + BYTE_ORDER_MARK

@@ -11,6 +11,7 @@ from copy import copy
 from dataclasses import replace
 
 from conf.schema.rollout import PromptConfig
+from rewards.acts import act_of
 from rewards.carriers import SqlTask
 from rollout.carriers import Prompt
 from rollout.prompt.chat import Chat, ChatTokenizer, Rendered, rendered
@@ -52,7 +53,7 @@ def with_outcome(sql: str, *, error: str | None, trivial: bool) -> str:
     'SELECT name FROM dog WHERE age > 99\\n-- nothing found'
     """
     seen = " ".join(error.split()) if error else "nothing found" if trivial else ""
-    return f"{sql}{OUTCOME}{seen}" if seen else sql
+    return f"{sql}{OUTCOME}{seen}" if seen and act_of(sql) == "sql" else sql
 
 
 class DialogRenderer(PromptRenderer):

@@ -26,7 +26,11 @@ _THINKING_ANSWER = (
     "After </think> write the statement alone: no explanation, no comments, no code fences."
 )
 _AGGREGATE_RULE = "When the statement uses GROUP BY, list aggregates before the grouping columns in the SELECT clause."
-
+_ACTS = (
+    "There are two exceptions. If you need to know what the user means, write CLARIFY: and your question, or the "
+    "possible meanings separated by |. If the database does not contain the answer, write UNANSWERABLE: and what it "
+    "lacks."
+)
 _AGENT = (
     "You answer questions about a {engine} database. Call one tool in each turn. Read the schema of the tables that "
     "you need, and try a query if you are not sure. Then call final_answer: with a query, with the possible meanings "
@@ -46,6 +50,12 @@ def finer_messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Mes
     return [{"role": "system", "content": "\n".join(rules)}, {"role": "user", "content": "\n\n".join(parts)}]
 
 
+def dialog_messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Message]:
+    """The same, and the policy may reply without SQL (rewards/acts.py)."""
+    system, user = finer_messages(config, task, schema)
+    return [system | {"content": f"{system['content']}\n{_ACTS}"}, user]
+
+
 def bare_messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Message]:
     """Schema, evidence (if any) and question, with no other word."""
     del config
@@ -62,6 +72,7 @@ def agent_messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Mes
 
 TEMPLATES: dict[str, Callable[[PromptConfig, SqlTask, str], list[Message]]] = {
     "finer": finer_messages,
+    "dialog": dialog_messages,
     "bare": bare_messages,
     "agent": agent_messages,
 }

@@ -14,15 +14,17 @@ from collections.abc import Iterator, Mapping
 
 from sqlglot import exp
 
+from rewards.acts import query_before
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import fold
 from rewards.sql.ties import AGGREGATES
+from rollout.semantic.model import semantic_model
 from rollout.tasks.notes import f1
 
 PARTS = ("entity", "measures", "dimensions", "filters", "order", "limit")
-DECOMPOSED = ("parts_f1", "carry_f1", "consistent")
+DECOMPOSED = ("parts_f1", "carry_f1", "consistent", "in_model")
 """The names of the scores."""
 Parts = Mapping[str, list[str]]
 
@@ -31,7 +33,9 @@ def decomposition(task: SqlTask) -> str:
     """The JSON that fits the first gold query, after the answer that the task shows to the turn before. Raises
     DatabaseUnreadable.
     """
-    now, before = parts_of(task.gold_sqls[0], task), parts_of(task.earlier[-1][1], task) if task.earlier else {}
+    if not task.needs_query:
+        return "{}"
+    now, before = parts_of(task.gold_sqls[0], task), parts_of(sql, task) if (sql := query_before(task)) else {}
     found = {}
     for name in PARTS:
         if name in now:
@@ -42,8 +46,9 @@ def decomposition(task: SqlTask) -> str:
 
 
 def decomposition_scores(said: str, sql: str, task: SqlTask) -> dict[str, float]:
-    """The scores of DECOMPOSED, in [0, 1]: F1 of the items and of the carries against `decomposition`, and whether the
-    items are those of the query `sql` that follows them. Items are compared as texts. Without such JSON all are 0.
+    """The scores of DECOMPOSED, in [0, 1]: F1 of the items and of the carries against `decomposition`, whether the
+    items are those of the query `sql` that follows them, and the share of entities, measures and dimensions that the
+    semantic model has. Items are compared as texts. Without such JSON all are 0.
     """
     found, right = _read(said), _read(decomposition(task))
     if not found:
@@ -53,7 +58,20 @@ def decomposition_scores(said: str, sql: str, task: SqlTask) -> dict[str, float]
         "parts_f1": f1(_named(found, items), _named(right, items)),
         "carry_f1": f1(_named(found, carries), _named(right, carries)),
         "consistent": float(_named(found, items) == _named(parts_of(sql, task), slice(None))),
+        "in_model": _in_model(found, task),
     }
+
+
+def _in_model(parts: Parts, task: SqlTask) -> float:
+    model = semantic_model(dialect_of(task).schema(task.databases[0]))
+    named = [entity for entity in model if entity.name in parts.get("entity", [])[1:]]
+    defined = {
+        "entity": [entity.name for entity in named],
+        "measures": [measure for entity in named for measure in entity.measures],
+        "dimensions": [one for entity in named for one in (*entity.dimensions, f"{entity.name}.*", "*")],
+    }
+    known = [item in own for name, own in defined.items() for item in parts.get(name, [])[1:]]
+    return sum(known) / len(known) if known else 0.0
 
 
 def parts_of(sql: str, task: SqlTask) -> Parts:
@@ -74,8 +92,8 @@ def parts_of(sql: str, task: SqlTask) -> Parts:
     conditions = (one for name in ("where", "having") if query.args.get(name) for one in _terms(query.args[name].this))
     found = {
         "entity": [fold(table.name) for table in _tables(query) or query.find_all(exp.Table)],
-        "measures": [text(one) for one in shown if _aggregates(one)],
-        "dimensions": [text(one) for one in (*shown, *(group.expressions if group else ())) if not _aggregates(one)],
+        "measures": [text(one) for one in shown if aggregates(one)],
+        "dimensions": [text(one) for one in (*shown, *(group.expressions if group else ())) if not aggregates(one)],
         "filters": [*map(text, conditions), *rest],
         "order": [text(one.this) + " DESC" * bool(one.args.get("desc")) for one in order.expressions] if order else [],
         "limit": [text(limit).removeprefix("LIMIT ")] if limit else [],
@@ -114,7 +132,8 @@ def _terms(condition: exp.Expr) -> Iterator[exp.Expr]:
         yield inner
 
 
-def _aggregates(node: exp.Expr) -> bool:
+def aggregates(node: exp.Expr) -> bool:
+    """Whether an expression contains an aggregate."""
     calls = node.find_all(exp.AggFunc, exp.Anonymous)
     return any(isinstance(call, exp.AggFunc) or fold(call.name) in AGGREGATES for call in calls)
 

@@ -1,18 +1,21 @@
 """Conversations as tasks: SParC and CoSQL in their published form, and your own, with one turn a line.
 
-Every turn has a gold query and a database, and no turn is missing: a conversation is scored as a whole, and later turns
-refer to earlier ones. Errors name the file, the conversation and the turn.
+Every turn has a right reply and a database, and no turn is missing: a conversation is scored as a whole, and later
+turns refer to earlier ones. Errors name the file, the conversation and the turn.
 """
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 from pathlib import Path
 from typing import Literal
 
 from conf.schema.data import CosqlData, Denotation, DialogsData, JsonlData, SparcData
-from rewards.carriers import SqlTask
+from rewards.acts import gold_reply
+from rewards.carriers import Expected, SqlTask
 from rewards.sql.files import instance_files
 from rollout.tasks.carriers import DataError, TaskSet
+from rollout.tasks.interact import User
 from rollout.tasks.jsonl import read_split
 from rollout.tasks.records import Record, read_json_list, read_questions
 
@@ -30,6 +33,8 @@ class Dialog:
     name: int | str
     """Its place in a published file, from 0, or its name in your own."""
     turns: tuple[SqlTask, ...]
+    user: User | None = None
+    """Answers questions back in the first turn."""
 
 
 def load_own(config: DialogsData) -> TaskSet:
@@ -40,9 +45,9 @@ def load_own(config: DialogsData) -> TaskSet:
 
 def load_published(config: SparcData | CosqlData) -> TaskSet:
     """The turns of SParC or CoSQL as tasks. Raises DataError."""
-    root = Path(config.root)
+    root, acts = Path(config.root), config.type == "cosql" and config.acts
     train, heldout = (
-        read_published_dialogs(root / file, root / config.database_folder, config.type)
+        read_published_dialogs(root / file, root / config.database_folder, config.type, acts=acts)
         for file in (config.train_file, config.heldout_file)
     )
     return _task_set(config, train, heldout)
@@ -65,13 +70,28 @@ def turns(
         for task in dialog.turns:
             one = replace(task, id=f"{split}/{task.id}", earlier=earlier, denotation=denotation, split=split)
             found.append(one)
-            earlier = (*earlier, (task.question, task.gold_sqls[0]))
+            earlier = (*earlier, (task.question, gold_reply(task)))
     return tuple(found)
 
 
-def read_published_dialogs(file: Path, databases: Path, source: Literal["sparc", "cosql"]) -> list[Dialog]:
-    """The conversations of a published file. `databases` has a folder for each database. Raises DataError."""
-    return [_published(record, databases, source) for record in read_json_list(file)]
+def read_published_dialogs(
+    file: Path, databases: Path, source: Literal["sparc", "cosql"], *, acts: bool = False
+) -> list[Dialog]:
+    """The conversations of a published file. `databases` has a folder for each database. `acts` is the setting
+    data.acts. Raises DataError.
+    """
+    found = [_published(record, databases, source) for record in read_json_list(file)]
+    return [replace(one, turns=tuple(chain(*map(_with_question_back, one.turns)))) for one in found] if acts else found
+
+
+def _with_question_back(task: SqlTask) -> tuple[SqlTask, ...]:
+    """CoSQL writes a question back into the utterance: "request | question back | answer". This makes two turns."""
+    parts = [part.strip() for part in task.question.split("|")]
+    if len(parts) != 3 or "?" not in parts[1] or not all(parts):
+        return (task,)
+    expected = Expected(outcome="clarify", options=(parts[1],))
+    vague = replace(task, id=f"{task.id}-clarify", question=parts[0], gold_sqls=(), expected=expected)
+    return vague, replace(task, question=parts[2])
 
 
 def _published(record: Record, databases: Path, source: str) -> Dialog:
@@ -89,6 +109,7 @@ def _published(record: Record, databases: Path, source: str) -> Dialog:
         tasks.append(
             SqlTask(
                 id=f"{source}-{record.index}-{number}",
+                dialog=f"{source}-{record.index}",
                 db_id=db_id,
                 question=turn.text("utterance"),
                 gold_sqls=(with_whole_operators(turn.text("query")),),
@@ -116,5 +137,5 @@ def read_own_dialogs(file: Path, databases: str | None) -> list[Dialog]:
             raise DataError(f"{record.where}: dialog {name}: turn {len(before.turns) + 1} expected, found {number}")
         if before.turns and task.databases != before.turns[0].databases:
             raise DataError(f"{record.where}: dialog {name}: turn {number} is about another database than turn 1")
-        found[name] = replace(before, turns=(*before.turns, task))
+        found[name] = replace(before, turns=(*before.turns, replace(task, dialog=name)))
     return list(found.values())

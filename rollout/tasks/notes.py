@@ -11,10 +11,11 @@ and texts are quoted as in a query. An empty list has no line.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, fields
 
 from sqlglot import exp
 
+from rewards.acts import query_before
 from rewards.carriers import SqlTask
 from rewards.sql.clauses import CLAUSES, clauses
 from rewards.sql.dialect import Dialect, dialect_of
@@ -56,10 +57,12 @@ def notes_of(task: SqlTask) -> Notes:
     """The notes that fit the first gold query, and the answer that the task shows to the turn before. Those of a query
     that cannot be parsed are empty. Raises DatabaseUnreadable.
     """
-    dialect, gold = dialect_of(task), task.gold_sqls[0]
+    if not task.needs_query:
+        return Notes()
+    dialect, gold, before = dialect_of(task), task.gold_sqls[0], query_before(task)
     try:
         tree = dialect.parse(gold)
-        kept, changed = _compared(task.earlier[-1][1], gold, task.dialect) if task.earlier else ((), ())
+        kept, changed = _compared(before, gold, task.dialect) if before else ((), ())
     except ParseFailure:
         return Notes()
     named = {fold(table.name) for table in tree.find_all(exp.Table)}
@@ -92,12 +95,6 @@ def _compared(before: str, now: str, dialect: str) -> tuple[tuple[str, ...], tup
         return (), (WHOLE,)
     kept = tuple(name for name in CLAUSES if left[name] == right[name] and right[name])
     return kept, tuple(name for name in CLAUSES if left[name] != right[name])
-
-
-def hinted(task: SqlTask) -> SqlTask:
-    """The task with the tables and columns of its gold query as evidence. Raises DatabaseUnreadable."""
-    hint = replace(notes_of(task), values=(), kept=(), changed=()).text
-    return replace(task, evidence="\n".join(part for part in (task.evidence, hint) if part))
 
 
 def slot_scores(said: str, task: SqlTask) -> dict[str, float]:

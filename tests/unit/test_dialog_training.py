@@ -1,26 +1,38 @@
 """Training on conversations: follow-up questions are made with sense, and prompts show the policy's own answers."""
 
+import asyncio
 import json
 import random
-from collections import Counter
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from conf.errors import QuorumError
 from conf.load import load
 from conf.schema.algo import AlgoConfig
 from conf.schema.dialogs import DialogsConfig
+from conf.schema.rollout import SamplingConfig
 from conf.schema.root import TrainConfig
 from curation.dialogs.__main__ import build
+from curation.dialogs.edits import edited
+from records.group_metrics import reward_metrics
 from rewards.carriers import RewardResult, SqlTask
 from rewards.sql.executor import ExecutorPool
-from rollout.carriers import Completion, Group, Prompt, ScoredGroup
+from rollout.carriers import Completion, ScoredGroup
+from rollout.episodes import Episodes
 from rollout.prompt.dialog import DialogRenderer
+from rollout.prompt.schema import SchemaReader
+from rollout.shape import shape_of
 from rollout.tasks import TaskSet, load_tasks
 from rollout.tasks.check import check_golds
+from tests.dogs import write_dogs
 from trainer.batch.batcher import Batcher
-from trainer.pipeline.histories import Histories
+from trainer.data import checked
+from trainer.pipeline.conversations import Conversations
+from trainer.plan.advice import build_or_advise
+from trainer.plan.build import Plan
+from trainer.plan.machine import assumed
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.corpus import build_corpus
 
@@ -49,10 +61,53 @@ def renderer(config: TrainConfig, tasks: TaskSet) -> DialogRenderer:
     return DialogRenderer(config.prompt, train_tokenizer(texts, 1000, 512))
 
 
-def answered(prompt: Prompt, *sqls: str | None) -> ScoredGroup:
-    one = Completion(text="", token_ids=(1,), logprobs=(0.0,), version_spans=((0, 0),), finish_reason="stop")
-    group = Group.of(id="0.0", prompt=prompt, completions=[one] * len(sqls))
-    return ScoredGroup(group=group, results=tuple(RewardResult(status="scored", total=0.0, sql=sql) for sql in sqls))
+class Policy:
+    """A sampler whose k-th completion is "SELECT k". `space` stands before it, and a history does not show that."""
+
+    def __init__(self, renderer: DialogRenderer, space: str = "") -> None:
+        self.tokenizer, self.space = renderer._tokenizer, space
+        self.sampled: list[tuple[tuple[int, ...], tuple[int, ...]]] = []
+
+    async def sample(self, prompt_ids, *, id, n, sampling):
+        return tuple(self._completion(prompt_ids) for _ in range(n))
+
+    def _completion(self, prompt_ids: tuple[int, ...]) -> Completion:
+        text = f"{self.space}SELECT {len(self.sampled)}"
+        ids = (*self.tokenizer.encode(text, add_special_tokens=False), self.tokenizer.eos_token_id)
+        self.sampled.append((prompt_ids, ids))
+        return Completion(
+            text=text, token_ids=ids, logprobs=(0.0,) * len(ids), version_spans=((0, 0),), finish_reason="stop"
+        )
+
+
+RIGHT, WRONG = RewardResult(status="scored", total=3.0, correct=True), RewardResult(status="scored", total=0.0)
+LOST = RewardResult(status="unscorable", total=None, error="the executor was lost")
+
+
+@pytest.fixture(scope="module")
+def turns(tasks: TaskSet) -> list[SqlTask]:
+    """Three turns of one conversation."""
+    third = next(task for task in tasks.train if len(task.earlier) == 2)
+    return [task for task in tasks.train if task.dialog == third.dialog][:3]
+
+
+def played(
+    turns: list[SqlTask], renderer: DialogRenderer, policy: Policy, *results: RewardResult, **options: bool
+) -> ScoredGroup:
+    """The group of two for the last turn. "SELECT k" earns results[k]."""
+
+    async def score(task, trajectories):
+        return tuple(results[int(one.answer.text.split()[1])] for one in trajectories)
+
+    options = {"thinking": False, "outcomes": False, "whole": False} | options
+    made = Conversations(
+        turns, renderer=renderer, episodes=Episodes(policy), score=score, sampling=SamplingConfig(), **options
+    )
+    return asyncio.run(made.group(turns[-1], id="0.0", n=2))
+
+
+def history(scored: ScoredGroup) -> list[str]:
+    return [sql for _, sql in scored.group.prompt.task.earlier]
 
 
 def test_every_turn_has_a_gold_query_that_runs_and_a_new_result(
@@ -79,58 +134,112 @@ def test_sft_and_prompts_show_the_gold_history(config: TrainConfig, tasks: TaskS
     assert not corpus.dropped
 
 
-def test_a_follow_up_shows_an_answer_of_the_latest_group(tasks: TaskSet, renderer: DialogRenderer) -> None:
-    follow_up = next(task for task in tasks.train if len(task.earlier) == 1)
-    before = next(task for task in tasks.train if (task.question, task.gold_sqls[0]) == follow_up.earlier[0])
-    histories, gold = Histories(renderer, seed=0), renderer.render(follow_up)
-    assert histories.prompt(gold) is gold
-    histories.keep(answered(renderer.render(before), "SELECT 1", "SELECT 2", None))
-    shown = {histories.prompt(gold).task.earlier[0][1] for _ in range(20)}
-    assert shown == {"SELECT 1", "SELECT 2"}
-    histories.keep(answered(renderer.render(before), None, None))
-    assert histories.prompt(gold).task.earlier[0][1] in shown
+def test_comb_trains_one_turn_after_the_policys_own_answers(turns: list[SqlTask], renderer: DialogRenderer) -> None:
+    scored = played(turns, renderer, Policy(renderer), RIGHT, WRONG, WRONG, RIGHT)
+    assert history(scored) == ["SELECT 0", "SELECT 1"]
+    assert scored.group.prompt.text.endswith(f"SELECT 1<|end|><|user|>{turns[2].question}<|assistant|>")
+    assert [one.text for one in scored.group.trajectories] == ["SELECT 2", "SELECT 3"]
+    assert scored.results == (WRONG, RIGHT)
+    metrics = reward_metrics([scored])
+    assert (metrics["reward/recovery"], metrics["reward/interaction"]) == (0.5, 0.0)
 
 
-def test_a_conversation_goes_on_from_any_answer_and_each_turn_has_its_own_credit(
-    tasks: TaskSet, renderer: DialogRenderer
+def test_a_turn_that_was_left_out_shows_its_gold_query(turns: list[SqlTask], renderer: DialogRenderer) -> None:
+    assert history(played(turns[1:], renderer, Policy(renderer), *[WRONG] * 3)) == [turns[0].gold_sqls[0], "SELECT 0"]
+
+
+@pytest.mark.parametrize(("space", "rows"), [("", 2), (" ", 6)])
+def test_episode_credit_trains_every_turn_in_the_context_that_it_had(
+    space: str, rows: int, turns: list[SqlTask], renderer: DialogRenderer
 ) -> None:
-    """The next turn continues an answer that is drawn evenly, whatever it earned. Its rewards change nothing for the
-    turn before.
-    """
-    follow_up = next(task for task in tasks.train if len(task.earlier) == 1)
-    before = next(task for task in tasks.train if (task.question, task.gold_sqls[0]) == follow_up.earlier[0])
-    first = answered(renderer.render(before), *(f"SELECT {number}" for number in range(4)))
-    first = replace(first, results=(replace(first.results[0], total=1.0), *first.results[1:]))
-    drawn = []
-    for _ in range(2):
-        histories = Histories(renderer, seed=3)
-        histories.keep(first)
-        prompts = [histories.prompt(renderer.render(follow_up)) for _ in range(400)]
-        drawn.append([prompt.task.earlier[0][1] for prompt in prompts])
-    assert drawn[0] == drawn[1]
-    assert all(80 <= count <= 120 for count in Counter(drawn[0]).values())
+    policy = Policy(renderer, space)
+    scored = played(turns, renderer, policy, RIGHT, RIGHT, RIGHT, WRONG, RIGHT, WRONG, whole=True)
+    assert [(result.total, result.correct) for result in scored.results] == [(3.0, True), (1.0, False)]
     batcher = Batcher(algo=AlgoConfig(), component_weights={}, completion_budget=9)
-    second = replace(first, results=first.results[::-1])
-    alone, together = (
-        [one.advantage for one in batcher.batch([batcher.compare(turn) for turn in turns], version=0).sequences]
-        for turns in ([first], [first, second])
-    )
-    assert together == [*alone, *reversed(alone)]
+    sequences = batcher.batch([batcher.compare(scored)], version=0).sequences
+    spans = [(one, start, end) for one in sequences for start, end in one.sampled_spans]
+    assert len(sequences) == rows
+    assert [(one.prompt_ids + one.completion_ids[:a], one.completion_ids[a:b]) for one, a, b in spans] == policy.sampled
+    assert [one.advantage for one, _, _ in spans] == pytest.approx([0.5**0.5] * 3 + [-(0.5**0.5)] * 3, abs=1e-3)
 
 
-def test_a_follow_up_can_say_that_an_answer_failed_or_found_nothing(tasks: TaskSet, renderer: DialogRenderer) -> None:
-    follow_up = next(task for task in tasks.train if len(task.earlier) == 1)
-    before = next(task for task in tasks.train if (task.question, task.gold_sqls[0]) == follow_up.earlier[0])
-    histories = Histories(renderer, seed=0, outcomes=True)
-    results = (
-        RewardResult(status="scored", total=0.0, sql="SELECT 0", result_trivial=True),
-        RewardResult(status="scored", total=0.0, sql="SELECT x", error="no such column: x"),
-        RewardResult(status="scored", total=0.0, sql="SELECT 1"),
-        RewardResult(status="unscorable", total=None, sql="SELECT 2", error="the executor was lost"),
-    )
-    histories.keep(replace(answered(renderer.render(before), *"abcd"), results=results))
-    shown = {histories.prompt(renderer.render(follow_up)).task.earlier[0][1] for _ in range(30)}
-    assert shown == {"SELECT 0\n-- nothing found", "SELECT x\n-- no such column: x", "SELECT 1", "SELECT 2"}
+def test_a_lost_turn_makes_its_conversation_unscorable(turns: list[SqlTask], renderer: DialogRenderer) -> None:
+    assert played(turns, renderer, Policy(renderer), RIGHT, LOST, *[RIGHT] * 4, whole=True).results == (LOST, RIGHT)
+
+
+def test_a_follow_up_can_say_that_an_answer_failed_or_found_nothing(
+    turns: list[SqlTask], renderer: DialogRenderer
+) -> None:
+    empty, failed = replace(WRONG, result_trivial=True), replace(WRONG, error="no such column: x")
+    for results, shown in (
+        ((empty, failed), ["SELECT 0\n-- nothing found", "SELECT 1\n-- no such column: x"]),
+        ((WRONG, LOST), ["SELECT 0", "SELECT 1"]),
+    ):
+        assert history(played(turns, renderer, Policy(renderer), *results, RIGHT, RIGHT, outcomes=True)) == shown
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ("experiment=quickstart algo.credit=comb", "without conversations"),
+        ("experiment=dialog data.train=x algo.credit=episode algo=grpo", "set algo.credit=comb"),
+        ("experiment=dialog data.train=x environment=sql_agent", "set data.history=gold"),
+    ],
+)
+def test_credit_that_cannot_work_is_refused(settings: str, message: str) -> None:
+    with pytest.raises(QuorumError, match=message):
+        load(TrainConfig, "train", settings.split())
+
+
+def test_the_plan_refuses_shared_rows_for_linear_attention() -> None:
+    def planned(*settings: str) -> Plan:
+        config = load(TrainConfig, "train", ["experiment=dialog_9b", "data.root=x", *settings])
+        return build_or_advise(config, shape_of(config.model), assumed)
+
+    assert planned().nodes == 1
+    with pytest.raises(QuorumError, match=r"24 of the model's 32 layers .* choose learner.packing=padded"):
+        planned("learner.packing=shared_prefix")
+
+
+@pytest.mark.parametrize(
+    ("golds", "follow_ups"),
+    [
+        (
+            ["SELECT max(age) FROM dog"],
+            {"SELECT max(age) FROM dog WHERE name = 'Rex'", "SELECT name, max(age) FROM dog GROUP BY name"},
+        ),
+        (
+            ["SELECT name FROM dog WHERE name <> 'Bo'"],
+            {
+                "SELECT name FROM dog",
+                "SELECT name FROM dog WHERE name <> 'Bo' AND age > 3",
+                *(f"SELECT {shown} FROM dog WHERE name <> 'Bo'" for shown in ("age", "name, age", "count(*)")),
+            },
+        ),
+        (
+            ["SELECT age FROM dog GROUP BY age ORDER BY age LIMIT 1"],
+            {"SELECT age FROM dog GROUP BY age ORDER BY age DESC LIMIT 1"},
+        ),
+        ([f"SELECT age FROM dog GROUP BY age ORDER BY age {way} LIMIT 1" for way in ("DESC", "ASC")], set()),
+        (["SELECT 1 UNION SELECT age FROM dog"], set()),
+    ],
+)
+def test_follow_ups_to_any_gold_query(golds: list[str], follow_ups: set[str], tmp_path: Path) -> None:
+    database = write_dogs(tmp_path / "dogs.sqlite", [("Rex", 3)])
+    turns = [SqlTask(id="t", db_id="d", question="?", gold_sqls=(gold,), databases=(database,)) for gold in golds]
+    found = (edited(random.Random(seed), turns, SchemaReader(1).read(turns[0])) for seed in range(60))
+    assert {one[1] for one in found if one} == follow_ups
+
+
+def test_conversations_from_your_own_questions_are_taught_in_plain_form(tmp_path: Path) -> None:
+    database = write_dogs(tmp_path / "dogs.sqlite", [("Rex", 3), ("Ada", 5), ("Bo", 1)])
+    line = {"question": "Which dogs?", "sql": "SELECT T1.NAME FROM dog AS T1", "database": database}
+    (tmp_path / "q.jsonl").write_text(f"{json.dumps(line)}\n" * 4)
+    settings = ["data=jsonl", f"data.train={tmp_path}/q.jsonl", f"output={tmp_path}/made"]
+    assert build(load(DialogsConfig, "data_dialogs", settings)) == 0
+    config = load(TrainConfig, "train", ["experiment=dialog_smollm2", f"data.train={tmp_path}/made/train.jsonl"])
+    found = checked(config, load_tasks(config.data))
+    assert {task.earlier[0] for task in found.sft if task.earlier} == {("Which dogs?", "SELECT name FROM dog")}
 
 
 def test_conversations_are_random_but_reproducible(tmp_path: Path, made: Path) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 import pytest
 from transformers import PreTrainedTokenizerBase
@@ -13,6 +14,7 @@ from rollout.environments.protocol import Environment, EpisodeLost, Observation,
 from rollout.episodes import Episodes, MultiTurn, ObservationEncoder
 from rollout.errors import PoolExhausted
 from rollout.prompt.messages import TemplateUnfit
+from rollout.token_audit import TokenAudit
 from trainer.pipeline.producer import Producer
 from trainer.sft.base_model import train_tokenizer
 
@@ -210,3 +212,28 @@ def test_observations_are_user_messages_where_a_template_has_no_others(tokenizer
             ObservationEncoder(tokenizer, thinking=False).encode(Observation(content="3", role="tool"), after=())
     finally:
         tokenizer.chat_template = shown
+
+
+def test_the_audit_counts_each_broken_guarantee(
+    tokenizer: PreTrainedTokenizerBase, caplog: pytest.LogCaptureFixture
+) -> None:
+    def ids(text: str) -> tuple[int, ...]:
+        return tuple(tokenizer.encode(text, add_special_tokens=False))
+
+    group = played(Script(ids("turn 1<|end|>"), ids("turn 2<|end|>")), lambda: Lookup(HOSTILE), tokenizer)
+    first, last = group.trajectories[0].turns
+
+    def counted(**changes: object) -> dict[str, float]:
+        trajectory = replace(group.trajectories[0], turns=(replace(first, **changes), last))
+        found = TokenAudit(tokenizer, thinking=False).after(7, [replace(group, trajectories=(trajectory,))])
+        assert found.pop("tokens/turns") == 2
+        return {name.removeprefix("tokens/"): value for name, value in found.items() if value}
+
+    assert (counted(), caplog.text) == ({}, "")
+    unsafe, said = ids(tokenizer.decode(first.observation_ids)), first.completion
+    assert counted(observation_ids=unsafe) == {"control_mismatch": 1, "prompt_mismatch": 1}
+    assert counted(completion=replace(said, logprobs=())) == {"mask_mismatch": 1}
+    assert counted(completion=replace(said, finish_reason="length")) == {"end_mismatch": 1}
+    assert counted(completion=replace(said, text="turn 3")) == {"text_mismatch": 1}
+    assert counted(completion=replace(said, token_ids=ids("SEL") + ids("ECT")))["redraw_share"] == 0.5
+    assert "step 7 has wrong tokens: tokens/text_mismatch = 1" in caplog.text

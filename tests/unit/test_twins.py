@@ -1,5 +1,6 @@
 """Twins: the same question has one answer on a database, and none or two on another."""
 
+import asyncio
 import json
 import sqlite3
 from contextlib import closing
@@ -13,9 +14,12 @@ from conf.schema.root import TrainConfig
 from conf.schema.twins import TwinsConfig
 from curation.twins.__main__ import build
 from curation.twins.databases import alterations
+from measure.throughput.peer_episodes import PeerEpisode, message_of
 from rewards.carriers import Answer, SqlTask
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
+from rollout.carriers import Prompt
+from rollout.environments.builder import open_environment
 from rollout.environments.protocol import Observation
 from rollout.episodes import ObservationEncoder
 from rollout.tasks import DataError, TaskSet, load_tasks
@@ -166,3 +170,29 @@ def test_databases_with_one_name_keep_their_own_copies(tmp_path: Path) -> None:
             with closing(sqlite3.connect(file)) as connection:
                 values = {value for row in connection.execute("SELECT * FROM item") for value in row}
             assert values in ({price, 0}, {1, 2}, {price, 0, 1, 2})
+
+
+def test_without_twins_each_training_question_comes_once(made: Path, tmp_path: Path) -> None:
+    sizes = ["data.sft_size=1", "data.train_size=80", "data.heldout_size=20", "altered_columns=3"]
+    settings = [f"data.root={made.parent}/demo", f"output={tmp_path}/made", "paired=false", "max_auc=1", *sizes]
+    assert build(load(TwinsConfig, "data_twins", settings)) == 0
+    train = lines(tmp_path / "made" / "train.jsonl")
+    assert len({line["question"] for line in train}) == len(train)
+    assert {line["expected"]["outcome"] for line in train} == {"sql", "clarify", "unanswerable"}
+    assert not any("twin" in line["expected"] for line in train)
+    assert any("twin" in line["expected"] for line in lines(tmp_path / "made" / "heldout.jsonl"))
+
+
+def test_the_peers_tool_loop_sees_the_same_episodes(config: TrainConfig, tasks: TaskSet) -> None:
+    prompts = [Prompt(task=task, text="", token_ids=()) for task in tasks.train[:9]]
+    worked, _ = worked_episodes(tasks.train[:9], config)
+    with open_environment(config.environment, config.reward.execution.budget) as make, asyncio.Runner() as runner:
+        episode = PeerEpisode(make, prompts, runner)
+        for place, task in enumerate(tasks.train[:9]):
+            episode.reset(place)
+            messages = [message_of(text) for text in worked[task.id].said]
+            calls = [call["function"]["arguments"] for one in messages for call in one.get("tool_calls", ())]
+            assert tuple(episode.step(**call) for call in calls) == worked[task.id].observed
+            answer = episode.answer(messages)
+            assert (answer.outcome, answer.turns) == (task.expected.outcome, len(messages))
+            assert episode.answer(messages[:-1]).text == ""

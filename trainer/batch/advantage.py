@@ -211,5 +211,7 @@ def by_purpose(
     ]
 
 
-CREDITS: Mapping[str, Credit] = MappingProxyType({"episode": by_episode, "turn": by_turn, "dual": by_purpose})
-"""The rules by algo.credit."""
+CREDITS: Mapping[str, Credit] = MappingProxyType(
+    {"episode": by_episode, "comb": by_episode, "turn": by_turn, "dual": by_purpose}
+)
+"""The rules by algo.credit. With comb, a group has a single turn (trainer/pipeline/conversations.py)."""

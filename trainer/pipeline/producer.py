@@ -12,7 +12,7 @@ from conf.schema.rollout import SamplingConfig
 from rewards.carriers import Answer, RewardResult, SqlTask
 from rollout.carriers import Prompt, ScoredGroup, Trajectory
 from rollout.episodes import Episodes
-from trainer.pipeline.histories import Histories
+from trainer.pipeline.conversations import Conversations
 from trainer.timing import now
 
 
@@ -72,15 +72,15 @@ class Producer:
         scoring: Scoring,
         group_size: int,
         sampling: SamplingConfig,
-        histories: Histories | None = None,
+        conversations: Conversations | None = None,
     ) -> None:
-        """`histories`: show follow-up questions on the policy's own answers."""
+        """`conversations`: show follow-up questions on the policy's own answers."""
         self._prompt_at = prompt_at
         self._episodes = episodes
         self._scoring = scoring
         self._group_size = group_size
         self._sampling = sampling
-        self._histories = histories
+        self._conversations = conversations
         self.generating: set[int] = set()
         self.scoring: set[int] = set()
 
@@ -88,15 +88,13 @@ class Producer:
         """Generates and scores the group at `position`. `attempt` counts from 0 how often a stale group was generated
         again.
         """
-        prompt = self._prompt_at(position)
-        if self._histories is not None:
-            prompt = self._histories.prompt(prompt)
-        started = now()
+        prompt, id, started = self._prompt_at(position), f"{position}.{attempt}", now()
         self.generating.add(position)
         try:
-            group = await self._episodes.group(
-                prompt, id=f"{position}.{attempt}", n=self._group_size, sampling=self._sampling
-            )
+            if self._conversations is not None:  # their turns are scored while they are played
+                scored = await self._conversations.group(prompt.task, id=id, n=self._group_size)
+                return Produced(position=position, scored=scored, started=started, generated=now(), finished=now())
+            group = await self._episodes.group(prompt, id=id, n=self._group_size, sampling=self._sampling)
         finally:
             self.generating.discard(position)
         generated = now()
@@ -106,6 +104,4 @@ class Producer:
         finally:
             self.scoring.discard(position)
         scored = ScoredGroup(group=group, results=results)
-        if self._histories is not None:
-            self._histories.keep(scored)
         return Produced(position=position, scored=scored, started=started, generated=generated, finished=now())

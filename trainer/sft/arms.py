@@ -14,10 +14,11 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import ParseFailure
 from rewards.verdicts import CHECKED_TOGETHER, Comparison, Verdicts
+from rollout.linking.hints import hinted
 from rollout.prompt.dialog import OUTCOME, with_outcome
 from rollout.semantic.decomposition import decomposition
 from rollout.tasks.carriers import TaskSet
-from rollout.tasks.notes import hinted, notes_of
+from rollout.tasks.notes import notes_of
 from trainer.evaluate import evaluation_reward
 from trainer.sft.corpus import trace_of
 
@@ -37,7 +38,7 @@ def _noted(tasks: TaskSet, notes: Callable[[SqlTask], str]) -> TaskSet:
 
 def _context(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     """Notes come before each query. Some turns are also shown as a second try, after a query that found nothing."""
-    chosen = tasks.sft[::RETRIED_EVERY]
+    chosen = [task for task in tasks.sft[::RETRIED_EVERY] if task.needs_query]
     shown, again, traces = _shown(chosen, config), list[SqlTask](), dict(tasks.traces)
     for task in chosen:
         _, wrong = shown.get((task.databases[0], task.gold_sqls[0]), ("", None))
@@ -60,7 +61,7 @@ def _recovery(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     """
     different = {task.id: task for task in (*tasks.sft, *tasks.train, *tasks.heldout)}
     before = {(task.databases[0], sql) for task in different.values() for _, sql in task.earlier}
-    turns = {(task.databases[0], task.gold_sqls[0]): task for task in different.values()}
+    turns = {(task.databases[0], task.gold_sqls[0]): task for task in different.values() if task.needs_query}
     shown = _shown([task for place, task in turns.items() if place in before], config)
     found, traces, twins = dict[str, SqlTask](), dict(tasks.traces), dict[str, SqlTask]()
     for task in different.values():

@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from itertools import zip_longest
 
 from conf.schema.rollout import PromptConfig
+from rewards.acts import gold_reply
 from rewards.carriers import SqlTask
 from rewards.sql.completion import END_THINK, THINK
 from rollout.carriers import Prompt
@@ -60,7 +61,7 @@ class Corpus:
 
 def trace_of(task: SqlTask, tasks: TaskSet) -> Trace:
     """The answer to imitate."""
-    return tasks.traces.get(task.id) or Trace(reasoning="", sql=single_spaced(task.gold_sqls[0]))
+    return tasks.traces.get(task.id) or Trace(reasoning="", sql=single_spaced(gold_reply(task)))
 
 
 def answer_text(trace: Trace, *, thinking: bool) -> str:

@@ -40,7 +40,7 @@ class Line:
 
 def check_responses(tasks: Sequence[SqlTask], config: TrainConfig) -> None:
     """Raises DataError for tasks that need an agent in a run without one."""
-    other = next((task for task in tasks if not task.needs_query), None)
+    other = next((task for task in tasks if not task.needs_query and not task.dialog), None)
     if other is not None and config.environment.type == "none":
         raise DataError(f"task {other.id} expects a response other than a query: choose environment=sql_agent")
 

@@ -1,0 +1,138 @@
+"""Trains follow-up questions on the policy's own earlier answers, right or wrong, as it reads them in use.
+
+algo.credit chooses between two kinds of groups:
+
+    comb      turn 1 - turn 2 -+- turn 3       episode   turn 1 - turn 2 - turn 3
+                               +- turn 3                 turn 1 - turn 2 - turn 3
+                               +- turn 3                 turn 1 - turn 2 - turn 3
+
+comb: the policy answers the earlier turns once, and then the drawn turn G times. All completions have the same history,
+and only they are trained. episode: the policy plays the whole conversation G times. Every turn is trained with the mean
+reward of its conversation.
+
+Every history is sampled when it is needed, and is never chosen by its reward. A turn that the run has left out, for
+example because its gold query fails, is shown with its gold query.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from dataclasses import replace
+from statistics import fmean
+
+from conf.errors import QuorumError
+from conf.schema.rollout import SamplingConfig
+from rewards.carriers import RewardResult, SqlTask
+from rewards.sql.completion import NO_ANSWER, extract_sql
+from rollout.carriers import Group, Prompt, ScoredGroup, Trajectory, Turn
+from rollout.episodes import Episodes
+from rollout.prompt import PromptRenderer
+from rollout.prompt.dialog import with_outcome
+
+Score = Callable[[SqlTask, Sequence[Trajectory]], Awaitable[tuple[RewardResult, ...]]]
+
+
+class Conversations:
+    """Plays the conversations of the training tasks."""
+
+    def __init__(
+        self,
+        tasks: Iterable[SqlTask],
+        *,
+        renderer: PromptRenderer,
+        episodes: Episodes,
+        score: Score,
+        sampling: SamplingConfig,
+        thinking: bool,
+        outcomes: bool,
+        whole: bool,
+    ) -> None:
+        """`tasks` are in the order of their turns. `thinking` is the setting prompt.thinking. `outcomes`: prompts say
+        which answers failed or found nothing. `whole`: algo.credit=episode.
+        """
+        self._renderer, self._episodes, self._score, self._sampling = renderer, episodes, score, sampling
+        self._thinking, self._outcomes, self._whole = thinking, outcomes, whole
+        self._turns: dict[str, list[SqlTask]] = {}
+        for task in tasks:
+            self._turns.setdefault(task.dialog, []).append(task)
+
+    async def group(self, task: SqlTask, *, id: str, n: int) -> ScoredGroup:
+        """The group of `n` trajectories for a drawn turn. Raises RolloutError."""
+        return await (self._episode if self._whole else self._comb)(task, id, n)
+
+    async def _comb(self, task: SqlTask, id: str, n: int) -> ScoredGroup:
+        before = await self._play([one for one in self._turns[task.dialog] if len(one.earlier) < len(task.earlier)], id)
+        scored, history = await self._answered(self._after(before, task), id, n), [one.results[0] for one in before]
+        return replace(scored, turns=_rights([*history, result] for result in scored.results))
+
+    async def _episode(self, task: SqlTask, id: str, n: int) -> ScoredGroup:
+        try:
+            async with asyncio.TaskGroup() as running:
+                started = [running.create_task(self._play(self._turns[task.dialog], f"{id}/{k}")) for k in range(n)]
+        except* QuorumError as errors:
+            raise errors.exceptions[0] from None
+        plays = [one.result() for one in started]
+        prompt = replace(plays[0][0].group.prompt, task=task)  # the ledger names the task that was drawn
+        group = Group(id=id, prompt=prompt, trajectories=tuple(map(_trajectory, plays)))
+        results = [[turn.results[0] for turn in play] for play in plays]
+        turns = _rights(own[: place + 1] for own in results for place in range(len(own)))
+        return ScoredGroup(group=group, results=tuple(map(_mean, results)), turns=turns)
+
+    async def _play(self, turns: Sequence[SqlTask], id: str) -> list[ScoredGroup]:
+        """One answer to each turn."""
+        played: list[ScoredGroup] = []
+        for turn in turns:
+            played.append(await self._answered(self._after(played, turn), f"{id}/turn{len(played)}", 1))
+        return played
+
+    async def _answered(self, prompt: Prompt, id: str, n: int) -> ScoredGroup:
+        group = await self._episodes.group(prompt, id=id, n=n, sampling=self._sampling)
+        return ScoredGroup(group=group, results=await self._score(prompt.task, group.trajectories))
+
+    def _after(self, played: Sequence[ScoredGroup], task: SqlTask) -> Prompt:
+        own = {len(turn.group.prompt.task.earlier): self._shown(turn) for turn in played}
+        earlier = tuple((question, own.get(place, gold)) for place, (question, gold) in enumerate(task.earlier))
+        return self._renderer.render(replace(task, earlier=earlier))
+
+    def _shown(self, turn: ScoredGroup) -> str:
+        sql = extract_sql(turn.group.answers[0].text, thinking=self._thinking).sql or NO_ANSWER
+        if not self._outcomes or turn.results[0].status == "unscorable":  # its error is not what a user saw
+            return sql
+        return with_outcome(sql, error=turn.results[0].error, trivial=turn.results[0].result_trivial)
+
+
+def _rights(histories: Iterable[Sequence[RewardResult]]) -> tuple[tuple[bool, ...], ...]:
+    """`ScoredGroup.turns`, without the histories that have an unscorable turn."""
+    return tuple(tuple(one.correct for one in own) for own in histories if all(one.status == "scored" for one in own))
+
+
+def _trajectory(played: Sequence[ScoredGroup]) -> Trajectory:
+    """The turns as one trajectory. A prompt that does not continue the tokens before it begins a new branch."""
+    turns: list[Turn] = []
+    held: tuple[int, ...] = ()
+    for group in (one.group for one in played):
+        ids, [completion] = group.prompt.token_ids, group.completions
+        continues = ids[: len(held)] == held
+        if turns:
+            added = ids[len(held) :] if continues else ()
+            turns[-1] = replace(turns[-1], observation=group.prompt.task.question, observation_ids=added)
+        turns.append(Turn(completion=completion, context_ids=None if continues else ids))
+        held = ids + completion.token_ids
+    cut = any(turn.completion.finish_reason == "length" for turn in turns)
+    return Trajectory(turns=tuple(turns), ended="length" if cut else "answered", answer=played[-1].group.answers[0])
+
+
+def _mean(results: Sequence[RewardResult]) -> RewardResult:
+    """The result of a conversation. It is right if all turns are, and unscorable if one is."""
+    unscorable = [result for result in results if result.total is None]
+    if unscorable:
+        return max(unscorable, key=lambda result: result.lost)
+
+    def mean(values: Iterable[float | None]) -> float | None:
+        known = [value for value in values if value is not None]
+        return fmean(known) if known else None
+
+    return replace(
+        next((result for result in results if not result.correct), results[-1]),
+        total=mean(result.total for result in results),
+        components={name: mean(one.components.get(name) for one in results) for name in results[0].components},
+    )
