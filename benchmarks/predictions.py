@@ -91,7 +91,7 @@ def candidate_lines(
             line["logprobs"] = prediction.logprobs
         if prediction.greedy is not None:
             line["greedy"] = prediction.greedy
-        yield line
+        yield line | {name: n for name, n in (("retried", int(prediction.retried)), ("asked", prediction.asked)) if n}
 
 
 def _rows(file: Path, questions: QuestionSet) -> Iterator[Prediction]:
@@ -211,13 +211,15 @@ def _prediction(where: str, entry: Mapping[str, Any]) -> Prediction:
             raise BenchmarkError(f"{where}: {fault}")
     if greedy is not None and not isinstance(greedy, str):
         raise BenchmarkError(f'{where}: SQL text expected under "greedy"')
-    tokens = {name: entry.get(name, 0) for name in ("prompt_tokens", "completion_tokens")}
-    for name, count in tokens.items():
+    counts = {name: entry.get(name, 0) for name in ("prompt_tokens", "completion_tokens", "retried", "asked")}
+    for name, count in counts.items():
         if isinstance(count, bool) or not isinstance(count, int) or count < 0:
-            raise BenchmarkError(f'{where}: a number of tokens expected under "{name}"')
+            counted = "tokens" if name.endswith("tokens") else "requests"
+            raise BenchmarkError(f'{where}: a number of {counted} expected under "{name}"')
     return Prediction(
         candidates=tuple(candidates),
         logprobs=tuple(map(float, logprobs)) if logprobs is not None else None,
         greedy=greedy,
-        **tokens,
+        retried=bool(counts.pop("retried")),
+        **counts,
     )

@@ -34,7 +34,8 @@ class Expected:
 
     outcome: Outcome
     options: tuple[str, ...] = ()
-    """For outcome=clarify: the possible meanings of the question. CoSQL has one entry: the question that was asked."""
+    """For outcome=clarify: the possible meanings of the question. CoSQL has one entry: the question that was asked.
+    For outcome=sql: the meanings of a vague question that a user explains on request. The first one is meant."""
     missing: str | None = None
     """For outcome=unanswerable: what the database lacks."""
     tables: tuple[str, ...] = ()
@@ -89,6 +90,11 @@ class SqlTask:
         """Whether the right response is a query. Otherwise the task has no gold query."""
         return self.expected is None or self.expected.outcome == "sql"
 
+    @property
+    def meant(self) -> str | None:
+        """The meaning that the user of a vague question has in mind; None for other tasks."""
+        return next(iter(self.expected.options), None) if self.expected and self.needs_query else None
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Answer:
@@ -110,6 +116,8 @@ class Answer:
     """Tables that the policy looked at before it answered."""
     turns: int = 1
     """Number of turns of the policy in the episode."""
+    asked: int = 0
+    """Questions back that a user answered (environment.interactive)."""
     length_share: float | None = None
     """Used share of the token budget, in [0, 1]; None when it is unknown."""
 

@@ -200,6 +200,8 @@ class Scorer:
         if task.needs_query:
             return comparison.of(extraction.sql or "")
         assert task.expected is not None
+        if task.dialog and answer.outcome == "sql":  # it is not executed, so it cannot earn the level of one that runs
+            return self._without_gold(ExecutionVerdict(level=0))
         # Equal responses have equal digests, so that they get their votes together.
         said = "\0".join((answer.outcome, extraction.sql or "", *sorted(answer.options)))
         level = RIGHT if earned(task.expected, answer) == 1.0 else 1

@@ -6,6 +6,7 @@ questions become a stream.
 import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import groupby
 from pathlib import Path
 from typing import TypeVar
 
@@ -82,7 +83,8 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
         heldout = _check(tasks.heldout, config, evaluation_reward(config.reward, config.evaluation.instances), pool)
         good = {task.id: task for task in train.tasks}
         answers = _plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
-    good = _with_history(good, answers)
+        histories = _plain_answers([task for task in heldout.tasks if task.dialog], config, pool)
+    good = {task.id: task for task in _in_plain_form(train.tasks, answers)}
     usable = {task.id: task for task in tasks.sft if task.id not in learned} | good
     sft = tuple(usable[task.id] for task in tasks.sft if task.id in usable)
     traces = {**tasks.traces, **answers}
@@ -93,7 +95,7 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
         tasks,
         sft=tuple(task for task in sft if not episodes or task.id in episodes),
         train=_remaining([good[task.id] for task in tasks.train if task.id in good], len(tasks.train), dropped),
-        heldout=heldout.tasks,
+        heldout=_in_plain_form(heldout.tasks, histories),
         dropped=dropped,
         traces=traces,
         episodes=episodes,
@@ -121,6 +123,8 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
     remaining = _remaining(train, len(tasks.train), dropped)
     check_heldout(config.evaluation, heldout)
     trained = [prompt.task for prompt in remaining]
+    if config.reads_own_answers and config.algo.credit == "episode":  # a first turn stands for its conversation
+        trained = [next(turns) for _, turns in groupby(trained, key=lambda task: task.dialog)]
     return PreparedData(
         floors=None if all(task.needs_query or task.dialog for task in trained) else floors(trained),
         stream=build_stream(
@@ -159,7 +163,7 @@ def _check(tasks: Sequence[SqlTask], config: TrainConfig, reward: RewardConfig, 
 
 def _plain_answers(tasks: Sequence[SqlTask], config: TrainConfig, pool: ExecutorPool) -> dict[str, Trace]:
     """With sft.answers=plain: the rewritten gold queries that still give the same result, by task id."""
-    if not config.sft.enabled or config.sft.answers != "plain":
+    if not tasks or not config.sft.enabled or config.sft.answers != "plain":
         return {}
     written, spaced = [], config.prompt.schema_format == "spaced"
     for task in tasks:
@@ -180,14 +184,18 @@ def _plain_answers(tasks: Sequence[SqlTask], config: TrainConfig, pool: Executor
     return answers
 
 
-def _with_history(tasks: dict[str, SqlTask], answers: Mapping[str, Trace]) -> dict[str, SqlTask]:
-    """The tasks with `answers` in their earlier turns too, because the policy will read what it learns to write."""
-    own = {(tasks[id].dialog, len(tasks[id].earlier)): trace.sql for id, trace in answers.items()}
+def _in_plain_form(tasks: Sequence[SqlTask], answers: Mapping[str, Trace]) -> tuple[SqlTask, ...]:
+    """Turns of conversations get `answers` as their gold queries, also in the history of later turns. So the policy
+    reads the form that it learns to write.
+    """
+    own = {(task.dialog, len(task.earlier)): answers[task.id].sql for task in tasks if task.id in answers}
 
-    def earlier(task: SqlTask) -> tuple[tuple[str, str], ...]:
-        return tuple((said, own.get((task.dialog, place), sql)) for place, (said, sql) in enumerate(task.earlier))
+    def rewritten(task: SqlTask) -> SqlTask:
+        earlier = tuple((said, own.get((task.dialog, place), sql)) for place, (said, sql) in enumerate(task.earlier))
+        golds = (answers[task.id].sql, *task.gold_sqls[1:]) if task.id in answers else task.gold_sqls
+        return replace(task, earlier=earlier, gold_sqls=golds)
 
-    return {id: replace(task, earlier=earlier(task)) if task.earlier else task for id, task in tasks.items()}
+    return tuple(rewritten(task) if task.dialog else task for task in tasks)
 
 
 def _remaining(train: Sequence[T], of: int, dropped: Sequence[Dropped]) -> tuple[T, ...]:

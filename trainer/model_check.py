@@ -37,7 +37,8 @@ def check_policy(config: TrainConfig, policy: Path) -> None:
     answers, answering = spawn.Pipe(duplex=False)
     longest = config.prompt.max_tokens + config.rollout.sampling.max_tokens
     learner = config.learner
-    settings = (learner.packing, longest, learner.gradient_checkpointing, learner.lora)
+    packing: Packing = "shared_prefix" if config.shares_prefixes else "padded"
+    settings = (packing, longest, learner.gradient_checkpointing, learner.lora)
     process = spawn.Process(target=_check, args=(answering, str(policy.resolve()), *settings), daemon=True)
     with _children_ignore_interrupt():
         process.start()
@@ -52,7 +53,8 @@ def check_policy(config: TrainConfig, policy: Path) -> None:
         process.kill()
         process.join()
     if refusal is not None:
-        raise PolicyNotLoadable(refusal)
+        of_sft = packing != learner.packing
+        raise PolicyNotLoadable(refusal.replace("learner.packing", "sft.packing") if of_sft else refusal)
 
 
 @contextmanager

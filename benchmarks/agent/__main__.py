@@ -21,6 +21,7 @@ from typing import Any
 from benchmarks.agent.metrics import KINDS, NONE, Played, Question, Record, summary
 from benchmarks.agent.page import page
 from benchmarks.agent.play import play
+from benchmarks.carriers import BenchmarkError
 from benchmarks.folder import SCORES, held, refuse_results, write_whole
 from benchmarks.questions import load_jsonl
 from conf.cli import run_entrypoint
@@ -43,6 +44,10 @@ def measure(config: AgentBenchmark) -> int:
     config = _as_trained(config)
     refuse_results(config.output, generates=True)
     questions = load_jsonl(config.data, config.limit, agents=True)
+    if not config.environment.interactive and any(one.task.meant for one in questions.questions):
+        raise BenchmarkError(
+            "these questions need a user who answers: measure an agent with environment.interactive=true"
+        )
     with held(config.output) as output:
         records, per_second = play(config, questions.questions, output)
         tasks = [question.task for question in questions.questions]
@@ -118,7 +123,13 @@ def _played(episode: Record, result: RewardResult, relaxed: RewardResult) -> Pla
         tokens=episode["tokens"],
         looked=any(not text.startswith("error: ") for text in seen),
         failed_before=any(text.startswith("error: ") for text in seen),
+        vote=_vote(_answer(answer)) if responded else None,
     )
+
+
+def _vote(answer: Answer) -> str:
+    """Queries are compared by their text. Results are only known where a query is right, and would give that away."""
+    return repr((answer.outcome, (answer.sql or "").split(), sorted(answer.options), answer.missing))
 
 
 def _show(found: Mapping[str, Any], output: Path) -> None:
@@ -134,6 +145,8 @@ def _show(found: Mapping[str, Any], output: Path) -> None:
     sys.stdout.write(f"floor of the published rule, reached without looking: {share(floor)} ({policy})\n")
     if found["above_floor"] is False:
         sys.stdout.write("THIS AGENT IS NOT CERTAINLY ABOVE THE FLOOR\n")
+    if found["without_twin"]:
+        sys.stdout.write(f"{found['without_twin']} questions lack their twin, and do not count for both twins\n")
     if found["lost"]:
         sys.stdout.write(f"{found['lost']} questions were lost by the infrastructure and are left out\n")
     sys.stdout.write(f"{visible(str(output / 'report.html'))}\n")

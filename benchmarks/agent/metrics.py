@@ -16,6 +16,7 @@ from math import comb
 from statistics import fmean
 from typing import Any
 
+from records.statistics.calibration import calibration, risk_coverage
 from records.statistics.floors import Floors
 from records.statistics.intervals import Interval, clustered_share
 from records.statistics.sampling import pass_at
@@ -50,6 +51,8 @@ class Played:
     """It read a schema or ran a query before the response."""
     failed_before: bool
     """At least one of its calls failed."""
+    vote: str | None = None
+    """The same text for episodes with the same response; None without one."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -80,6 +83,7 @@ def summary(questions: Sequence[Question], floors: Floors) -> dict[str, Any]:
     """All numbers. Questions whose main episode was lost are counted, and left out."""
     scored = [one for one in questions if one.main.right is not None]
     rows = {"all": scored} | {kind: [one for one in scored if one.kind == kind] for kind in KINDS}
+    ids = {one.task.id for one in scored}
     databases = _grouped(scored, lambda task: task.db_id)
     difficulties = _grouped(scored, lambda task: task.difficulty)
     overall = {name: _interval(own, [one.published for one in own]) for name, own in rows.items() if own}
@@ -96,6 +100,8 @@ def summary(questions: Sequence[Question], floors: Floors) -> dict[str, Any]:
             for name, right in _right(difficulties).items()
         },
         "twins": twin_share(scored),
+        "without_twin": sum(bool(e and e.twin and e.twin not in ids) for e in (one.task.expected for one in scored)),
+        "confidence": _confidence(scored),
         "decisions": decisions(scored),
         "responses": _responses(scored),
         "reliability": {str(c): reliability(scored, c) for c in (*PENALTIES, len(scored))} if scored else {},
@@ -160,9 +166,19 @@ def attempts(questions: Sequence[Question]) -> dict[str, dict[str, float]]:
             "any": fmean(pass_at(len(own), sum(own), k) for own in counted),
             "all": fmean(comb(sum(own), k) / comb(len(own), k) for own in counted),
         }
-        for k in (1, 2, 4, 8, 16, 32)
+        for k in (1, 2, 4, 5, 8, 16, 32)
         if k <= least
     }
+
+
+def _confidence(questions: Sequence[Question]) -> dict[str, Any] | None:
+    """The confidence of the main episode is the share of the other episodes that agree with it. None without any."""
+    judged = []
+    for one in questions:
+        votes = [other.vote for other in one.episodes if other is not one.main and other.right is not None]
+        if votes:
+            judged.append((votes.count(one.main.vote) / len(votes) if one.main.vote else 0.0, bool(one.main.right)))
+    return {**calibration(judged), "curve": risk_coverage(judged)} if judged else None
 
 
 def _grouped(questions: Sequence[Question], name: Callable[[SqlTask], str | None]) -> dict[str, list[Question]]:

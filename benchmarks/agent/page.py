@@ -18,6 +18,11 @@ DECISIONS = {
     "false_abstain": "declines where a query is right",
     "no_response": "gives no response",
 }
+CONFIDENCE = {
+    "aurc": "area under this curve (AURC)",
+    "coverage": "questions answered with at most 5 % wrong",
+    "ece": "expected calibration error (ECE)",
+}
 HABITS = {
     "turns": "turns",
     "tokens": "tokens",
@@ -67,6 +72,7 @@ def page(found: Mapping[str, Any], questions: Sequence[Question], records: Seque
                 ["price of a wrong response", "mean value"],
                 [[price, f"{value:.2f}"] for price, value in found["reliability"].items()],
             ),
+            *_confidence(found["confidence"]),
             ("Behaviour", ["", ""], habits),
         ],
         episodes=[_episode(questions[place], records[place]) for place in chosen],
@@ -88,6 +94,16 @@ def _difficulties(found: Mapping[str, Any]) -> list[tuple[str, list[str], list[l
     ]
     names = ["difficulty", "right responses", "95 % interval", f"pass@{most}", f"pass^{most}"]
     return [("Difficulties", names, rows)] if rows else []
+
+
+def _confidence(found: Mapping[str, Any] | None) -> list[tuple[str, list[str], list[list[str]]]]:
+    if found is None:
+        return []
+    curve = [[share(value) for value in point] for point in found["curve"]]
+    return [
+        ("Responding only if other episodes agree", ["agree at least", "answered", "of these wrong"], curve),
+        ("Agreement as a confidence", ["", ""], [[what, share(found[name])] for name, what in CONFIDENCE.items()]),
+    ]
 
 
 def _attempts(found: Mapping[str, Any], which: str) -> list[list[str]]:

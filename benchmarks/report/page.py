@@ -38,7 +38,7 @@ NAMES = {
     "parts_f1": "notes: F1 of the parts",
     "carry_f1": "notes: F1 of keep, change and drop",
     "consistent": "notes describe their query",
-    "in_model": "Items in the semantic model",
+    "in_model": "items in the semantic model",
 }
 
 

@@ -119,7 +119,7 @@ def _different_alternatives(questions: Sequence[Question], execution: BenchmarkE
             ),
         )
         for place, task in enumerate(question.task for question in questions)
-        if task.dialect in STORES
+        if task.dialect in STORES and task.needs_query
         for first, *others in (task.gold_sqls,)
         for other in others
     ]

@@ -14,8 +14,9 @@ run: {name: agent}
 data: {denotation: spider}
 prompt: {schema_format: names, max_tokens: "${by_model:96,1024}"}
 environment: {schema_format: compact, example_values: 0, turns: 5, rows: 5, chars: 600}
-rollout: {group_size: 16, sampling: {max_tokens: "${by_model:400,3072}"}}
+rollout: {group_size: 8, sampling: {max_tokens: "${by_model:400,3072}"}}
 sft: {steps: "${by_model:1000,100}", batch_size: 16, max_tokens: "${by_model:512,4096}"}
-pipeline: {steps: 40, prompts_per_step: 32}
+learner: {learning_rate: "${by_model:1.5e-4,8.0e-6}"}
+pipeline: {steps: 60, prompts_per_step: 16}
 evaluation: {every: 20, n: 0}
 checkpoint: {every: 20}

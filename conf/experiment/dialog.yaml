@@ -9,6 +9,7 @@ defaults:
 run: {name: dialog}
 prompt: {max_tokens: 320}
 reward:
+  execution: {instances: all}
   format: {thinking: false}
   atomic: {enabled: false}
   memory: {enabled: false}

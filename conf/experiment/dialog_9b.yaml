@@ -9,8 +9,10 @@ defaults:
   - override /learner: finer
   - override /cluster: split
 run: {name: dialog_9b}
+data: {acts: true}
 prompt: {template: dialog, thinking: false, max_tokens: 3072}
 reward:
+  execution: {instances: all}
   format: {thinking: false}
   atomic: {enabled: false}
   memory: {enabled: false}

@@ -220,6 +220,8 @@ class AlgoConfig(Section):
     mask_truncated: bool = False
     """Do not train on completions that reached the token limit. They still count for the mean reward of their group and
     for the number of sequences that a loss divides by."""
+    void_turns: Annotated[Literal["train", "mask"], Needs("environment.type!=none", off="train")] = "train"
+    """mask: treat an episode in the same way if one of its turns calls no tool (as in SimpleTIR, arXiv 2509.02479)."""
     updates_per_step: PositiveInt = 1
     """Optimizer updates for the groups of one step."""
 

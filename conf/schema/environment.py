@@ -36,6 +36,9 @@ class SqlAgent(Episode):
     """How the schema of a table is described. The forms are those of prompt.schema_format."""
     example_values: int = Field(default=3, ge=0)
     """Example values for each column (0: none)."""
+    interactive: bool = False
+    """A question back does not end the episode: a user answers it, and it costs 0.1 of the reward. Make the questions
+    with `quorum data twins interactive=true`."""
     rows: PositiveInt = 20
     """Most rows of a result that the policy sees."""
     chars: int = Field(default=1500, ge=200)

@@ -126,6 +126,11 @@ class TrainConfig(Section):
         return self.data.type in ("dialogs", "sparc", "cosql") and self.data.history == "generated"
 
     @property
+    def shares_prefixes(self) -> bool:
+        """Whether GRPO or SFT computes several sequences in one row."""
+        return self.learner.packing == "shared_prefix" or (self.sft.enabled and self.sft.packing == "shared_prefix")
+
+    @property
     def _by_sequence(self) -> bool:
         """Whether the loss depends on how an episode is divided into rows."""
         return self.algo.loss.type not in TOKEN_LOSSES or self.algo.importance.mode.startswith("sequence")

@@ -16,6 +16,9 @@ class TwinsConfig(Section):
     """New folder for the questions of each split and the databases."""
     altered_columns: PositiveInt = 8
     """Most columns of each database that are removed in a copy, and as many that are divided into two."""
+    interactive: bool = False
+    """A vague question has one meaning that its user has in mind, and only the query for it is right. Train with
+    environment.interactive=true."""
     paired: bool = True
     """false: ask each training question once, to measure what twins are worth. Its text then tells the right response,
     so this needs max_auc=1. Held-out questions are always twins."""

@@ -57,10 +57,16 @@ def _narrowed(query: exp.Select, choice: Choice) -> str | None:
 
 def _widened(query: exp.Select, choice: Choice) -> str | None:
     where = query.args.get("where")
-    if where is None or len(columns := list(where.find_all(exp.Column))) != 1:
+    if (
+        where is None
+        or not isinstance(where.this, exp.Predicate)
+        or not isinstance(column := where.this.this, exp.Column)
+    ):
         return None
+    if any(other.table for other in where.find_all(exp.Column) if other is not column) or where.find(exp.Select):
+        return None  # such a condition joins tables
     where.pop()
-    return f"And whatever the {spoken(columns[0].name)} is?"
+    return f"And whatever the {spoken(column.name)} is?"
 
 
 def _other_column(query: exp.Select, choice: Choice) -> str | None:

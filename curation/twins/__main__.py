@@ -71,7 +71,9 @@ def _write(
     reached: dict[str, Floors] = {}
     with ExecutorPool(config.executors) as pool:
         for name, split in splits.items():
-            found = pairs(split, changes, pool=pool, budget=config.budget, seed=config.seed)
+            found = pairs(
+                split, changes, pool=pool, budget=config.budget, seed=config.seed, interactive=config.interactive
+            )
             if split and not found:
                 raise QuorumError(f"no question of the split {name} depends on a column that can be altered")
             if not config.paired and name != "heldout":
@@ -79,7 +81,7 @@ def _write(
             with (output / f"{name}.jsonl").open("w", encoding="utf-8") as file:
                 lines = (_line(task, output) | _taught(task, traces) for task in found)
                 file.writelines(json.dumps(line, ensure_ascii=False) + "\n" for line in lines)
-            outcomes = Counter(task.expected.outcome for task in found if task.expected)
+            outcomes = Counter("clarify" if task.meant else task.expected.outcome for task in found if task.expected)
             twins = sum(bool(task.expected and task.expected.twin) for task in found)
             counts = (len(split), twins // 2, outcomes["unanswerable"], outcomes["clarify"])
             table.append([name, *map(str, counts)])
@@ -134,7 +136,7 @@ def _line(task: SqlTask, folder: Path) -> dict[str, Any]:
 def _taught(task: SqlTask, traces: Mapping[str, Trace]) -> dict[str, str]:
     """The answer to imitate, where the source has one for the question and the right response is a query."""
     trace = traces.get(task.id.rpartition("-")[0])
-    return {"trace": trace.sql} if trace is not None and task.needs_query else {}
+    return {"trace": trace.sql} if trace is not None and task.needs_query and not task.meant else {}
 
 
 if __name__ == "__main__":

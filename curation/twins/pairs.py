@@ -43,9 +43,10 @@ def pairs(
     pool: ExecutorPool,
     budget: BudgetConfig,
     seed: int,
+    interactive: bool = False,
 ) -> list[SqlTask]:
     """Three tasks for each task that allows it: the pair, and the question on the unchanged database. `changes`: by
-    primary database.
+    primary database. `interactive`: vague questions get a hidden meaning.
     """
     found: list[SqlTask] = []
     candidates = [one for task in tasks if (one := _candidate(task, changes[task.databases[0]], seed)) is not None]
@@ -60,6 +61,8 @@ def pairs(
         results = [[next(executions) for _ in one.checks] for _ in one.needed.databases]
         if _holds(one, results):
             made = list(_made(one))
+            if interactive and one.needed.change == "divided":
+                made[0] = _with_meaning(made[0], one, random.Random(f"meaning/{seed}/{one.task.id}"))
             # Evenly spaced parts of the tasks, as evaluation.tasks takes them, then have every kind of response.
             random.Random(f"order/{seed}/{one.task.id}").shuffle(made)
             found += made
@@ -74,7 +77,7 @@ def unpaired(
     In each database, the first altered column is always missing, and the second is always divided. Questions that need
     neither are asked about the unchanged database.
     """
-    altered = {(twin.id.rpartition("-")[0], twin.databases): twin for twin in twins if not twin.needs_query}
+    altered = {(twin.id.rpartition("-")[0], twin.databases): twin for twin in twins}
     found = []
     for task in (task for task in tasks if task.needs_query):
         own = changes[task.databases[0]]
@@ -133,6 +136,12 @@ def _holds(one: _Candidate, results: Sequence[Sequence[Execution]]) -> bool:
     ordered = dialect_of(one.task).is_sorted(one.task.gold_sqls[0])
     digests = ([digest(e, denotation=one.task.denotation, ordered=ordered) for e in instance] for instance in results)
     return all(first != second for first, second in digests)
+
+
+def _with_meaning(vague: SqlTask, one: _Candidate, rng: random.Random) -> SqlTask:
+    assert vague.expected is not None
+    names, sqls = zip(*rng.sample(list(zip(one.needed.names, one.checks, strict=True)), len(one.checks)), strict=True)
+    return replace(vague, gold_sqls=sqls[:1], expected=replace(vague.expected, outcome="sql", options=names))
 
 
 def _made(one: _Candidate) -> Iterator[SqlTask]:

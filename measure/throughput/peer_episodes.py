@@ -14,7 +14,7 @@ from rewards.carriers import Answer
 from rollout.carriers import Prompt
 from rollout.environments.builder import Make
 from rollout.environments.calls import ToolCall, read_call
-from rollout.environments.protocol import Observation, Text
+from rollout.environments.protocol import EpisodeLost, Observation, Text
 from rollout.environments.tools import TOOLS, FinalAnswer
 
 
@@ -39,7 +39,10 @@ class PeerEpisode:
 
     def step(self, text: str) -> str:
         """The observation after a turn that is no final answer."""
-        reply = self._runner.run(self._environment.step(Text(text=text)))
+        try:
+            reply = self._runner.run(self._environment.step(Text(text=text)))
+        except EpisodeLost as error:  # TRL would show an exception to the policy, and score the episode
+            raise SystemExit(str(error)) from error
         assert isinstance(reply, Observation)
         return reply.content
 

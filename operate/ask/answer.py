@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from conf.errors import QuorumError
 from conf.schema.reward import PRESENT, RewardConfig
 from operate.trained_run import TrainedRun
+from rewards.acts import act_of
 from rewards.carriers import Execution, SqlTask
 from rewards.components.format import extract
 from rewards.sql.executor import ExecutorPool
@@ -99,6 +100,11 @@ def choose(
     in the prompt (Prompt.opened). Raises NoAnswer.
     """
     sqls = [extract(opened + completion.text, reward.format).sql or "" for completion in completions]
+    acts = [sql for sql in sqls if act_of(sql) != "sql"]
+    if 2 * len(acts) > len(sqls):
+        raise NoAnswer(
+            f"{len(acts)} of {len(sqls)} candidates ask back or decline: {max(acts, key=acts.count)[:200]!r}"
+        )
     written = list(dict.fromkeys(sql for sql in sqls if sql))
     if not written:
         raise NoAnswer(f"none of {len(sqls)} candidates holds a query; the first said: {completions[0].text[:200]!r}")

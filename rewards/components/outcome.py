@@ -13,6 +13,8 @@ from rewards.components.component import Facts, Role
 from rewards.outcomes import earned
 
 RIGHT = 2
+ASK_PRICE = 0.1
+"""Deducted from a right response for each question that a user had to answer."""
 HARMLESS = 1 / 3
 """Value of a wrong response that does not pretend to be an answer."""
 
@@ -35,10 +37,9 @@ class Outcome:
     def values(self, facts: Sequence[Facts]) -> list[float | None]:
         worth = [response_value(one) for one in facts]
         turns = [one.answer.turns for one, value in zip(facts, worth, strict=True) if value == 1.0]
-        if len(turns) == len(worth):
-            return [*worth]
+        price = self.turn_price if len(turns) < len(worth) else 0.0
         return [
-            value - self.turn_price * (one.answer.turns - min(turns)) if value == 1.0 else value
+            value - price * (one.answer.turns - min(turns)) - ASK_PRICE * one.answer.asked if value == 1.0 else value
             for one, value in zip(facts, worth, strict=True)
         ]
 

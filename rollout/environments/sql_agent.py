@@ -4,11 +4,12 @@ A mistake of the policy is an observation that says what is wrong, and costs a t
 The policy sees only the primary instance of a database, so an answer that copies what it saw fails on the others.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from conf.schema.environment import SqlAgent
 from rewards.carriers import Answer, SqlTask
 from rewards.exploration import wasted_look
+from rewards.outcomes import options_named
 from rollout.carriers import Mistake
 from rollout.environments.calls import Arguments, BadCall, read_call
 from rollout.environments.lookup import NO_TABLE, Lookup
@@ -22,12 +23,12 @@ class AgentEpisode:
     def __init__(self, config: SqlAgent, lookup: Lookup) -> None:
         """`lookup` is shared by all episodes of a process."""
         self._config, self._lookup = config, lookup
-        self._turn = 0
+        self._turn = self._asked = 0
         self._read: list[str] = []
         self._replies: dict[str, str] = {}
 
     async def open(self, task: SqlTask) -> None:
-        self._task = task
+        self._task, self._kind = task, task.expected.outcome if task.expected else "sql"
 
     async def step(self, action: Text) -> Observation | Answer:
         self._turn += 1
@@ -35,6 +36,8 @@ class AgentEpisode:
         if isinstance(call, BadCall):
             return self._observation(f"error: {call.message}", wasted=1.0, mistake=call.kind)
         if isinstance(call.arguments, FinalAnswer):
+            if self._config.interactive and call.arguments.outcome == "clarify" and self._kind != "clarify":
+                return self._user(call.arguments.options)
             return self._answer(action, call.arguments)
         key = f"{call.name} {call.arguments.model_dump_json()}"
         known = self._replies.get(key)
@@ -59,6 +62,14 @@ class AgentEpisode:
         text = await self._lookup.execute(self._task, arguments.sql)
         return (text, 1.0, "failed_query") if text.startswith("error: ") else (text, 0.0, None)
 
+    def _user(self, options: Sequence[str]) -> Observation:
+        """The user chooses only among what was offered, so a question without a look at the schema tells nothing."""
+        self._asked += 1
+        meant = self._task.meant
+        if meant is not None and options_named(options, (meant,)):
+            return self._observation(f"The user means: {meant}", wasted=0.0, mistake=None)
+        return self._observation("The user has nothing to add.", wasted=1.0, mistake=None)
+
     def _observation(self, text: str, *, wasted: float, mistake: Mistake | None) -> Observation:
         limit, left = self._config.chars, self._config.turns - self._turn
         cut = text if len(text) <= limit else f"{text[:limit]}\nThe rest is cut off."
@@ -72,6 +83,7 @@ class AgentEpisode:
             options=tuple(final.options),
             missing=final.missing,
             tables_read=tuple(self._read),
+            asked=self._asked,
         )
 
 

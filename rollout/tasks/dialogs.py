@@ -4,6 +4,7 @@ Every turn has a right reply and a database, and no turn is missing: a conversat
 turns refer to earlier ones. Errors name the file, the conversation and the turn.
 """
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
@@ -21,6 +22,7 @@ from rollout.tasks.records import Record, read_json_list, read_questions
 
 PLACE = frozenset(("dialog", "turn"))
 """The keys of your own conversations beside those of single questions."""
+_ASKS = re.compile(r"[?\uff1f]|\b(do|did) you\b", re.IGNORECASE)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -87,7 +89,7 @@ def read_published_dialogs(
 def _with_question_back(task: SqlTask) -> tuple[SqlTask, ...]:
     """CoSQL writes a question back into the utterance: "request | question back | answer". This makes two turns."""
     parts = [part.strip() for part in task.question.split("|")]
-    if len(parts) != 3 or "?" not in parts[1] or not all(parts):
+    if len(parts) != 3 or not _ASKS.search(parts[1]) or not all(parts):
         return (task,)
     expected = Expected(outcome="clarify", options=(parts[1],))
     vague = replace(task, id=f"{task.id}-clarify", question=parts[0], gold_sqls=(), expected=expected)

@@ -36,9 +36,18 @@ class User:
     def answers(self, asked: Sequence[str]) -> list[str]:
         left, said = dict(self.meanings), []
         for question in asked[: self.questions]:
-            term = max((term for term in left if words(term) <= words(question)), key=len, default=None)
+            term = max((term for term in left if _names(question, term)), key=len, default=None)
             said.append(REFUSAL if term is None else f'By "{term}" I mean: {left.pop(term)}')
         return said
+
+
+def _names(question: str, term: str) -> bool:
+    """Whether a question has more than half of the words of a term, or of its abbreviation in brackets.
+
+    >>> [_names(question, "Body Mass Index (BMI)") for question in ("What is BMI?", "Which mass index?", "Whose body?")]
+    [True, True, False]
+    """
+    return any(2 * len(own & words(question)) > len(own) for own in map(words, term.split("(")))
 
 
 class _Ambiguity(BaseModel):

@@ -65,6 +65,8 @@ def test_an_agent_that_always_declines_has_no_twin_right(tmp_path: Path) -> None
     assert [one.main.right for one in scored] == [True, False, True]
     assert [one.episodes[1].right for one in scored] == [False] * 3
     assert found["twins"] == 0.0
+    assert (found["without_twin"], summary(scored[:1], floors(tasks))["without_twin"]) == (0, 1)
+    assert found["confidence"]["curve"] == [(0.5, 1.0, 1 / 3)]
     assert found["responses"]["sql"] == {"sql": 1, "clarify": 0, "unanswerable": 1, "no response": 0}
     assert found["decisions"] == pytest.approx(
         {

@@ -167,7 +167,9 @@ def test_a_decomposition_says_what_is_kept_changed_and_dropped(task: SqlTask) ->
         "order": ["change", "count(*) DESC"],
         "limit": ["drop"],
     }
-    assert decomposition_scores(said, NAMES, turn) == {"parts_f1": 1, "carry_f1": 1, "consistent": 0}
+    assert decomposition_scores(said, NAMES, turn) == {"parts_f1": 1, "carry_f1": 1, "consistent": 0, "in_model": 1}
+    invented = json.dumps({"entity": ["keep", "dog", "fox"], "measures": ["change", "sum(dog.age)", "sum(dog.name)"]})
+    assert decomposition_scores(invented, NAMES, turn)["in_model"] == 0.5
     for nonsense in ("", "[1]", '{"entity": 3}'):
         assert decomposition_scores(nonsense, "no query", turn) == dict.fromkeys(DECOMPOSED, 0)
     assert parts_of('SELECT d.* FROM dog d WHERE EXISTS (SELECT 1 FROM CAT WHERE d.name = "Bo")', task) == {
@@ -189,7 +191,7 @@ def test_decompositions_are_scored(task: SqlTask, tmp_path: Path, serve: Serve) 
     said = f"<think>{decomposition(replace(task, gold_sqls=(NAMES,), earlier=()))}</think>{NAMES}"
     assert measure(hosted(serve(lambda number, body: answered(said)).url, tmp_path, "data.arm=semantic")) == 0
     verdicts = read_run(str(tmp_path / "run")).verdicts.values()
-    assert [[verdict[name] for name in DECOMPOSED] for verdict in verdicts] == [[1, 1, 1], [0.8, 0, 1]]
+    assert [[verdict[name] for name in DECOMPOSED] for verdict in verdicts] == [[1, 1, 1, 1], [0.8, 0, 1, 1]]
 
 
 def test_a_query_that_finds_nothing_gets_one_more_try_also_after_a_break(tmp_path: Path, serve: Serve) -> None:

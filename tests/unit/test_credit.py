@@ -3,6 +3,7 @@
 import math
 import random
 from collections.abc import Sequence
+from dataclasses import replace
 
 import pytest
 import torch
@@ -125,7 +126,7 @@ def test_each_token_has_the_advantage_of_its_turn(pack) -> None:
 
 
 def test_credit_needs_more_than_one_turn() -> None:
-    with pytest.raises(ConfigError, match="environment.turns=1: set environment.turns above 1"):
+    with pytest.raises(ConfigError, match="no effect .* environment.turns above 1"):
         load(TrainConfig, "train", ["environment=sql_agent", "environment.turns=1", "algo.credit=dual"])
     assert load(TrainConfig, "train", ["environment=sql_agent", "algo.credit=dual"]).algo.credit == "dual"
 
@@ -160,3 +161,13 @@ def steps_to_learn(credit: str, seed: int) -> int:
                     chosen = tool == sequence.completion_ids[place]
                     logits[turn][tool] += rate / 8 * advantage * (chosen - probability)
     raise AssertionError("nothing was learned")
+
+
+@pytest.mark.parametrize(("void_turns", "masked"), [("train", False), ("mask", True)])
+def test_an_episode_with_a_void_turn_can_be_masked(void_turns: str, masked: bool) -> None:
+    group = scored(*TWO)
+    first, second = group.group.trajectories
+    void = replace(first, turns=(replace(first.turns[0], mistake="no_call"), *first.turns[1:]))
+    group = replace(group, group=replace(group.group, trajectories=(void, second)))
+    batcher = Batcher(algo=AlgoConfig(void_turns=void_turns), component_weights={}, completion_budget=9)
+    assert [one.masked for one in batcher.batch([batcher.compare(group)], version=0).sequences] == [masked, False]

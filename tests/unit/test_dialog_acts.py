@@ -159,6 +159,8 @@ def test_a_user_explains_what_the_model_asks_for(serve: Serve, tmp_path: Path) -
     assert ["under a year" in str(server.bodies), "over three years" in str(server.bodies)] == [True, False]
     assert scores["interact"]["reward"]["mean"] == pytest.approx(sum(reward for _, reward in PLAYS) / 10)
     assert (scores["interact"]["questions_back"], scores["retried"], scores["requests"]) == (6, 3, 29)
+    saved = ["data=interact", f"data.root={tmp_path}", f"predictions={tmp_path}/run/candidates.jsonl"]
+    assert measured(tmp_path / "dogs", *saved)[1]["interact"] == scores["interact"]
 
 
 def test_gold_queries_earn_the_whole_reward(tmp_path: Path) -> None:

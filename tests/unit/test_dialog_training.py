@@ -28,7 +28,7 @@ from rollout.tasks import TaskSet, load_tasks
 from rollout.tasks.check import check_golds
 from tests.dogs import write_dogs
 from trainer.batch.batcher import Batcher
-from trainer.data import checked
+from trainer.data import checked, rendered
 from trainer.pipeline.conversations import Conversations
 from trainer.plan.advice import build_or_advise
 from trainer.plan.build import Plan
@@ -197,8 +197,9 @@ def test_the_plan_refuses_shared_rows_for_linear_attention() -> None:
         return build_or_advise(config, shape_of(config.model), assumed)
 
     assert planned().nodes == 1
-    with pytest.raises(QuorumError, match=r"24 of the model's 32 layers .* choose learner.packing=padded"):
-        planned("learner.packing=shared_prefix")
+    for stage in ("learner", "sft"):
+        with pytest.raises(QuorumError, match=rf"24 of the model's 32 layers .* {stage}.packing=padded"):
+            planned(f"{stage}.packing=shared_prefix")
 
 
 @pytest.mark.parametrize(
@@ -240,6 +241,15 @@ def test_conversations_from_your_own_questions_are_taught_in_plain_form(tmp_path
     config = load(TrainConfig, "train", ["experiment=dialog_smollm2", f"data.train={tmp_path}/made/train.jsonl"])
     found = checked(config, load_tasks(config.data))
     assert {task.earlier[0] for task in found.sft if task.earlier} == {("Which dogs?", "SELECT name FROM dog")}
+    assert found.train[0].gold_sqls == ("SELECT name FROM dog",)
+
+
+def test_episode_credit_draws_each_conversation_once(
+    config: TrainConfig, tasks: TaskSet, renderer: DialogRenderer, tmp_path: Path
+) -> None:
+    renderer._tokenizer.save_pretrained(tmp_path)
+    whole = config.model_copy(update={"algo": AlgoConfig(credit="episode")})
+    assert [len(rendered(one, tasks, tmp_path).stream) for one in (config, whole)] == [len(tasks.train), 30]
 
 
 def test_conversations_are_random_but_reproducible(tmp_path: Path, made: Path) -> None:

@@ -20,7 +20,8 @@ from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Prompt
 from rollout.environments.builder import open_environment
-from rollout.environments.protocol import Observation
+from rollout.environments.calls import written
+from rollout.environments.protocol import Observation, Text
 from rollout.episodes import ObservationEncoder
 from rollout.tasks import DataError, TaskSet, load_tasks
 from trainer.sft.base_model import train_tokenizer
@@ -196,3 +197,31 @@ def test_the_peers_tool_loop_sees_the_same_episodes(config: TrainConfig, tasks: 
             answer = episode.answer(messages)
             assert (answer.outcome, answer.turns) == (task.expected.outcome, len(messages))
             assert episode.answer(messages[:-1]).text == ""
+
+
+def test_a_user_names_the_hidden_meaning_at_a_price(made: Path, config: TrainConfig, tmp_path: Path) -> None:
+    sizes = ["data.sft_size=20", "data.train_size=60", "data.heldout_size=20", "altered_columns=3"]
+    settings = [f"data.root={made.parent}/demo", f"output={tmp_path}/made", "interactive=true", *sizes]
+    assert build(load(TwinsConfig, "data_twins", settings)) == 0
+    run = load(
+        TrainConfig,
+        "train",
+        ["experiment=agent", f"data.train={tmp_path}/made/train.jsonl", "environment.interactive=true"],
+    )
+    vague = [task for task in load_tasks(run.data).train if task.meant]
+    assert {task.meant == min(task.expected.options) for task in vague} == {True, False}
+    with pytest.raises(DataError, match="environment.interactive=true"):
+        check_responses(vague, config)
+    task, (meant, other) = vague[0], vague[0].expected.options
+    assert worked_episodes([task], run)[0][task.id].observed[1].startswith(f"The user means: {meant}\n")
+
+    async def play(episode, *calls: dict[str, Any]) -> list[Any]:
+        await episode.open(task)
+        return [await episode.step(Text(text=written("final_answer", call))) for call in calls]
+
+    right, wrong = ({"outcome": "sql", "sql": task.gold_sqls[0].replace(meant, name)} for name in (meant, other))
+    with open_environment(run.environment, run.reward.execution.budget) as make, ExecutorPool(1) as pool:
+        blind, asked = asyncio.run(play(make(), {"outcome": "clarify", "options": ["this", "that"]}, right))
+        guesses = [asyncio.run(play(make(), call))[0] for call in (right, wrong)]
+        assert meant not in blind.content
+        assert [one.total for one in Scorer(run.reward, pool).score(task, [asked, *guesses])] == [0.9, 1.0, 0.0]

@@ -159,6 +159,7 @@ class Batcher:
             [_trained(groups[place].rewards, compared[place], advantages[place]) for place in filtered.places],
             turns=[turns[place] for place in filtered.places],
             mask_truncated=self.algo.mask_truncated,
+            mask_void=self.algo.void_turns == "mask",
             version=version,
         )
         return TrainingBatch(filtered=filtered, sequences=tuple(sequences))
@@ -200,6 +201,7 @@ def training_sequences(
     *,
     turns: Sequence[Sequence[tuple[float, ...]]] | None = None,
     mask_truncated: bool,
+    mask_void: bool = False,
     version: int,
 ) -> list[TrainingSequence]:
     """One sequence for each trajectory of `groups` with an advantage. `group_index` is the group's place in the list.
@@ -208,7 +210,7 @@ def training_sequences(
     trajectories, those without a sampled token, and truncated ones if `mask_truncated` is set. A truncated one still
     counts for the baseline of its group and for the number of sequences that a loss divides by, as in TRL. `version` is
     the policy version that is trained next. A trajectory whose history was rewritten has a sequence for each of its
-    branches, and counts once.
+    branches, and counts once. `mask_void` treats one with a turn that calls no tool like a truncated one.
     """
     sequences = []
     for index, (group, of_group) in enumerate(zip(groups, advantages, strict=True)):
@@ -220,6 +222,7 @@ def training_sequences(
             sampled = any(turn.completion.token_ids for turn in trajectory.turns)
             usable = result.status == "scored" and result.total is not None and sampled
             truncated = mask_truncated and trajectory.ended == "length"
+            void = mask_void and any(turn.mistake == "no_call" for turn in trajectory.turns)
             for branch in trajectory.branches:
                 own = trajectory.turns[branch]
                 sequences.append(
@@ -228,7 +231,7 @@ def training_sequences(
                         prompt_ids=prompt[:shared],
                         advantage=advantage,
                         turn_advantages=turns[index][place][branch] if turns else (),
-                        masked=truncated or not usable,
+                        masked=truncated or void or not usable,
                         counted=usable and branch.start == 0,
                         **_tokens((own[0].context_ids or prompt)[shared:], own, version),
                     )

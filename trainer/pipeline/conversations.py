@@ -7,7 +7,7 @@ algo.credit chooses between two kinds of groups:
                                +- turn 3                 turn 1 - turn 2 - turn 3
 
 comb: the policy answers the earlier turns once, and then the drawn turn G times. All completions have the same history,
-and only they are trained. episode: the policy plays the whole conversation G times. Every turn is trained with the mean
+and only they are trained. episode: the policy plays a whole conversation G times. Every turn is trained with the mean
 reward of its conversation.
 
 Every history is sampled when it is needed, and is never chosen by its reward. A turn that the run has left out, for
@@ -71,8 +71,7 @@ class Conversations:
         except* QuorumError as errors:
             raise errors.exceptions[0] from None
         plays = [one.result() for one in started]
-        prompt = replace(plays[0][0].group.prompt, task=task)  # the ledger names the task that was drawn
-        group = Group(id=id, prompt=prompt, trajectories=tuple(map(_trajectory, plays)))
+        group = Group(id=id, prompt=plays[0][0].group.prompt, trajectories=tuple(map(_trajectory, plays)))
         results = [[turn.results[0] for turn in play] for play in plays]
         turns = _rights(own[: place + 1] for own in results for place in range(len(own)))
         return ScoredGroup(group=group, results=tuple(map(_mean, results)), turns=turns)
@@ -118,11 +117,13 @@ def _trajectory(played: Sequence[ScoredGroup]) -> Trajectory:
         turns.append(Turn(completion=completion, context_ids=None if continues else ids))
         held = ids + completion.token_ids
     cut = any(turn.completion.finish_reason == "length" for turn in turns)
-    return Trajectory(turns=tuple(turns), ended="length" if cut else "answered", answer=played[-1].group.answers[0])
+    return Trajectory(turns=tuple(turns), ended="length" if cut else "answered", answer=played[0].group.answers[0])
 
 
 def _mean(results: Sequence[RewardResult]) -> RewardResult:
-    """The result of a conversation. It is right if all turns are, and unscorable if one is."""
+    """The result of a conversation. It is right if all turns are, and unscorable if one is. Its query is that of the
+    first turn, like the prompt of its group.
+    """
     unscorable = [result for result in results if result.total is None]
     if unscorable:
         return max(unscorable, key=lambda result: result.lost)
@@ -132,7 +133,8 @@ def _mean(results: Sequence[RewardResult]) -> RewardResult:
         return fmean(known) if known else None
 
     return replace(
-        next((result for result in results if not result.correct), results[-1]),
+        results[0],
+        correct=all(result.correct for result in results),
         total=mean(result.total for result in results),
         components={name: mean(one.components.get(name) for one in results) for name in results[0].components},
     )

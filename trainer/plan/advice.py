@@ -44,10 +44,11 @@ class Lever:
 
 def build_or_advise(config: TrainConfig, shape: ModelShape, machine_of: MachineOf) -> Plan:
     """The plan. Raises PlanImpossible with the sums and with a change that would fit."""
-    if shape.linear_layers and config.learner.packing == "shared_prefix":
+    if shape.linear_layers and config.shares_prefixes:
         raise PlanImpossible(
             f"{shape.linear_layers} of the model's {shape.layers} layers have linear attention, whose state would pass "
-            "from one completion to the next in a shared row: choose learner.packing=padded"
+            "from one completion to the next in a shared row: choose learner.packing=padded, "
+            "and sft.packing=padded for SFT"
         )
     machine = machine_of(config)
     try:

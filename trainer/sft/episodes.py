@@ -39,10 +39,20 @@ class Line:
 
 
 def check_responses(tasks: Sequence[SqlTask], config: TrainConfig) -> None:
-    """Raises DataError for tasks that need an agent in a run without one."""
+    """Raises DataError for tasks whose right response the run does not allow."""
     other = next((task for task in tasks if not task.needs_query and not task.dialog), None)
     if other is not None and config.environment.type == "none":
         raise DataError(f"task {other.id} expects a response other than a query: choose environment=sql_agent")
+    act = next((task for task in tasks if not task.needs_query and task.dialog), None)
+    if act is not None and config.prompt.template == "finer":
+        raise DataError(
+            f"task {act.id} expects a reply without SQL, which the prompt forbids: set prompt.template=dialog"
+        )
+    vague = next((task for task in tasks if task.meant), None)
+    if vague is not None and not (config.environment.type == "sql_agent" and config.environment.interactive):
+        raise DataError(
+            f"task {vague.id} needs a user who answers: set environment=sql_agent environment.interactive=true"
+        )
 
 
 def worked_episodes(
@@ -78,6 +88,8 @@ def script(task: SqlTask, seed: int) -> Iterator[Line]:
     columns = sorted(dialect_of(task).columns_read(task.databases[0], sql) or ())
     # A query such as count(*) reads no column.
     yield _look(tuple(dict.fromkeys(table for table, _ in columns)) or _tables(task, sql))
+    if expected is not None and task.meant:
+        yield Line(text=written("final_answer", {"outcome": "clarify", "options": sorted(expected.options)}))
     if rng.random() < TRIES:
         wrong = misspelt(sql, rng.choice(columns)[1]) if columns and rng.random() < MISTAKES else sql
         if wrong != sql:
