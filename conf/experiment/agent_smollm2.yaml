@@ -10,6 +10,6 @@ run: {name: agent_smollm2}
 rollout: {sampling: {max_tokens: 512}}
 sft: {steps: 50, batch_size: 6, packing: shared_prefix, learning_rate: 2.0e-3, max_tokens: 1536, every: 10}
 learner: {lora: {rank: 16}, learning_rate: 5.0e-5, micro_batch_tokens: 2560}
-pipeline: {steps: 6, prompts_per_step: 8}
+pipeline: {steps: 3, prompts_per_step: 8}
 evaluation: {every: 0}
 checkpoint: {every: 2}

@@ -113,7 +113,7 @@ def table(result: dict[str, Any]) -> str:
     for name, row in rows:
         stages = "".join(f"{row['seconds_by_stage'][stage]:>10.3f}" for stage in _STAGES)
         lines.append(
-            f"{name:<26}{row['completions_per_s']:>14.1f}{row['step_s']:>9.3f}{row['ratio']:>7.2f}x   {stages}"
+            f"{name:<26}{row['completions_per_s']:>14.2f}{row['step_s']:>9.3f}{row['ratio']:>7.2f}x   {stages}"
         )
     floor = result["floor"]
     lines.append(
@@ -130,7 +130,7 @@ def _tell_rate(block: Block, config: ThroughputConfig) -> None:
     """Prints the rate of one block, so that an interrupted comparison has shown something."""
     found = figures([block.measured(config.warmup_steps, config.steps)])
     stages = ", ".join(f"{stage} {found.seconds_by_stage[stage]:.2f}" for stage in _STAGES)
-    _tell(f"  {found.completions_per_s:.1f} completions/s, {found.step_s:.2f} s a step: {stages}")
+    _tell(f"  {found.completions_per_s:.2f} completions/s, {found.step_s:.2f} s a step: {stages}")
 
 
 def _tell(line: str) -> None:

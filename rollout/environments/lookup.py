@@ -82,6 +82,13 @@ class Lookup:
         return await asyncio.shield(known)
 
     async def _run(self, task: SqlTask, sql: str, show: Callable[[Execution], str]) -> str:
+        """A query that was under way when its server died is sent once more, which starts a private server again."""
+        try:
+            return await self._sent(task, sql, show)
+        except EpisodeLost:
+            return await self._sent(task, sql, show)
+
+    async def _sent(self, task: SqlTask, sql: str, show: Callable[[Execution], str]) -> str:
         loop = asyncio.get_running_loop()
         query = Query(database=task.databases[0], sql=sql, budget=self._budget, dialect=task.dialect)
         request = _Request(query=query, show=show, reply=loop.create_future())

@@ -14,7 +14,7 @@ from tokenizers import AddedToken
 from conf.schema.environment import SqlAgent
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import PromptConfig
-from rewards.carriers import Answer, Expected, SqlTask
+from rewards.carriers import Answer, Execution, Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.engine import Detokenizer
 from rollout.environments.calls import BadCall, ToolCall, read_call, written
@@ -156,6 +156,20 @@ def test_a_lost_executor_loses_the_episode(task: SqlTask) -> None:
         pass
     with pytest.raises(EpisodeLost):
         replies(task, closed, [QUERY])
+
+
+def test_a_query_that_was_lost_once_is_sent_again(task: SqlTask, pool: ExecutorPool) -> None:
+    class LosesFirst(ExecutorPool):
+        lost = False
+
+        def each(self, queries: Any, take: Any) -> list[Any]:
+            if self.lost:
+                return super().each(queries, take)
+            self.lost = True
+            return [take(0, Execution(status="unscorable", error="the server is gone"))]
+
+    with LosesFirst(1) as losing:
+        assert replies(task, losing, [QUERY]) == replies(task, pool, [QUERY])
 
 
 def test_a_fault_reaches_whoever_waits(task: SqlTask) -> None:
