@@ -181,6 +181,7 @@ def test_a_follow_up_can_say_that_an_answer_failed_or_found_nothing(
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
+        ("experiment=quickstart algo.credit=turn", "choose environment=sql_agent"),
         ("experiment=quickstart algo.credit=comb", "without conversations"),
         ("experiment=dialog data.train=x algo.credit=episode algo=grpo", "set algo.credit=comb"),
         ("experiment=dialog data.train=x environment=sql_agent", "set data.history=gold"),

@@ -28,7 +28,7 @@ REFUSED = [
     ("algo.kl.place=reward", "algo.kl.coefficient=0.0: set algo.kl.coefficient above 0"),
     ("algo.loss.epsilon_high=0.3", "algo.updates_per_step=1: set algo.updates_per_step above 1"),
     ("algo.importance.max_token_staleness=1", "pipeline.max_staleness=0: set pipeline.max_staleness above 0"),
-    ("algo.credit=turn", "environment.type=none: choose another environment.type"),
+    ("algo.void_turns=mask", "environment.type=none: choose another environment.type"),
     ("learner.lora.alpha=16", "learner.lora.rank=0: set learner.lora.rank above 0"),
     ("rollout.engine.gpu_memory_utilization=0.5", "cluster.accelerator=cpu: set cluster.accelerator=gpu"),
     ("logging.wandb.project=mine", "logging.wandb.mode=disabled: choose another logging.wandb.mode"),

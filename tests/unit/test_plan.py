@@ -374,7 +374,8 @@ def test_a_run_shows_its_plan_and_is_refused_when_no_machine_holds_it(tmp_path, 
 def test_a_shape_survives_its_configuration(name: str) -> None:
     shape = dataclasses.replace(PUBLISHED[name], head_dim=2 * PUBLISHED[name].head_dim)
     kind = "qwen2" if shape.biases else "llama"
-    assert from_config({"model_type": kind, **to_config(shape)}) == shape
+    layers = ["linear_attention"] * shape.linear_layers + ["full_attention"] * (shape.layers - shape.linear_layers)
+    assert from_config({"model_type": kind, "layer_types": layers, **to_config(shape)}) == shape
 
 
 def test_a_plan_of_a_model_folder_ends_with_the_check_of_the_model(tmp_path, monkeypatch, capsys):
