@@ -32,7 +32,8 @@ def task(name: str, source: str = "") -> SqlTask:
 
 def test_every_source_of_single_questions_can_take_part() -> None:
     assert {*LOADERS} - {"mix", "dialogs", "sparc", "cosql"} == {*MixData.model_fields} - {"type"}
-    assert {*LOADERS} == {path.stem for path in (FOLDER / "data").glob("*.yaml")}
+    only_measured = {"interact"}
+    assert {*LOADERS} | only_measured == {path.stem for path in (FOLDER / "data").glob("*.yaml")}
 
 
 @pytest.mark.parametrize(
