@@ -49,7 +49,7 @@ def read_predictions(path: str, questions: QuestionSet) -> Predictions:
 def parses(sql: str, dialect: str) -> bool:
     """Whether an answer can be parsed.
 
-    >>> parses("SELECT 1", "duckdb"), parses("SELECT FROM", "sqlite"), parses(NO_ANSWER, "duckdb")
+    >>> parses("SELECT 1", "duckdb"), parses("SELECT FROM", "sqlite"), parses("no answer", "duckdb")
     (True, False, False)
     """
     try:

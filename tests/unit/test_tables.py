@@ -40,7 +40,7 @@ DIFFERENT: dict[str, Words] = {
     "benchmarks:FIELDS": TRAINED_ON | {"dialog"},
     "benchmarks:TEXTS": frozenset(["create_table", "db_id"]),  # keys of a question, not columns of an input
     "measure:_EMPTY": frozenset(["postgres"]),  # counterexamples are not searched for it
-    "measure:CASES": frozenset(["both", "schema", "spider", "sft"]),  # cases of its own
+    "measure:CASES": frozenset(["agent", "both", "schema", "spider", "sft"]),  # cases of its own
     "measure:MICRO_BATCH": frozenset(["both", "device"]),  # a workload each
     "measure:LABELS": frozenset(["trl"]),  # the peer, beside the variants
 }
