@@ -126,7 +126,8 @@ def test_each_token_has_the_advantage_of_its_turn(pack) -> None:
 
 
 def test_credit_needs_more_than_one_turn() -> None:
-    with pytest.raises(ConfigError, match="no effect .* environment.turns above 1"):
+    told = "no effect without several turns of an agent: choose environment=sql_agent with environment.turns above 1"
+    with pytest.raises(ConfigError, match=told):
         load(TrainConfig, "train", ["environment=sql_agent", "environment.turns=1", "algo.credit=dual"])
     assert load(TrainConfig, "train", ["environment=sql_agent", "algo.credit=dual"]).algo.credit == "dual"
 

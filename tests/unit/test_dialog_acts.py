@@ -78,6 +78,8 @@ def test_benchmark_and_reward_agree_on_turns_without_sql(
             group = Group.of(id="0", prompt=Prompt(task=task, text="", token_ids=()), completions=[said])
             [result] = Scorer(config.reward, pool).score(task, group.answers)
             assert result.correct == (result.total == 3.0) == value
+            if not task.needs_query and text == NAMES:
+                assert result.components["execution"] == 0.0
 
 
 @pytest.mark.parametrize("setting", ["history=seeded:column", "data.arm=hints", "refute=true"])
