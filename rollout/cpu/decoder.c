@@ -151,3 +151,16 @@ int decode(const struct model *m, const struct step *s)
     free(all);
     return 0;
 }
+
+/* The output layer: y [count, features] = (w x)^T, for the first `count` columns of a panel x [depth, TILE]. */
+void project(const float *w, long features, long depth, long count, const float *x, float *y)
+{
+    for (long first = 0; first < features; first += TILE) {
+        const long taken = features - first < TILE ? features - first : TILE;
+        float part[TILE * TILE] = {0};
+        linear(w + first * depth, NULL, taken, depth, count, x, part);
+        for (long r = 0; r < count; r++)
+            for (long f = 0; f < taken; f++)
+                y[r * features + first + f] = part[f * TILE + r];
+    }
+}

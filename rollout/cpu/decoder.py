@@ -9,6 +9,8 @@ attention with windows or sinks, biases outside the projections of queries, keys
 than "vec" (x86).
 """
 
+import ctypes
+from functools import partial
 from typing import Any
 
 import torch
@@ -22,7 +24,7 @@ from vllm.model_executor.models.qwen2 import Qwen2DecoderLayer, Qwen2Model
 from vllm.v1.attention.backend import AttentionType
 from vllm.v1.attention.backends.cpu_attn import CPUAttentionBackendImpl
 
-from rollout.cpu.kernel import CHUNK, TILE, Kernel, Layer, Model, Rows, compile_kernel
+from rollout.cpu.kernel import CHUNK, TILE, Kernel, Layer, Model, Rows, compile_kernel, project
 
 SERVED: dict[type, type] = {Qwen2Model: Qwen2DecoderLayer, LlamaModel: LlamaDecoderLayer}
 """The type of the layers in each supported model. Both types have the same parts. Subclasses are not supported, because
@@ -43,7 +45,9 @@ def install(worker: Any) -> None:
     """
     model: Any = getattr(worker.model_runner.model, "model", None)
     if _serves(model):
-        model.forward = Decoder(model).forward
+        library = compile_kernel()
+        model.forward = Decoder(library, model).forward
+        worker.model_runner.model.lm_head.cpu_linear = partial(project, library)
 
 
 def _serves(model: Any) -> bool:
@@ -76,12 +80,11 @@ def _serves_layer(layer: Any) -> bool:
 class Decoder:
     """Runs one model through the kernel."""
 
-    def __init__(self, model: Any) -> None:
-        """Raises EngineStartFailed."""
+    def __init__(self, library: ctypes.CDLL, model: Any) -> None:
         self._embed, self._otherwise = model.embed_input_ids, model.forward
         self._layer = model.layers[0].self_attn.attn.layer_name
         # A weight update copies into the tensors that there are: vLLM keeps their addresses, as CUDA graphs hold them.
-        self._kernel = Kernel(compile_kernel(), _model(model))
+        self._kernel = Kernel(library, _model(model))
 
     def forward(
         self,

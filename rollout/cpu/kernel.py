@@ -222,6 +222,23 @@ class Kernel:
             raise MemoryError("no memory for the forward pass of sampled tokens")
 
 
+def project(
+    library: ctypes.CDLL, hidden: torch.Tensor, weight: torch.Tensor, bias: torch.Tensor | None
+) -> torch.Tensor:
+    """The output layer: `hidden` [N, H], `weight` [V, H] -> [N, V]. torch is slow for a few rows and a large
+    vocabulary, and computes the other cases.
+    """
+    if bias is not None or len(hidden) > TILE:
+        return torch.nn.functional.linear(hidden, weight, bias)
+    assert weight.is_contiguous()
+    assert weight.dtype == hidden.dtype == torch.float32
+    panel, logits = hidden.new_zeros(weight.shape[1], TILE), hidden.new_empty(len(hidden), len(weight))
+    panel[:, : len(hidden)] = hidden.T
+    w, x, y = (ctypes.c_void_p(tensor.data_ptr()) for tensor in (weight, panel, logits))
+    library.project(w, *map(ctypes.c_long, (*weight.shape, len(hidden))), x, y)
+    return logits
+
+
 def _layer(layer: Layer) -> _Layer:
     tensors = [getattr(layer, name) for name, _ in _Layer._fields_]
     assert all(tensor.is_contiguous() and tensor.dtype == torch.float32 for tensor in tensors)

@@ -14,8 +14,8 @@ from vllm.v1.outputs import LogprobsTensors
 from vllm.v1.sample.ops.topk_topp_sampler import apply_top_k_top_p
 from vllm.v1.sample.sampler import Sampler
 
-ELEMENTS = 2**22
-"""Number of probabilities that are summed together: 32 MiB in double precision."""
+ELEMENTS = 2**16
+"""Number of probabilities that are summed together: 512 KiB in double precision, which the cache of a core holds."""
 
 
 def install(worker: Any) -> None:

@@ -17,6 +17,7 @@ enum {
     LANES = BYTES / 4,
     TILE = 32,            /* columns of a product that are computed at a time; of its rows BLOCK: the registers hold them */
     VECS = TILE / LANES,
+    LINE = 16,            /* floats in a line of the cache */
 };
 static const float LOWEST = -3.0e38f;
 
@@ -47,6 +48,18 @@ INLINE vec exponential(vec x)
     return p * (vec)((n + 127) << 23);
 }
 
+/* Adds to `sums` the products of one column of a with one row of b. */
+INLINE void add_products(const int rows, const int vecs, const float *a, long a_stride, const float *b,
+                         vec sums[BLOCK][VECS])
+{
+    vec row[VECS];
+    for (int v = 0; v < vecs; v++)
+        row[v] = load(b + v * LANES);
+    for (int r = 0; r < rows; r++)
+        for (int v = 0; v < vecs; v++)
+            sums[r][v] += a[r * a_stride] * row[v];
+}
+
 /* c [rows, vecs * LANES] = a [rows, depth] b [depth, vecs * LANES], or that added to c. */
 INLINE void product(const int rows, const int vecs, const float *a, long a_stride, const float *b, long b_stride,
                     long depth, float *c, long c_stride, const int add)
@@ -55,15 +68,16 @@ INLINE void product(const int rows, const int vecs, const float *a, long a_strid
     for (int r = 0; r < rows; r++)
         for (int v = 0; v < vecs; v++)
             sums[r][v] = add ? load(c + r * c_stride + v * LANES) : (vec){0};
-    for (long d = 0; d < depth; d++) {
-        vec row[VECS];
-        for (int v = 0; v < vecs; v++)
-            row[v] = load(b + d * b_stride + v * LANES);
-        __builtin_prefetch(a + rows * a_stride + d * rows, 0, 2); /* the next rows, where they follow each other */
-        for (int r = 0; r < rows; r++)
-            for (int v = 0; v < vecs; v++)
-                sums[r][v] += a[r * a_stride + d] * row[v];
-    }
+    long d = 0;
+    for (; rows == BLOCK && d + 8 <= depth; d += 8)
+#pragma GCC unroll 8
+        for (int i = 0; i < 8; i++) {
+            if (i * rows % LINE == 0) /* the next rows, where they follow each other */
+                __builtin_prefetch(a + rows * a_stride + (d + i) * rows, 0, 2);
+            add_products(rows, vecs, a + d + i, a_stride, b + (d + i) * b_stride, sums);
+        }
+    for (; d < depth; d++)
+        add_products(rows, vecs, a + d, a_stride, b + d * b_stride, sums);
     for (int r = 0; r < rows; r++)
         for (int v = 0; v < vecs; v++)
             store(c + r * c_stride + v * LANES, sums[r][v]);

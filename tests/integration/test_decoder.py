@@ -12,7 +12,7 @@ from transformers import DynamicCache, LlamaConfig, LlamaModel, Qwen2Config, Qwe
 
 from conf.schema.rollout import EngineConfig
 from rollout.cpu.decoder import install
-from rollout.cpu.kernel import Kernel, Layer, Model, Rows, compile_kernel, siblings
+from rollout.cpu.kernel import Kernel, Layer, Model, Rows, compile_kernel, project, siblings
 from rollout.errors import EngineStartFailed
 from rollout.vllm_backend import _speed_up
 
@@ -154,6 +154,15 @@ def test_what_is_no_number_is_not_hidden(library: ctypes.CDLL, place: str) -> No
     hidden = torch.ones(1, HIDDEN)
     Kernel(library, model).decode(rows, hidden)
     assert hidden.isnan().all()
+
+
+@pytest.mark.parametrize("rows", [0, 1, 16, 17, 32, 33])
+@pytest.mark.parametrize("biased", [False, True])
+def test_the_output_layer_is_a_linear_map(library: ctypes.CDLL, rows: int, biased: bool) -> None:
+    torch.manual_seed(0)
+    hidden, weight, bias = torch.randn(rows, HIDDEN), torch.randn(75, HIDDEN), torch.randn(75) * biased
+    found = project(library, hidden, weight, bias if biased else None)
+    torch.testing.assert_close(found.double(), hidden.double() @ weight.double().T + bias, rtol=0, atol=2e-5)
 
 
 def fill(cache: torch.Tensor, blocks: np.ndarray, keys: torch.Tensor, values: torch.Tensor) -> None:
