@@ -363,7 +363,7 @@ _TOKENS = _keys(
     [
         ("turns", "count", "sum", "Turns that were checked."),
         ("prompt_mismatch", "count", "sum", "Turns with other tokens before them than the engine was sent."),
-        ("mask_mismatch", "count", "sum", "Turns without exactly one log-probability for each sampled token."),
+        ("mask_mismatch", "count", "sum", "Turns whose loss or log-probabilities do not match the sampled tokens."),
         ("control_mismatch", "count", "sum", "Observations with other control tokens than those of the template."),
         ("end_mismatch", "count", "sum", "Turns that follow an unfinished one."),
         ("text_mismatch", "count", "sum", "Turns whose tokens spell another text than the environment read."),

@@ -78,6 +78,8 @@ class SqlTask:
     gold queries say."""
     split: Literal["sft", "train", "heldout"] = "train"
     difficulty: str | None = None
+    language: str | None = None
+    """Language of the question, such as pt-BR. Only reports read it."""
     source: str = ""
     """With data=mix, the source that the question comes from."""
     format_required: bool = True
@@ -112,6 +114,8 @@ class Answer:
     """For outcome=clarify: the possible meanings that the user may choose from."""
     missing: str | None = None
     """For outcome=unanswerable: what the database lacks."""
+    message: str = ""
+    """An agent's own words for its question back or its refusal. They are shown, and not scored."""
     tables_read: tuple[str, ...] = ()
     """Tables that the policy looked at before it answered."""
     turns: int = 1

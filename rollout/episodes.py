@@ -113,6 +113,8 @@ class MultiTurn:
     """Longest wait for one reply of an environment, seconds. After that it counts as lost."""
     thoughts: Thoughts | None = None
     """Removes the thoughts of earlier turns (environment.history=branch). None: they stay."""
+    translate: Callable[[Sequence[int], str], str] | None = None
+    """Makes the environment's text from the tokens of a turn and `Prompt.opened` (environment.parser)."""
 
 
 class Episodes:
@@ -180,9 +182,11 @@ class _Episode:
         completion = self._turns[-1].completion
         if completion.finish_reason == "length":
             return self._ended("length", _NO_ANSWER)
-        found = await self._within_limit(environment.step(Text(text=self._prompt.opened + completion.text)))
+        said, translate = self._prompt.opened + completion.text, self._multi_turn.translate
+        action = Text(text=translate(completion.token_ids, self._prompt.opened) if translate else said)
+        found = await self._within_limit(environment.step(action))
         if isinstance(found, Answer):
-            return self._ended("answered", found)
+            return self._ended("answered", replace(found, text=said) if translate else found)
         self._turns[-1] = replace(self._turns[-1], mistake=found.mistake)
         if len(self._turns) == self._multi_turn.turns:
             return self._ended("turns", _NO_ANSWER)

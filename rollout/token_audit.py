@@ -4,7 +4,8 @@ The audit reads the trajectories that the learner gets. It does not see the engi
 they read what they were sent.
 """
 
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from conf.events import report
@@ -26,8 +27,10 @@ class TokenAudit:
         self._encoder = ObservationEncoder(tokenizer, thinking=thinking)
         self._control = {number for number, token in tokenizer.added_tokens_decoder.items() if is_control(token)}
 
-    def after(self, step: int, groups: Sequence[Group]) -> dict[str, float]:
-        """The metrics tokens/* of docs/metrics.md, for the groups of a step. A mismatch is also an event."""
+    def after(self, step: int, groups: Sequence[Group], trained: Iterable[tuple[int, ...]] = ()) -> dict[str, float]:
+        """The metrics tokens/* of docs/metrics.md, for the groups of a step. A mismatch is also an event.
+        `trained` has each run of tokens on which the learner computes a loss.
+        """
         episodes = [(group.prompt.token_ids, one) for group in groups for one in group.trajectories]
         turns = [turn for _, one in episodes for turn in one.turns]
         said = [turn.completion for turn in turns]
@@ -36,10 +39,11 @@ class TokenAudit:
         again = self._tokenizer(self._tokenizer.batch_decode(distinct), add_special_tokens=False)["input_ids"]
         redrawn = {ids for ids, other in zip(distinct, again, strict=True) if ids != tuple(other)}
         continued = [turn.completion for _, one in episodes for turn in one.turns[:-1]]
+        unsampled = Counter(trained) - Counter(one.token_ids for one in said)
         found = {
             "turns": len(turns),
             "prompt_mismatch": sum(sum(_contexts_differ(prompt, one)) for prompt, one in episodes),
-            "mask_mismatch": sum(len(one.logprobs) != len(one.token_ids) for one in said),
+            "mask_mismatch": sum(len(one.logprobs) != len(one.token_ids) for one in said) + unsampled.total(),
             "control_mismatch": self._foreign_control_tokens(turns),
             "end_mismatch": sum(one.finish_reason == "length" for one in continued),
             "text_mismatch": sum(one.text != texts[one.token_ids] for one in said),

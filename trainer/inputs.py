@@ -18,7 +18,7 @@ from rollout.cluster import check_answers
 from rollout.errors import EngineStartFailed
 from rollout.preflight import check_context, check_memory, check_model_folder, stop_tokens
 from rollout.prompt import PromptRenderer
-from rollout.prompt.thoughts import Thoughts, drops_thoughts
+from rollout.prompt.thoughts import drops_thoughts, thoughts_of
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
@@ -112,13 +112,11 @@ def with_sft(config: TrainConfig, inputs: Inputs, policy: Path) -> Identity:
 def _check_folder(config: TrainConfig, folder: Path) -> None:
     tokenizer = load_tokenizer(folder)
     renderer = PromptRenderer(config.prompt, tokenizer)
-    renderer.check()
+    renderer.check(None if config.environment.type == "none" else config.environment.parser)
     if renderer.remark:
         logger.info(renderer.remark)
     if config.environment.type != "none" and config.prompt.thinking:
-        if config.environment.history == "branch":
-            Thoughts(tokenizer)  # refuses a tokenizer without tokens for the tags
-        elif drops_thoughts(tokenizer):
+        if thoughts_of(config.environment.history, tokenizer) is None and drops_thoughts(tokenizer):
             logger.warning(
                 "the chat template leaves out the thoughts of earlier turns, and training keeps them: "
                 "environment.history=branch trains the policy as a chat server will prompt it"

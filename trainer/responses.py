@@ -1,4 +1,4 @@
-"""Ends the training of an agent that has stopped choosing between its responses.
+"""Ends the training of an agent that begins below the floor, or has stopped choosing between its responses.
 
 Such a policy rarely recovers: where all episodes of a group respond alike, they earn the same reward and teach nothing.
 """
@@ -10,6 +10,8 @@ from conf.errors import QuorumError
 from conf.events import report
 from records.group_metrics import response_shares
 from records.metrics_keys import RESPONSES
+from records.statistics.floors import Floors
+from records.statistics.intervals import share_interval
 from rollout.carriers import ScoredGroup
 
 WARNED, ENDED = 5, 10
@@ -18,6 +20,25 @@ WARNED, ENDED = 5, 10
 
 class ResponsesCollapsed(QuorumError):
     """An agent nearly always gives the same kind of response, although its questions need several."""
+
+
+def check_floor(groups: Sequence[ScoredGroup], floors: Floors, *, margin: float) -> None:
+    """Raises QuorumError if the best floor is more than `margin` above the 95 % interval of the agent's reward.
+    `groups` are those of the first step, which the untrained policy has played.
+    """
+    values = ([result.components.get("outcome") for result in group.results] for group in groups)
+    means = [fmean(known) for own in values if (known := [value for value in own if value is not None])]
+    if not means:
+        return
+    # No value between 0 and 1 varies more than a share with the same mean, so this interval is wide enough.
+    high = share_interval(max(fmean(means), 0.0), len(means)).high
+    best = max(floors.policies, key=lambda one: one.reward)
+    if best.reward > high + margin:
+        raise QuorumError(
+            f"the agent earns {fmean(means):.2f} at first (at most {high:.2f}), and a policy that never looks earns "
+            f"{best.reward:.2f} ({best.policy}), so GRPO would teach it to guess: train longer with SFT, choose a "
+            "stronger model, or set reward.outcome.floor_margin=1"
+        )
 
 
 class ResponseWatch:

@@ -35,7 +35,7 @@ from trainer.pipeline.fresh import FreshCheck
 from trainer.pipeline.loop import StepOutcome, TrainingLoop
 from trainer.pipeline.producer import Produced, Producer, score
 from trainer.preemption import Preempted, Preemption
-from trainer.responses import ResponseWatch
+from trainer.responses import ResponseWatch, check_floor
 from trainer.services import Services
 from trainer.skipped import SkippedSteps
 from trainer.step_metrics import MemoryWatch, ledger_row, outcome_metrics, reward_server_metrics
@@ -105,6 +105,8 @@ class Training:
                 await self.skipped_steps.add(outcome)
             if responses is not None:
                 responses.after(outcome.step, outcome.groups)
+                if outcome.step == 1 and self.data.floors is not None:
+                    check_floor(outcome.groups, self.data.floors, margin=outcome_reward.floor_margin)
             last = outcome.step == steps
             if last and evaluation.after or evaluation.every and outcome.step % evaluation.every == 0:
                 await self._evaluate(outcome.step)
@@ -212,7 +214,8 @@ class Training:
         if self.data.floors is not None:
             metrics |= self.data.floors.metrics([one.group.prompt.task for one in outcome.groups])
         if self.services.audit is not None:
-            metrics |= self.services.audit.after(outcome.step, [one.group for one in outcome.groups])
+            spans = (span for sequence in outcome.sequences for span in sequence.sampled_ids)
+            metrics |= self.services.audit.after(outcome.step, [one.group for one in outcome.groups], spans)
         completions = metrics["perf/completions"]
         consumed = self.buffer.consumed
         self._emit(

@@ -101,7 +101,7 @@ def _scored(config: AgentBenchmark, tasks: Sequence[SqlTask], records: Sequence[
     for task, own, right, also, record in zip(tasks, episodes, strict, relaxed, records, strict=True):
         played = [_played(*parts) for parts in zip(own, right, also, strict=True)]
         greedy = played.pop(0) if record["greedy"] else None
-        questions.append(Question(task=task, episodes=tuple(played), greedy=greedy))
+        questions.append(Question(task=task, episodes=tuple(played), greedy=greedy, seconds=record["seconds"]))
     return questions
 
 
@@ -120,6 +120,7 @@ def _played(episode: Record, result: RewardResult, relaxed: RewardResult) -> Pla
         right=None if lost else responded and result.correct,
         relaxed=responded and (relaxed.correct or result.correct),
         turns=len(turns),
+        calls=episode["calls"],
         tokens=episode["tokens"],
         looked=any(not text.startswith("error: ") for text in seen),
         failed_before=any(text.startswith("error: ") for text in seen),

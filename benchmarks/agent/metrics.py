@@ -23,8 +23,8 @@ from records.statistics.sampling import pass_at
 from rewards.carriers import Outcome, SqlTask
 
 Record = dict[str, Any]
-"""The episodes of one question, as generations.jsonl has them: `key` (its place in the file), `episodes`, and `greedy`
-(an episode or null)."""
+"""The episodes of one question, as generations.jsonl has them: `key` (its place in the file), `episodes`, `greedy`
+(an episode or null) and `seconds`."""
 KINDS: tuple[Outcome, ...] = ("sql", "clarify", "unanswerable")
 NONE = "no response"
 PENALTIES = (0, 1, 5, 10)
@@ -51,6 +51,8 @@ class Played:
     """It read a schema or ran a query before the response."""
     failed_before: bool
     """At least one of its calls failed."""
+    calls: int = 0
+    """Turns with a valid call of a tool."""
     vote: str | None = None
     """The same text for episodes with the same response; None without one."""
 
@@ -63,6 +65,8 @@ class Question:
     episodes: tuple[Played, ...]
     """The sampled ones."""
     greedy: Played | None = None
+    seconds: float = 0.0
+    """Time until all its episodes had ended, while those of other questions ran too."""
 
     @property
     def kind(self) -> Outcome:
@@ -87,6 +91,7 @@ def summary(questions: Sequence[Question], floors: Floors) -> dict[str, Any]:
     databases = _grouped(scored, lambda task: task.db_id)
     difficulties = _grouped(scored, lambda task: task.difficulty)
     overall = {name: _interval(own, [one.published for one in own]) for name, own in rows.items() if own}
+    twins = twin_share(scored)
     return {
         "questions": len(questions),
         "lost": len(questions) - len(scored),
@@ -99,14 +104,16 @@ def summary(questions: Sequence[Question], floors: Floors) -> dict[str, Any]:
             name: {"right": right, "attempts": attempts(difficulties[name])}
             for name, right in _right(difficulties).items()
         },
-        "twins": twin_share(scored),
+        "languages": _right(_grouped(scored, lambda task: task.language)),
+        "twins": twins and twins.mean,
+        "twins_interval": twins,
         "without_twin": sum(bool(e and e.twin and e.twin not in ids) for e in (one.task.expected for one in scored)),
         "confidence": _confidence(scored),
         "decisions": decisions(scored),
         "responses": _responses(scored),
         "reliability": {str(c): reliability(scored, c) for c in (*PENALTIES, len(scored))} if scored else {},
         "attempts": {name: attempts(own) for name, own in rows.items() if own},
-        "behaviour": _behaviour([one.main for one in scored]),
+        "behaviour": _behaviour(scored),
     }
 
 
@@ -131,15 +138,15 @@ def decisions(questions: Sequence[Question]) -> dict[str, float | None]:
     return {name: fmean(own) if own else None for name, own in values.items()}
 
 
-def twin_share(questions: Sequence[Question]) -> float | None:
-    """The share of questions with a twin for which both are right; None without twins."""
+def twin_share(questions: Sequence[Question]) -> Interval | None:
+    """The share of pairs in which both twins are right; None without twins."""
     right = {one.task.id: bool(one.main.right) for one in questions}
-    pairs = [
-        right[one.task.id] and right[one.task.expected.twin]
+    pairs = {
+        frozenset((one.task.id, one.task.expected.twin)): one
         for one in questions
         if one.task.expected is not None and one.task.expected.twin in right
-    ]
-    return fmean(pairs) if pairs else None
+    }
+    return _interval(list(pairs.values()), [all(right[id] for id in pair) for pair in pairs]) if pairs else None
 
 
 def reliability(questions: Sequence[Question], price: float) -> float:
@@ -204,12 +211,15 @@ def _responses(questions: Sequence[Question]) -> dict[str, dict[str, int]]:
     return {kind: {given: counts[kind, given] for given in (*KINDS, NONE)} for kind in KINDS}
 
 
-def _behaviour(episodes: Sequence[Played]) -> Mapping[str, float | None]:
+def _behaviour(questions: Sequence[Question]) -> Mapping[str, float | None]:
+    episodes = [one.main for one in questions]
     failed = [one for one in episodes if one.failed_before]
     if not episodes:
         return {}
     return {
         "turns": fmean(one.turns for one in episodes),
+        "calls": fmean(one.calls for one in episodes),
+        "seconds": fmean(one.seconds for one in questions),
         "tokens": fmean(one.tokens for one in episodes),
         "looked": fmean(one.looked for one in episodes),
         "recovered": fmean(bool(one.right) for one in failed) if failed else None,

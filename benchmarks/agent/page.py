@@ -25,6 +25,8 @@ CONFIDENCE = {
 }
 HABITS = {
     "turns": "turns",
+    "calls": "valid calls",
+    "seconds": "seconds for a question, beside the others",
     "tokens": "tokens",
     "looked": "looked into the database before the response",
     "recovered": "right although a call had failed",
@@ -36,9 +38,11 @@ def page(found: Mapping[str, Any], questions: Sequence[Question], records: Seque
     overall, right, behaviour = found["overall"], found["right"], found["behaviour"]
     verdict = {True: "above", False: "not certainly above", None: "not compared with"}[found["above_floor"]]
     floor = f"{verdict} the {share(max(found['floors'].values()))} of agents that never look"
+    twins = found["twins_interval"]
+    spread = f"{interval(twins.low, twins.high)}; " if twins else ""
     tiles = [
         Tile(label="Right responses", value=share(right["all"].mean if right else None), note="checked by content"),
-        Tile(label="Both twins right", value=share(found["twins"]), note="0 for constant responses"),
+        Tile(label="Both twins right", value=share(found["twins"]), note=f"{spread}0 for constant responses"),
         Tile(label="Published rule", value=share(overall["all"].mean if overall else None), note=floor),
     ]
     chosen = sorted(range(len(questions)), key=lambda place: bool(questions[place].main.right))[:MOST_SHOWN]
@@ -52,11 +56,8 @@ def page(found: Mapping[str, Any], questions: Sequence[Question], records: Seque
         tiles=tiles,
         bars=[(name, one) for name, one in right.items()],
         tables=[
-            (
-                "Databases",
-                ["database", "right responses", "95 % interval"],
-                [[name, share(one.mean), interval(one.low, one.high)] for name, one in found["databases"].items()],
-            ),
+            *_shares("database", found["databases"]),
+            *_shares("language", found["languages"]),
             *_difficulties(found["difficulties"]),
             ("Responses", ["right response", *KINDS, NONE], responses),
             ("Decisions", ["", ""], [[DECISIONS[name], share(one)] for name, one in found["decisions"].items()]),
@@ -78,6 +79,11 @@ def page(found: Mapping[str, Any], questions: Sequence[Question], records: Seque
         episodes=[_episode(questions[place], records[place]) for place in chosen],
         count=len(questions),
     )
+
+
+def _shares(by: str, found: Mapping[str, Any]) -> list[tuple[str, list[str], list[list[str]]]]:
+    rows = [[name, share(one.mean), interval(one.low, one.high)] for name, one in found.items()]
+    return [(f"{by.title()}s", [by, "right responses", "95 % interval"], rows)] if rows else []
 
 
 def _difficulties(found: Mapping[str, Any]) -> list[tuple[str, list[str], list[list[str]]]]:

@@ -20,6 +20,7 @@ from records.model_folder import model_folder
 from rollout.carriers import Group, Prompt
 from rollout.cluster import local_ray
 from rollout.environments.builder import open_multi_turn
+from rollout.environments.calls import MALFORMED
 from rollout.episodes import Episodes
 from rollout.errors import RolloutError
 from rollout.preflight import check_context, check_model_folder
@@ -38,8 +39,7 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
             "model": folder_identity(folder),
             "sampling": config.sampling.model_dump(),
             "prompt": config.prompt.model_dump(),
-            "environment": config.environment.model_dump(exclude={"executors", "call_timeout_s", "history"}),
-            "branch": config.environment.history == "branch" or None,  # as in the files of earlier versions
+            "environment": config.environment.model_dump(exclude={"executors", "call_timeout_s"}),
             "seed": config.seed,
             "questions": split_digest([question.task for question in questions]).whole,
         }
@@ -66,7 +66,7 @@ def _play_missing(
     config: AgentBenchmark, folder: Path, questions: Sequence[Question], progress: Progress, output: Path, length: int
 ) -> float:
     renderer = PromptRenderer(config.prompt, load_tokenizer(folder))
-    renderer.check()
+    renderer.check(config.environment.parser)
     try:
         prompts = [(question, renderer.render(question.task)) for question in questions]
     except PromptTooLong as error:
@@ -93,13 +93,14 @@ async def _sample(
 
         async def one(question: Question, prompt: Prompt) -> None:
             async with slots:
-                name = f"q{question.position}"
+                name, began = f"q{question.position}", time.perf_counter()
                 asked = [episodes.group(prompt, id=name, n=config.sampling.n, sampling=sampling)]
                 if config.sampling.greedy:
                     asked.append(episodes.group(prompt, id=f"{name}-greedy", n=1, sampling=best))
                 sampled, *greedy = map(_episodes, await asyncio.gather(*asked))
             greedy_one = greedy[0][0] if greedy else None
-            progress.add({"key": question.position, "episodes": sampled, "greedy": greedy_one})
+            seconds = time.perf_counter() - began
+            progress.add({"key": question.position, "episodes": sampled, "greedy": greedy_one, "seconds": seconds})
 
         await pool.start()
         began = time.perf_counter()
@@ -120,6 +121,9 @@ def _episodes(group: Group) -> list[Record]:
             "ended": one.ended,
             "error": one.error,
             "turns": [{"said": turn.completion.text, "seen": turn.observation} for turn in one.turns],
+            "calls": sum(
+                turn.mistake not in MALFORMED and turn.completion.finish_reason == "stop" for turn in one.turns
+            ),
             "tokens": one.sampled_tokens,
             "answer": asdict(one.answer),
         }

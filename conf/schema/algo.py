@@ -95,6 +95,8 @@ class AdvantageConfig(Section):
     scale: Literal["group", "batch", "none"] = "group"
     """What the difference from the group's mean reward is divided by. group: the standard deviation of the group's
     rewards. batch: that of all rewards of the step. none: nothing."""
+    gamma: Annotated[float, Field(gt=0.0, le=1.0), Needs("algo.credit=turn", off=1.0)] = 1.0
+    """Discount of the return from a turn on: what comes k turns later counts gamma^k times."""
     leave_one_out: bool = False
     """Compare each completion with the mean of the other completions in its group (RLOO)."""
     rewards: Literal["total", "normalised_components"] = "total"

@@ -4,7 +4,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field, PositiveFloat, PositiveInt
 
-from conf.schema.base import Needs, Section
+from conf.schema.base import Needs, Section, Word
 
 
 class PlainAnswer(Section):
@@ -18,9 +18,13 @@ class Episode(Section):
 
     turns: PositiveInt = 6
     """Most turns in one episode. The last one must give the final answer."""
-    history: Annotated[Literal["append", "branch"], Needs("prompt.thinking=true", off="append")] = "append"
+    history: Annotated[Literal["append", "branch", "auto"], Needs("prompt.thinking=true", off="append")] = "append"
     """What a turn sees of the earlier ones. append: everything. branch: not their thoughts, as with chat templates that
-    leave them out. An episode is then trained as several rows, each with the context that its turns had."""
+    leave them out. An episode is then trained as several rows, each with the context that its turns had. auto:
+    branch if the model's chat template leaves them out."""
+    parser: Annotated[Word | None, Needs("prompt.template=agent")] = None
+    """The parser of vLLM that reads the model's tool calls, such as llama3_json or pythonic (null: our own, for the
+    JSON and the tags of Qwen and Hermes)."""
     executors: PositiveInt = 2
     """Processes that run the policy's queries during episodes."""
     call_timeout_s: PositiveFloat = 120.0

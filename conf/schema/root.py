@@ -172,18 +172,27 @@ class TrainConfig(Section):
         return self
 
     @model_validator(mode="after")
+    def _scripts_can_be_parsed(self) -> "TrainConfig":
+        if self.sft.enabled and not isinstance(self.environment, PlainAnswer) and self.environment.parser:
+            raise ValueError(
+                "SFT teaches tool calls in Qwen's form, and environment.parser reads another: set sft=none"
+            )
+        return self
+
+    @model_validator(mode="after")
     def _branches_can_be_trained(self) -> "TrainConfig":
         if isinstance(self.environment, PlainAnswer) or self.environment.history == "append":
             return self
         if self._by_sequence:
             raise ValueError(
-                "environment.history=branch divides an episode into rows, so nothing may be computed by sequence: "
-                f"choose algo.loss.type={'|'.join(TOKEN_LOSSES)}, and an algo.importance.mode by token"
+                f"environment.history={self.environment.history} divides an episode into rows, so nothing may be "
+                f"computed by sequence: choose algo.loss.type={'|'.join(TOKEN_LOSSES)}, and an algo.importance.mode "
+                "by token"
             )
         if self.sft.enabled:
             raise ValueError(
-                "environment.history=branch has no effect on SFT, whose scripts have no thoughts: run `quorum sft` "
-                "without it, and go on with model=pretrained model.path=RUN sft=none"
+                f"environment.history={self.environment.history} has no effect on SFT, whose scripts have no thoughts: "
+                "run `quorum sft` without it, and go on with model=pretrained model.path=RUN sft=none"
             )
         return self
 

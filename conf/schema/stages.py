@@ -53,7 +53,7 @@ class SftConfig(Section):
     Questions with evidence keep the database's own names."""
     seed: int | None = Field(default=None, ge=0, lt=2**32)
     """Seed of the order of the questions and of the initial weights (null: the run's seed). Runs with different seeds
-    share one SFT stage if they give the same number here, except agents: their scripts follow the run's seed."""
+    share one SFT stage if they give the same number here."""
     threads: Annotated[PositiveInt, ON_CPU] = 2
     """CPU only: torch threads."""
     stall_timeout_s: PositiveFloat = 3600.0

@@ -128,6 +128,7 @@ def _line(task: SqlTask, folder: Path) -> dict[str, Any]:
         "sql": list(task.gold_sqls),
         "ordered": task.ordered,
         "difficulty": task.difficulty,
+        "language": task.language,
         "expected": expected,
     }
     return {name: value for name, value in fields.items() if value}

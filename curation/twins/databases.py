@@ -1,7 +1,7 @@
 """Copies of SQLite databases in which one column is missing, or is divided into two with similar names.
 
-Only columns are altered that nothing else can replace: no key, no other column with the same name, and no other text
-column with half of the same values.
+Only columns are altered that nothing else can replace: no key, no other column with the same name, none in the same
+table whose name contains it (price and unit_price), and no other text column with half of the same values.
 """
 
 import random
@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Literal
 
 from conf.schema.data import DemoLanguage
+from rewards.outcomes import words
 from rewards.sql.schema import Column, DatabaseSchema, Table, fold
 from rewards.sql.sqlite.schema import read_schema
 
@@ -107,14 +108,15 @@ def _fill(connection: sqlite3.Connection, table: str, first: str, second: str, r
 
 
 def _plain(schema: DatabaseSchema, table: Table, column: Column) -> bool:
-    """Whether the column is no key, and no other has its name."""
+    """Whether the column is no key, and no other has its name, or a longer form of it in the same table."""
     if table.kind != "table" or table.without_rowid or column.primary_key or column.generated:
         return False
     keys = {fold(key.column) for key in table.foreign_keys} | {
         fold(key.other_column) for other in schema.tables for key in other.foreign_keys
     }
     names = [fold(other.name) for each in schema.tables for other in each.columns]
-    return fold(column.name) not in keys and names.count(fold(column.name)) == 1
+    near = any(words(column.name) < words(other.name) for other in table.columns if fold(other.name) not in keys)
+    return not near and fold(column.name) not in keys and names.count(fold(column.name)) == 1
 
 
 def _irreplaceable(

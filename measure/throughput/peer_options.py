@@ -28,8 +28,10 @@ def grpo_options(config: TrainConfig, spec: Mapping[str, Any]) -> dict[str, Any]
     }
     options: dict[str, Any] = engine if spec["generation"] == "vllm" else {}
     if config.environment.type == "sql_agent":
-        if config.environment.interactive or config.environment.history != "append":
-            raise QuorumError("the comparison needs environment.interactive=false environment.history=append")
+        if config.environment.interactive or config.environment.parser or config.environment.history != "append":
+            raise QuorumError(
+                "the comparison needs environment.interactive=false environment.history=append environment.parser=null"
+            )
         options["max_tool_calling_iterations"] = config.environment.turns - 1
         options["chat_template_kwargs"] = {"enable_thinking": config.prompt.thinking}
     return options | {

@@ -223,6 +223,7 @@ def _agent(config: ThroughputConfig, folder: Path) -> Workload:
             f"data.train={quoted(f'{config.data_root}/train.jsonl')}",
             *_training_alone(policy),
             *("learner.lora.rank=0", "learner.learning_rate=1.0e-6", "pipeline.prompts_per_step=2"),
+            "reward.outcome.floor_margin=1",  # a weak policy is as good for measuring speed
         ),
         micro_batch=config.trl.micro_batch or MICRO_BATCH["agent"],
         variants=("synchronous", *config.variants),

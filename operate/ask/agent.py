@@ -56,9 +56,9 @@ def response(answer: Answer) -> str:
     'The database does not contain this: price'
     """
     if answer.outcome == "clarify":
-        return f"What do you mean: {' or '.join(answer.options)}?"
+        return f"{answer.message}\nWhat do you mean: {' or '.join(answer.options)}?".strip()
     if answer.outcome == "unanswerable":
-        return f"The database does not contain this: {answer.missing}"
+        return f"The database does not contain this: {answer.missing}\n{answer.message}".strip()
     return answer.sql or ""
 
 

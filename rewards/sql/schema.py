@@ -26,6 +26,8 @@ class Column:
     primary_key: bool = False
     generated: bool = False
     """Computed from other columns: it can be read, never written."""
+    comment: str = ""
+    """The text of COMMENT ON, which SQLite does not have."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -49,6 +51,7 @@ class Table:
     foreign_keys: tuple[ForeignKey, ...] = ()
     kind: Kind = "table"
     without_rowid: bool = False
+    comment: str = ""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

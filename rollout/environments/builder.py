@@ -14,7 +14,8 @@ from rollout.environments.lookup import Lookup
 from rollout.environments.protocol import Environment
 from rollout.environments.sql_agent import agent_episodes
 from rollout.episodes import MultiTurn, ObservationEncoder
-from rollout.prompt.thoughts import Thoughts
+from rollout.prompt.parsers import VllmParser
+from rollout.prompt.thoughts import thoughts_of
 from rollout.prompt.tokenizer import load_tokenizer
 
 Make = Callable[[], Environment]
@@ -57,5 +58,6 @@ def open_multi_turn(
             encoder=ObservationEncoder(tokenizer, thinking=thinking),
             turns=config.turns,
             call_timeout_s=config.call_timeout_s,
-            thoughts=Thoughts(tokenizer) if config.history == "branch" else None,
+            thoughts=thoughts_of(config.history, tokenizer),
+            translate=VllmParser(config.parser, tokenizer).translated if config.parser else None,
         )

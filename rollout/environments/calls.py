@@ -10,14 +10,17 @@ import json
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Any, Literal, get_args
 
 from pydantic import BaseModel, ConfigDict, ValidationError
 
 from conf.errors import first_line
-from rewards.sql.completion import END_THINK
+from rewards.sql.completion import END_THINK, THINK
 
 BEGIN, END = "<tool_call>", "</tool_call>"
+Malformed = Literal["no_call", "bad_json", "unknown_tool", "bad_arguments", "trailing_text"]
+MALFORMED = get_args(Malformed)
+"""The mistakes after which no tool runs."""
 _DECODER = json.JSONDecoder(strict=False)
 """Models often write line breaks inside of strings as they are."""
 _FUNCTION = re.compile(r"<function=([^>\s]+)>(.*?)\n?</function>", re.DOTALL)
@@ -40,7 +43,7 @@ class ToolCall:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class BadCall:
-    kind: Literal["no_call", "bad_json", "unknown_tool", "bad_arguments", "trailing_text"]
+    kind: Malformed
     message: str
     """What is wrong, for the policy."""
 
@@ -55,9 +58,19 @@ def written(name: str, arguments: Mapping[str, Any]) -> str:
     return f"{BEGIN}\n{call}\n{END}"
 
 
+def after_thoughts(text: str) -> str:
+    """A turn without its thoughts. A query in the call may contain their tags.
+
+    >>> after_thoughts("<think>Look.</think>SELECT '</think>'")
+    "SELECT '</think>'"
+    """
+    thoughts, ended, rest = text.partition(END_THINK)
+    return rest if ended and thoughts.lstrip().startswith(THINK) else text
+
+
 def read_call(text: str, tools: Mapping[str, type[Arguments]]) -> ToolCall | BadCall:
     """The first call after the policy's thoughts."""
-    _, found, rest = text.rpartition(END_THINK)[2].partition(BEGIN)
+    _, found, rest = after_thoughts(text).partition(BEGIN)
     if not found:
         return BadCall(kind="no_call", message=f"no tool was called: write {BEGIN}{{...}}{END}")
     rest = rest.lstrip()

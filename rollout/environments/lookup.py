@@ -13,17 +13,16 @@ from functools import partial
 from conf.errors import QuorumError
 from conf.schema.environment import SqlAgent
 from conf.schema.reward import BudgetConfig
-from rewards.carriers import Execution, SqlTask, Value
+from rewards.carriers import Execution, SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.results import BoundedCache
-from rewards.sql.schema import DatabaseUnreadable, fold
+from rewards.sql.schema import DatabaseUnreadable, Table, fold
 from rollout.environments.protocol import EpisodeLost
+from rollout.prompt.results import result_text
 from rollout.prompt.schema import SERIALISERS, DescribedColumn, SchemaReader, by_table
 
-CELL_CHARS = 100
-"""Longest cell that is shown, characters."""
 KEPT = 20_000
 """Replies that are remembered."""
 NO_TABLE = "error: there is no table"
@@ -37,18 +36,24 @@ class Lookup:
         self._config, self._budget, self._pool = config, budget, pool
         self._schemas = SchemaReader(config.example_values)
         self._replies: BoundedCache[tuple[str, ...], asyncio.Future[str]] = BoundedCache(KEPT)
+        self._declared: dict[tuple[str, str], dict[str, Table]] = {}
         self._waiting: list[_Request] = []
         self._sending: set[asyncio.Task[None]] = set()
 
-    async def execute(self, task: SqlTask, sql: str) -> str:
-        """The first rows of a result, or the error of the query. Raises EpisodeLost."""
-        show = partial(self._result, is_sorted=dialect_of(task).is_sorted(sql))
-        return await self._once(("execute", *_place(task), sql), lambda: self._run(task, sql, show))
+    async def execute(self, task: SqlTask, sql: str, rows: int | None = None) -> str:
+        """The first `rows` rows of a result, but no more than environment.rows, or the error. Raises EpisodeLost."""
+        shown = min(rows or self._config.rows, self._config.rows)
+        show = partial(result_text, shown=shown, is_sorted=dialect_of(task).is_sorted(sql))
+        return await self._once(("execute", *_place(task), sql, str(shown)), lambda: self._run(task, sql, show))
 
     async def describe(self, task: SqlTask, names: Sequence[str]) -> tuple[str, list[str]]:
         """The description of tables, and the names of those that exist. Raises EpisodeLost."""
         try:
             tables = {fold(name): own for name, own in by_table(self._schemas.read(task)).items()}
+            if _place(task) not in self._declared:
+                self._declared[_place(task)] = {
+                    one.name: one for one in dialect_of(task).schema(task.databases[0]).tables
+                }
         except DatabaseUnreadable as error:
             raise EpisodeLost(str(error)) from error
         quoted = dialect_of(task).quoted
@@ -59,18 +64,18 @@ class Lookup:
 
         wanted = dict.fromkeys(name if name in tables else known(name) for name in map(fold, names))
         found = [tables[name] for name in wanted if name in tables]
-        parts = [await self._once(("describe", *_place(task), own[0].table), self._table(task, own)) for own in found]
+        parts = [await self._table(task, own) for own in found]
         for name in wanted:
             if name not in tables:
                 near = get_close_matches(name, tables, n=3) or list(tables)[:10]
                 parts.append(f"{NO_TABLE} {name}, but {', '.join(near)}")
         return "\n".join(parts), [own[0].table for own in found]
 
-    def _table(self, task: SqlTask, columns: Sequence[DescribedColumn]) -> Callable[[], Awaitable[str]]:
-        quoted = dialect_of(task).quoted
-        table = SERIALISERS[self._config.schema_format](columns, quoted)
-        count = f"SELECT count(*) FROM {quoted(columns[0].table)}"
-        return lambda: self._run(task, count, lambda execution: f"{table}\n{_count(execution)}")
+    async def _table(self, task: SqlTask, columns: Sequence[DescribedColumn]) -> str:
+        quoted, table = dialect_of(task).quoted, self._declared[_place(task)][columns[0].table]
+        sql = f"SELECT count(*) FROM {quoted(table.name)}"
+        count = await self._once(("count", *_place(task), table.name), lambda: self._run(task, sql, _count))
+        return f"{SERIALISERS[self._config.schema_format](columns, quoted)}\n{count}{_comments(table)}"
 
     async def _once(self, key: tuple[str, ...], make: Callable[[], Awaitable[str]]) -> str:
         """Makes the reply for this key, unless it is known or being made. A lost one is made again."""
@@ -122,16 +127,6 @@ class Lookup:
         for request in requests:
             request.settle(failure)
 
-    def _result(self, execution: Execution, *, is_sorted: bool) -> str:
-        if execution.status != "ok":
-            return f"error: {execution.error}"
-        rows, shown = execution.rows, self._config.rows
-        if not is_sorted:
-            rows = tuple(sorted(rows, key=repr))
-        lines = [" | ".join(execution.columns), *(" | ".join(map(_cell, row)) for row in rows[:shown])]
-        rest = f", the first {shown} are shown" if len(rows) > shown else ""
-        return "\n".join((*lines, f"{len(rows)} rows{rest}"))
-
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Request:
@@ -157,6 +152,7 @@ def _count(execution: Execution) -> str:
     return f"{execution.rows[0][0]!r} rows" if execution.status == "ok" else f"error: {execution.error}"
 
 
-def _cell(value: Value) -> str:
-    text = "NULL" if value is None else value.hex() if isinstance(value, bytes) else str(value)
-    return text if len(text) <= CELL_CHARS else f"{text[:CELL_CHARS]}..."
+def _comments(table: Table) -> str:
+    return "".join(
+        f"\n-- {one.name}: {' '.join(one.comment.split())}" for one in (table, *table.columns) if one.comment
+    )

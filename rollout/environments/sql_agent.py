@@ -34,7 +34,9 @@ class AgentEpisode:
         self._turn += 1
         call = read_call(action.text, TOOLS)
         if isinstance(call, BadCall):
-            return self._observation(f"error: {call.message}", wasted=1.0, mistake=call.kind)
+            # The usual message shows a form of calls that another parser does not read.
+            message = "no tool was called" if self._config.parser and call.kind == "no_call" else call.message
+            return self._observation(f"error: {message}", wasted=1.0, mistake=call.kind)
         if isinstance(call.arguments, FinalAnswer):
             if self._config.interactive and call.arguments.outcome == "clarify" and self._kind != "clarify":
                 return self._user(call.arguments.options)
@@ -59,7 +61,7 @@ class AgentEpisode:
             unknown = text.rpartition("\n")[2].startswith(NO_TABLE)
             return text, wasted_look(self._task, arguments.tables, new), "unknown_table" if unknown else None
         assert isinstance(arguments, ExecuteSql)
-        text = await self._lookup.execute(self._task, arguments.sql)
+        text = await self._lookup.execute(self._task, arguments.sql, arguments.rows)
         return (text, 1.0, "failed_query") if text.startswith("error: ") else (text, 0.0, None)
 
     def _user(self, options: Sequence[str]) -> Observation:
@@ -82,6 +84,7 @@ class AgentEpisode:
             sql=final.sql if final.outcome == "sql" else None,
             options=tuple(final.options),
             missing=final.missing,
+            message={"clarify": final.question, "unanswerable": final.reason}.get(final.outcome, ""),
             tables_read=tuple(self._read),
             asked=self._asked,
         )

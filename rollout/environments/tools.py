@@ -24,6 +24,8 @@ class ExecuteSql(Arguments):
 
     sql: str
     """The query."""
+    rows: Annotated[int | None, Field(ge=1)] = None
+    """Most rows to show."""
 
 
 class FinalAnswer(Arguments):
@@ -38,6 +40,10 @@ class FinalAnswer(Arguments):
     """For clarify: the possible meanings, at least two."""
     missing: str | None = None
     """For unanswerable: what the database lacks."""
+    question: str = ""
+    """For clarify: your question to the user."""
+    reason: str = ""
+    """For unanswerable: why."""
 
     @model_validator(mode="after")
     def _complete(self) -> Self:

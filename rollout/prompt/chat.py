@@ -6,8 +6,9 @@ TemplateUnfit is raised with the template's own reason.
 """
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from os.path import commonprefix
 from typing import Any, Protocol
 
 from jinja2 import TemplateError
@@ -129,13 +130,18 @@ class Chat:
 
 
 def rendered(
-    tokenizer: ChatTokenizer, messages: Sequence[Mapping[str, Any]], *, thinking: bool, tools: Tools = ()
+    tokenizer: ChatTokenizer,
+    messages: Sequence[Mapping[str, Any]],
+    *,
+    thinking: bool,
+    tools: Tools = (),
+    next_turn: bool = True,
 ) -> str:
-    """The template's text for the messages, up to the next turn of the policy. Raises TemplateUnfit."""
+    """The template's text for the messages, with `next_turn` up to the policy's next words. Raises TemplateUnfit."""
     more = {"tools": list(tools)} if tools else {}
     try:
         return tokenizer.apply_chat_template(
-            list(messages), tokenize=False, add_generation_prompt=True, enable_thinking=thinking, **more
+            list(messages), tokenize=False, add_generation_prompt=next_turn, enable_thinking=thinking, **more
         )
     except _FAULTS as error:
         reason = first_line(error, otherwise=type(error).__name__)
@@ -154,22 +160,29 @@ def shows_tools(tokenizer: ChatTokenizer, tools: Tools, *, thinking: bool) -> bo
     return all(str(tool["function"]["name"]) in text for tool in tools)
 
 
-def check_calls(tokenizer: ChatTokenizer, tools: Tools, *, thinking: bool) -> None:
+def check_calls(
+    tokenizer: ChatTokenizer, tools: Tools, *, thinking: bool, translate: Callable[[Sequence[int]], str] | None = None
+) -> None:
     """Lets the template write a call of each tool, and reads it back. A policy that was trained with this template
-    writes its calls in the same form. Raises TemplateUnfit.
+    writes its calls in the same form. `translate`: see parsers.py. Raises TemplateUnfit.
     """
     for name, arguments in EXAMPLES.items():
-        call = {"type": "function", "function": {"name": name, "arguments": arguments}}
+        call = {"id": "call00000", "type": "function", "function": {"name": name, "arguments": arguments}}
         asked: Mapping[str, Any] = {"role": "user", "content": "?"}
         messages = [asked, {"role": "assistant", "content": "", "tool_calls": [call]}]
-        shown = rendered(tokenizer, messages, thinking=thinking, tools=tools)
-        # The description of the tools may contain an example of a call.
-        found = read_call(shown[shown.rfind(BEGIN) : shown.rfind(END) + len(END)], TOOLS)
+        shown = rendered(tokenizer, messages, thinking=thinking, tools=tools, next_turn=False)
+        if translate is None:  # the description of the tools may contain an example of a call
+            said = shown[shown.rfind(BEGIN) : shown.rfind(END) + len(END)]
+        else:
+            before = commonprefix([shown, rendered(tokenizer, [asked], thinking=thinking, tools=tools)])
+            said = translate(tokenizer.encode(shown.removeprefix(before).strip(), add_special_tokens=False))
+        found = read_call(said, TOOLS)
         if not isinstance(found, ToolCall) or found.arguments != TOOLS[name].model_validate(arguments):
+            wanted = "environment.parser reads them" if translate else repr(written(name, arguments))
             raise TemplateUnfit(
-                f"the chat template of the policy's tokenizer does not write tool calls as {written(name, arguments)!r}"
-                f" but as {shown[-300:]!r}: choose a model whose template does, or put one into chat_template.jinja of "
-                "its folder"
+                f"the chat template of the policy's tokenizer does not write tool calls as {wanted} but as "
+                f"{shown[-300:]!r}: set environment.parser to vLLM's parser for this form, such as llama3_json or "
+                "pythonic, or put another template into chat_template.jinja of the model's folder"
             )
 
 

@@ -19,7 +19,8 @@ from rollout.environments.tools import TOOLS
 from rollout.prompt.chat import Chat, ChatTokenizer, check_calls, shows_tools
 from rollout.prompt.cut import least_relevant_first, least_relevant_tables_first
 from rollout.prompt.messages import TEMPLATES, TemplateUnfit
-from rollout.prompt.schema import SERIALISERS, Described, DescribedColumn, SchemaReader, Schemas
+from rollout.prompt.parsers import VllmParser
+from rollout.prompt.schema import SERIALISERS, Described, DescribedColumn, SchemaReader, Schemas, by_table
 from rollout.prompt.tokens import ControlTokenInData, TextEncoder
 
 
@@ -43,12 +44,13 @@ class PromptRenderer:
         self._serialise = SERIALISERS[config.schema_format]
         self._messages = TEMPLATES[config.template]
 
-    def check(self) -> None:
+    def check(self, parser: str | None = None) -> None:
         """Renders a question without a database, and a call of each tool, to find out early whether the template works.
-        Raises TemplateUnfit.
+        `parser` is the setting environment.parser. Raises TemplateUnfit.
         """
-        if self._tools and shows_tools(self._tokenizer, self._tools, thinking=self._config.thinking):
-            check_calls(self._tokenizer, self._tools, thinking=self._config.thinking)
+        if parser or (self._tools and shows_tools(self._tokenizer, self._tools, thinking=self._config.thinking)):
+            translate = VllmParser(parser, self._tokenizer).translated if parser else None
+            check_calls(self._tokenizer, self._tools, thinking=self._config.thinking, translate=translate)
         question = 'How many "dogs" are called <b> & Zoë?'  # what templates escape
         probe = SqlTask(id="", db_id="", question=question, gold_sqls=(), databases=())
         self._chat.render(self._messages(self._config, probe, "CREATE TABLE dog (\n  name TEXT -- e.g. 'Rex'\n);"))
@@ -85,7 +87,10 @@ class PromptRenderer:
 
         def without(count: int) -> Prompt:
             gone = {id(column) for column in order[:count]}
-            prompt = self._prompt(task, [column for column in columns if id(column) not in gone])
+            kept = [column for column in columns if id(column) not in gone]
+            # An agent can read a table that its prompt does not name.
+            more = len(by_table(columns)) - len(by_table(kept)) if self._config.schema_format == "names" else 0
+            prompt = self._prompt(task, kept, f" and {more} more" if more else "")
             cut = tuple((column.table, column.name) for column in columns if id(column) in gone)
             return replace(prompt, dropped_columns=count, cut_columns=cut)
 
@@ -106,8 +111,8 @@ class PromptRenderer:
                 too_few = middle
         return best
 
-    def _prompt(self, task: SqlTask, columns: Sequence[DescribedColumn]) -> Prompt:
-        schema = self._serialise(columns, dialect_of(task).quoted)
+    def _prompt(self, task: SqlTask, columns: Sequence[DescribedColumn], more: str = "") -> Prompt:
+        schema = self._serialise(columns, dialect_of(task).quoted) + more
         rendered = self._chat.render(self._messages(self._config, task, schema))
         return Prompt(
             task=task,

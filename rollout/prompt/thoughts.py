@@ -49,3 +49,8 @@ def drops_thoughts(tokenizer: ChatTokenizer) -> bool:
     except TemplateUnfit:  # some templates know no other role
         text = rendered(tokenizer, [*turn, {"role": "user", "content": "3"}], thinking=True)
     return _THOUGHT not in text
+
+
+def thoughts_of(history: str, tokenizer: ChatTokenizer) -> Thoughts | None:
+    """What removes thoughts for the setting environment.history; None if they stay. Raises TemplateUnfit."""
+    return Thoughts(tokenizer) if history == "branch" or (history == "auto" and drops_thoughts(tokenizer)) else None

@@ -17,7 +17,7 @@ from rollout.tasks.records import Loaded, Record, evenly_spaced, read_questions,
 
 _FIELDS = frozenset(
     {"id", "question", "database", "databases", "db_id", "sql", "ordered", "evidence", "difficulty", "trace"}
-    | {"expected", "schema", "source"}
+    | {"expected", "language", "schema", "source"}
 )
 """The last two are for readers: a prompt shows the schema of the database itself."""
 
@@ -92,6 +92,7 @@ def read_split(
             ordered=record.flag("ordered"),
             split=split,
             difficulty=record.optional_text("difficulty") or None,
+            language=record.optional_text("language") or None,
             expected=expected,
         )
         if record.fields.get("trace") is not None:

@@ -23,7 +23,7 @@ def settings(path: Path) -> AgentBenchmark:
 
 def episode(answer: Answer, *seen: str, ended: str = "answered") -> dict[str, Any]:
     turns = [{"said": "...", "seen": text} for text in (*seen, "")]
-    return {"ended": ended, "error": "", "turns": turns, "tokens": 9, "answer": asdict(answer)}
+    return {"ended": ended, "error": "", "turns": turns, "tokens": 9, "calls": len(turns), "answer": asdict(answer)}
 
 
 def test_an_agent_plays_as_it_was_trained(tmp_path: Path) -> None:
@@ -49,7 +49,13 @@ def test_an_agent_that_always_declines_has_no_twin_right(tmp_path: Path) -> None
         SqlTask(id="a", db_id="dogs", question="?", gold_sqls=(), databases=(file,), expected=lacks),
         SqlTask(id="b", db_id="dogs", question="?", gold_sqls=("SELECT age FROM dog",), databases=(file,)),
         SqlTask(
-            id="c", db_id="dogs", question="?", gold_sqls=("SELECT age FROM dog",), databases=(file,), difficulty="hard"
+            id="c",
+            db_id="dogs",
+            question="?",
+            gold_sqls=("SELECT age FROM dog",),
+            databases=(file,),
+            difficulty="hard",
+            language="pt-BR",
         ),
     ]
     declined = Answer(text="", outcome="unanswerable", missing="price", tables_read=("dog",))
@@ -59,12 +65,18 @@ def test_an_agent_that_always_declines_has_no_twin_right(tmp_path: Path) -> None
         episode(Answer(text="", sql="SELECT age FROM dog")),
     ]
     unfinished = episode(Answer(text="SELECT age FROM dog"), ended="length")
-    records = [{"key": place, "greedy": one, "episodes": [one, unfinished]} for place, one in enumerate(greedy)]
+    records = [
+        {"key": place, "greedy": one, "episodes": [one, unfinished], "seconds": place}
+        for place, one in enumerate(greedy)
+    ]
     scored = _scored(settings(tmp_path), tasks, records)
     found = summary(scored, floors(tasks))
     assert [one.main.right for one in scored] == [True, False, True]
     assert [one.episodes[1].right for one in scored] == [False] * 3
     assert found["twins"] == 0.0
+    assert found["twins_interval"].high == pytest.approx(0.793, abs=1e-3)  # Wilson's bound for 0 of 1
+    assert {name: one.mean for name, one in found["languages"].items()} == {"pt-BR": 1.0}
+    assert (found["behaviour"]["calls"], found["behaviour"]["seconds"]) == (pytest.approx(5 / 3), 1)
     assert (found["without_twin"], summary(scored[:1], floors(tasks))["without_twin"]) == (0, 1)
     assert found["confidence"]["curve"] == [(0.5, 1.0, 1 / 3)]
     assert found["responses"]["sql"] == {"sql": 1, "clarify": 0, "unanswerable": 1, "no response": 0}
@@ -92,6 +104,8 @@ def test_an_agent_that_always_declines_has_no_twin_right(tmp_path: Path) -> None
     assert "given response: <b>unanswerable</b><pre>price</pre>" in shown
     assert "pass^2" in shown
     assert "not certainly above the 33.3 % of agents that never look" in shown
-    records = [{"key": place, "greedy": episode(declined, ended="lost"), "episodes": []} for place in range(3)]
+    records = [
+        {"key": place, "greedy": episode(declined, ended="lost"), "episodes": [], "seconds": 0} for place in range(3)
+    ]
     scored = _scored(settings(tmp_path), tasks, records)
     assert "not compared with the 33.3 %" in page(summary(scored, floors(tasks)), scored, records, title="dogs")

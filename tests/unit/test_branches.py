@@ -18,7 +18,7 @@ from rollout.carriers import Group, Prompt, ScoredGroup
 from rollout.environments.protocol import Observation, Text
 from rollout.episodes import Episodes, MultiTurn, ObservationEncoder
 from rollout.prompt.messages import TemplateUnfit
-from rollout.prompt.thoughts import Thoughts, drops_thoughts
+from rollout.prompt.thoughts import Thoughts, drops_thoughts, thoughts_of
 from tests.tiny_qwen2 import tiny_qwen2
 from tests.unit.test_episodes import TASK, Lookup, Script
 from tests.unit.test_turns import tokens_of
@@ -108,6 +108,12 @@ def test_branches_of_an_unchanged_history_have_the_loss_and_gradients_of_one_row
 def test_a_template_that_drops_thoughts_is_recognised() -> None:
     assert drops_thoughts(tokenizer_with(DROPPING))
     assert not drops_thoughts(tokenizer_with("{% for m in messages %}{{ m.content }}{% endfor %}"))
+
+
+def test_auto_follows_the_template() -> None:
+    dropping, keeping = map(tokenizer_with, (DROPPING, "{% for m in messages %}{{ m.content }}{% endfor %}"))
+    for history, expected in (("auto", [True, False]), ("branch", [True, True]), ("append", [False, False])):
+        assert [thoughts_of(history, one) is not None for one in (dropping, keeping)] == expected
 
 
 def test_what_branches_would_change_is_refused() -> None:

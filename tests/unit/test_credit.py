@@ -172,3 +172,9 @@ def test_an_episode_with_a_void_turn_can_be_masked(void_turns: str, masked: bool
     group = replace(group, group=replace(group.group, trajectories=(void, second)))
     batcher = Batcher(algo=AlgoConfig(void_turns=void_turns), component_weights={}, completion_budget=9)
     assert [one.masked for one in batcher.batch([batcher.compare(group)], version=0).sequences] == [masked, False]
+
+
+def test_a_discount_makes_later_rewards_and_prices_count_less() -> None:
+    # From the first turn the returns are 0.25 - 0.1 x 1.25, 0, 0.25 and 0; from the second 0.45, 0 and 0.5.
+    first = advantages("turn", *FOUR, advantage=AdvantageConfig(scale="none", gamma=0.5))[0]
+    assert first == pytest.approx((0.125 - 0.375 / 4, 0.45 - 0.95 / 3, 1 / 3))

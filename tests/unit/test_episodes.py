@@ -223,15 +223,17 @@ def test_the_audit_counts_each_broken_guarantee(
     group = played(Script(ids("turn 1<|end|>"), ids("turn 2<|end|>")), lambda: Lookup(HOSTILE), tokenizer)
     first, last = group.trajectories[0].turns
 
-    def counted(**changes: object) -> dict[str, float]:
+    def counted(*trained: tuple[int, ...], **changes: object) -> dict[str, float]:
         trajectory = replace(group.trajectories[0], turns=(replace(first, **changes), last))
-        found = TokenAudit(tokenizer, thinking=False).after(7, [replace(group, trajectories=(trajectory,))])
+        found = TokenAudit(tokenizer, thinking=False).after(7, [replace(group, trajectories=(trajectory,))], trained)
         assert found.pop("tokens/turns") == 2
         return {name.removeprefix("tokens/"): value for name, value in found.items() if value}
 
     assert (counted(), caplog.text) == ({}, "")
     unsafe, said = ids(tokenizer.decode(first.observation_ids)), first.completion
     assert counted(observation_ids=unsafe) == {"control_mismatch": 1, "prompt_mismatch": 1}
+    assert counted(said.token_ids, last.completion.token_ids) == {}
+    assert counted(said.token_ids + first.observation_ids[:1]) == {"mask_mismatch": 1}
     assert counted(completion=replace(said, logprobs=())) == {"mask_mismatch": 1}
     assert counted(completion=replace(said, finish_reason="length")) == {"end_mismatch": 1}
     assert counted(completion=replace(said, text="turn 3")) == {"text_mismatch": 1}

@@ -1,14 +1,17 @@
 """An agent that always responds in the same way ends its run, unless its questions ask for that."""
 
 import logging
+from dataclasses import replace
 
 import pytest
 
+from conf.errors import QuorumError
 from conf.events import event_of
 from records.group_metrics import reward_metrics
+from records.statistics.floors import Floor, Floors
 from rewards.carriers import Answer, Expected, Outcome, RewardResult, SqlTask
 from rollout.carriers import Completion, Group, Prompt, ScoredGroup, Trajectory, Turn
-from trainer.responses import ENDED, WARNED, ResponsesCollapsed, ResponseWatch
+from trainer.responses import ENDED, WARNED, ResponsesCollapsed, ResponseWatch, check_floor
 
 
 def group(expected: Outcome, *given: Outcome | None) -> ScoredGroup:
@@ -67,3 +70,17 @@ def test_questions_that_mostly_need_one_response_end_nothing() -> None:
     never = ResponseWatch(1.0)
     for step in range(2 * ENDED):
         never.after(step, COLLAPSED)
+
+
+def test_a_run_is_refused_if_guessing_certainly_earns_more() -> None:
+    def earning(value: float | None, count: int) -> list[ScoredGroup]:
+        result = RewardResult(status="scored", total=value, components={"outcome": value})
+        return [replace(group("sql", "sql"), results=(result,))] * count
+
+    policies = [Floor(policy=name, accuracy=0, rewards={}, reward=reward) for name, reward in (("a", 0), ("b", 0.33))]
+    floors = Floors(policies=tuple(policies), questions=None)
+    with pytest.raises(QuorumError, match=r"earns 0.00 at first \(at most 0.19\).* earns 0.33 \(b\)"):
+        check_floor(earning(0.0, 16), floors, margin=0.05)
+    check_floor(earning(0.0, 16), floors, margin=0.15)
+    for passing in (earning(0.3, 16), earning(0.0, 4), earning(None, 16)):
+        check_floor(passing, floors, margin=0.05)

@@ -8,12 +8,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+import duckdb
 import pytest
 from tokenizers import AddedToken
 
 from conf.schema.environment import SqlAgent
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import PromptConfig
+from operate.ask.agent import response
 from rewards.carriers import Answer, Execution, Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.engine import Detokenizer
@@ -26,6 +28,7 @@ from rollout.prompt import PromptRenderer
 from rollout.prompt.messages import TemplateUnfit
 from rollout.tasks.carriers import TaskSet, WorkedEpisode
 from tests.dogs import write_dogs
+from tests.postgres import server_or_skip
 from tests.unit.test_think_tags import PLAIN, tokenizer_of
 from trainer.sft.corpus import build_corpus
 
@@ -65,7 +68,7 @@ def replies(task: SqlTask, pool: ExecutorPool, said: Sequence[str], **settings: 
 def test_a_query_may_contain_the_end_of_a_call() -> None:
     call = read_call(f"<think>{QUERY}</think>Let me look. {QUERY}", TOOLS)
     assert isinstance(call, ToolCall)
-    assert call.arguments.model_dump() == {"sql": "SELECT name FROM dog WHERE name <> '</tool_call>'"}
+    assert call.arguments.model_dump() == {"sql": "SELECT name FROM dog WHERE name <> '</tool_call>'", "rows": None}
 
 
 def test_calls_in_tags_are_read_too() -> None:
@@ -105,8 +108,9 @@ def test_an_episode_reads_tries_and_answers(task: SqlTask, pool: ExecutorPool) -
     seen = replies(task, pool, [schema, QUERY, QUERY, final], turns=5, rows=2)
     assert [one.content for one in seen if isinstance(one, Observation)] == [
         "dog(name, age)\n3 rows\nerror: there is no table dogs, but dog\nturns left: 4",
-        "name\nAda\nBo\n3 rows, the first 2 are shown\nturns left: 3",
-        "name\nAda\nBo\n3 rows, the first 2 are shown\nYou have made this call before.\nturns left: 2",
+        "name: text\nAda\nBo\n3 rows, sorted for display, the first 2 are shown\nturns left: 3",
+        "name: text\nAda\nBo\n3 rows, sorted for display, the first 2 are shown\n"
+        "You have made this call before.\nturns left: 2",
     ]
     assert isinstance(seen[-1], Answer)
     assert (seen[-1].sql, seen[-1].tables_read) == ("SELECT count(*) FROM dog", ("dog",))
@@ -147,7 +151,7 @@ def test_a_query_that_writes_is_an_observation_and_changes_nothing(task: SqlTask
     before = Path(task.databases[0]).read_bytes()
     [seen] = replies(task, pool, [written("execute_sql", {"sql": "DELETE FROM dog"})])
     assert isinstance(seen, Observation)
-    assert seen.content.startswith("error: ")
+    assert seen.content.startswith("error: forbidden: ")
     assert Path(task.databases[0]).read_bytes() == before
 
 
@@ -190,7 +194,7 @@ def test_a_cancelled_reply_is_made_again(task: SqlTask, pool: ExecutorPool) -> N
         return asked
 
     assert asyncio.run(left()).cancelled()
-    assert asyncio.run(lookup.execute(task, "SELECT 1")) == "1\n1\n1 rows"
+    assert asyncio.run(lookup.execute(task, "SELECT 1")) == "1: int\n1\n1 rows"
 
 
 def test_a_template_without_tools_gets_their_descriptions(task: SqlTask) -> None:
@@ -234,3 +238,57 @@ def test_every_mistake_is_an_observation_with_a_kind(task: SqlTask, pool: Execut
     ]
     kinds = ["no_call", None, "repeated_call", "failed_query", "unknown_table", None, "several_calls"]
     assert [one.mistake for one in replies(task, pool, said, turns=9)] == kinds
+
+
+def test_a_query_may_contain_the_end_of_a_thought() -> None:
+    for before in ("", "<think>Look.</think>"):
+        call = read_call(before + written("execute_sql", {"sql": "SELECT '</think>'"}), TOOLS)
+        assert call.arguments.sql == "SELECT '</think>'"
+
+
+def test_an_agent_may_ask_for_fewer_rows_and_not_for_more(task: SqlTask, pool: ExecutorPool) -> None:
+    sql = "SELECT name, age / 2.0 AS half, NULL AS tail FROM dog ORDER BY age DESC"
+    one, many = replies(task, pool, [written("execute_sql", {"sql": sql, "rows": rows}) for rows in (1, 50)], rows=2)
+    first = "name: text | half: real | tail\nAda | 2.5 | NULL\n"
+    assert one.content == f"{first}3 rows, the first 1 are shown\nturns left: 5"
+    assert many.content == f"{first}Rex | 1.5 | NULL\n3 rows, the first 2 are shown\nturns left: 4"
+
+
+def test_a_cell_with_nul_or_without_utf8_is_shown(task: SqlTask, pool: ExecutorPool) -> None:
+    [seen] = replies(task, pool, [written("execute_sql", {"sql": "SELECT CAST(x'6100ff62' AS TEXT) AS odd"})])
+    assert seen.content.splitlines()[:2] == ["odd: text", "a\0\ufffdb"]
+
+
+def test_the_words_of_a_question_back_reach_the_user(task: SqlTask, pool: ExecutorPool) -> None:
+    said = {"outcome": "clarify", "options": ["name", "age"], "question": "Sorted how?"}
+    [answer] = replies(task, pool, [written("final_answer", said)])
+    assert response(answer) == "Sorted how?\nWhat do you mean: name or age?"
+
+
+COMMENTED = "CREATE TABLE dog (age INT); COMMENT ON TABLE dog IS 'ours'; COMMENT ON COLUMN dog.age IS 'in\nmonths';"
+
+
+@pytest.mark.parametrize("dialect", ["duckdb", "postgres"])
+def test_a_description_has_the_comments(dialect: str, task: SqlTask, pool: ExecutorPool, tmp_path: Path) -> None:
+    if dialect == "duckdb":
+        with duckdb.connect(file := tmp_path / "dogs.duckdb") as connection:
+            connection.execute(COMMENTED)
+    else:
+        server_or_skip()
+        (file := tmp_path / "dogs.pgsql").write_text(COMMENTED)
+    other = replace(task, databases=(str(file),), dialect=dialect)
+    [seen] = replies(other, pool, [written("get_table_schema", {"tables": ["dog"]})])
+    assert seen.content == "dog(age)\n0 rows\n-- dog: ours\n-- age: in months\nturns left: 5"
+
+
+@pytest.mark.parametrize("count", [100, pytest.param(10_000, marks=pytest.mark.slow)])
+def test_of_many_tables_the_prompt_names_the_likely_ones(count: int, tmp_path: Path, pool: ExecutorPool) -> None:
+    with closing(sqlite3.connect(tmp_path / "many.sqlite")) as connection:
+        tables = "".join(f"CREATE TABLE t{number} (x);" for number in range(count))
+        connection.executescript(f"BEGIN; {tables} CREATE TABLE pet (breed); COMMIT")
+    task = SqlTask(id="t", db_id="d", question="Which breeds?", gold_sqls=(), databases=(f"{tmp_path}/many.sqlite",))
+    config = PromptConfig(template="bare", schema_format="names", thinking=False, example_values=0, max_tokens=64)
+    text = PromptRenderer(config, tokenizer_of(PLAIN)).render(task).text
+    assert f", pet and {count - text.count(',')} more\n" in text
+    [seen] = replies(task, pool, [written("get_table_schema", {"tables": ["t99"]})])
+    assert seen.content.startswith("t99(x)")

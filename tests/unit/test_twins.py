@@ -225,3 +225,20 @@ def test_a_user_names_the_hidden_meaning_at_a_price(made: Path, config: TrainCon
         guesses = [asyncio.run(play(make(), call))[0] for call in (right, wrong)]
         assert meant not in blind.content
         assert [one.total for one in Scorer(run.reward, pool).score(task, [asked, *guesses])] == [0.9, 1.0, 0.0]
+
+
+def test_a_column_stays_if_one_with_a_longer_name_could_replace_it(tmp_path: Path) -> None:
+    with closing(sqlite3.connect(tmp_path / "shop.sqlite")) as connection:
+        connection.execute("CREATE TABLE item (price REAL, unit_price REAL, weight REAL)")
+    assert {one.column for one in alterations(str(tmp_path / "shop.sqlite"), count=9, seed=0)} == {
+        "unit_price",
+        "weight",
+    }
+
+
+def test_runs_with_one_sft_seed_imitate_the_same_episodes(made: Path) -> None:
+    def episodes(*seeds: str) -> object:
+        config = load(TrainConfig, "train", ["experiment=agent", f"data.train={made}/train.jsonl", *seeds])
+        return worked_episodes(load_tasks(config.data).sft[:30], config)
+
+    assert episodes("seed=1", "sft.seed=0") == episodes("seed=2", "sft.seed=0") != episodes("seed=2", "sft.seed=1")

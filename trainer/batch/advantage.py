@@ -139,13 +139,15 @@ Credit = Callable[
 result has one advantage for each turn of each trajectory, or none where every turn has the episode's."""
 
 
-def returns(group: ScoredGroup, rewards: Rewards, *, start: int = 0) -> Rewards:
+def returns(group: ScoredGroup, rewards: Rewards, *, start: int = 0, gamma: float = 1.0) -> Rewards:
     """The reward of each episode less the price of what it wasted from turn `start` on, counted from 0. None for an
-    episode that ended earlier.
+    episode that ended earlier. What comes k turns after `start` counts gamma^k times.
     """
     each = [[turn.wasted for turn in one.turns[start:]] for one in group.group.trajectories]
     return [
-        None if reward is None or not wasted else reward - TURN_PRICE * sum(wasted)
+        None
+        if reward is None or not wasted
+        else gamma ** (len(wasted) - 1) * reward - TURN_PRICE * sum(gamma**k * one for k, one in enumerate(wasted))
         for reward, wasted in zip(rewards, each, strict=True)
     ]
 
@@ -181,7 +183,9 @@ def by_turn(
     """
     found: list[list[tuple[float, ...]]] = [[()] * len(own) for own in rewards]
     for turn in range(max((len(one.turns) for group in groups for one in group.group.trajectories), default=0)):
-        reached = [returns(group, own, start=turn) for group, own in zip(groups, rewards, strict=True)]
+        reached = [
+            returns(group, own, start=turn, gamma=config.gamma) for group, own in zip(groups, rewards, strict=True)
+        ]
         for place, advantages in enumerate(group_advantages(reached, config)):
             chosen = advantages if _comparable(groups[place], reached[place]) else episode[place]
             for index, one in enumerate(groups[place].group.trajectories):

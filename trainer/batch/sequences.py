@@ -65,6 +65,11 @@ class TrainingSequence:
         return self.turns or ((0, len(self.completion_ids)),)
 
     @property
+    def sampled_ids(self) -> list[tuple[int, ...]]:
+        """The tokens with a loss, turn by turn."""
+        return [self.completion_ids[start:end] for start, end in self.sampled_spans]
+
+    @property
     def advantages(self) -> tuple[float, ...]:
         """The advantage of each turn."""
         return self.turn_advantages or (self.advantage,) * len(self.sampled_spans)

@@ -241,8 +241,7 @@ def _layout(sequences: Sequence[TrainingSequence], groups: Sequence[Sequence[int
 
 def _sampled_ids(sequences: Sequence[TrainingSequence], members: Sequence[int]) -> torch.Tensor:
     """All sampled tokens of `members` in a row, int64."""
-    chosen = (sequences[i] for i in members)
-    ids = [t for s in chosen for start, end in s.sampled_spans for t in s.completion_ids[start:end]]
+    ids = [token for i in members for turn in sequences[i].sampled_ids for token in turn]
     return torch.tensor(ids, dtype=torch.int64)
 
 

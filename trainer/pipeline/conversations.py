@@ -61,8 +61,10 @@ class Conversations:
 
     async def _comb(self, task: SqlTask, id: str, n: int) -> ScoredGroup:
         before = await self._play([one for one in self._turns[task.dialog] if len(one.earlier) < len(task.earlier)], id)
-        scored, history = await self._answered(self._after(before, task), id, n), [one.results[0] for one in before]
-        return replace(scored, turns=_rights([*history, result] for result in scored.results))
+        # With the slash, the request goes to the worker that has the history in its cache.
+        scored = await self._answered(self._after(before, task), f"{id}/turn{len(before)}", n)
+        turns = _rights([*(one.results[0] for one in before), result] for result in scored.results)
+        return replace(scored, group=replace(scored.group, id=id), turns=turns)
 
     async def _episode(self, task: SqlTask, id: str, n: int) -> ScoredGroup:
         try:

@@ -21,6 +21,7 @@ from rollout.environments.calls import written
 from rollout.environments.protocol import Text
 from rollout.environments.tools import MOST_TABLES
 from rollout.tasks.carriers import DataError, Dropped, WorkedEpisode
+from trainer.sft.cache import seed_of
 
 TRIES = 0.5
 """Share of scripts that try their query before they answer."""
@@ -66,7 +67,7 @@ def worked_episodes(
     with open_environment(config.environment, config.reward.execution.budget) as make:
         assert make is not None
         # A script that needs more turns than the agent will have ends without an answer.
-        scripts = {task.id: tuple(script(task, config.seed))[: config.environment.turns] for task in tasks}
+        scripts = {task.id: tuple(script(task, seed_of(config)))[: config.environment.turns] for task in tasks}
         played = asyncio.run(_played(tasks, scripts, make))
     dropped = [
         Dropped(id=id, reason="episode fails", detail=found) for id, found in played.items() if isinstance(found, str)

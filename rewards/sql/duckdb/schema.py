@@ -15,7 +15,7 @@ from rewards.sql.examples import SAMPLED_ROWS, drawn, literal
 from rewards.sql.schema import Column, DatabaseSchema, ForeignKey, Table, fold
 
 _COLUMNS = (
-    "SELECT table_name, column_name, data_type, is_generated FROM duckdb_columns() "
+    "SELECT table_name, column_name, data_type, is_generated, comment FROM duckdb_columns() "
     "WHERE database_name = current_database() AND schema_name = 'main' AND NOT internal "
     "ORDER BY table_oid, column_index"
 )
@@ -27,6 +27,9 @@ _CONSTRAINTS = (
 _VIEWS = (
     "SELECT view_name, sql FROM duckdb_views() "
     "WHERE database_name = current_database() AND schema_name = 'main' AND NOT internal"
+)
+_COMMENTS = (
+    "SELECT table_name, comment FROM duckdb_tables() WHERE database_name = current_database() AND schema_name = 'main'"
 )
 _MACROS = "SELECT function_name, macro_definition FROM duckdb_functions() WHERE NOT internal"
 _RESERVED = frozenset(
@@ -76,16 +79,20 @@ def _tables(connection: duckdb.DuckDBPyConnection) -> tuple[Table, ...]:
             found = [ForeignKey(column=column, other_table=other, other_column=there) for column, there in pairs]
             foreign.setdefault(table, []).extend(found)
     columns: dict[str, list[Column]] = {}
-    for table, name, kind, generated in connection.execute(_COLUMNS).fetchall():
+    for table, name, kind, generated, comment in connection.execute(_COLUMNS).fetchall():
         key = name in keys.get(table, ())
-        columns.setdefault(table, []).append(Column(name=name, type=kind, primary_key=key, generated=bool(generated)))
+        columns.setdefault(table, []).append(
+            Column(name=name, type=kind, primary_key=key, generated=bool(generated), comment=comment or "")
+        )
     views = {name for name, _ in connection.execute(_VIEWS).fetchall()}
+    comments = dict(connection.execute(_COMMENTS).fetchall())
     found_tables = [
         Table(
             name=name,
             columns=tuple(own),
             foreign_keys=tuple(foreign.get(name, ())),
             kind="view" if name in views else "table",
+            comment=comments.get(name) or "",
         )
         for name, own in columns.items()
         if name not in views or _binds(connection, f"SELECT * FROM {identifier(name)}")

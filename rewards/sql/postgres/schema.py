@@ -16,7 +16,7 @@ from rewards.sql.schema import Column, DatabaseSchema, ForeignKey, Table, fold
 _OWN = "NOT EXISTS (SELECT FROM pg_depend d WHERE d.objid = c.oid AND d.deptype = 'e')"
 _COLUMNS = f"""
 SELECT c.relname, c.relkind IN ('v', 'm'), a.attname, format_type(a.atttypid, a.atttypmod), a.attgenerated <> '',
-  coalesce(a.attnum = ANY(k.conkey), false)
+  coalesce(a.attnum = ANY(k.conkey), false), col_description(c.oid, a.attnum), obj_description(c.oid, 'pg_class')
 FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
 LEFT JOIN pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p'
 WHERE c.relnamespace = 'public'::regnamespace AND c.relkind IN ('r', 'p', 'f', 'v', 'm') AND NOT c.relispartition
@@ -73,10 +73,10 @@ def _schema(database: str, key: str) -> DatabaseSchema:
         foreign: dict[str, list[ForeignKey]] = {}
         for table, column, other, there in connection.execute(_FOREIGN_KEYS):
             foreign.setdefault(table, []).append(ForeignKey(column=column, other_table=other, other_column=there))
-        columns: dict[tuple[str, bool], list[Column]] = {}
-        for table, is_view, name, kind, generated, in_key in connection.execute(_COLUMNS):
-            made = Column(name=name, type=kind.upper(), primary_key=in_key, generated=generated)
-            columns.setdefault((table, is_view), []).append(made)
+        columns: dict[tuple[str, bool, str], list[Column]] = {}
+        for table, is_view, name, kind, generated, in_key, comment, about in connection.execute(_COLUMNS):
+            made = Column(name=name, type=kind.upper(), primary_key=in_key, generated=generated, comment=comment or "")
+            columns.setdefault((table, is_view, about or ""), []).append(made)
     return DatabaseSchema(
         tables=tuple(
             Table(
@@ -84,8 +84,9 @@ def _schema(database: str, key: str) -> DatabaseSchema:
                 columns=tuple(own),
                 foreign_keys=tuple(foreign.get(name, ())),
                 kind="view" if is_view else "table",
+                comment=about,
             )
-            for (name, is_view), own in columns.items()
+            for (name, is_view, about), own in columns.items()
         )
     )
 

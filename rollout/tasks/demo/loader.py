@@ -43,6 +43,7 @@ def load_demo(config: DemoData) -> TaskSet:
                 denotation=config.denotation,
                 split=split,
                 difficulty=spec.kind,
+                language=config.language,
             )
             for index, spec in enumerate(part)
         )

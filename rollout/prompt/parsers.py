@@ -1,0 +1,39 @@
+"""Reads tool calls in the forms of other model families, with vLLM's parsers (environment.parser).
+
+The environment gets each call in the form of rollout/environments/calls.py. The sampled tokens stay as they are.
+"""
+
+import json
+from collections.abc import Sequence
+from typing import Any
+
+from conf.errors import first_line
+from rollout.environments.calls import BEGIN, END, after_thoughts, descriptions
+from rollout.environments.tools import TOOLS
+from rollout.prompt.messages import TemplateUnfit
+from rollout.prompt.tokens import is_control
+
+
+class VllmParser:
+    """One of the parsers that `vllm serve --tool-call-parser` knows."""
+
+    def __init__(self, name: str, tokenizer: Any) -> None:
+        """Raises TemplateUnfit for an unknown name, and for a tokenizer that the parser refuses."""
+        from vllm.entrypoints.openai.chat_completion.protocol import ChatCompletionRequest
+        from vllm.tool_parsers import ToolParserManager
+
+        if name not in (known := ToolParserManager.list_registered()):
+            raise TemplateUnfit(f"environment.parser={name} is none of {', '.join(known)}")
+        self._tokenizer, self._request = tokenizer, ChatCompletionRequest(messages=[], tools=descriptions(TOOLS))
+        self._control = {number for number, token in tokenizer.added_tokens_decoder.items() if is_control(token)}
+        try:
+            self._parser = ToolParserManager.get_tool_parser(name)(tokenizer, self._request.tools)
+        except (RuntimeError, ValueError, ImportError) as error:
+            raise TemplateUnfit(f"environment.parser={name}: {first_line(error, otherwise='it failed')}") from error
+
+    def translated(self, token_ids: Sequence[int], opened: str = "") -> str:
+        """The calls in the tokens of a turn; '' if the parser finds none. `opened` is `Prompt.opened`."""
+        said = token_ids[:-1] if token_ids and token_ids[-1] in self._control else token_ids
+        text = after_thoughts(opened + self._tokenizer.decode(list(said))).strip()
+        calls = (call.function for call in self._parser.extract_tool_calls(text, self._request).tool_calls)
+        return "".join(f'{BEGIN}{{"name": {json.dumps(one.name)}, "arguments": {one.arguments}}}{END}' for one in calls)
