@@ -12,11 +12,12 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import cache
 from typing import TypeVar
 
 from rewards.carriers import Execution
 from rewards.sql.processes.dispatch import Counts, Outcome, Pending, QueryBatch, Slot
-from rewards.sql.processes.engine import Engine, Request
+from rewards.sql.processes.engine import Engine
 from rewards.sql.processes.worker import Worker
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
@@ -54,18 +55,17 @@ class ProcessExecutor:
         """See Executor. Raises ExecutorsBusy, and RuntimeError after `close`."""
         outcome = Outcome(take, len(queries))
         waiting: deque[Pending] = deque()
+        readable = cache(self._engine.readable)  # it reads the state of files, and once is enough for a batch
         for index, query in enumerate(queries):
             try:
-                waiting.append(Pending(index=index, query=query, request=self._request(query)))
+                request = self._engine.request(query, readable(query.database))
+                waiting.append(Pending(index=index, query=query, request=request))
             except DatabaseUnreadable as error:
                 outcome.put(index, Execution(status="unscorable", error=str(error)))
         if waiting:
             with self._borrowed(len(waiting)) as slots:
                 QueryBatch(self._engine, self._counts, waiting, slots, outcome).run()
         return outcome.results()
-
-    def _request(self, query: Query) -> Request:
-        return self._engine.request(query, self._engine.readable(query.database))
 
     def pids(self) -> tuple[int, ...]:
         """Process ids of the idle executors."""
