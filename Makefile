@@ -8,7 +8,7 @@ export TOKENIZERS_PARALLELISM := false
 # Hundreds of processes would compile this project's modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: setup gpu quickstart test test-all unit embedders chaos lint lock clean
+.PHONY: setup gpu quickstart test test-all unit embedders semantic-readers chaos lint lock clean
 
 define FIND_PYTHON
 python=; for p in python3.11 python3.12 python3 python; do \
@@ -69,6 +69,11 @@ embedders: setup
 	UV_FIND_LINKS="$$PIP_FIND_LINKS" $(BIN)/uv pip install -q --python $(BIN)/python --target $(VENV)/embedders --no-deps \
 	  -r requirements/embedders.txt
 	PYTHONPATH=$(VENV)/embedders $(BIN)/python -m pytest tests/integration/test_embedders.py $(ARGS)
+
+# Other tools read our semantic models. Their packages stay beside the environment, because nothing else needs them.
+semantic-readers: setup
+	$(BIN)/uv pip install -q --python $(BIN)/python --target $(VENV)/readers dbt-semantic-interfaces==0.10.5 'sidemantic==0.13.*'
+	$(BIN)/python -m pytest tests/unit/test_semantic_model.py $(ARGS)
 
 # What a training run survives: half an hour on two cores.
 chaos: setup

@@ -178,9 +178,10 @@ def read_run(folder: str) -> Run:
     return Run(name=name, scores=scores, verdicts=dict(enumerate(verdicts)))
 
 
-def _taught(scores: Mapping[str, Any]) -> tuple[str | None, str]:
-    """The model and its data.arm, which runs of earlier versions do not name."""
-    return scores.get("model"), scores.get("arm", "direct")
+def _taught(scores: Mapping[str, Any]) -> tuple[str | None, str, str]:
+    """The model, its data.arm and its data.observations. Runs of earlier versions do not name the last two."""
+    arm = scores.get("arm", "direct")
+    return scores.get("model"), arm, scores.get("observations", "failure" if arm == "recovery" else "none")
 
 
 def _leaks(scores: Mapping[str, Any]) -> bool:
@@ -231,7 +232,8 @@ def _check(runs: Sequence[Run]) -> None:
         if run.history != first.history and not (one_model and "gold" in (run.history, first.history)):
             raise BenchmarkError(
                 f"{first.name} has history={first.history}, {run.name} history={run.history}: only two runs of one "
-                "model can be compared so, with the same data.arm, and one of them with history=gold"
+                "model can be compared so, with the same data.arm and data.observations, and one of them with "
+                "history=gold"
             )
 
 

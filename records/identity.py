@@ -90,6 +90,7 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
         fixed["data.denotation"] = config.data.denotation
         if isinstance(config.data, Taught):
             fixed["data.arm"] = config.data.arm
+            fixed["data.observations"] = config.data.observed
     fixed |= _section("model", config.model.model_dump(exclude={"path", "revision"}))
     fixed |= _section("prompt", config.prompt.model_dump())
     fixed |= _section("environment", config.environment.model_dump(exclude={"executors", "call_timeout_s"}))

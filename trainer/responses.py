@@ -14,6 +14,8 @@ from records.statistics.floors import Floors
 from records.statistics.intervals import share_interval
 from rollout.carriers import ScoredGroup
 
+FIRST = 32
+"""The agent is compared with the floor until it has played this many questions."""
 WARNED, ENDED = 5, 10
 """Steps in a row after which an event says so, and after which the run ends."""
 
@@ -22,9 +24,9 @@ class ResponsesCollapsed(QuorumError):
     """An agent nearly always gives the same kind of response, although its questions need several."""
 
 
-def check_floor(groups: Sequence[ScoredGroup], floors: Floors, *, margin: float) -> None:
+def _check_floor(groups: Sequence[ScoredGroup], floors: Floors, *, margin: float) -> None:
     """Raises QuorumError if the best floor is more than `margin` above the 95 % interval of the agent's reward.
-    `groups` are those of the first step, which the untrained policy has played.
+    `groups` are those of the first steps.
     """
     values = ([result.components.get("outcome") for result in group.results] for group in groups)
     means = [fmean(known) for own in values if (known := [value for value in own if value is not None])]
@@ -48,12 +50,17 @@ class ResponseWatch:
     as often as they are needed.
     """
 
-    def __init__(self, limit: float) -> None:
-        self._limit = limit
+    def __init__(self, limit: float, floors: Floors | None = None, margin: float = 0.0) -> None:
+        """With `floors`, the first groups are also compared with them (reward.outcome.floor_margin)."""
+        self._limit, self._floors, self._margin = limit, floors, margin
+        self._first: list[ScoredGroup] = []
         self._in_a_row = 0
 
     def after(self, step: int, groups: Sequence[ScoredGroup]) -> None:
-        """Call this after each step with all of its groups. Raises ResponsesCollapsed."""
+        """Call this after each step with all of its groups. Raises QuorumError."""
+        if self._floors is not None and len(self._first) < FIRST:
+            self._first += groups
+            _check_floor(self._first, self._floors, margin=self._margin)
         shares = response_shares(groups)
         kind = next((one for one, share in shares.items() if share > self._limit), None)
         expected = [group.group.prompt.task.expected for group in groups]

@@ -21,7 +21,9 @@ from records.metrics import Sinks, StepMetrics
 from records.run_folder import RunFolder
 from records.sinks.console import RunConsole
 from records.states import shown
+from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
+from rollout.prompt.dialog import observed
 from rollout.replayed_lengths import ReplayedLengths, read_lengths
 from rollout.tasks.records import evenly_spaced
 from trainer.batch.advantage import component_weights
@@ -35,7 +37,7 @@ from trainer.pipeline.fresh import FreshCheck
 from trainer.pipeline.loop import StepOutcome, TrainingLoop
 from trainer.pipeline.producer import Produced, Producer, score
 from trainer.preemption import Preempted, Preemption
-from trainer.responses import ResponseWatch, check_floor
+from trainer.responses import ResponseWatch
 from trainer.services import Services
 from trainer.skipped import SkippedSteps
 from trainer.step_metrics import MemoryWatch, ledger_row, outcome_metrics, reward_server_metrics
@@ -79,7 +81,8 @@ class Training:
 
     async def run(self) -> None:
         """Trains until pipeline.steps. Raises the QuorumError that ends the run early."""
-        with self.preemption.deferred():
+        # Their processes start only if a conversation shows the results of earlier queries.
+        with self.preemption.deferred(), ExecutorPool(self.config.reward.server.executors) as self._executors:
             async with shown(self.folder.path, self._states):
                 try:
                     await self._run()
@@ -94,7 +97,8 @@ class Training:
         if evaluation.before and self.done == 0:
             await self._evaluate(0)
         outcome_reward = self.config.reward.outcome
-        responses = ResponseWatch(outcome_reward.max_share) if outcome_reward.enabled else None
+        floors = None if self.done else self.data.floors
+        responses = ResponseWatch(outcome_reward.max_share, floors, outcome_reward.floor_margin)
         profiler = StepProfiler(self.config.profile, self.folder.path, self.clock, self.services.learner)
         await profiler.before(self.done + 1)
         step_began = time.monotonic()
@@ -103,10 +107,8 @@ class Training:
             self._record(outcome, time.monotonic() - step_began)
             if outcome.skipped.updates:
                 await self.skipped_steps.add(outcome)
-            if responses is not None:
+            if outcome_reward.enabled:
                 responses.after(outcome.step, outcome.groups)
-                if outcome.step == 1 and self.data.floors is not None:
-                    check_floor(outcome.groups, self.data.floors, margin=outcome_reward.floor_margin)
             last = outcome.step == steps
             if last and evaluation.after or evaluation.every and outcome.step % evaluation.every == 0:
                 await self._evaluate(outcome.step)
@@ -149,6 +151,8 @@ class Training:
         config, renderer = self.config, self.data.renderer
         if not config.reads_own_answers or renderer is None:
             return None
+        kind = config.data.observed if isinstance(config.data, Taught) else "none"
+        observe = partial(observed, kind=kind, pool=self._executors, budget=config.reward.execution.budget)
         return Conversations(
             (prompt.task for prompt in self.data.prompts.values()),
             renderer=renderer,
@@ -156,7 +160,7 @@ class Training:
             score=partial(score, self.services.rewards),
             sampling=config.rollout.sampling,
             thinking=config.prompt.thinking,
-            outcomes=isinstance(config.data, Taught) and config.data.arm == "recovery",
+            observe=None if kind == "none" else observe,
             whole=config.algo.credit == "episode",
         )
 

@@ -5,6 +5,7 @@ The answers are a file of predictions, or come from a policy or a hosted model:
   data=sparc|cosql     with data.root=DIR, the data set in its published layout
   data=interact        with data.root=DIR, BIRD-Interact's tasks for SQLite; a user answers questions back
   data=jsonl           with data.questions=FILE, your own conversations (docs/data.md, "jsonl")
+  data=demo_dialogs    the demo's held-out conversations
   history=generated    each turn's prompt shows the model's own earlier SQL; history=gold: the gold queries;
                        history=seeded:column and others: the gold queries with a planted mistake in the last
   predictions=FILE     one SQL a line, an empty line after each conversation; or JSON lines {"index", "candidates"}
@@ -23,8 +24,9 @@ Examples:
 import sys
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 
-from benchmarks.carriers import QuestionSet
+from benchmarks.carriers import BenchmarkError, QuestionSet
 from benchmarks.dialog.analysis import analyse
 from benchmarks.dialog.questions import LEVELS, load_dialogs
 from benchmarks.dialog.scorer import OF_NOTES, OFFICIAL, OWN, scorer
@@ -33,16 +35,34 @@ from benchmarks.folder import write_dialogs
 from benchmarks.run import Benchmark, run
 from conf.cli import run_entrypoint
 from conf.schema.benchmark import DialogBenchmark
+from records.run_folder import CONFIG, read_config
 from rollout.linking.hints import hinted
 
 
 def load(config: DialogBenchmark) -> QuestionSet:
     """The turns, with planted mistakes if the configuration asks for them. Raises BenchmarkError, DataError."""
+    _check_held_out(config)
     questions, (_, _, kind) = load_dialogs(config.data, config.limit), config.history.partition(":")
+    act = next((one.task for one in questions.questions if not one.task.needs_query), None)
+    if act is not None and config.generates and config.prompt.template == "finer":
+        raise BenchmarkError(
+            f"turn {act.id} needs a reply without SQL, which the prompt forbids: set prompt.template=dialog"
+        )
     if config.data.arm == "hints":
         told = tuple(replace(one, task=hinted(one.task)) for one in questions.questions)
         questions = replace(questions, name=f"{questions.name}, told what the gold queries read", questions=told)
     return with_mistakes(questions, kind, config.execution) if kind else questions
+
+
+def _check_held_out(config: DialogBenchmark) -> None:
+    """With other sizes, the demo holds out conversations on which a run was trained. Raises BenchmarkError."""
+    if config.data.type != "demo_dialogs" or not config.model.path or not Path(config.model.path, CONFIG).is_file():
+        return
+    trained = read_config(Path(config.model.path)).get("data", {})
+    given = config.data.model_dump(include={"train_size", "heldout_size", "seed"})
+    other = " ".join(f"data.{name}={trained.get(name)}" for name, value in given.items() if trained.get(name) != value)
+    if other and trained.get("type") == "demo_dialogs":
+        raise BenchmarkError(f"{config.model.path} was trained on some of these conversations: set {other}")
 
 
 def measure(config: DialogBenchmark) -> int:
@@ -57,7 +77,7 @@ def measure(config: DialogBenchmark) -> int:
         write_official=write_dialogs if published else None,
         cluster="dialog",
         analyse=partial(
-            analyse, history=config.history, arm=config.data.arm, model=config.model.path or config.model.name
+            analyse, history=config.history, taught=config.data, model=config.model.path or config.model.name
         ),
     )
     return run(config, dialog)

@@ -8,6 +8,7 @@ from itertools import groupby, takewhile
 from typing import Any
 
 from benchmarks.carriers import ScoredQuestion, Table
+from conf.schema.data import Taught
 from records.statistics.intervals import Interval, clustered_share, gap_interval, mean_interval
 
 Verdict = Mapping[str, Any]
@@ -20,7 +21,7 @@ PHASES = ((0.7, 0.5), (0.3, 0.2))
 
 
 def analyse(
-    scored: Sequence[ScoredQuestion], *, history: str, arm: str, model: str | None
+    scored: Sequence[ScoredQuestion], *, history: str, taught: Taught, model: str | None
 ) -> tuple[dict[str, Any], list[Table]]:
     """The figures for scores.json, and the tables for readers. `model` is None for the answers of a file."""
     verdicts = [one.verdict for one in scored]
@@ -41,7 +42,8 @@ def analyse(
     interact = {"all": _interaction(dialogs)} if "asked" in verdicts[0] else {}
     figures = {
         "history": history,
-        "arm": arm,
+        "arm": taught.arm,
+        "observations": taught.observed,
         "leakage": verdicts[0]["leakage"],
         "model": model,
         "dialogs": len(dialogs),

@@ -7,8 +7,9 @@ from typing import Any
 
 from benchmarks.carriers import BenchmarkError, Question, QuestionSet
 from benchmarks.questions import first_place
-from conf.schema.benchmark import CosqlQuestions, DialogLines, InteractQuestions, SparcQuestions
-from rollout.tasks.dialogs import Dialog, read_own_dialogs, read_published_dialogs
+from conf.schema.benchmark import DialogLines, DialogQuestions, InteractQuestions
+from conf.schema.data import MadeDialogs
+from rollout.tasks.dialogs import Dialog, made_dialogs, read_own_dialogs, read_published_dialogs
 from rollout.tasks.interact import read_interactions
 from rollout.tasks.records import read_json_list
 
@@ -23,12 +24,13 @@ LEVELS = ("turn 1", "turn 2", "turn 3", "turn 4+")
 """The levels of reports, by turn."""
 
 
-def load_dialogs(
-    data: SparcQuestions | CosqlQuestions | InteractQuestions | DialogLines, limit: int | None
-) -> QuestionSet:
+def load_dialogs(data: DialogQuestions, limit: int | None) -> QuestionSet:
     """The turns of all conversations, or of the first `limit`. Raises BenchmarkError, DataError."""
     if isinstance(data, DialogLines):
-        return _turns(Path(data.questions).name, read_own_dialogs(Path(data.questions), data.databases), limit)
+        file = Path(data.questions)
+        return _turns(file.name, read_own_dialogs(file, data.databases, marked=data.arm == "hints"), limit)
+    if isinstance(data, MadeDialogs):
+        return _turns("Demo conversations", made_dialogs(data, data.heldout_size), limit)
     if isinstance(data, InteractQuestions):
         tasks = list(read_interactions(Path(data.root) / data.questions, Path(data.root), patience=data.patience))
         dialogs = [Dialog(name=turns[0].dialog, turns=turns, user=user) for turns, user in tasks]

@@ -82,11 +82,11 @@ class DialogScorer(JsonlScorer):
     def _notes(self, question: Question, said: Prediction, chosen: int) -> Mapping[str, float | None]:
         if not question.task.needs_query:
             return dict.fromkeys(OF_NOTES[self._arm])
-        if self._arm == "context":
-            return slot_scores(said.reasonings[chosen], question.task)
         # The right carry is what the user asked to change, whatever the model answered before.
-        earlier = tuple((turn.task.question, turn.gold) for turn in question.earlier)
-        return decomposition_scores(said.reasonings[chosen], said.text(chosen), replace(question.task, earlier=earlier))
+        task = replace(question.task, earlier=tuple((turn.task.question, turn.gold) for turn in question.earlier))
+        if self._arm == "context":
+            return {**slot_scores(said.reasonings[chosen], task), **({} if task.earlier else {"carry_f1": None})}
+        return decomposition_scores(said.reasonings[chosen], said.text(chosen), task)
 
     def _verdict(
         self, question: Question, sql: str, right: bool | None, golds: Sequence[Gold], known: Known

@@ -9,8 +9,6 @@ from benchmarks.generation.progress import Progress
 from benchmarks.scoring.runner import Known, Runner
 from conf.schema.benchmark import BenchmarkConfig
 from rewards.acts import act_of
-from rewards.carriers import Execution
-from rewards.sql.equality import is_trivial
 from rollout.prompt.dialog import Exchange, with_outcome
 
 Asked = tuple[Question, list[Exchange]]
@@ -61,7 +59,7 @@ def _second_tries(config: BenchmarkConfig, questions: Sequence[Question], progre
         run = known[one.task.databases[0], sql]
         if run.lost:  # it would cost the model its second try
             raise BenchmarkError(f"{one.task.id}: {run.error}; the same command continues")
-        if not run.rows and (seen := _with_outcome(sql, run)) != sql:  # a count of 0 is an answer
+        if not run.rows and (seen := with_outcome(one.task, sql, run, "failure")) != sql:  # a count of 0 is an answer
             cleared, said = _clarified(config, one, progress)
             again.append((_saying(one, said), [*history, *cleared, (said, seen)]))
     return again
@@ -82,11 +80,11 @@ def _histories(config: BenchmarkConfig, questions: Sequence[Question], progress:
     planted in the last of them.
     """
     found = [list(_exchanges(config, one, progress)) for one in questions]
-    if not config.shows_outcomes:
+    if config.observed == "none":
         return found
     known = _run(config, questions, [[sql for _, sql in own] for own in found])
     return [
-        [(said, _with_outcome(sql, known[one.task.databases[0], sql])) for said, sql in own]
+        [(said, with_outcome(one.task, sql, known[one.task.databases[0], sql], config.observed)) for said, sql in own]
         for one, own in zip(questions, found, strict=True)
     ]
 
@@ -109,14 +107,3 @@ def _sql(config: BenchmarkConfig, question: Question, turn: Question, progress: 
     if config.reads_own_answers:
         return progress.prediction(turn, thinking=config.prompt.thinking).candidates[0]
     return (turn is question.earlier[-1] and turn.mistake) or turn.gold
-
-
-def _with_outcome(sql: str, run: Execution) -> str:
-    """The query, and what its user saw where it ran.
-
-    >>> _with_outcome("SELECT 1", Execution(status="unscorable", error="the process was lost"))
-    'SELECT 1'
-    """
-    if run.status == "unscorable":  # its error is not what a user saw
-        return sql
-    return with_outcome(sql, error=run.error, trivial=run.status == "ok" and is_trivial(run))

@@ -35,8 +35,9 @@ def settings(config: BenchmarkConfig, questions: Sequence[Question], model: str)
         if shown:  # gold queries can be in later prompts
             texts.update(f"{question.dialog}\0{question.gold}{question.user or ''}\n".encode())
     if shown:
-        shown["outcomes"] = config.shows_outcomes
-        shown["retry"] = config.tries_again or None  # as in the files of earlier versions
+        # The defaults are written as in the files of earlier versions.
+        shown["outcomes"] = {"none": False, "failure": True}.get(config.observed, config.observed)
+        shown["retry"] = config.tries_again or None
     return {
         "model": model,
         "sampling": config.sampling.model_dump(),

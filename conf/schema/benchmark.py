@@ -2,10 +2,10 @@
 
 from typing import Annotated, Any, Literal
 
-from pydantic import Field, NonNegativeInt, PositiveInt, field_validator, model_validator
+from pydantic import BeforeValidator, Field, NonNegativeInt, PositiveInt, model_validator
 
 from conf.schema.base import ModelText, Needs, PathBelow, PathText, Section, Word
-from conf.schema.data import DemoData, Denotation, Taught
+from conf.schema.data import DemoData, Denotation, MadeDialogs, Observations, Taught
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.reward import PRESENT, BudgetConfig, DuckdbBudget, PostgresBudget, SqliteBudget
 from conf.schema.rollout import EngineConfig, PromptConfig
@@ -119,6 +119,11 @@ class DialogLines(Taught):
     """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
 
 
+DialogQuestions = Annotated[
+    SparcQuestions | CosqlQuestions | InteractQuestions | DialogLines | MadeDialogs, Field(discriminator="type")
+]
+
+
 class ModelSource(EndpointConfig):
     """The model that answers: a policy in a folder, or a hosted model with an OpenAI-compatible API."""
 
@@ -178,19 +183,21 @@ def _with_rest(given: dict[str, Any], rest: dict[str, Any]) -> dict[str, Any]:
     return rest | given | inner
 
 
+def _rest_is_official(budget: object) -> object:
+    return _with_rest(budget, OFFICIAL_BUDGET.model_dump()) if isinstance(budget, dict) else budget
+
+
+WideBudget = Annotated[BudgetConfig, BeforeValidator(_rest_is_official)]
+
+
 class BenchmarkExecution(Section):
     """How queries are run."""
 
     executors: PositiveInt | None = None
     """Processes that run SQL (null: one for each CPU)."""
-    budget: BudgetConfig = OFFICIAL_BUDGET
+    budget: WideBudget = OFFICIAL_BUDGET
     """Limits of one query. The defaults are wider than in training, so that every query that the official scripts
     accept can finish."""
-
-    @field_validator("budget", mode="before")
-    @classmethod
-    def _rest_is_official(cls, budget: object) -> object:
-        return _with_rest(budget, OFFICIAL_BUDGET.model_dump()) if isinstance(budget, dict) else budget
 
 
 SAMPLED, AUDITED, OWN_ENGINES = Needs(".predictions=null"), Needs(".audit=null"), Needs("model.path!=null")
@@ -242,9 +249,9 @@ class BenchmarkConfig(Section):
         return False
 
     @property
-    def shows_outcomes(self) -> bool:
-        """Whether prompts say which earlier queries failed or found nothing."""
-        return False
+    def observed(self) -> Observations:
+        """What prompts say about the results of earlier queries."""
+        return "none"
 
     @property
     def tries_again(self) -> bool:
@@ -307,7 +314,7 @@ class JsonlBenchmark(BenchmarkConfig):
 class DialogBenchmark(BenchmarkConfig):
     """Everything `quorum bench dialog` needs."""
 
-    data: Annotated[SparcQuestions | CosqlQuestions | InteractQuestions | DialogLines, Field(discriminator="type")]
+    data: DialogQuestions
     """Where the conversations come from."""
     history: Literal["generated", "gold", "seeded:column", "seeded:literal", "seeded:condition", "seeded:join"] = (
         "generated"
@@ -327,8 +334,8 @@ class DialogBenchmark(BenchmarkConfig):
         return self.history == "generated"
 
     @property
-    def shows_outcomes(self) -> bool:
-        return self.data.arm == "recovery"
+    def observed(self) -> Observations:
+        return self.data.observed
 
     @property
     def tries_again(self) -> bool:
@@ -342,7 +349,7 @@ class DialogBenchmark(BenchmarkConfig):
     @property
     def official(self) -> bool:
         """Whether the official scripts know the turns."""
-        return self.data.type != "jsonl" and not self.needs_acts
+        return self.data.type in ("sparc", "cosql") and not self.needs_acts
 
     @property
     def notes(self) -> bool:

@@ -126,6 +126,9 @@ class JsonlData(Section):
     another order. bird: the same set of rows."""
 
 
+Observations = Literal["none", "failure", "error_or_count", "rows"]
+
+
 class Taught(Section):
     """How the turns of conversations are taught and asked."""
 
@@ -136,6 +139,14 @@ class Taught(Section):
     recovery: prompts also say which earlier queries failed or found nothing, and SFT shows half of the
     follow-ups after a wrong query. hints: prompts name the tables and columns of the gold query, which shows what
     knowing them would be worth."""
+    observations: Observations | None = None
+    """What a comment behind each earlier query says. failure: its error, or that it found nothing. error_or_count: its
+    error, or its number of rows. rows: its error, or its first rows. null: failure for arm=recovery, otherwise none."""
+
+    @property
+    def observed(self) -> Observations:
+        """`observations`, or the default of the arm."""
+        return self.observations or ("failure" if self.arm == "recovery" else "none")
 
     @property
     def writes_notes(self) -> bool:
@@ -143,7 +154,9 @@ class Taught(Section):
         return self.arm in ("context", "semantic")
 
 
-class _Conversations(Taught):
+class Conversational(Taught):
+    """Settings of all conversations in training."""
+
     history: Literal["generated", "gold"] = "generated"
     """What prompts in GRPO show as the answers to the earlier turns. generated: the policy's own (algo.credit).
     gold: the gold queries, as in SFT and evaluations."""
@@ -153,7 +166,7 @@ class _Conversations(Taught):
     another order. bird: the same set of rows."""
 
 
-class DialogsData(_Conversations):
+class DialogsData(Conversational):
     """Your own conversations: one turn a line (docs/data.md, conversations)."""
 
     type: Literal["dialogs"] = "dialogs"
@@ -165,7 +178,28 @@ class DialogsData(_Conversations):
     """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
 
 
-class SparcData(_Conversations):
+class MadeDialogs(Taught):
+    """Conversations about the demo's databases, made on this machine."""
+
+    type: Literal["demo_dialogs"] = "demo_dialogs"
+    root: PathText = "runs/.cache/demo"
+    """Folder for the databases. It is created if needed."""
+    train_size: PositiveInt = 3000
+    """Conversations for training."""
+    heldout_size: PositiveInt = 150
+    """Conversations for evaluation. None begins like one for training. A benchmark holds out the same ones if it has
+    the same sizes and seed."""
+    turns: PositiveInt = 4
+    """Most turns of a conversation."""
+    seed: NonNegativeInt = 0
+    """Seed of the databases and conversations. It is independent of the run's seed."""
+
+
+class DemoDialogsData(MadeDialogs, Conversational):
+    """Conversations about the demo's databases, made on this machine."""
+
+
+class SparcData(Conversational):
     """SParC in its published layout: ROOT/train.json, dev.json, database/<db_id>/*.sqlite."""
 
     type: Literal["sparc"] = "sparc"
@@ -179,7 +213,7 @@ class SparcData(_Conversations):
     """Folder of the databases, relative to root."""
 
 
-class CosqlData(_Conversations):
+class CosqlData(Conversational):
     """CoSQL in its published layout: ROOT/sql_state_tracking/cosql_train.json, database/<db_id>/*.sqlite."""
 
     type: Literal["cosql"] = "cosql"
@@ -257,6 +291,6 @@ class MixData(Section):
 
 
 DataConfig = Annotated[
-    DemoData | SpiderData | BirdData | JsonlData | DialogsData | SparcData | CosqlData | MixData,
+    DemoData | SpiderData | BirdData | JsonlData | DialogsData | DemoDialogsData | SparcData | CosqlData | MixData,
     Field(discriminator="type"),
 ]

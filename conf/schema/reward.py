@@ -229,8 +229,8 @@ class OutcomeReward(Section):
     """The run stops when more than this share of the episodes end with the same kind of response in ten steps in a row,
     although the questions need the other kinds more than twice as often as they are given. 1: never."""
     floor_margin: float = Field(default=0.05, ge=0.0, le=1.0)
-    """The run ends at its first step if a policy that never looks into the database certainly earns this much more
-    than the agent. GRPO would teach the agent to guess. 1: never."""
+    """The run ends within its first 32 questions if a policy that never looks into the database certainly earns this
+    much more than the agent. GRPO would teach the agent to guess. 1: never."""
 
 
 class PenaltyConfig(Section):

@@ -7,7 +7,7 @@ from pydantic import Field, model_validator
 
 from conf.schema.algo import AlgoConfig
 from conf.schema.base import Section
-from conf.schema.data import DataConfig, Taught
+from conf.schema.data import Conversational, DataConfig, Taught
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.learner import SMALLEST_VOCABULARY, LearnerConfig, ModelConfig
 from conf.schema.reward import LOST_LIMIT, RewardConfig
@@ -123,7 +123,7 @@ class TrainConfig(Section):
     @property
     def reads_own_answers(self) -> bool:
         """Whether GRPO trains conversations on the policy's own history."""
-        return self.data.type in ("dialogs", "sparc", "cosql") and self.data.history == "generated"
+        return isinstance(self.data, Conversational) and self.data.history == "generated"
 
     @property
     def shares_prefixes(self) -> bool:

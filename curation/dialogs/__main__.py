@@ -22,22 +22,18 @@ from dataclasses import replace
 from pathlib import Path
 
 from conf.cli import run_entrypoint
+from conf.schema.data import MadeDialogs
 from conf.schema.dialogs import DialogsConfig
-from conf.schema.reward import BudgetConfig
 from conf.terminal import visible
-from curation.dialogs.edits import edited
-from curation.dialogs.follow_ups import next_turn
+from curation.dialogs.edits import EDITS, edited, repaired
 from curation.folders import new_folder
 from rewards.carriers import SqlTask
-from rewards.sql.equality import is_trivial
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import on_server
-from rewards.sql.query import ParseFailure, Query
+from rewards.sql.query import ParseFailure
 from rollout.prompt.schema import SchemaReader
 from rollout.tasks import TaskSet, load_tasks
-from rollout.tasks.demo.databases import build_databases
-from rollout.tasks.demo.questions import distinct_questions
-from rollout.tasks.demo.spec import question, sql
+from rollout.tasks.demo.dialogs import demo_dialogs, sensible
 from rollout.tasks.records import evenly_spaced
 
 Dialog = list[SqlTask]
@@ -50,8 +46,7 @@ def build(config: DialogsConfig) -> int:
     output, tasks = Path(config.output), None if config.data is None else load_tasks(config.data)
     new_folder(output)
     with ExecutorPool(config.executors) as pool:
-        for name, dialogs in (_of_demo(config) if tasks is None else _of_tasks(tasks, config)).items():
-            found = [_sensible(dialog, pool) for dialog in dialogs]
+        for name, found in (_of_demo(config, pool) if tasks is None else _of_tasks(tasks, config, pool)).items():
             with (output / f"{name}.jsonl").open("w", encoding="utf-8") as file:
                 for place, dialog in enumerate(found):
                     file.writelines(_lines(dialog, f"{name}-{place}", output))
@@ -62,45 +57,29 @@ def build(config: DialogsConfig) -> int:
     return 0
 
 
-def _of_demo(config: DialogsConfig) -> dict[str, list[Dialog]]:
-    databases, dialogs = build_databases(config.root, config.seed), []
-    for place, first in enumerate(distinct_questions(config.seed, config.train + config.heldout)):
-        rng, turns = random.Random(f"dialog/{config.seed}/{place}"), [(question(first), first)]
-        while len(turns) < config.turns and (following := next_turn(rng, turns[-1][1])):
-            turns.append(following)
-        db_id = first.domain.db_id
-        about = SqlTask(id=str(place), db_id=db_id, question="", gold_sqls=(), databases=databases[db_id])
-        dialogs.append([replace(about, question=said, gold_sqls=(sql(spec),)) for said, spec in turns])
+def _of_demo(config: DialogsConfig, pool: ExecutorPool) -> dict[str, list[Dialog]]:
+    made = MadeDialogs(
+        root=config.root, train_size=config.train, heldout_size=config.heldout, turns=config.turns, seed=config.seed
+    )
+    dialogs = list(demo_dialogs(made, pool))
     return {"heldout": dialogs[: config.heldout], "train": dialogs[config.heldout :]}
 
 
-def _of_tasks(tasks: TaskSet, config: DialogsConfig) -> dict[str, list[Dialog]]:
-    schemas = SchemaReader(VALUES)
+def _of_tasks(tasks: TaskSet, config: DialogsConfig, pool: ExecutorPool) -> dict[str, list[Dialog]]:
+    schemas, edits = SchemaReader(VALUES), (*EDITS, repaired) if config.repairs else EDITS
 
     def continued(first: SqlTask) -> Dialog:
         rng, turns = random.Random(f"dialog/{config.seed}/{first.id}"), [first]
         with suppress(ParseFailure):  # such a question stays alone
-            while len(turns) < config.turns and (following := edited(rng, turns, schemas.read(first))):
+            while len(turns) < config.turns and (following := edited(rng, turns, schemas.read(first), edits)):
                 turns.append(replace(first, question=following[0], gold_sqls=following[1:], ordered=False))
-        return turns
+        return sensible(turns, pool)
 
     splits = {
         "heldout": evenly_spaced(tasks.heldout, config.heldout),
         "train": evenly_spaced(tasks.train, config.train),
     }
     return {name: [continued(task) for task in own if task.needs_query] for name, own in splits.items()}
-
-
-def _sensible(dialog: Dialog, pool: ExecutorPool) -> Dialog:
-    """Cuts a conversation before the first follow-up that returns nothing, or the same as the turn before."""
-    budget = BudgetConfig()
-    runs = pool.run(
-        [Query(database=t.databases[0], sql=t.gold_sqls[0], budget=budget, dialect=t.dialect) for t in dialog]
-    )
-    for place, now in enumerate(runs[1:], start=1):
-        if now.status != "ok" or is_trivial(now) or now.rows == runs[place - 1].rows:
-            return dialog[:place]
-    return dialog
 
 
 def _lines(dialog: Sequence[SqlTask], name: str, folder: Path) -> Iterator[str]:

@@ -5,7 +5,6 @@ from the table of the first selected column. The caller checks by execution that
 """
 
 import random
-import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
@@ -16,6 +15,7 @@ from rewards.sql.dialect import Dialect, dialect_of
 from rewards.sql.schema import fold
 from rollout.prompt.schema import Described
 from rollout.semantic.decomposition import aggregates
+from rollout.semantic.model import spoken
 
 MEASURES = {exp.Avg: "average", exp.Max: "highest", exp.Min: "lowest", exp.Sum: "total"}
 
@@ -27,18 +27,11 @@ class Choice:
     column: exp.Expr
     value: exp.Expr
     rng: random.Random
+    columns: Described
+    """All columns of its table."""
 
     def say(self, *phrases: str) -> str:
         return self.rng.choice(phrases).format(name=spoken(self.column.name), value=self.value.name)
-
-
-def spoken(name: str) -> str:
-    """A name as words.
-
-    >>> spoken("PetType"), spoken("first_name")
-    ('pet type', 'first name')
-    """
-    return re.sub(r"(?<=[a-z])(?=[A-Z])|_", " ", name).lower()
 
 
 def _lists_rows(query: exp.Select) -> bool:
@@ -123,11 +116,31 @@ def _turned(query: exp.Select, choice: Choice) -> str | None:
     )
 
 
+def repaired(query: exp.Select, choice: Choice) -> str | None:
+    """Replaces the text in a condition by another value of its column."""
+    if len(list(query.find_all(exp.Table))) > 1:  # the column might be that of another table
+        return None
+    used = {node.name for node in query.find_all(exp.Literal, exp.Column)}
+    stored = {fold(column.name): column.examples for column in choice.columns}
+    for equal in query.find_all(exp.EQ):
+        column, old = equal.this, equal.expression
+        # Spider writes many texts in double quotes, which makes them look like columns.
+        quoted = isinstance(old, exp.Column) and not old.table and old.this.quoted and fold(old.name) not in stored
+        if isinstance(column, exp.Column) and (old.is_string or quoted):
+            texts = (text[1:-1].replace("''", "'") for text in stored.get(fold(column.name), ()) if text[0] == "'")
+            if others := [text for text in texts if text not in used]:
+                new = old.replace(exp.Literal.string(choice.rng.choice(others)))
+                return f"I meant {new.name}, not {old.name}."
+    return None
+
+
 Edit = Callable[[exp.Select, Choice], str | None]
 EDITS: Sequence[Edit] = (_narrowed, _widened, _other_column, _further_column, _counted, _measured, _grouped, _turned)
 
 
-def edited(rng: random.Random, turns: Sequence[SqlTask], schema: Described) -> tuple[str, str] | None:
+def edited(
+    rng: random.Random, turns: Sequence[SqlTask], schema: Described, edits: Sequence[Edit] = EDITS
+) -> tuple[str, str] | None:
     """The words and the query of a random follow-up that repeats no turn, if any. Raises ParseFailure."""
     dialect = dialect_of(turns[-1])
 
@@ -137,7 +150,7 @@ def edited(rng: random.Random, turns: Sequence[SqlTask], schema: Described) -> t
     *before, last = (dialect.parse(turn.gold_sqls[0]) for turn in turns)
     if not isinstance(last, exp.Select) or (choice := _choice(rng, last, schema, dialect)) is None:
         return None
-    for edit in rng.sample(EDITS, len(EDITS)):
+    for edit in rng.sample(edits, len(edits)):
         query = last.copy()
         if (said := edit(query, choice)) and text(query) not in map(text, before):
             return said, text(query)
@@ -151,10 +164,11 @@ def _choice(rng: random.Random, query: exp.Select, schema: Described, dialect: D
     first = query.expressions[0].find(exp.Column)
     table = next((one for one in tables if first and fold(one.alias_or_name) == fold(first.table)), tables[0])
     used = {fold(column.name) for column in query.find_all(exp.Column)}
-    own = [one for one in schema if fold(one.table) == fold(table.name) and fold(one.name) not in used]
-    if not (free := [one for one in own if one.examples and not one.is_key]):
+    own = tuple(one for one in schema if fold(one.table) == fold(table.name))
+    if not (free := [one for one in own if one.examples and not one.is_key and fold(one.name) not in used]):
         return None
     chosen, owner = rng.choice(free), f"{dialect.quoted(table.alias_or_name)}." * (len(tables) > 1)
     both = dialect.parse(f"SELECT {owner}{dialect.quoted(chosen.name)}, {rng.choice(chosen.examples)}")
     column, value = (one.copy() for one in both.expressions)
-    return Choice(column=column, value=value, rng=rng) if isinstance(value, exp.Literal) and value.name else None
+    choice = Choice(column=column, value=value, rng=rng, columns=own)
+    return choice if isinstance(value, exp.Literal) and value.name else None

@@ -17,6 +17,7 @@ from conf.schema.data import DemoLanguage
 from rewards.outcomes import words
 from rewards.sql.schema import Column, DatabaseSchema, Table, fold
 from rewards.sql.sqlite.schema import read_schema
+from rollout.semantic.model import spoken
 
 Change = Literal["missing", "divided"]
 DIVIDED: dict[DemoLanguage, tuple[tuple[str, str], ...]] = {
@@ -115,7 +116,8 @@ def _plain(schema: DatabaseSchema, table: Table, column: Column) -> bool:
         fold(key.other_column) for other in schema.tables for key in other.foreign_keys
     }
     names = [fold(other.name) for each in schema.tables for other in each.columns]
-    near = any(words(column.name) < words(other.name) for other in table.columns if fold(other.name) not in keys)
+    own = words(spoken(column.name))
+    near = any(own < words(spoken(other.name)) for other in table.columns if fold(other.name) not in keys)
     return not near and fold(column.name) not in keys and names.count(fold(column.name)) == 1
 
 

@@ -144,7 +144,8 @@ def episodes_of(
             return
         texts = Detokenizer(tokenizer).texts
         tokenizer.response_template = {}  # TRL parses turns only if there is one
-        with patch("trl.trainer.grpo_trainer.parse_response", lambda _, ids, **__: message_of(texts([ids])[0])):
+        parser, opened = "trl.trainer.grpo_trainer.parse_response", prompts[0].opened
+        with patch(parser, lambda _, ids, **__: message_of(opened + texts([ids])[0])):
             yield lambda: PeerEpisode(make, prompts, runner)
 
 

@@ -153,6 +153,5 @@ def _count(execution: Execution) -> str:
 
 
 def _comments(table: Table) -> str:
-    return "".join(
-        f"\n-- {one.name}: {' '.join(one.comment.split())}" for one in (table, *table.columns) if one.comment
-    )
+    comments = [(table.name, table.comment), *((column.name, column.comment) for column in table.columns)]
+    return "".join(f"\n-- {name}: {' '.join(text.split())}" for name, text in comments if text)

@@ -25,7 +25,7 @@ class AgentEpisode:
         self._config, self._lookup = config, lookup
         self._turn = self._asked = 0
         self._read: list[str] = []
-        self._replies: dict[str, str] = {}
+        self._made: set[tuple[str, str]] = set()
 
     async def open(self, task: SqlTask) -> None:
         self._task, self._kind = task, task.expected.outcome if task.expected else "sql"
@@ -41,12 +41,11 @@ class AgentEpisode:
             if self._config.interactive and call.arguments.outcome == "clarify" and self._kind != "clarify":
                 return self._user(call.arguments.options)
             return self._answer(action, call.arguments)
-        key = f"{call.name} {call.arguments.model_dump_json()}"
-        known = self._replies.get(key)
-        if known is not None:
-            return self._observation(f"{known}\nYou have made this call before.", wasted=1.0, mistake="repeated_call")
         reply, wasted, mistake = await self._reply(call.arguments)
-        self._replies[key] = reply
+        made = (call.arguments.model_dump_json(exclude={"rows"}), reply)  # other `rows` are new if they show others
+        if made in self._made:
+            return self._observation(f"{reply}\nYou have made this call before.", wasted=1.0, mistake="repeated_call")
+        self._made.add(made)
         more = f"\nOnly the first of {call.more + 1} calls was made." if call.more else ""
         return self._observation(reply + more, wasted=wasted, mistake="several_calls" if more else mistake)
 
@@ -84,7 +83,7 @@ class AgentEpisode:
             sql=final.sql if final.outcome == "sql" else None,
             options=tuple(final.options),
             missing=final.missing,
-            message={"clarify": final.question, "unanswerable": final.reason}.get(final.outcome, ""),
+            message={"clarify": final.question, "unanswerable": final.reason}.get(final.outcome) or "",
             tables_read=tuple(self._read),
             asked=self._asked,
         )

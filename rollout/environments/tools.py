@@ -40,9 +40,9 @@ class FinalAnswer(Arguments):
     """For clarify: the possible meanings, at least two."""
     missing: str | None = None
     """For unanswerable: what the database lacks."""
-    question: str = ""
+    question: str | None = None
     """For clarify: your question to the user."""
-    reason: str = ""
+    reason: str | None = None
     """For unanswerable: why."""
 
     @model_validator(mode="after")

@@ -10,13 +10,20 @@ from collections.abc import Callable, Sequence
 from copy import copy
 from dataclasses import replace
 
+from conf.schema.data import Observations
+from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import PromptConfig
 from rewards.acts import act_of
-from rewards.carriers import SqlTask
+from rewards.carriers import Execution, SqlTask
+from rewards.sql.dialect import dialect_of
+from rewards.sql.equality import is_trivial
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.query import Query
 from rollout.carriers import Prompt
 from rollout.prompt.chat import Chat, ChatTokenizer, Rendered, rendered
 from rollout.prompt.messages import Message, TemplateUnfit, opened_by
 from rollout.prompt.renderer import PromptRenderer, PromptTooLong
+from rollout.prompt.results import result_text
 from rollout.prompt.schema import Schemas
 
 Exchange = tuple[str, str]
@@ -24,6 +31,8 @@ Exchange = tuple[str, str]
 Template = Callable[[PromptConfig, SqlTask, str], list[Message]]
 OUTCOME = "\n-- "
 """Stands between a query and what its user saw."""
+ROWS = 3
+"""Rows that data.observations=rows shows."""
 
 
 def continued(template: Template, history: Sequence[Exchange]) -> Template:
@@ -45,15 +54,37 @@ def continued(template: Template, history: Sequence[Exchange]) -> Template:
     return messages
 
 
-def with_outcome(sql: str, *, error: str | None, trivial: bool) -> str:
-    """A query as later turns see it with data.arm=recovery: a comment says what its user saw, if it failed or found
-    nothing.
+def with_failure(sql: str, *, error: str | None, trivial: bool) -> str:
+    """A query with a comment that says what its user saw, if it failed or found nothing.
 
-    >>> with_outcome("SELECT name FROM dog WHERE age > 99", error=None, trivial=True)
+    >>> with_failure("SELECT name FROM dog WHERE age > 99", error=None, trivial=True)
     'SELECT name FROM dog WHERE age > 99\\n-- nothing found'
     """
     seen = " ".join(error.split()) if error else "nothing found" if trivial else ""
-    return f"{sql}{OUTCOME}{seen}" if seen and act_of(sql) == "sql" else sql
+    return f"{sql}{OUTCOME}{seen}" if seen else sql
+
+
+def with_outcome(task: SqlTask, sql: str, run: Execution, kind: Observations) -> str:
+    """A reply to `task` as later turns see it. `kind` is the setting data.observations.
+
+    >>> with_outcome(task, "SELECT name FROM dog", run, "error_or_count")  # doctest: +SKIP
+    'SELECT name FROM dog\\n-- 3 rows'
+    """
+    if kind == "none" or run.status == "unscorable" or act_of(sql) != "sql":  # no user saw such errors
+        return sql
+    if kind == "failure" or run.status == "error":
+        return with_failure(sql, error=run.error, trivial=run.status == "ok" and is_trivial(run))
+    if kind == "error_or_count":
+        return f"{sql}{OUTCOME}{len(run.rows)} rows"
+    return OUTCOME.join((sql, *result_text(run, shown=ROWS, is_sorted=dialect_of(task).is_sorted(sql)).splitlines()))
+
+
+def observed(
+    replies: Sequence[tuple[SqlTask, str]], *, kind: Observations, pool: ExecutorPool, budget: BudgetConfig
+) -> list[str]:
+    """Runs each reply on the instance that its user sees, and returns it `with_outcome`."""
+    queries = [Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect) for task, sql in replies]
+    return pool.each(queries, lambda place, run: with_outcome(*replies[place], run, kind))
 
 
 class DialogRenderer(PromptRenderer):

@@ -31,6 +31,7 @@ def result_text(execution: Execution, *, shown: int, is_sorted: bool) -> str:
 
 
 def _typed(name: str, cells: Sequence[Value]) -> str:
+    name = f'"{name}"' if name.partition(":")[0] == "error" else name  # only a failure begins with "error: "
     types = sorted({type(cell).__name__.lower() for cell in cells if cell is not None})
     return f"{name}: {' or '.join(_TYPES.get(one, one) for one in types)}" if types else name
 

@@ -34,7 +34,7 @@ class Thoughts:
         if self._end not in sampled:
             return context + sampled
         before = context[: _last(context, self._begin)] if opened and self._begin in context else context
-        return (*before, *dropwhile(self._breaks.__contains__, sampled[_last(sampled, self._end) + 1 :]))
+        return (*before, *dropwhile(self._breaks.__contains__, sampled[sampled.index(self._end) + 1 :]))
 
 
 def _last(ids: tuple[int, ...], token: int) -> int:

@@ -20,7 +20,7 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import fold
 from rewards.sql.ties import AGGREGATES
-from rollout.semantic.model import semantic_model
+from rollout.semantic.model import Measure, semantic_model
 from rollout.tasks.notes import f1
 
 PARTS = ("entity", "measures", "dimensions", "filters", "order", "limit")
@@ -64,14 +64,20 @@ def decomposition_scores(said: str, sql: str, task: SqlTask) -> dict[str, float]
 
 def _in_model(parts: Parts, task: SqlTask) -> float:
     model = semantic_model(dialect_of(task).schema(task.databases[0]))
-    named = [entity for entity in model if entity.name in parts.get("entity", [])[1:]]
+    named = {fold(one.table): one for one in model.entities if fold(one.table) in parts.get("entity", [])[1:]}
+    columns = [fold(f"{table}.{one.column}") for table, entity in named.items() for one in entity.dimensions]
     defined = {
-        "entity": [entity.name for entity in named],
-        "measures": [measure for entity in named for measure in entity.measures],
-        "dimensions": [one for entity in named for one in (*entity.dimensions, f"{entity.name}.*", "*")],
+        "entity": list(named),
+        "measures": [_written(table, measure) for table, entity in named.items() for measure in entity.measures],
+        "dimensions": [*columns, *(star for table in named for star in (f"{table}.*", "*"))],
     }
     known = [item in own for name, own in defined.items() for item in parts.get(name, [])[1:]]
     return sum(known) / len(known) if known else 0.0
+
+
+def _written(table: str, measure: Measure) -> str:
+    column = fold(f"{table}.{measure.column}") if measure.column else "*"
+    return f"count(DISTINCT {column})" if measure.aggregate == "count_distinct" else f"{measure.aggregate}({column})"
 
 
 def parts_of(sql: str, task: SqlTask) -> Parts:

@@ -1,46 +1,143 @@
-"""The semantic model of a database: what can be measured, and by what it can be divided. It is derived from the schema
-alone. Names are written as in decomposition.py.
+"""The semantic model of a database: what can be measured, by what it can be divided, and how its tables are joined.
+
+`semantic_model` derives it from the schema alone. `quorum data semantic` adds what only the data can tell, and writes
+it as YAML that people can edit.
 """
 
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from typing import Literal
 
-from rewards.sql.schema import DatabaseSchema, Table, fold
+from pydantic import Field
 
-_NUMERIC = re.compile(r"INT(?!ERVAL)|REAL|FLOA|DOUB|NUM|DEC")
+from conf.schema.base import Section
+from rewards.sql.schema import Column, DatabaseSchema, Table, fold
+
+Kind = Literal["number", "time", "boolean", "text"]
+Aggregate = Literal["count", "count_distinct", "sum", "avg", "min", "max"]
+Grain = Literal["hour", "day", "week", "month", "quarter", "year"]
+GRAINS: tuple[Grain, ...] = ("hour", "day", "week", "month", "quarter", "year")
+_KINDS: dict[Kind, str] = {
+    "text": r"[\[]|^(STRUCT|MAP|UNION|ENUM|GEO)|POINT$|RANGE$",
+    "time": "DATE|TIMESTAMP",
+    "boolean": "BOOL",
+    "number": "INT(?!ERVAL)|REAL|FLOA|DOUB|NUM|DEC",
+}
+"""Patterns of declared types. The first one that is found decides."""
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Entity:
-    """A table with its dimensions and measures.
+class Dimension(Section):
+    """A column by which rows can be grouped or filtered."""
 
-    >>> dog = Entity(name="dog", dimensions=("dog.age",), measures=("count(*)", "avg(dog.age)"))
+    column: str
+    label: str = ""
+    type: Kind
+    grains: tuple[Grain, ...] = ()
+    cardinality: int | None = None
+    """Number of different values."""
+    values: tuple[str, ...] = ()
+    """All of them, if they are few and short."""
+
+
+class Measure(Section):
+    """An aggregate of a column, or the number of rows."""
+
+    aggregate: Aggregate
+    column: str | None = None
+    label: str = ""
+
+
+class Entity(Section):
+    """A table or a view."""
+
+    table: str
+    label: str = ""
+    key: tuple[str, ...] = ()
+    dimensions: tuple[Dimension, ...] = ()
+    measures: tuple[Measure, ...] = ()
+
+
+class Join(Section):
+    """Rows of `table` refer to rows of `to`. `columns` maps the columns of the first to those of the second."""
+
+    table: str
+    to: str
+    columns: dict[str, str] = Field(min_length=1)
+    cardinality: Literal["one_to_one", "many_to_one", "one_to_many", "many_to_many"] | None = None
+    orphans: float | None = None
+    """Share of the references that find no row."""
+
+    @property
+    def text(self) -> str:
+        return f"{self.table}({', '.join(self.columns)}) -> {self.to}({', '.join(self.columns.values())})"
+
+
+class SemanticModel(Section):
+    """Entities and joins.
+
+    >>> dogs = SemanticModel(entities=(Entity(table="dog", measures=(Measure(aggregate="count"),)),))
     """
 
-    name: str
-    dimensions: tuple[str, ...]
-    """Every column."""
-    measures: tuple[str, ...]
-    """Counts and extremes of every column, and sums and means of the numbers that are no keys."""
+    entities: tuple[Entity, ...]
+    joins: tuple[Join, ...] = ()
 
 
-def semantic_model(schema: DatabaseSchema) -> tuple[Entity, ...]:
-    """One entity for each table and view."""
-    return tuple(
-        Entity(
-            name=fold(table.name),
-            dimensions=tuple(fold(f"{table.name}.{column.name}") for column in table.columns),
-            measures=("count(*)", *_measures(table)),
-        )
-        for table in schema.tables
+def spoken(name: str) -> str:
+    """A name as words.
+
+    >>> spoken("PetType"), spoken("first_name")
+    ('pet type', 'first name')
+    """
+    return re.sub(r"(?<=[a-z])(?=[A-Z])|_", " ", name).lower()
+
+
+def kind_of(column: Column) -> Kind:
+    """What the declared type of a column holds."""
+    return next((kind for kind, pattern in _KINDS.items() if re.search(pattern, column.type)), "text")
+
+
+def semantic_model(schema: DatabaseSchema) -> SemanticModel:
+    """Every column is a dimension and can be counted. Numbers that are no keys also have sums and means. The joins are
+    the declared foreign keys, which may be wrong.
+    """
+    joins = (join for table in schema.tables for join in _joins(table, schema))
+    return SemanticModel(entities=tuple(map(_entity, schema.tables)), joins=tuple(joins))
+
+
+def _entity(table: Table) -> Entity:
+    return Entity(
+        table=table.name,
+        label=spoken(table.name),
+        key=tuple(column.name for column in table.columns if column.primary_key),
+        dimensions=tuple(map(_dimension, table.columns)),
+        measures=(Measure(aggregate="count"), *_measures(table)),
     )
 
 
-def _measures(table: Table) -> Iterator[str]:
+def _dimension(column: Column) -> Dimension:
+    grains = () if kind_of(column) != "time" else GRAINS if "TIME" in column.type else GRAINS[1:]
+    return Dimension(column=column.name, label=spoken(column.name), type=kind_of(column), grains=grains)
+
+
+def _measures(table: Table) -> Iterator[Measure]:
     foreign = {fold(key.column) for key in table.foreign_keys}
     for column in table.columns:
-        name = fold(f"{table.name}.{column.name}")
-        yield from (f"count({name})", f"count(DISTINCT {name})", f"min({name})", f"max({name})")
-        if _NUMERIC.search(column.type) and not column.primary_key and fold(column.name) not in foreign:
-            yield from (f"sum({name})", f"avg({name})")
+        aggregates: list[Aggregate] = ["count", "count_distinct"]
+        if kind_of(column) != "boolean":
+            aggregates += ["min", "max"]
+        if kind_of(column) == "number" and not column.primary_key and fold(column.name) not in foreign:
+            aggregates += ["sum", "avg"]
+        yield from (Measure(aggregate=aggregate, column=column.name) for aggregate in aggregates)
+
+
+def _joins(table: Table, schema: DatabaseSchema) -> Iterator[Join]:
+    """A schema lists foreign keys column by column. Those that together cover a primary key are one join."""
+    primary = {fold(one.name): {fold(c.name) for c in one.columns if c.primary_key} for one in schema.tables}
+    keys = list(table.foreign_keys)
+    while keys:
+        other = keys[0].other_table
+        wanted = primary.get(fold(other), set())
+        covered = {fold(key.other_column) for key in keys[: len(wanted)] if key.other_table == other}
+        width = len(wanted) if wanted and covered == wanted else 1
+        yield Join(table=table.name, to=other, columns={key.column: key.other_column for key in keys[:width]})
+        del keys[:width]

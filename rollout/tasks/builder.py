@@ -13,7 +13,7 @@ from conf.schema.data import DataConfig, MixData
 from rewards.carriers import SqlTask
 from rollout.tasks.carriers import DataError, TaskSet
 from rollout.tasks.demo import load_demo
-from rollout.tasks.dialogs import load_own, load_published
+from rollout.tasks.dialogs import load_made, load_own, load_published
 from rollout.tasks.difficulty import DifficultyStream
 from rollout.tasks.jsonl import load_jsonl
 from rollout.tasks.mix import MixedStream, joined
@@ -31,6 +31,7 @@ LOADERS: dict[str, Callable[[Any], TaskSet]] = {
     "bird": load_bird,
     "jsonl": load_jsonl,
     "dialogs": load_own,
+    "demo_dialogs": load_made,
     "sparc": load_published,
     "cosql": load_published,
     "mix": _load_mix,

@@ -7,20 +7,32 @@ turns refer to earlier ones. Errors name the file, the conversation and the turn
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from itertools import chain
+from functools import partial
+from itertools import chain, islice
 from pathlib import Path
 from typing import Literal
 
-from conf.schema.data import CosqlData, Denotation, DialogsData, JsonlData, SparcData
+from conf.schema.data import (
+    Conversational,
+    CosqlData,
+    DemoDialogsData,
+    Denotation,
+    DialogsData,
+    JsonlData,
+    MadeDialogs,
+    SparcData,
+)
 from rewards.acts import gold_reply
 from rewards.carriers import Expected, SqlTask
+from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import instance_files
 from rollout.tasks.carriers import DataError, TaskSet
+from rollout.tasks.demo.dialogs import demo_dialogs
 from rollout.tasks.interact import User
 from rollout.tasks.jsonl import read_split
 from rollout.tasks.records import Record, read_json_list, read_questions
 
-PLACE = frozenset(("dialog", "turn"))
+PLACE = frozenset(("dialog", "turn", "leakage"))
 """The keys of your own conversations beside those of single questions."""
 _ASKS = re.compile(r"[?\uff1f]|\b(do|did) you\b", re.IGNORECASE)
 
@@ -41,8 +53,20 @@ class Dialog:
 
 def load_own(config: DialogsData) -> TaskSet:
     """The turns of your own conversations as tasks. Raises DataError."""
-    heldout = [] if config.heldout is None else read_own_dialogs(Path(config.heldout), config.databases)
-    return _task_set(config, read_own_dialogs(Path(config.train), config.databases), heldout)
+    read = partial(read_own_dialogs, databases=config.databases, marked=config.arm == "hints")
+    return _task_set(config, read(Path(config.train)), [] if config.heldout is None else read(Path(config.heldout)))
+
+
+def load_made(config: DemoDialogsData) -> TaskSet:
+    """The turns of the demo's conversations as tasks. Raises DataError."""
+    dialogs = made_dialogs(config, config.heldout_size + config.train_size)
+    return _task_set(config, dialogs[config.heldout_size :], dialogs[: config.heldout_size])
+
+
+def made_dialogs(config: MadeDialogs, count: int) -> list[Dialog]:
+    """The first `count` of the demo's conversations. Raises DataError."""
+    with ExecutorPool(1) as pool:
+        return [Dialog(name=own[0].dialog, turns=tuple(own)) for own in islice(demo_dialogs(config, pool), count)]
 
 
 def load_published(config: SparcData | CosqlData) -> TaskSet:
@@ -55,9 +79,7 @@ def load_published(config: SparcData | CosqlData) -> TaskSet:
     return _task_set(config, train, heldout)
 
 
-def _task_set(
-    config: DialogsData | SparcData | CosqlData, train: Sequence[Dialog], heldout: Sequence[Dialog]
-) -> TaskSet:
+def _task_set(config: Conversational, train: Sequence[Dialog], heldout: Sequence[Dialog]) -> TaskSet:
     learned = turns(train, denotation=config.denotation, split="train")
     return TaskSet(sft=learned, train=learned, heldout=turns(heldout, denotation=config.denotation, split="heldout"))
 
@@ -123,14 +145,23 @@ def _published(record: Record, databases: Path, source: str) -> Dialog:
     return Dialog(name=record.index, turns=tuple(tasks))
 
 
-def read_own_dialogs(file: Path, databases: str | None) -> list[Dialog]:
-    """Your own conversations. The turns of one stand together and are numbered from 1. Raises DataError."""
+def read_own_dialogs(file: Path, databases: str | None, *, marked: bool = False) -> list[Dialog]:
+    """Your own conversations. The turns of one stand together and are numbered from 1. `marked`: the results will say
+    that they rest on an oracle, so turns may leak. Raises DataError.
+    """
+    records = read_questions(file)
+    for record in records:
+        if (leakage := record.optional_text("leakage")) not in ("", "none") and not marked:
+            raise DataError(
+                f"{record.where}: this turn gives away a part of its answer (leakage: {leakage}): remove its "
+                "conversation, or set data.arm=hints, which marks all results"
+            )
     source = JsonlData(train=str(file), databases=databases)
     loaded, _ = read_split(source, file, "heldout", None, also=PLACE)
     if loaded.dropped:
         raise DataError(loaded.dropped[0].detail)
     found: dict[str, Dialog] = {}
-    for record, task in zip(read_questions(file), loaded.tasks, strict=True):
+    for record, task in zip(records, loaded.tasks, strict=True):
         name, number = record.text("dialog"), record.fields.get("turn")
         before = found.get(name, Dialog(name=name, turns=()))
         if before.turns and name != next(reversed(found)):

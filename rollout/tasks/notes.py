@@ -23,9 +23,9 @@ from rewards.sql.query import ParseFailure
 from rewards.sql.schema import fold
 
 SLOTS = ("tables", "columns", "values")
-"""The lines that are scored."""
-NOTED = tuple(f"{slot}_f1" for slot in SLOTS)
-"""The names of their scores."""
+"""The lines whose items are SQL."""
+NOTED = (*(f"{slot}_f1" for slot in SLOTS), "carry_f1")
+"""The names of their scores, and of that for the lines `kept` and `changed`."""
 WHOLE = "query"
 """What has changed where one of two queries is a set operation."""
 
@@ -102,23 +102,25 @@ def slot_scores(said: str, task: SqlTask) -> dict[str, float]:
     The names are those of NOTED.
 
     >>> slot_scores("tables: dog, cat", task)  # the gold query reads dog alone  # doctest: +SKIP
-    {"tables_f1": 0.667, "columns_f1": 0.0, "values_f1": 1.0}
+    {"tables_f1": 0.667, "columns_f1": 0.0, "values_f1": 1.0, "carry_f1": 1.0}
     """
     dialect = dialect_of(task)
     found, right = (_items(text.splitlines(), dialect) for text in (said, notes_of(task).text))
-    return {name: f1(found[slot], right[slot]) for name, slot in zip(NOTED, SLOTS, strict=True)}
+    return {name: f1(found[slot], right[slot]) for name, slot in zip(NOTED, (*SLOTS, "carry"), strict=True)}
 
 
 def _items(lines: Sequence[str], dialect: Dialect) -> dict[str, frozenset[str]]:
     """The items of each slot. A line that is missing, or is no list, has none; of two equal names the last counts."""
-    found = dict.fromkeys(SLOTS, frozenset[str]())
+    found, carried = dict.fromkeys(SLOTS, frozenset[str]()), frozenset[str]()
     for name, _, listed in (line.partition(": ") for line in lines):
         if name in found:
             try:
                 found[name] = frozenset(map(_item, dialect.parse(f"SELECT {listed}").expressions))
             except ParseFailure:
                 found[name] = frozenset()
-    return found
+        elif name in ("kept", "changed"):
+            carried |= {f"{name} {clause.strip()}" for clause in listed.split(",")}
+    return found | {"carry": carried}
 
 
 def _item(node: exp.Expr) -> str:

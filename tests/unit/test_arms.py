@@ -24,7 +24,7 @@ from tests.unit.chat_server import Reply, Serve
 from tests.unit.test_benchmark_dialog import NAMES, OLD, layout
 from tests.unit.test_benchmark_dialog import run as benched
 from tests.unit.test_head_to_head import answer as answered
-from trainer.sft.arms import taught
+from trainer.sft.arms import _mistakes, taught
 from trainer.sft.corpus import answer_text, trace_of
 
 WRONG = "SELECT name FROM dog WHERE age > 99"
@@ -62,12 +62,13 @@ def test_notes_say_what_a_query_needs_and_what_has_changed(task: SqlTask) -> Non
 
 
 def test_slots_are_compared_by_meaning(task: SqlTask) -> None:
-    assert slot_scores(notes_of(task).text, task) == {"tables_f1": 1, "columns_f1": 1, "values_f1": 1}
-    said = 'values: 3\ncolumns: DOG."age", dog.weight, dog.tail\ntables: dog, cat, )'
+    assert slot_scores(notes_of(task).text, task) == {"tables_f1": 1, "columns_f1": 1, "values_f1": 1, "carry_f1": 1}
+    said = 'values: 3\ncolumns: DOG."age", dog.weight, dog.tail\ntables: dog, cat, )\nkept: tables, filter'
     assert slot_scores(said, task) == {
         "tables_f1": 0,  # no list
         "columns_f1": pytest.approx(2 / 5),
         "values_f1": pytest.approx(2 / 3),
+        "carry_f1": pytest.approx(2 / 6),
     }
 
 
@@ -94,6 +95,8 @@ def test_a_run_that_knows_a_part_of_the_answers_says_so(tmp_path: Path) -> None:
     assert "teacher gap" in compare([fair, gold], None).conclusion
     with pytest.raises(BenchmarkError, match=r"with the same data\.arm"):
         compare([told, gold], None)
+    with pytest.raises(BenchmarkError, match=r"and data\.observations"):
+        compare([fair, replace(gold, scores={**gold.scores, "observations": "rows"})], None)
 
 
 def test_the_policy_learns_to_write_notes_before_its_sql(task: SqlTask) -> None:
@@ -119,7 +122,10 @@ def test_notes_are_scored(tmp_path: Path, serve: Serve) -> None:
     settings += [f"data.root={layout(tmp_path, [('dogs', [NAMES, OLD])])}", f"output={tmp_path / 'run'}"]
     assert measure(load(DialogBenchmark, "benchmark_dialog", settings)) == 0
     verdicts = [json.loads(line) for line in (tmp_path / "run" / "verdicts.jsonl").read_text().splitlines()]
-    assert [[verdict[name] for name in NOTED] for verdict in verdicts] == [[1, 1, 1], [pytest.approx(2 / 3), 0, 1]]
+    assert [[verdict[name] for name in NOTED] for verdict in verdicts] == [
+        [1, 1, 1, 1],
+        [pytest.approx(2 / 3), 0, 1, 0],
+    ]
     totals = json.loads((tmp_path / "run" / "scores.json").read_text())["totals"]
     assert totals["columns_f1"]["mean"] == 0.5
 
@@ -191,7 +197,7 @@ def test_decompositions_are_scored(task: SqlTask, tmp_path: Path, serve: Serve) 
     said = f"<think>{decomposition(replace(task, gold_sqls=(NAMES,), earlier=()))}</think>{NAMES}"
     assert measure(hosted(serve(lambda number, body: answered(said)).url, tmp_path, "data.arm=semantic")) == 0
     verdicts = read_run(str(tmp_path / "run")).verdicts.values()
-    assert [[verdict[name] for name in DECOMPOSED] for verdict in verdicts] == [[1, 1, 1, 1], [0.8, 0, 1, 1]]
+    assert [[verdict[name] for name in DECOMPOSED] for verdict in verdicts] == [[1, 1, 1, None], [0.8, 0, 1, 1]]
 
 
 def test_a_query_that_finds_nothing_gets_one_more_try_also_after_a_break(tmp_path: Path, serve: Serve) -> None:
@@ -220,3 +226,30 @@ def test_sft_with_context_shows_second_tries(task: SqlTask) -> None:
         assert again.earlier[-1][1].endswith("-- nothing found")
         assert trace_of(again, found).sql == again.gold_sqls[0]
         assert trace_of(again, found).reasoning.endswith("changed: filter")
+
+
+def test_a_planted_mistake_writes_functions_as_its_gold_query_does(task: SqlTask) -> None:
+    mistakes = _mistakes(replace(task, gold_sqls=("SELECT count(*) FROM dog WHERE age > 3",)))
+    assert {sql.partition(" FROM")[0] for sql in mistakes} == {"SELECT count(*)"}
+
+
+@pytest.mark.parametrize(
+    ("kind", "comment"),
+    [("none", ""), ("failure", ""), ("error_or_count", "\n-- 1 rows"), ("rows", "\n-- n: text\n-- a\n-- b\n-- 1 rows")],
+)
+def test_training_and_benchmark_show_the_same_observation(
+    kind: str, comment: str, task: SqlTask, tmp_path: Path, serve: Serve
+) -> None:
+    sql, shown = "SELECT 'a' || char(10) || 'b' AS n", []
+    turns = (replace(task, earlier=(("?", sql),)),)
+    found = taught(TaskSet(sft=turns, train=turns, heldout=turns), config("direct", f"data.observations={kind}"))
+    assert {one.earlier for one in (*found.sft, *found.train, *found.heldout)} == {(("?", sql + comment),)}
+
+    def reply(number: int, body: dict[str, Any]) -> Reply:
+        shown.extend(one["content"] for one in body["messages"] if one["role"] == "assistant")
+        return 200, {"choices": [{"message": {"content": f"<think>x</think>{sql}"}}], "usage": {}}, {}
+
+    settings = [f"model.api={serve(reply).url}", "model.name=big", f"data.observations={kind}", "execution.executors=1"]
+    settings += [f"data.root={layout(tmp_path / 'set', [('dogs', [NAMES, OLD])])}", f"output={tmp_path / 'run'}"]
+    assert measure(load(DialogBenchmark, "benchmark_dialog", settings)) == 0
+    assert shown == [sql + comment]

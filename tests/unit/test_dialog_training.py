@@ -4,24 +4,28 @@ import asyncio
 import json
 import random
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import pytest
 
+from benchmarks.dialog.__main__ import load as load_turns
 from conf.errors import QuorumError
-from conf.load import load
+from conf.load import load, to_yaml
 from conf.schema.algo import AlgoConfig
-from conf.schema.dialogs import DialogsConfig
+from conf.schema.benchmark import DialogBenchmark
+from conf.schema.dialogs import DialogsConfig, RowsConfig
+from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import SamplingConfig
 from conf.schema.root import TrainConfig
 from curation.dialogs.__main__ import build
-from curation.dialogs.edits import edited
+from curation.dialogs.edits import edited, repaired
 from records.group_metrics import reward_metrics
 from rewards.carriers import RewardResult, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion, ScoredGroup
 from rollout.episodes import Episodes
-from rollout.prompt.dialog import DialogRenderer
+from rollout.prompt.dialog import DialogRenderer, observed
 from rollout.prompt.schema import SchemaReader
 from rollout.shape import shape_of
 from rollout.tasks import TaskSet, load_tasks
@@ -35,6 +39,7 @@ from trainer.plan.build import Plan
 from trainer.plan.machine import assumed
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.corpus import build_corpus
+from trainer.sft.rows import write
 
 
 @pytest.fixture(scope="module")
@@ -92,14 +97,14 @@ def turns(tasks: TaskSet) -> list[SqlTask]:
 
 
 def played(
-    turns: list[SqlTask], renderer: DialogRenderer, policy: Policy, *results: RewardResult, **options: bool
+    turns: list[SqlTask], renderer: DialogRenderer, policy: Policy, *results: RewardResult, **options: object
 ) -> ScoredGroup:
     """The group of two for the last turn. "SELECT k" earns results[k]."""
 
     async def score(task, trajectories):
-        return tuple(results[int(one.answer.text.split()[1])] for one in trajectories)
+        return tuple(results[int(one.answer.text.split()[-1])] for one in trajectories)
 
-    options = {"thinking": False, "outcomes": False, "whole": False} | options
+    options = {"thinking": False, "observe": None, "whole": False} | options
     made = Conversations(
         turns, renderer=renderer, episodes=Episodes(policy), score=score, sampling=SamplingConfig(), **options
     )
@@ -170,12 +175,14 @@ def test_a_lost_turn_makes_its_conversation_unscorable(turns: list[SqlTask], ren
 def test_a_follow_up_can_say_that_an_answer_failed_or_found_nothing(
     turns: list[SqlTask], renderer: DialogRenderer
 ) -> None:
-    empty, failed = replace(WRONG, result_trivial=True), replace(WRONG, error="no such column: x")
-    for results, shown in (
-        ((empty, failed), ["SELECT 0\n-- nothing found", "SELECT 1\n-- no such column: x"]),
-        ((WRONG, LOST), ["SELECT 0", "SELECT 1"]),
-    ):
-        assert history(played(turns, renderer, Policy(renderer), *results, RIGHT, RIGHT, outcomes=True)) == shown
+    with ExecutorPool(1) as pool:
+        observe = partial(observed, kind="failure", pool=pool, budget=BudgetConfig())
+        for before, shown in (
+            ("", ["SELECT 0\n-- nothing found", "SELECT 1"]),
+            ("SELECT x UNION ", [f"SELECT x UNION SELECT {k}\n-- no such column: x" for k in (0, 1)]),
+        ):
+            assert history(played(turns, renderer, Policy(renderer, before), *[RIGHT] * 4, observe=observe)) == shown
+        assert observe([(replace(turns[0], databases=("lost.sqlite",)), "SELECT 0")]) == ["SELECT 0"]
 
 
 @pytest.mark.parametrize(
@@ -276,3 +283,67 @@ def test_published_conversations_are_tasks_too(tmp_path: Path, made: Path, tasks
     found = load_tasks(config.data)
     assert [task.earlier for task in found.train] == [(), (("How many?", "SELECT 1"),)]
     assert len(found.heldout) == 2
+
+
+def test_training_and_benchmark_make_the_conversations_of_the_files(made: Path, tasks: TaskSet) -> None:
+    data = ["data=demo_dialogs", f"data.root={made.parent}/demo", "data.train_size=30", "data.heldout_size=10"]
+    config = load(TrainConfig, "train", ["experiment=dialog", *data])
+    own = load_tasks(config.data)
+    asked = load_turns(load(DialogBenchmark, "benchmark_dialog", [*data, "audit=gold", "output=none"])).questions
+    assert config.reads_own_answers
+    assert [(one.earlier, one.gold_sqls) for one in own.train] == [(one.earlier, one.gold_sqls) for one in tasks.train]
+    assert [(one.gold,) for one in asked] == [one.gold_sqls for one in own.heldout]
+    (made.parent / "config.yaml").write_text(to_yaml(config))
+    with pytest.raises(QuorumError, match="trained on some of these conversations: set data.heldout_size=10$"):
+        load_turns(load(DialogBenchmark, "benchmark_dialog", [*data[:3], f"model.path={made.parent}", "output=none"]))
+
+
+@pytest.mark.parametrize(("arm", "kinds"), [("recovery", {"gold none", "seeded none"}), ("hints", {"gold oracle"})])
+def test_rows_are_what_sft_imitates(
+    arm: str, kinds: set[str], made: Path, renderer: DialogRenderer, tmp_path: Path
+) -> None:
+    settings = ["experiment=dialog", f"data.train={made}/heldout.jsonl", f"data.arm={arm}", "run.name=oracle"]
+    config = load(
+        RowsConfig, "train", [*settings, "prompt.max_tokens=900", "sft.max_tokens=999", f"output={tmp_path}/rows"]
+    )
+    assert write(config) == 0
+    rows, tokenizer = list(map(json.loads, (tmp_path / "rows").read_text().splitlines())), renderer._tokenizer
+    assert {f"{row['history']} {row['leakage']}" for row in rows} == kinds
+    taught = checked(config, load_tasks(config.data))
+    corpus = build_corpus(
+        taught, prompt=config.prompt, tokenizer=tokenizer, end_token=tokenizer.eos_token_id, max_tokens=999
+    )
+    for row, example in zip(rows, corpus.examples, strict=True):
+        prompt = tokenizer.apply_chat_template(row["messages"], tokenize=False, add_generation_prompt=True)
+        assert prompt + row["target"] == tokenizer.decode(example.input_ids[:-1])
+    with pytest.raises(QuorumError, match="holds earlier results"):
+        write(config)
+
+
+def test_a_leaking_turn_is_refused_with_its_line(tmp_path: Path) -> None:
+    line = {"dialog": "a", "question": "?", "sql": "SELECT 1", "database": write_dogs(tmp_path / "dogs.sqlite", [])}
+    lines = [line | {"turn": 1, "leakage": "none"}, line | {"turn": 2, "leakage": "oracle"}]
+    (tmp_path / "turns.jsonl").write_text("\n".join(map(json.dumps, lines)))
+    settings = ["experiment=dialog", f"data.train={tmp_path}/turns.jsonl"]
+    with pytest.raises(QuorumError, match="line 2: this turn gives away"):
+        load_tasks(load(TrainConfig, "train", settings).data)
+    assert len(load_tasks(load(TrainConfig, "train", [*settings, "data.arm=hints", "run.name=oracle"]).data).train) == 2
+
+
+def test_a_benchmark_refuses_an_act_that_its_prompt_forbids(tmp_path: Path) -> None:
+    line = {"dialog": "a", "turn": 1, "question": "?", "database": write_dogs(tmp_path / "dogs.sqlite", [])}
+    (tmp_path / "a.jsonl").write_text(json.dumps(line | {"expected": {"outcome": "unanswerable", "missing": "tail"}}))
+    settings = ["data=jsonl", f"data.questions={tmp_path}/a.jsonl", "model.path=none", "output=none"]
+    with pytest.raises(QuorumError, match="set prompt.template=dialog"):
+        load_turns(load(DialogBenchmark, "benchmark_dialog", settings))
+
+
+@pytest.mark.parametrize("written", ["'Rex'", '"Rex"'])
+def test_a_user_corrects_a_value(written: str, tmp_path: Path) -> None:
+    file, sql = (
+        write_dogs(tmp_path / "dogs.sqlite", [("Rex", 3), ("O'Bo", 5)]),
+        "SELECT count(*) FROM dog WHERE name = ",
+    )
+    task = SqlTask(id="t", db_id="dogs", question="?", gold_sqls=(sql + written,), databases=(file,))
+    found = edited(random.Random(0), [task], SchemaReader(5).read(task), [repaired])
+    assert found == ("I meant O'Bo, not Rex.", f"{sql}'O''Bo'")

@@ -46,7 +46,11 @@ def test_a_verb_alone_starts_nothing(
         ([], None, set(VERBS)),
         (["--help"], None, set(VERBS)),
         (["bench", "--help"], None, {verb for verb in VERBS if verb[0] == "bench"}),
-        (["data", "-h"], None, {("data", name) for name in ("build", "twins", "dialogs", "instances")}),
+        (
+            ["data", "-h"],
+            None,
+            {("data", name) for name in ("build", "twins", "dialogs", "rows", "semantic", "instances")},
+        ),
         (["bench"], 2, {verb for verb in VERBS if verb[0] == "bench"}),
         (["bench", "nosuch"], 2, {verb for verb in VERBS if verb[0] == "bench"}),
         (["nosuch"], 2, set(VERBS)),

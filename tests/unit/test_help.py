@@ -210,7 +210,7 @@ def test_help_imports_no_command_and_takes_about_a_second() -> None:
     ("line", "expected"),
     [
         ("quorum be", ["bench "]),
-        ("quorum data ", ["build ", "twins ", "dialogs ", "instances "]),
+        ("quorum data ", ["build ", "twins ", "dialogs ", "rows ", "semantic ", "instances "]),
         ("quorum train pipeline.max", ["pipeline.max_staleness="]),
         ("quorum train seed=1 algo.loss.type=d", ["algo.loss.type=dr_grpo ", "algo.loss.type=dapo "]),
         ("quorum train experiment=sp", ["experiment=spider_smoke "]),

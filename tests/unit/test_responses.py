@@ -11,7 +11,7 @@ from records.group_metrics import reward_metrics
 from records.statistics.floors import Floor, Floors
 from rewards.carriers import Answer, Expected, Outcome, RewardResult, SqlTask
 from rollout.carriers import Completion, Group, Prompt, ScoredGroup, Trajectory, Turn
-from trainer.responses import ENDED, WARNED, ResponsesCollapsed, ResponseWatch, check_floor
+from trainer.responses import ENDED, WARNED, ResponsesCollapsed, ResponseWatch
 
 
 def group(expected: Outcome, *given: Outcome | None) -> ScoredGroup:
@@ -79,8 +79,11 @@ def test_a_run_is_refused_if_guessing_certainly_earns_more() -> None:
 
     policies = [Floor(policy=name, accuracy=0, rewards={}, reward=reward) for name, reward in (("a", 0), ("b", 0.33))]
     floors = Floors(policies=tuple(policies), questions=None)
+    watch = ResponseWatch(0.9, floors, 0.05)
+    watch.after(1, earning(0.0, 8))  # too few to be certain
     with pytest.raises(QuorumError, match=r"earns 0.00 at first \(at most 0.19\).* earns 0.33 \(b\)"):
-        check_floor(earning(0.0, 16), floors, margin=0.05)
-    check_floor(earning(0.0, 16), floors, margin=0.15)
-    for passing in (earning(0.3, 16), earning(0.0, 4), earning(None, 16)):
-        check_floor(passing, floors, margin=0.05)
+        watch.after(2, earning(0.0, 8))
+    ResponseWatch(0.9, floors, 0.15).after(1, earning(0.0, 16))
+    watch = ResponseWatch(0.9, floors, 0.05)
+    for step, groups in enumerate((earning(None, 16), earning(0.3, 16), earning(0.0, 500))):
+        watch.after(step, groups)

@@ -260,7 +260,7 @@ def test_a_cell_with_nul_or_without_utf8_is_shown(task: SqlTask, pool: ExecutorP
 
 
 def test_the_words_of_a_question_back_reach_the_user(task: SqlTask, pool: ExecutorPool) -> None:
-    said = {"outcome": "clarify", "options": ["name", "age"], "question": "Sorted how?"}
+    said = {"outcome": "clarify", "options": ["name", "age"], "question": "Sorted how?", "reason": None}
     [answer] = replies(task, pool, [written("final_answer", said)])
     assert response(answer) == "Sorted how?\nWhat do you mean: name or age?"
 
@@ -292,3 +292,8 @@ def test_of_many_tables_the_prompt_names_the_likely_ones(count: int, tmp_path: P
     assert f", pet and {count - text.count(',')} more\n" in text
     [seen] = replies(task, pool, [written("get_table_schema", {"tables": ["t99"]})])
     assert seen.content.startswith("t99(x)")
+
+
+def test_a_column_named_error_is_no_failure_and_more_rows_are_no_new_call(task: SqlTask, pool: ExecutorPool) -> None:
+    said = [written("execute_sql", {"sql": "SELECT name AS error FROM dog", "rows": rows}) for rows in (1, 4, 5)]
+    assert [one.mistake for one in replies(task, pool, said)] == [None, None, "repeated_call"]

@@ -229,9 +229,9 @@ def test_a_user_names_the_hidden_meaning_at_a_price(made: Path, config: TrainCon
 
 def test_a_column_stays_if_one_with_a_longer_name_could_replace_it(tmp_path: Path) -> None:
     with closing(sqlite3.connect(tmp_path / "shop.sqlite")) as connection:
-        connection.execute("CREATE TABLE item (price REAL, unit_price REAL, weight REAL)")
+        connection.execute("CREATE TABLE item (price REAL, UnitPrice REAL, weight REAL)")
     assert {one.column for one in alterations(str(tmp_path / "shop.sqlite"), count=9, seed=0)} == {
-        "unit_price",
+        "UnitPrice",
         "weight",
     }
 

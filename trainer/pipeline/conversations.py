@@ -26,8 +26,8 @@ from rewards.sql.completion import NO_ANSWER, extract_sql
 from rollout.carriers import Group, Prompt, ScoredGroup, Trajectory, Turn
 from rollout.episodes import Episodes
 from rollout.prompt import PromptRenderer
-from rollout.prompt.dialog import with_outcome
 
+Observe = Callable[[Sequence[tuple[SqlTask, str]]], list[str]]
 Score = Callable[[SqlTask, Sequence[Trajectory]], Awaitable[tuple[RewardResult, ...]]]
 
 
@@ -43,14 +43,14 @@ class Conversations:
         score: Score,
         sampling: SamplingConfig,
         thinking: bool,
-        outcomes: bool,
+        observe: Observe | None,
         whole: bool,
     ) -> None:
-        """`tasks` are in the order of their turns. `thinking` is the setting prompt.thinking. `outcomes`: prompts say
-        which answers failed or found nothing. `whole`: algo.credit=episode.
+        """`tasks` are in the order of their turns. `thinking` is the setting prompt.thinking. `observe` adds to
+        replies what their user saw. `whole`: algo.credit=episode.
         """
         self._renderer, self._episodes, self._score, self._sampling = renderer, episodes, score, sampling
-        self._thinking, self._outcomes, self._whole = thinking, outcomes, whole
+        self._thinking, self._observe, self._whole = thinking, observe, whole
         self._turns: dict[str, list[SqlTask]] = {}
         for task in tasks:
             self._turns.setdefault(task.dialog, []).append(task)
@@ -62,7 +62,7 @@ class Conversations:
     async def _comb(self, task: SqlTask, id: str, n: int) -> ScoredGroup:
         before = await self._play([one for one in self._turns[task.dialog] if len(one.earlier) < len(task.earlier)], id)
         # With the slash, the request goes to the worker that has the history in its cache.
-        scored = await self._answered(self._after(before, task), f"{id}/turn{len(before)}", n)
+        scored = await self._answered(await self._after(before, task), f"{id}/turn{len(before)}", n)
         turns = _rights([*(one.results[0] for one in before), result] for result in scored.results)
         return replace(scored, group=replace(scored.group, id=id), turns=turns)
 
@@ -82,23 +82,23 @@ class Conversations:
         """One answer to each turn."""
         played: list[ScoredGroup] = []
         for turn in turns:
-            played.append(await self._answered(self._after(played, turn), f"{id}/turn{len(played)}", 1))
+            played.append(await self._answered(await self._after(played, turn), f"{id}/turn{len(played)}", 1))
         return played
 
     async def _answered(self, prompt: Prompt, id: str, n: int) -> ScoredGroup:
         group = await self._episodes.group(prompt, id=id, n=n, sampling=self._sampling)
         return ScoredGroup(group=group, results=await self._score(prompt.task, group.trajectories))
 
-    def _after(self, played: Sequence[ScoredGroup], task: SqlTask) -> Prompt:
-        own = {len(turn.group.prompt.task.earlier): self._shown(turn) for turn in played}
-        earlier = tuple((question, own.get(place, gold)) for place, (question, gold) in enumerate(task.earlier))
-        return self._renderer.render(replace(task, earlier=earlier))
-
-    def _shown(self, turn: ScoredGroup) -> str:
-        sql = extract_sql(turn.group.answers[0].text, thinking=self._thinking).sql or NO_ANSWER
-        if not self._outcomes or turn.results[0].status == "unscorable":  # its error is not what a user saw
-            return sql
-        return with_outcome(sql, error=turn.results[0].error, trivial=turn.results[0].result_trivial)
+    async def _after(self, played: Sequence[ScoredGroup], task: SqlTask) -> Prompt:
+        """The prompt of `task`. The last played turn has the history before it, and adds its own answer."""
+        if not played:
+            return self._renderer.render(task)
+        last, answer = played[-1].group.prompt.task, played[-1].group.answers[0]
+        shown = extract_sql(answer.text, thinking=self._thinking).sql or NO_ANSWER
+        if self._observe is not None:
+            [shown] = await asyncio.to_thread(self._observe, [(last, shown)])
+        own = (*last.earlier, (last.question, shown))
+        return self._renderer.render(replace(task, earlier=(*own, *task.earlier[len(own) :])))
 
 
 def _rights(histories: Iterable[Sequence[RewardResult]]) -> tuple[tuple[bool, ...], ...]:

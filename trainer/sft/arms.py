@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from conf.schema.data import Taught
+from conf.schema.data import Observations, Taught
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rewards.combine import RIGHT
@@ -15,7 +15,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import ParseFailure
 from rewards.verdicts import CHECKED_TOGETHER, Comparison, Verdicts
 from rollout.linking.hints import hinted
-from rollout.prompt.dialog import OUTCOME, with_outcome
+from rollout.prompt.dialog import observed, with_failure
 from rollout.semantic.decomposition import decomposition
 from rollout.tasks.carriers import TaskSet
 from rollout.tasks.notes import notes_of
@@ -26,6 +26,8 @@ MISTAKES = ("column", "literal", "condition", "join")
 """The kinds of mutants that stand for a policy's mistakes, as in quorum bench dialog history=seeded:KIND."""
 TRIED = 3
 """Mutants of a query that are run until one has another result."""
+AGAIN = "/again"
+"""Ends the id of a second try."""
 RETRIED_EVERY = 2
 """One of this many turns gets a mutant, which becomes a first try if it fails or finds nothing."""
 
@@ -39,11 +41,11 @@ def _noted(tasks: TaskSet, notes: Callable[[SqlTask], str]) -> TaskSet:
 def _context(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     """Notes come before each query. Some turns are also shown as a second try, after a query that found nothing."""
     chosen = [task for task in tasks.sft[::RETRIED_EVERY] if task.needs_query]
-    shown, again, traces = _shown(chosen, config), list[SqlTask](), dict(tasks.traces)
+    shown, again, traces = _wrong(chosen, config), list[SqlTask](), dict(tasks.traces)
     for task in chosen:
-        _, wrong = shown.get((task.databases[0], task.gold_sqls[0]), ("", None))
-        if wrong is not None and OUTCOME in wrong:
-            again.append(replace(task, id=f"{task.id}/again", earlier=(*task.earlier, (task.question, wrong))))
+        sql, wrong = shown.get((task.databases[0], task.gold_sqls[0]), ("", ""))
+        if wrong != sql:
+            again.append(replace(task, id=task.id + AGAIN, earlier=(*task.earlier, (task.question, wrong))))
             traces[again[-1].id] = trace_of(task, tasks)
     return _noted(replace(tasks, sft=(*tasks.sft, *again), traces=traces), lambda task: notes_of(task).text)
 
@@ -56,39 +58,46 @@ def _hints(tasks: TaskSet, config: TrainConfig) -> TaskSet:
 
 
 def _recovery(tasks: TaskSet, config: TrainConfig) -> TaskSet:
-    """Earlier queries are followed by what their user saw. SFT shows each follow-up twice: after the gold queries, and
-    with a mistake in the last of them.
-    """
-    different = {task.id: task for task in (*tasks.sft, *tasks.train, *tasks.heldout)}
-    before = {(task.databases[0], sql) for task in different.values() for _, sql in task.earlier}
-    turns = {(task.databases[0], task.gold_sqls[0]): task for task in different.values() if task.needs_query}
-    shown = _shown([task for place, task in turns.items() if place in before], config)
-    found, traces, twins = dict[str, SqlTask](), dict(tasks.traces), dict[str, SqlTask]()
-    for task in different.values():
-        seen = [shown.get((task.databases[0], sql), (sql, None)) for _, sql in task.earlier]
-        asked = [question for question, _ in task.earlier]
-        earlier = tuple((question, right) for question, (right, _) in zip(asked, seen, strict=True))
-        found[task.id] = replace(task, earlier=earlier)
-        if seen and (wrong := seen[-1][1]) is not None:
-            twins[task.id] = replace(task, id=f"{task.id}/mistake", earlier=(*earlier[:-1], (asked[-1], wrong)))
-            traces[twins[task.id].id] = trace_of(task, tasks)
-    train, heldout = (tuple(found[task.id] for task in own) for own in (tasks.train, tasks.heldout))
-    sft = tuple(one for task in tasks.sft for one in (found[task.id], twins.get(task.id)) if one is not None)
-    return replace(tasks, sft=sft, train=train, heldout=heldout, traces=traces)
+    """SFT shows each follow-up twice: after the gold queries, and with a mistake in the last of them."""
+    before = {(task.databases[0], task.earlier[-1][1]) for task in tasks.sft if task.earlier}
+    turns = {(task.databases[0], task.gold_sqls[0]): task for task in tasks.sft if task.needs_query}
+    wrong = _wrong([task for place, task in turns.items() if place in before], config)
+    sft, traces = list[SqlTask](), dict(tasks.traces)
+    for task in tasks.sft:
+        sft.append(task)
+        if task.earlier and (found := wrong.get((task.databases[0], task.earlier[-1][1]))):
+            earlier = (*task.earlier[:-1], (task.earlier[-1][0], found[0]))
+            sft.append(replace(task, id=f"{task.id}/mistake", earlier=earlier))
+            traces[sft[-1].id] = trace_of(task, tasks)
+    return replace(tasks, sft=tuple(sft), traces=traces)
 
 
-def _shown(tasks: Sequence[SqlTask], config: TrainConfig) -> dict[tuple[str, str], tuple[str, str | None]]:
-    """By database and gold query: the gold query and a mutant with another result, if one was found, each with what its
-    user saw.
-    """
-    shown = {}
+def _wrong(tasks: Sequence[SqlTask], config: TrainConfig) -> dict[tuple[str, str], tuple[str, str]]:
+    """By database and gold query: a mutant with another result, alone and `with_failure`."""
+    wrong = dict[tuple[str, str], tuple[str, str]]()
     for task, (gold, *mistakes), found in _compared(tasks, config):
-        if found.usable:
-            runs = {sql: found.of(sql).executed for sql in (gold, *mistakes)}
-            texts = {sql: with_outcome(sql, error=run.error, trivial=run.trivial) for sql, run in runs.items()}
-            wrong = (texts[sql] for sql in mistakes if not runs[sql].unscorable and runs[sql].level != RIGHT)
-            shown[task.databases[0], gold] = texts[gold], next(wrong, None)
-    return shown
+        for sql in mistakes if found.usable else ():
+            if not (run := found.of(sql).executed).unscorable and run.level != RIGHT:
+                wrong[task.databases[0], gold] = sql, with_failure(sql, error=run.error, trivial=run.trivial)
+                break
+    return wrong
+
+
+def _with_observations(tasks: TaskSet, kind: Observations, config: TrainConfig) -> TaskSet:
+    """Earlier queries are followed by what their user saw. The first try before a second one says so already."""
+    splits = tasks.sft, tasks.train, tasks.heldout
+    replies = {(task.databases[0], sql): (task, sql) for own in splits for task in own for _, sql in task.earlier}
+    with ExecutorPool(config.reward.server.executors) as pool:
+        texts = observed(list(replies.values()), kind=kind, pool=pool, budget=config.reward.execution.budget)
+    seen = dict(zip(replies, texts, strict=True))
+
+    def shown(task: SqlTask) -> SqlTask:
+        turns = len(task.earlier) - task.id.endswith(AGAIN)
+        earlier = ((said, seen[task.databases[0], sql]) for said, sql in task.earlier[:turns])
+        return replace(task, earlier=(*earlier, *task.earlier[turns:]))
+
+    sft, train, heldout = (tuple(map(shown, own)) for own in splits)
+    return replace(tasks, sft=sft, train=train, heldout=heldout)
 
 
 def _compared(tasks: Sequence[SqlTask], config: TrainConfig) -> Iterator[tuple[SqlTask, list[str], Comparison]]:
@@ -118,6 +127,8 @@ def _mistakes(task: SqlTask) -> list[str]:
 def _as_people_write(sql: str, task: SqlTask) -> str:
     """The query without sqlglot's own spellings, by which a policy could tell a mistake without reading it."""
     sql = re.sub(r'"(\w+)"', lambda name: dialect_of(task).quoted(name[1]), sql)
+    called = {name.upper(): name for name in re.findall(r"\w+\(", task.gold_sqls[0])}
+    sql = re.sub(r"\w+\(", lambda name: called.get(name[0], name[0]), sql)
     return re.sub(r"\bNOT ([\w.]+) (IN|LIKE|BETWEEN)\b", r"\1 NOT \2", sql)
 
 
@@ -132,4 +143,7 @@ ARMS: Mapping[str, Callable[[TaskSet, TrainConfig], TaskSet]] = {
 
 def taught(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     """Checked tasks as data.arm teaches them. Raises DatabaseUnreadable."""
-    return ARMS[config.data.arm](tasks, config) if isinstance(config.data, Taught) else tasks
+    if not isinstance(config.data, Taught):
+        return tasks
+    found = ARMS[config.data.arm](tasks, config)
+    return found if config.data.observed == "none" else _with_observations(found, config.data.observed, config)

@@ -1,0 +1,2 @@
+# Conversations about the demo's databases, made on this machine.
+type: demo_dialogs

@@ -1,0 +1,69 @@
+"""quorum data semantic: writes the semantic model of a database: entities, dimensions, measures and joins.
+
+The model is derived from the schema, or read from a file that you have edited. Its keys, joins and values are then
+checked on the data. The database is only read.
+
+Examples:
+  quorum data semantic db=shop.sqlite output=shop.yaml
+  quorum data semantic db=shop.sqlite edited=shop.yaml format=cube output=cubes.yaml
+"""
+
+import sys
+from pathlib import Path
+
+import yaml
+
+from conf.cli import run_entrypoint
+from conf.errors import QuorumError, first_line
+from conf.output import OutputRefused, new_file, replace_text
+from conf.schema.dialogs import SemanticConfig
+from conf.terminal import say, visible
+from curation.semantic.checks import faults, measured, usable_joins
+from curation.semantic.exports import EXPORTS
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.reader import Reader
+from rewards.sql.schema import DatabaseSchema
+from rollout.semantic.model import SemanticModel, semantic_model
+
+
+def write(config: SemanticConfig) -> int:
+    """Raises QuorumError."""
+    with ExecutorPool(1) as pool:
+        reader = Reader(database=config.db, pool=pool, budget=config.budget)
+        schema = reader.dialect.schema(config.db)
+        model = _derived(schema) if config.edited is None else _read(Path(config.edited), schema)
+        file = new_file("output", Path(config.output))
+        model = measured(model, reader)
+    documents = EXPORTS[config.format](model, reader.dialect)
+    try:
+        replace_text(file, yaml.safe_dump_all(documents, sort_keys=False, allow_unicode=True, default_flow_style=None))
+    except OSError as error:
+        raise OutputRefused(f"output={file} cannot be written: {error.strerror}") from error
+    for join in model.joins:
+        sys.stdout.write(visible(f"{join.text}: {join.cardinality}, {join.orphans:.1%} orphans") + "\n")
+    sys.stdout.write(f"{len(model.entities)} entities in {visible(str(file))}\n")
+    return 0
+
+
+def _derived(schema: DatabaseSchema) -> SemanticModel:
+    model = semantic_model(schema)
+    joins, refused = usable_joins(model, schema)
+    for reason in refused:
+        say(f"left out: {reason}")
+    return model.model_copy(update={"joins": joins})
+
+
+def _read(file: Path, schema: DatabaseSchema) -> SemanticModel:
+    try:
+        model = SemanticModel.model_validate(yaml.safe_load(file.read_bytes()))
+    except yaml.YAMLError as error:
+        raise QuorumError(f"edited={file} is no YAML: {' '.join(str(error).split())}") from error
+    except (OSError, ValueError) as error:
+        raise QuorumError(f"edited={file}: {first_line(error, otherwise='it cannot be read')}") from error
+    if fault := next(faults(model, schema), None):
+        raise QuorumError(f"edited={file}: {fault}")
+    return model
+
+
+if __name__ == "__main__":
+    sys.exit(run_entrypoint(SemanticConfig, "data_semantic", write, __doc__ or "", sys.argv[1:]))

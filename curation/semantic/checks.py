@@ -1,0 +1,117 @@
+"""Compares a semantic model with its database: first with the schema, then with the data.
+
+Cardinalities are facts about the present rows. A join that is one to one today may be many to one tomorrow.
+"""
+
+from collections.abc import Collection, Iterable, Iterator
+from difflib import get_close_matches
+from graphlib import CycleError, TopologicalSorter
+
+from conf.errors import QuorumError
+from rewards.sql.examples import MAX_VALUE_CHARS
+from rewards.sql.reader import Reader
+from rewards.sql.schema import DatabaseSchema, fold
+from rollout.semantic.model import Dimension, Entity, Join, SemanticModel
+
+LISTED = 12
+"""A dimension with more different values lists none."""
+
+
+def faults(model: SemanticModel, schema: DatabaseSchema) -> Iterator[str]:
+    """One sentence for each unknown or repeated name, and for each join that closes a cycle."""
+    tables = [fold(entity.table) for entity in model.entities]
+    for entity in model.entities:
+        named = [one.column for one in entity.dimensions] + [one.column for one in entity.measures if one.column]
+        yield from _unknown(entity.table, (*entity.key, *named), schema)
+        if tables.count(fold(entity.table)) > 1:
+            yield f"the table {entity.table} has two entities"
+        if not {*map(fold, entity.key)} <= {fold(one.column) for one in entity.dimensions}:
+            yield f"the key of {entity.table} must be among its dimensions"
+        for one in entity.measures:
+            if not one.column and one.aggregate != "count":
+                yield f"the measure {one.aggregate} of {entity.table} needs a column"
+    yield from usable_joins(model, schema)[1]
+
+
+def usable_joins(model: SemanticModel, schema: DatabaseSchema) -> tuple[tuple[Join, ...], list[str]]:
+    """The joins without a fault, and a sentence for each of the others."""
+    kept, refused, entities = list[Join](), [], {fold(entity.table) for entity in model.entities}
+    for join in model.joins:
+        found = [f"there is no entity {table}" for table in (join.table, join.to) if fold(table) not in entities]
+        found += [*_unknown(join.table, join.columns, schema), *_unknown(join.to, join.columns.values(), schema)]
+        if found := found or _cycles([*kept, join]):
+            refused.append(f"the join {join.text}: {found[0]}")
+        else:
+            kept.append(join)
+    return tuple(kept), refused
+
+
+def _unknown(table: str, columns: Iterable[str], schema: DatabaseSchema) -> Iterator[str]:
+    known = {fold(one.name): [fold(column.name) for column in one.columns] for one in schema.tables}
+    if (own := known.get(fold(table))) is None:
+        yield f"there is no table {table}{_nearest(table, known)}"
+    else:
+        yield from (f"{table} has no column {name}{_nearest(name, own)}" for name in columns if fold(name) not in own)
+
+
+def _nearest(name: str, known: Iterable[str]) -> str:
+    return "".join(f", but {other}" for other in get_close_matches(fold(name), known, n=1))
+
+
+def _cycles(joins: Iterable[Join]) -> list[str]:
+    graph = TopologicalSorter[str]()
+    for join in joins:
+        if fold(join.to) != fold(join.table):  # such as an employee's manager
+            graph.add(fold(join.to), fold(join.table))
+    try:
+        graph.prepare()
+    except CycleError as error:
+        return [f"it closes the cycle {' -> '.join(error.args[1])}"]
+    return []
+
+
+def measured(model: SemanticModel, reader: Reader) -> SemanticModel:
+    """The model with cardinalities, values and orphans. Raises QuorumError, also for a key that is not unique."""
+    entities = tuple(_entity(entity, reader) for entity in model.entities)
+    return SemanticModel(entities=entities, joins=tuple(_join(join, reader) for join in model.joins))
+
+
+def _entity(entity: Entity, reader: Reader) -> Entity:
+    if entity.key and _repeats(entity.table, entity.key, reader):
+        raise QuorumError(f"the key of {entity.table} ({', '.join(entity.key)}) has the same value in several rows")
+    dimensions = tuple(_dimension(entity.table, one, reader) for one in entity.dimensions)
+    return entity.model_copy(update={"dimensions": dimensions})
+
+
+def _dimension(table: str, dimension: Dimension, reader: Reader) -> Dimension:
+    # PostgreSQL cannot compare the values of some types, such as json.
+    text = f"CAST({reader.dialect.quoted(dimension.column)} AS TEXT)"
+    distinct = f"SELECT DISTINCT {text} {_filled(table, [dimension.column], reader)}"
+    count = reader.count(distinct)
+    rows = reader.rows(distinct) if count <= LISTED and dimension.type == "text" else ()
+    values = tuple(sorted(str(one) for (one,) in rows))
+    readable = all(text.isprintable() and len(text) <= MAX_VALUE_CHARS for text in values)
+    return dimension.model_copy(update={"cardinality": count, "values": values if readable else ()})
+
+
+def _join(join: Join, reader: Reader) -> Join:
+    quoted, references = reader.dialect.quoted, f"SELECT 1 {_filled(join.table, join.columns, reader)}"
+    sides = ((join.table, join.columns.keys()), (join.to, join.columns.values()))
+    here, there = (", ".join(map(quoted, columns)) for _, columns in sides)
+    found = reader.count(f"{references} AND ({here}) IN (SELECT {there} FROM {quoted(join.to)})")
+    count = reader.count(references)
+    cardinality = "_to_".join("many" if _repeats(table, columns, reader) else "one" for table, columns in sides)
+    return join.model_copy(update={"cardinality": cardinality, "orphans": (count - found) / max(count, 1)})
+
+
+def _repeats(table: str, columns: Collection[str], reader: Reader) -> bool:
+    listed = ", ".join(map(reader.dialect.quoted, columns))
+    return bool(
+        reader.rows(f"SELECT 1 {_filled(table, columns, reader)} GROUP BY {listed} HAVING count(*) > 1 LIMIT 1")
+    )
+
+
+def _filled(table: str, columns: Iterable[str], reader: Reader) -> str:
+    """FROM and WHERE for the rows in which no column is NULL."""
+    quoted = reader.dialect.quoted
+    return f"FROM {quoted(table)} WHERE {' AND '.join(f'{quoted(column)} IS NOT NULL' for column in columns)}"

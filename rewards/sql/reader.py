@@ -1,0 +1,42 @@
+"""Reads one database with queries that this project writes. Such a query must succeed, so a failure is an error."""
+
+from dataclasses import dataclass
+
+from conf.schema.reward import BudgetConfig
+from rewards.carriers import Value
+from rewards.sql.dialect import Dialect, dialect_named
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.files import engine_of
+from rewards.sql.query import Query
+from rewards.sql.schema import DatabaseUnreadable
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Reader:
+    """A database of any engine.
+
+    >>> Reader(database="dogs.sqlite", pool=pool, budget=budget).rows("SELECT count(*) FROM dog")  # doctest: +SKIP
+    ((3,),)
+    """
+
+    database: str
+    pool: ExecutorPool
+    budget: BudgetConfig
+
+    @property
+    def dialect(self) -> Dialect:
+        return dialect_named(engine_of(self.database))
+
+    def rows(self, sql: str) -> tuple[tuple[Value, ...], ...]:
+        """The result of a query. Raises DatabaseUnreadable."""
+        [run] = self.pool.run([Query(database=self.database, sql=sql, budget=self.budget, dialect=self.dialect.name)])
+        if run.status != "ok":
+            advice = "; raise the limits in the settings `budget`" if run.error_kind in ("timeout", "too_large") else ""
+            raise DatabaseUnreadable(f"{self.database}: {sql}: {run.error}{advice}")
+        return run.rows
+
+    def count(self, query: str) -> int:
+        """The number of rows of a query. Raises DatabaseUnreadable."""
+        [(count,)] = self.rows(f"SELECT count(*) FROM ({query}) AS counted")
+        assert isinstance(count, int)
+        return count

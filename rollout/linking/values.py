@@ -1,0 +1,157 @@
+"""Finds the stored values that a question mentions, also in other letter case, without accents, or misspelt.
+
+The index is an SQLite file with every different text of every column. Candidates come from two searches: runs of the
+question's words as whole values, and rare trigrams by BM25 (FTS5). They are ranked by their longest common substring
+with the question, as in CodeS (arXiv 2402.16347). Abbreviations and synonyms are not found.
+"""
+
+import json
+import re
+import sqlite3
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from dataclasses import dataclass
+from difflib import SequenceMatcher
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from unicodedata import category, normalize
+
+from conf.errors import QuorumError
+from rewards.sql.reader import Reader
+from rollout.prompt.cut import words
+from rollout.semantic.model import kind_of
+
+CANDIDATES = 50
+"""Values that the search by trigrams proposes."""
+POSTINGS = 20_000
+"""The rarest trigrams of a question are searched, until together they are in this many values."""
+RUN = 8
+"""Most words of a value that is searched as a whole."""
+DECAY = 0.8
+"""Weight of a question, relative to the one after it."""
+_TABLES = """
+CREATE TABLE source (digest TEXT);
+CREATE TABLE value (of_table TEXT, of_column TEXT, text TEXT, key TEXT);
+CREATE VIRTUAL TABLE trigrams USING fts5(key, content=value, tokenize=trigram);
+"""
+_FINISH = """
+CREATE INDEX by_key ON value (key);
+INSERT INTO trigrams (trigrams) VALUES ('rebuild');
+CREATE VIRTUAL TABLE temp.terms USING fts5vocab(main, trigrams, row);
+CREATE TABLE frequency (term TEXT PRIMARY KEY, count INT) WITHOUT ROWID;
+INSERT INTO frequency SELECT term, doc FROM terms;
+"""
+_WHOLE = "SELECT * FROM value WHERE key IN (SELECT value FROM json_each(?))"
+_RAREST = """
+SELECT term FROM (
+  SELECT term, sum(count) OVER (ORDER BY count, term) - count AS before
+  FROM frequency WHERE term IN (SELECT value FROM json_each(?))
+) WHERE before < ?
+"""
+_SIMILAR = "SELECT * FROM value WHERE rowid IN (SELECT rowid FROM trigrams(?) ORDER BY rank LIMIT ?)"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Match:
+    """A stored value. A higher score is a likelier mention.
+
+    >>> match = Match(table="city", column="name", text="São Paulo", score=0.8)
+    """
+
+    table: str
+    column: str
+    text: str
+    score: float
+
+
+def key_of(text: str) -> str:
+    """The words of a text without case and without the accents of Latin letters, each between spaces.
+
+    >>> key_of("SÃO-Paulo!"), key_of("Йошкар がっこう")
+    (' sao paulo ', ' йошкар がっこう ')
+    """
+    if text.isascii():  # most values, and much faster
+        return f" {' '.join(re.findall('[a-z0-9]+', text.lower()))} "
+    plain = normalize("NFC", re.sub(r"(?<=[a-z])[\u0300-\u036f]+", "", normalize("NFKD", text).casefold()))
+    letters = "".join(letter if category(letter)[0] in "LMN" else " " for letter in plain)
+    return f" {' '.join(letters.split())} "
+
+
+def build_index(reader: Reader, file: Path) -> None:
+    """Writes the index of a database. The file appears when it is complete. Raises QuorumError."""
+    try:
+        with TemporaryDirectory(prefix=".index-", dir=file.parent) as folder:
+            with closing(sqlite3.connect(made := Path(folder, file.name))) as index:
+                index.executescript(_TABLES)
+                index.execute("INSERT INTO source VALUES (?)", (reader.dialect.content_key(reader.database),))
+                index.executemany("INSERT INTO value VALUES (?, ?, ?, ?)", _stored(reader))
+                index.executescript(_FINISH)
+            made.replace(file)
+    except (OSError, sqlite3.Error) as error:
+        raise QuorumError(f"{file} cannot be written: {error}") from error
+
+
+def _stored(reader: Reader) -> Iterator[tuple[str, str, str, str]]:
+    dialect = reader.dialect
+    for table in dialect.schema(reader.database).tables:
+        for column in table.columns if table.kind != "view" else ():
+            name, source = dialect.quoted(column.name), dialect.quoted(table.name)
+            if dialect.name == "sqlite":  # any of its columns may hold text
+                sql = f"SELECT DISTINCT {name} COLLATE BINARY FROM {source} WHERE typeof({name}) = 'text'"
+            elif kind_of(column) == "text" and column.type not in ("BLOB", "BYTEA"):
+                sql = f"SELECT DISTINCT CAST({name} AS TEXT) FROM {source} WHERE {name} IS NOT NULL"
+            else:
+                continue
+            yield from ((table.name, column.name, str(text), key_of(str(text))) for (text,) in reader.rows(sql))
+
+
+class ValueIndex:
+    """An open index. Close it after use.
+
+    >>> ValueIndex(reader, file).search(["Who lives in sao paolo?"])[0].text  # doctest: +SKIP
+    'São Paulo'
+    """
+
+    def __init__(self, reader: Reader, file: Path) -> None:
+        """Raises QuorumError if the file is no index of the database as it is now."""
+        try:
+            self._index = sqlite3.connect(f"{file.absolute().as_uri()}?mode=ro", uri=True)
+            digest = self._index.execute("SELECT digest FROM source").fetchone()
+        except sqlite3.Error as error:
+            raise QuorumError(f"{file} is no value index: {error}") from error
+        if digest != (reader.dialect.content_key(reader.database),):
+            self.close()
+            raise QuorumError(f"{reader.database} has changed since {file} was made: remove the index to make it again")
+
+    def close(self) -> None:
+        self._index.close()
+
+    def holds(self, text: str) -> bool:
+        """Whether a column has exactly this text."""
+        return any(row[2] == text for row in self._index.execute(_WHOLE, (json.dumps([key_of(text)]),)))
+
+    def search(self, questions: Sequence[str]) -> list[Match]:
+        """The values that the questions of a conversation may mention, the best first. The newest question is last."""
+        best: dict[tuple[str, str, str], float] = {}
+        for age, question in enumerate(reversed(questions)):
+            matcher = SequenceMatcher(b=key_of(question), autojunk=False)
+            for table, column, text, key in self._candidates(key_of(question)):
+                matcher.set_seq1(key)
+                common = matcher.find_longest_match().size
+                # Short values and everyday words are in many questions by chance.
+                score = common / (len(key) + 2) * (0.5 if key.isascii() and not words(key) else 1.0)
+                score += 0.05 * (normalize("NFKC", text).casefold() in normalize("NFKC", question).casefold())
+                best[table, column, text] = max(best.get((table, column, text), 0.0), score * DECAY**age)
+        ranked = sorted(best.items(), key=lambda one: (-one[1], one[0]))
+        return [Match(table=table, column=column, text=text, score=score) for (table, column, text), score in ranked]
+
+    def _candidates(self, key: str) -> set[tuple[str, str, str, str]]:
+        said = key.split()
+        runs = [" ".join(said[start : start + count]) for start in range(len(said)) for count in range(1, RUN + 1)]
+        # Some scripts have no spaces, and words that are shorter than a trigram.
+        runs += [key[at : at + count] for at, letter in enumerate(key) if category(letter) == "Lo" for count in (1, 2)]
+        found = set(self._index.execute(_WHOLE, (json.dumps([f" {run} " for run in runs]),)))
+        trigrams = json.dumps([key[start : start + 3] for start in range(len(key) - 2)])
+        if rarest := " OR ".join(f'"{term}"' for (term,) in self._index.execute(_RAREST, (trigrams, POSTINGS))):
+            found.update(self._index.execute(_SIMILAR, (rarest, CANDIDATES)))
+        return found

@@ -1,0 +1,71 @@
+"""quorum data rows: writes what SFT on conversations imitates, as chat messages for reading or for another trainer.
+
+It takes the settings of `quorum sft`, and `output=FILE`. Each line has id, dialog, turn, database, messages, target,
+arm, history (gold, or seeded: with a planted mistake), leakage (none or oracle), sources and digest. No tokenizer is
+used, so prompts are not shortened to prompt.max_tokens, and names keep their spelling.
+
+Examples:
+  quorum data rows experiment=dialog data=demo_dialogs data.arm=recovery output=recovery.jsonl
+"""
+
+import json
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from conf.cli import run_entrypoint
+from conf.errors import ConfigError
+from conf.output import OutputRefused, new_file, replace_text
+from conf.schema.data import Taught
+from conf.schema.dialogs import RowsConfig
+from conf.terminal import visible
+from records.digests import digest_of
+from rollout.prompt.dialog import continued
+from rollout.prompt.messages import TEMPLATES
+from rollout.prompt.schema import SchemaReader
+from rollout.tasks import TaskSet, load_tasks
+from trainer.data import checked
+from trainer.sft.arms import AGAIN
+from trainer.sft.corpus import answer_text, trace_of
+
+
+def write(config: RowsConfig) -> int:
+    """Raises QuorumError."""
+    if not isinstance(config.data, Taught):
+        raise ConfigError(f"data={config.data.type} has no conversations: choose data=demo_dialogs|dialogs|sparc|cosql")
+    given, file = load_tasks(config.data), new_file("output", Path(config.output))
+    tasks = checked(config, given)
+    lines = [json.dumps(row, ensure_ascii=False) + "\n" for row in _rows(given, tasks, config.data.arm, config)]
+    try:
+        replace_text(file, "".join(lines))
+    except OSError as error:
+        raise OutputRefused(f"output={file} cannot be written: {error.strerror}") from error
+    sys.stdout.writelines(f"left out, {reason}: {count}\n" for reason, count in tasks.dropped_counts().items())
+    sys.stdout.write(f"{len(lines)} rows in {visible(str(file))}\n")
+    return 0
+
+
+def _rows(given: TaskSet, tasks: TaskSet, arm: str, config: RowsConfig) -> Iterator[dict[str, Any]]:
+    prompt, schemas, known = config.prompt, SchemaReader(config.prompt.example_values), {task.id for task in given.sft}
+    for task in tasks.sft:
+        template = continued(TEMPLATES[prompt.template], task.earlier)
+        messages = template(prompt, task, schemas.text(task, prompt.schema_format))
+        target = answer_text(trace_of(task, tasks), thinking=prompt.thinking)
+        yield {
+            "id": task.id,
+            "dialog": task.dialog,
+            "turn": len(task.earlier) + 1 - task.id.endswith(AGAIN),
+            "database": task.databases[0],
+            "messages": messages,
+            "target": target,
+            "arm": arm,
+            "history": "gold" if task.id in known else "seeded",
+            "leakage": "oracle" if arm == "hints" else "none",
+            "sources": [config.data.type],
+            "digest": digest_of([messages, target]),
+        }
+
+
+if __name__ == "__main__":
+    sys.exit(run_entrypoint(RowsConfig, "train", write, __doc__ or "", sys.argv[1:]))
