@@ -34,6 +34,7 @@ def new_output(output: str, *names: str) -> Path:
 
 def new_file(setting: str, file: Path) -> Path:
     """Creates the folder of a new file if needed. Raises OutputRefused when the file exists."""
+    refuse_input(setting, file, {})  # nobody should be told to remove a database
     refuse_existing(setting, file)
     new_output(str(file.parent))
     return file

@@ -15,7 +15,7 @@ import yaml
 
 from conf.cli import run_entrypoint
 from conf.errors import QuorumError, first_line
-from conf.output import OutputRefused, new_file, replace_text
+from conf.output import OutputRefused, new_file, refuse_input, replace_text
 from conf.schema.dialogs import SemanticConfig
 from conf.terminal import say, visible
 from curation.semantic.checks import faults, measured, usable_joins
@@ -32,6 +32,9 @@ def write(config: SemanticConfig) -> int:
         reader = Reader(database=config.db, pool=pool, budget=config.budget)
         schema = reader.dialect.schema(config.db)
         model = _derived(schema) if config.edited is None else _read(Path(config.edited), schema)
+        if not model.entities:
+            raise QuorumError(f"{config.edited or config.db} has no table")
+        refuse_input("output", Path(config.output), {"db": config.db, "edited": config.edited})
         file = new_file("output", Path(config.output))
         model = measured(model, reader)
     documents = EXPORTS[config.format](model, reader.dialect)
@@ -40,8 +43,9 @@ def write(config: SemanticConfig) -> int:
     except OSError as error:
         raise OutputRefused(f"output={file} cannot be written: {error.strerror}") from error
     for join in model.joins:
-        sys.stdout.write(visible(f"{join.text}: {join.cardinality}, {join.orphans:.1%} orphans") + "\n")
-    sys.stdout.write(f"{len(model.entities)} entities in {visible(str(file))}\n")
+        seen = "no row refers to another" if join.orphans is None else f"{join.cardinality}, {join.orphans:.1%} orphans"
+        sys.stdout.write(visible(f"{join.text}: {seen}") + "\n")
+    sys.stdout.write(f"{visible(str(file))}\n")
     return 0
 
 
@@ -57,7 +61,7 @@ def _read(file: Path, schema: DatabaseSchema) -> SemanticModel:
     try:
         model = SemanticModel.model_validate(yaml.safe_load(file.read_bytes()))
     except yaml.YAMLError as error:
-        raise QuorumError(f"edited={file} is no YAML: {' '.join(str(error).split())}") from error
+        raise QuorumError(f"edited={file} is no YAML of format=quorum: {' '.join(str(error).split())}") from error
     except (OSError, ValueError) as error:
         raise QuorumError(f"edited={file}: {first_line(error, otherwise='it cannot be read')}") from error
     if fault := next(faults(model, schema), None):

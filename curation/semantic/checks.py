@@ -3,6 +3,7 @@
 Cardinalities are facts about the present rows. A join that is one to one today may be many to one tomorrow.
 """
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from difflib import get_close_matches
 from graphlib import CycleError, TopologicalSorter
@@ -27,6 +28,11 @@ def faults(model: SemanticModel, schema: DatabaseSchema) -> Iterator[str]:
             yield f"the table {entity.table} has two entities"
         if not {*map(fold, entity.key)} <= {fold(one.column) for one in entity.dimensions}:
             yield f"the key of {entity.table} must be among its dimensions"
+        parts = [f"the dimension {one.column}" for one in entity.dimensions]
+        parts += [f"the measure {one.aggregate}({one.column or '*'})" for one in entity.measures]
+        yield from (
+            f"{entity.table} has {part} twice" for part, count in Counter(map(fold, parts)).items() if count > 1
+        )
         for one in entity.measures:
             if not one.column and one.aggregate != "count":
                 yield f"the measure {one.aggregate} of {entity.table} needs a column"
@@ -41,7 +47,7 @@ def usable_joins(model: SemanticModel, schema: DatabaseSchema) -> tuple[tuple[Jo
         found += [*_unknown(join.table, join.columns, schema), *_unknown(join.to, join.columns.values(), schema)]
         if found := found or _cycles([*kept, join]):
             refused.append(f"the join {join.text}: {found[0]}")
-        else:
+        elif join not in kept:
             kept.append(join)
     return tuple(kept), refused
 
@@ -100,8 +106,10 @@ def _join(join: Join, reader: Reader) -> Join:
     here, there = (", ".join(map(quoted, columns)) for _, columns in sides)
     found = reader.count(f"{references} AND ({here}) IN (SELECT {there} FROM {quoted(join.to)})")
     count = reader.count(references)
+    if not count:  # nothing is known
+        return join.model_copy(update={"cardinality": None, "orphans": None})
     cardinality = "_to_".join("many" if _repeats(table, columns, reader) else "one" for table, columns in sides)
-    return join.model_copy(update={"cardinality": cardinality, "orphans": (count - found) / max(count, 1)})
+    return join.model_copy(update={"cardinality": cardinality, "orphans": (count - found) / count})
 
 
 def _repeats(table: str, columns: Collection[str], reader: Reader) -> bool:

@@ -46,7 +46,7 @@ class Names:
 def _exported(model: SemanticModel) -> list[Join]:
     kept: dict[tuple[str, str], Join] = {}
     for join in model.joins:
-        if join.cardinality not in ("one_to_one", "many_to_one"):
+        if join.cardinality in ("one_to_many", "many_to_many"):
             say(f"not exported: {join.text} finds several rows")
         elif fold(join.table) == fold(join.to):
             say(f"not exported: {join.text} joins a table with itself")

@@ -69,7 +69,7 @@ def test_a_model_is_derived_edited_and_measured(
     assert sorted(tuple(join.values()) for join in again["joins"]) == [
         ("note", "order", {"about": "id"}, "one_to_one", 0.0),
         ("note", "shop", {"land": "land"}, "one_to_many", 0.5),
-        ("order", "order", {"follows": "id"}, "one_to_one", 0.0),
+        ("order", "order", {"follows": "id"}),
         ("order", "shop", {"land": "land", "shop": "number"}, "many_to_one", 0.0),
     ]
     cubes = yaml.safe_load(written(database, "cubes.yaml", edited=str(file), format="cube").read_text())["cubes"]
@@ -86,6 +86,8 @@ def test_a_model_is_derived_edited_and_measured(
         ("entities: [{table: shop, key: [land], dimensions: [{column: land, type: text}]}]", "in several rows"),
         ("entities: [{table: shop, measures: [{aggregate: sum}]}]", "needs a column"),
         ("entities: [{table: shop, colour: red}]", "colour"),
+        ("entities: []", "has no table"),
+        ("entities: [{table: shop, measures: [{aggregate: count}, {aggregate: count}]}]", "twice"),
         ("entities: [", "is no YAML"),
         (
             "entities: [{table: shop}, {table: note}]\n"
@@ -99,6 +101,11 @@ def test_a_wrong_model_is_refused(text: str, told: str, tmp_path: Path) -> None:
     with pytest.raises(QuorumError, match=told):
         written(shop(tmp_path), edited=str(tmp_path / "edited.yaml"))
     assert not (tmp_path / "model.yaml").exists()
+
+
+def test_the_database_is_no_output(tmp_path: Path) -> None:
+    with pytest.raises(QuorumError, match="is the same file as db="):
+        written(shop(tmp_path), "shop.sqlite")
 
 
 def test_metricflow_finds_both_ends_of_a_join_by_one_name(tmp_path: Path) -> None:
