@@ -1,6 +1,6 @@
 # @package _global_
 # SmolLM2-135M with LoRA on conversations, on two CPU cores. Make them with `quorum data dialogs data=spider` first, and
-# give data.train=DIR/train.jsonl data.heldout=DIR/heldout.jsonl. These settings have not been run yet.
+# give data.train=DIR/train.jsonl data.heldout=DIR/heldout.jsonl.
 defaults:
   - dialog
   - override /model: smollm2_135m
