@@ -230,6 +230,9 @@ class CosqlData(Conversational):
     """Folder of the databases, relative to root."""
 
 
+ConversationData = DialogsData | DemoDialogsData | SparcData | CosqlData
+
+
 class _Weighted(Section):
     weight: PositiveFloat = 1.0
     """Share of this source in the training questions, relative to the weights of the other sources."""
@@ -291,6 +294,6 @@ class MixData(Section):
 
 
 DataConfig = Annotated[
-    DemoData | SpiderData | BirdData | JsonlData | DialogsData | DemoDialogsData | SparcData | CosqlData | MixData,
+    DemoData | SpiderData | BirdData | JsonlData | ConversationData | MixData,
     Field(discriminator="type"),
 ]

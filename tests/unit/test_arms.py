@@ -123,7 +123,7 @@ def test_notes_are_scored(tmp_path: Path, serve: Serve) -> None:
     assert measure(load(DialogBenchmark, "benchmark_dialog", settings)) == 0
     verdicts = [json.loads(line) for line in (tmp_path / "run" / "verdicts.jsonl").read_text().splitlines()]
     assert [[verdict[name] for name in NOTED] for verdict in verdicts] == [
-        [1, 1, 1, 1],
+        [1, 1, 1, None],
         [pytest.approx(2 / 3), 0, 1, 0],
     ]
     totals = json.loads((tmp_path / "run" / "scores.json").read_text())["totals"]
@@ -197,7 +197,7 @@ def test_decompositions_are_scored(task: SqlTask, tmp_path: Path, serve: Serve) 
     said = f"<think>{decomposition(replace(task, gold_sqls=(NAMES,), earlier=()))}</think>{NAMES}"
     assert measure(hosted(serve(lambda number, body: answered(said)).url, tmp_path, "data.arm=semantic")) == 0
     verdicts = read_run(str(tmp_path / "run")).verdicts.values()
-    assert [[verdict[name] for name in DECOMPOSED] for verdict in verdicts] == [[1, 1, 1, None], [0.8, 0, 1, 1]]
+    assert [[verdict[name] for name in DECOMPOSED] for verdict in verdicts] == [[1, 1, 1, 1], [0.8, 0, 1, 1]]
 
 
 def test_a_query_that_finds_nothing_gets_one_more_try_also_after_a_break(tmp_path: Path, serve: Serve) -> None:
