@@ -15,7 +15,7 @@ from conf.schema.learner import LearnerConfig
 from tests.shared_row import shared_row
 from tests.tiny_qwen2 import tiny_qwen2
 from trainer.learner import fused
-from trainer.learner.attention.joint import joint_attention
+from trainer.learner.attention import prefix
 from trainer.learner.spec import LearnerSpec
 
 
@@ -109,7 +109,11 @@ def test_only_plain_learners_are_fused(settings: dict[str, object], plain: bool)
 
 
 @pytest.mark.parametrize(("heads", "groups"), [(4, 2), (2, 2), (6, 1)])
-def test_joint_attention_has_the_values_and_gradients_of_masked_attention(heads: int, groups: int) -> None:
+@pytest.mark.parametrize("run", [1, 4, 100])
+def test_attention_by_runs_has_the_values_and_gradients_of_one_masked_attention(
+    monkeypatch: pytest.MonkeyPatch, heads: int, groups: int, run: int
+) -> None:
+    monkeypatch.setattr(prefix, "RUN", run)
     generator = torch.Generator().manual_seed(0)
     lengths = ((5, (3, 1, 4)), (7, (2,)), (6, (8, 1, 1, 3)))
     batch, visible = shared_row(lengths)
@@ -123,7 +127,8 @@ def test_joint_attention_has_the_values_and_gradients_of_masked_attention(heads:
     expected = functional.scaled_dot_product_attention(
         *(x.transpose(0, 1).unsqueeze(0) for x in (query, key, value)), attn_mask=visible, scale=0.3, enable_gqa=True
     )[0].transpose(0, 1)
-    found = joint_attention(query, key, value, layout, 0.3)
+    by_head = (x.transpose(0, 1).unsqueeze(0) for x in (query, key, value))
+    found = prefix.prefix_attention(nn.Identity(), *by_head, None, 0.3, prefix_layout=layout)[0][0]
     torch.testing.assert_close(found, expected)
     inputs = (query, key, value)
     torch.testing.assert_close(

@@ -119,14 +119,14 @@ def test_ranks_get_the_same_share_of_what_is_forwarded():
     assert owners == [{3}, {0, 1, 2}]
 
 
-def test_groups_of_similar_completions_share_a_pass():
+def test_large_groups_are_packed_first():
     sequences = [
         TrainingSequence(group_index=g, prompt_ids=(1,) * 10, completion_ids=(c,) * n, logprobs=(0.0,) * n, advantage=0)
         for g, n in enumerate((20, 2, 20, 2))
         for c in range(2)
     ]
     batches = pack_shared_prefix(sequences, budget=100)
-    assert [batch.layout.completion.shape for batch in batches] == [(2, 2, 20), (2, 2, 2)]
+    assert [batch.layout.lengths for batch in batches] == [((10, 20, 20),) * 2, ((10, 2, 2),) * 2]
 
 
 def test_a_long_prompt_is_forwarded_once_for_its_thirty_two_completions():
@@ -147,10 +147,10 @@ def test_a_sequence_over_the_budget_is_refused_with_the_setting_to_change():
             pack(make_sequences(1, 2), budget=10)
 
 
-@pytest.mark.parametrize("merge_from", [1, 10_000], ids=["merged", "joint"])
+@pytest.mark.parametrize("run", [1, 10_000], ids=["short_runs", "one_run"])
 @pytest.mark.parametrize("budget", [60, 400])
-def test_shared_prefix_logprobs_equal_padded(monkeypatch, merge_from, budget):
-    monkeypatch.setattr(prefix, "MERGE_FROM", merge_from)
+def test_shared_prefix_logprobs_equal_padded(monkeypatch, run, budget):
+    monkeypatch.setattr(prefix, "RUN", run)
     sequences = make_sequences(4, 5)
     expected = logprobs(tiny_policy("sdpa"), pack_padded(sequences, budget=100))
     found = logprobs(tiny_policy(prefix.NAME), pack_shared_prefix(sequences, budget=budget))
@@ -184,9 +184,9 @@ def loss_and_gradients(policy: Policy, batches: list[PackedBatch], algo: AlgoCon
 
 
 @pytest.mark.parametrize("loss", LOSSES, ids=lambda v: v.type)
-@pytest.mark.parametrize("merge_from", [1, 10_000], ids=["merged", "joint"])
-def test_shared_prefix_loss_and_gradients_equal_padded(monkeypatch, loss, merge_from):
-    monkeypatch.setattr(prefix, "MERGE_FROM", merge_from)
+@pytest.mark.parametrize("run", [1, 10_000], ids=["short_runs", "one_run"])
+def test_shared_prefix_loss_and_gradients_equal_padded(monkeypatch, loss, run):
+    monkeypatch.setattr(prefix, "RUN", run)
     algo = AlgoConfig(loss=loss)
     sequences = make_sequences(4, 5, seed=1)
     expected, expected_gradients = loss_and_gradients(tiny_policy("sdpa"), pack_padded(sequences, budget=80), algo)

@@ -36,13 +36,10 @@ def loss_and_gradients(policy: Policy, examples, packing, budget):
     return total, [parameter.grad.clone() for parameter in policy.parameters()]
 
 
-@pytest.mark.parametrize(
-    ("budget", "parts", "merged"), [(1000, 1, False), (60, 1, False), (1000, 3, False), (1000, 3, True)]
-)
-def test_a_shared_schema_changes_neither_loss_nor_gradients(monkeypatch, budget, parts, merged):
-    """`parts`: of a row, which attention takes one by one. `merged`: by attention for long prompts."""
-    monkeypatch.setattr("trainer.learner.packing._CHEAP", 2**18 if parts == 1 else -(2**18))
-    monkeypatch.setattr(prefix, "MERGE_FROM", 0 if merged else 256)
+@pytest.mark.parametrize(("budget", "run"), [(1000, 1000), (60, 1000), (1000, 20)])
+def test_a_shared_schema_changes_neither_loss_nor_gradients(monkeypatch, budget, run):
+    """`run`: tokens of the questions and answers that attention takes together."""
+    monkeypatch.setattr(prefix, "RUN", run)
     rng = random.Random(1)
     examples = [question(rng, database) for database in (1, 2, 3) for _ in range(6)]
     policies = {}
@@ -54,7 +51,6 @@ def test_a_shared_schema_changes_neither_loss_nor_gradients(monkeypatch, budget,
     assert shared == pytest.approx(loss, rel=1e-6)
     for one, other in zip(gradients, others, strict=True):
         torch.testing.assert_close(other, one, rtol=0, atol=1e-5 * float(one.norm()))
-    assert len(packed(examples, "shared_prefix", budget=1000)[0].layout.parts or [None]) == parts
     forwarded = {p: sum(b.forwarded for b in packed(examples, p, budget=1000)) for p in policies}
     assert forwarded["shared_prefix"] < 0.6 * forwarded["padded"]
 

@@ -29,7 +29,7 @@ def way(
     request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
 ) -> tuple[str, Callable[..., list[PackedBatch]]]:
     """(attention, packer) of one way of computing; that of a GPU with dense kernels in place of the device's."""
-    monkeypatch.setattr(prefix, "MERGE_FROM", 1 if request.param == "merged" else 10_000)
+    monkeypatch.setattr(prefix, "RUN", 1 if request.param == "short_runs" else 10_000)
     monkeypatch.setattr(flash, "_FORWARD", dense_forward)
     monkeypatch.setattr(flash, "_BACKWARD", dense_backward)
     attention = {"padded": "sdpa", "flash": flash.NAME}.get(request.param, prefix.NAME)
@@ -37,7 +37,7 @@ def way(
 
 
 @pytest.mark.parametrize("budget", [45, 1000])
-@pytest.mark.parametrize("way", ["padded", "joint", "merged", "flash"], indirect=True)
+@pytest.mark.parametrize("way", ["padded", "one_run", "short_runs", "flash"], indirect=True)
 def test_log_probabilities_and_gradients_are_those_of_a_plain_forward(way, budget: int) -> None:
     attention, pack = way
     sequences, model = episodes(), tiny_qwen2()

@@ -175,14 +175,13 @@ def shared_rows(sequences: Sequence[TrainingSequence], *, budget: int) -> list[l
     """Forward passes over several groups each: [pass][group] -> indices. The completions must be distinct within their
     group.
 
-    On a CPU, attention pads every group of a pass to its longest prompt and its longest completion, so groups with
-    similar score matrices are put together. A group that exceeds the budget is cut into parts that repeat the prompt.
-    Raises SequenceTooLong.
+    The largest groups come first, so that small ones fill the last passes. A group that exceeds the budget is cut into
+    parts that repeat the prompt. Raises SequenceTooLong.
     """
     parts = [part for members in by_group(sequences) for part in _parts(sequences, members, budget)]
     passes: list[list[list[int]]] = []
     room = 0
-    for part in sorted(parts, key=lambda p: (-_scores(sequences, p), p[0])):
+    for part in sorted(parts, key=lambda p: (-shared_tokens(sequences, p), p[0])):
         cost = shared_tokens(sequences, part)
         if not passes or cost > room:
             passes.append([])
@@ -190,12 +189,6 @@ def shared_rows(sequences: Sequence[TrainingSequence], *, budget: int) -> list[l
         passes[-1].append(part)
         room -= cost
     return passes
-
-
-def _scores(sequences: Sequence[TrainingSequence], part: Sequence[int]) -> int:
-    """Number of attention scores of the longest completion over its prompt and itself."""
-    longest = max(len(sequences[i].completion_ids) for i in part)
-    return longest * (len(sequences[part[0]].prompt_ids) + longest)
 
 
 def _parts(sequences: Sequence[TrainingSequence], members: Sequence[int], budget: int) -> list[list[int]]:

@@ -21,31 +21,10 @@ from trainer.batch.sequences import TrainingSequence, equal_completions, padded_
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PrefixLayout:
-    """The places of a shared-prefix row's tokens. B groups, P longest prompt, G most completions in a group, C longest
-    completion, N tokens of the row. Only attention uses padded blocks.
-    """
+    """How a shared-prefix row of B groups is divided."""
 
     lengths: tuple[tuple[int, ...], ...]
     """[B]: the tokens of (prompt, first completion, second, ...), in the order of the row."""
-    prompt: torch.Tensor
-    """[B, P] int64, row position of each prompt token."""
-    prompt_lengths: torch.Tensor
-    """[B] int64."""
-    completion: torch.Tensor
-    """[B, G, C] int64, row position of each completion token."""
-    restore: torch.Tensor
-    """[N] int64: the place of each token of the row in the flattened prompt blocks, followed by the flattened
-    completion blocks."""
-    padding: torch.Tensor
-    """int64: the places there that contain no token."""
-    parts: tuple["PrefixLayout", ...] = ()
-    """The row in consecutive parts of whole groups. On a CPU, attention computes one part at a time, because with
-    groups of different sizes common blocks would be mostly padding. Empty: all groups together."""
-
-    @property
-    def tokens(self) -> int:
-        """Number of tokens in the row."""
-        return len(self.restore)
 
     @property
     def longest(self) -> int:
@@ -85,9 +64,7 @@ class PackedBatch:
     """None: plain causal rows, padded on the right."""
 
     def to(self, device: str) -> "PackedBatch":
-        """The same batch on another device ("cpu" or "cuda"). The tensors of the layout stay, because only a CPU reads
-        them.
-        """
+        """The same batch on another device ("cpu" or "cuda")."""
         tensors = {
             field.name: value for field in fields(self) if isinstance(value := getattr(self, field.name), torch.Tensor)
         }
@@ -169,73 +146,17 @@ def _shared(
         source=torch.tensor(source, dtype=torch.int64) if len(members) > len(forwarded) else None,
         members=members,
         lengths=tuple(sequences[i].sampled_tokens for i in members),
-        layout=_divided(sequences, groups),
+        layout=_layout(sequences, groups),
         **_loss_inputs([sequences[i] for i in members]),
     )
 
 
-_PADDED = 1.25
-"""A part of a row may compute this many times the attention scores that it needs."""
-_CHEAP = 2**18
-"""Fewer scores than this cost less than a further part."""
-
-
-def _divided(sequences: Sequence[TrainingSequence], groups: Sequence[Sequence[int]]) -> PrefixLayout:
-    """The layout of a row. It is divided into parts if padding would cost more."""
-    sizes = [
-        (len(sequences[members[0]].prompt_ids), len(members), max(len(sequences[i].completion_ids) for i in members))
-        for members in groups
-    ]
-    parts: list[list[int]] = []
-    for place in range(len(groups)):
-        together = [sizes[one] for one in (*parts[-1], place)] if parts else []
-        if together and _scores(together) <= _PADDED * sum(_scores([one]) for one in together) + _CHEAP:
-            parts[-1].append(place)
-        else:
-            parts.append([place])
-    whole = _layout(sequences, groups)
-    if len(parts) == 1:
-        return whole
-    return replace(whole, parts=tuple(_layout(sequences, [groups[place] for place in part]) for part in parts))
-
-
-def _scores(sizes: Sequence[tuple[int, int, int]]) -> int:
-    """Number of attention scores in the blocks for groups of (prompt tokens, completions, tokens of the longest
-    completion).
-    """
-    prompt, most, longest = (max(column) for column in zip(*sizes, strict=True))
-    return len(sizes) * (prompt**2 + most * longest * (prompt + longest))
-
-
 def _layout(sequences: Sequence[TrainingSequence], groups: Sequence[Sequence[int]]) -> PrefixLayout:
-    blocks, most = len(groups), max(map(len, groups))
-    prompt_lengths = [len(sequences[members[0]].prompt_ids) for members in groups]
-    longest_prompt = max(prompt_lengths)
-    longest = max(len(sequences[i].completion_ids) for members in groups for i in members)
-    prompts = blocks * longest_prompt
-    # Prompts and completions in the order of the row: (tokens, first place in the blocks).
-    parts: list[tuple[int, int]] = []
-    for b, members in enumerate(groups):
-        parts.append((prompt_lengths[b], b * longest_prompt))
-        for g, index in enumerate(members):
-            parts.append((len(sequences[index].completion_ids), prompts + (b * most + g) * longest))
-    lengths, places = torch.tensor(parts, dtype=torch.int64).T
-    row = torch.arange(int(lengths.sum()))
-    within = row - (lengths.cumsum(0) - lengths).repeat_interleave(lengths)
-    restore = places.repeat_interleave(lengths) + within
-    occupant = torch.full((prompts + blocks * most * longest,), -1)
-    occupant[restore] = row
-    tokens = occupant.clamp(min=0)
     return PrefixLayout(
         lengths=tuple(
-            (prompt, *(len(sequences[i].completion_ids) for i in members))
-            for prompt, members in zip(prompt_lengths, groups, strict=True)
-        ),
-        prompt=tokens[:prompts].view(blocks, longest_prompt),
-        prompt_lengths=torch.tensor(prompt_lengths),
-        completion=tokens[prompts:].view(blocks, most, longest),
-        restore=restore,
-        padding=(occupant < 0).nonzero().squeeze(1),
+            (len(sequences[members[0]].prompt_ids), *(len(sequences[i].completion_ids) for i in members))
+            for members in groups
+        )
     )
 
 

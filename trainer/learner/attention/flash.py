@@ -1,8 +1,13 @@
 """Attention over shared-prefix rows on a GPU: two flash attentions over sequences of different lengths, merged by
 log-sum-exp.
 
-In the first, every prompt and every completion sees itself. In the second, completions see their prompt. `prefix.py`
-explains why the gradients need no pass through the merge; it does the same on a CPU. Only for bfloat16 and float16.
+In the first, every prompt and every completion sees itself. In the second, completions see their prompt. Only for
+bfloat16 and float16.
+
+The merge: with lse = log(exp(lse_p) + exp(lse_c)), the joint output is exp(lse_p - lse) out_p + exp(lse_c - lse) out_c.
+The backward pass needs no gradient through the merge. A flash backward pass computes its weights again as exp(score -
+lse). So it returns the exact gradients of each part if it gets the joint output and the joint lse (as in ring
+attention, arXiv 2310.01889).
 """
 
 from dataclasses import dataclass
