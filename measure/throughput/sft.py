@@ -10,6 +10,7 @@ import os
 import random
 import sys
 from collections.abc import Mapping, Sequence
+from math import gcd
 from pathlib import Path
 from statistics import fmean, median
 from typing import Any
@@ -27,8 +28,12 @@ from trainer.learner.processor import cpu_environment
 from trainer.sft.corpus import Example, build_corpus
 from trainer.sft.order import steps_of
 
-SYSTEMS = ("padded", "shared_prefix", "trl")
-"""Our stage with both values of sft.packing, and TRL's trainer."""
+PEERS = ("trl", "trl_packed")
+"""TRL's trainer with padded rows, and with rows that hold several examples and no padding."""
+SYSTEMS = ("padded", "shared_prefix", *PEERS)
+"""Our stage with both values of sft.packing comes first."""
+PACKED_ROW = 4
+"""Most examples in a packed row. Four of Spider's have about 1,024 tokens, which is TRL's default."""
 Steps = list[list[int]]
 """For each optimizer step, the places of its examples."""
 
@@ -37,7 +42,8 @@ def compare_sft(config: ThroughputConfig, folder: Path) -> dict[str, Any]:
     """The results as output=FILE gets them. Raises RunFailed, and ConfigError for settings that TRL would not
     follow.
     """
-    settings = (*spider_settings(config), *policy_settings(pretrained(config)), *config.settings, f"seed={config.seed}")
+    recipe = (*spider_settings(config), *policy_settings(pretrained(config)), "sft.frozen=[]")
+    settings = (*recipe, *config.settings, f"seed={config.seed}")
     train = load(TrainConfig, "train", settings)
     micro_batch = min(config.trl.micro_batch or MICRO_BATCH["sft"], train.sft.batch_size)
     _check(train, micro_batch)
@@ -62,7 +68,8 @@ def compare_sft(config: ThroughputConfig, folder: Path) -> dict[str, Any]:
                 "examples": str(folder / "examples.json"),
                 "steps": steps[system],
                 "threads": config.cores,
-                "micro_batch": micro_batch,
+                # A packed row has a mask over all pairs of its tokens, so TRL is faster with shorter ones.
+                "micro_batch": gcd(micro_batch, PACKED_ROW) if system == "trl_packed" else micro_batch,
                 "output": str(folder / f"sft-{system}-{number}"),
             }
             ends = _block(spec, config)
@@ -74,8 +81,8 @@ def compare_sft(config: ThroughputConfig, folder: Path) -> dict[str, Any]:
 
 
 def _check(train: TrainConfig, micro_batch: int) -> None:
-    if train.learner.lora.rank:
-        raise ConfigError("workload=sft trains all weights on both sides: leave learner.lora.rank out")
+    if train.learner.lora.rank or train.sft.frozen:
+        raise ConfigError("workload=sft trains all weights on both sides: leave learner.lora.rank and sft.frozen out")
     if train.sft.batch_size % micro_batch:
         raise ConfigError(f"trl.micro_batch={micro_batch} must divide sft.batch_size={train.sft.batch_size}")
 
@@ -107,11 +114,9 @@ def steps_by_system(examples: Sequence[Example], train: TrainConfig, *, warmup: 
     shared = ordered("shared_prefix", range(len(examples)), warmup + measured)
     first, chosen = shared[:warmup], [place for step in shared[warmup:] for place in step]
     drawn, size = random.Random(train.seed).sample(chosen, len(chosen)), train.sft.batch_size
-    return {
-        "padded": [*first, *ordered("padded", chosen, measured)],
-        "shared_prefix": shared,
-        "trl": [*first, *(drawn[start : start + size] for start in range(0, len(drawn), size))],
-    }
+    shuffled = [*first, *(drawn[start : start + size] for start in range(0, len(drawn), size))]
+    ours = {"padded": [*first, *ordered("padded", chosen, measured)], "shared_prefix": shared}
+    return ours | dict.fromkeys(PEERS, shuffled)
 
 
 def _block(spec: Mapping[str, Any], config: ThroughputConfig) -> list[float]:
@@ -120,7 +125,7 @@ def _block(spec: Mapping[str, Any], config: ThroughputConfig) -> list[float]:
     file, log = place.with_suffix(".json"), place.with_suffix(".log")
     file.write_text(json.dumps(spec), encoding="utf-8")
     environment = os.environ | {"OMP_NUM_THREADS": str(config.cores), "TOKENIZERS_PARALLELISM": "false"}
-    if spec["system"] != "trl":  # as trainer/sft/task.py starts the stage
+    if spec["system"] not in PEERS:  # as trainer/sft/task.py starts the stage
         environment |= {"OMP_WAIT_POLICY": "PASSIVE"} | (cpu_environment(local=True) if config.device == "cpu" else {})
     command = module_command("measure.throughput.sft_block", str(file))
     code = run_process(command, name=place.name, log=log, timeout_s=config.block_timeout_s, environment=environment)
@@ -133,13 +138,14 @@ def _block(spec: Mapping[str, Any], config: ThroughputConfig) -> list[float]:
 def results(seconds: Mapping[str, Sequence[float]], *, examples: int, tokens: float) -> dict[str, Any]:
     """`seconds`: those of each system's blocks. Each block has the same `examples` of `tokens` tokens on average.
 
-    >>> results({"padded": [2.0], "trl": [8.0]}, examples=16, tokens=200.0)["ratios"]
-    {'padded': 4.0}
+    >>> results({"padded": [2.0], "trl": [8.0], "trl_packed": [6.0]}, examples=24, tokens=200.0)["ratios"]
+    {'trl': {'padded': 4.0}, 'trl_packed': {'padded': 3.0}}
     """
     rates = {system: [examples / taken for taken in blocks] for system, blocks in seconds.items()}
     medians = {system: median(blocks) for system, blocks in rates.items()}
+    ours = [system for system in medians if system not in PEERS]
     return {
-        "ratios": {system: rate / medians["trl"] for system, rate in medians.items() if system != "trl"},
+        "ratios": {peer: {system: medians[system] / medians[peer] for system in ours} for peer in PEERS},
         "examples_per_s": medians,
         "by_round": rates,
         "examples": examples,
@@ -149,7 +155,8 @@ def results(seconds: Mapping[str, Sequence[float]], *, examples: int, tokens: fl
 
 def sft_table(found: Mapping[str, Any]) -> str:
     """A few lines for the terminal."""
-    lines = [f"{'':<26}{'examples/s':>14}{'ratio':>8}"]
+    lines = [f"{'':<16}{'examples/s':>12}" + "".join(f"{f'to {peer}':>15}" for peer in PEERS)]
     for system, rate in found["examples_per_s"].items():
-        lines.append(f"{system:<26}{rate:>14.2f}{found['ratios'].get(system, 1.0):>7.2f}x")
+        ratios = "" if system in PEERS else "".join(f"{found['ratios'][peer][system]:>14.2f}x" for peer in PEERS)
+        lines.append(f"{system:<16}{rate:>12.2f}{ratios}")
     return "\n".join(lines) + "\n"

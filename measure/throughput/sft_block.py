@@ -1,9 +1,9 @@
 """Some steps of SFT: python -m measure.throughput.sft_block SPEC, a process that the benchmark starts.
 
 It uses our stage's trainer, or TRL's SFTTrainer on the same token sequences. TRL is used as in its documentation: rows
-are padded to the longest of a forward pass, and only the completion has labels. The optimizer's settings, the precision
-and gradient checkpointing are the same as ours (in TRL checkpointing is on by default, which is slower). It writes when
-each step ended.
+are padded to the longest of a forward pass, or packed into one, and only the completion has labels. The optimizer's
+settings, the precision and gradient checkpointing are the same as ours (in TRL checkpointing is on by default, which is
+slower). It writes when each step ended.
 """
 
 import json
@@ -88,6 +88,8 @@ def plain_options(config: TrainConfig, *, steps: int, spec: Mapping[str, Any]) -
         "per_device_train_batch_size": spec["micro_batch"],
         "gradient_accumulation_steps": config.sft.batch_size // spec["micro_batch"],
         "completion_only_loss": True,
+        # packing=True makes the same rows, but of any examples, so that its steps would differ from ours.
+        "padding_free": spec["system"] == "trl_packed",
         "max_length": None,  # the same tokens on both sides
         "train_sampling_strategy": "sequential",  # they are shuffled already
         "learning_rate": config.sft.learning_rate,
@@ -117,7 +119,7 @@ def main(arguments: Sequence[str]) -> int:
         for place, (ids, prompt, database) in rows.items()
     }
     steps = [[examples[place] for place in step] for step in spec["steps"]]
-    train = plain if spec["system"] == "trl" else ours
+    train = plain if spec["system"].startswith("trl") else ours
     ends = train(config, Path(config.model.path), steps, spec)
     Path(f"{spec['output']}.ends.json").write_text(json.dumps(ends), encoding="utf-8")
     return 0

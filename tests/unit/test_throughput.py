@@ -292,7 +292,7 @@ def test_every_system_is_fine_tuned_on_the_same_examples():
     first = steps["trl"][0]
     assert {system: (len(of), of[0]) for system, of in steps.items()} == dict.fromkeys(steps, (5, first))
     chosen = [sorted(place for step in of[1:] for place in step) for of in steps.values()]
-    assert chosen[0] == chosen[1] == chosen[2]
+    assert chosen[0] == chosen[1] == chosen[2] == chosen[3]
     assert len(set(chosen[0])) == 32
 
     def padding(of) -> int:
@@ -305,7 +305,7 @@ def test_every_system_is_fine_tuned_on_the_same_examples():
 
 def test_fine_tuning_is_compared_by_the_time_of_its_measured_steps(tmp_path, monkeypatch):
     """Whole, but for the model and the processes: their records lie there already."""
-    seconds = {"padded": 4.0, "shared_prefix": 2.0, "trl": 16.0}
+    seconds = {"padded": 4.0, "shared_prefix": 2.0, "trl": 16.0, "trl_packed": 8.0}
     for system, taken in seconds.items():
         for number in range(2):
             (tmp_path / f"sft-{system}-{number}.ends.json").write_text(json.dumps([9.0, 9.0 + taken / 2, 9.0 + taken]))
@@ -314,9 +314,12 @@ def test_fine_tuning_is_compared_by_the_time_of_its_measured_steps(tmp_path, mon
     monkeypatch.setattr("measure.throughput.sft.run_process", lambda *arguments, **named: 0)
     given = [*REAL, "workload=sft", "warmup_steps=1", "steps=2", "settings=['sft.batch_size=8']"]
     found = compare_sft(load(ThroughputConfig, "throughput", given), tmp_path)
-    assert found["examples_per_s"] == {"padded": 4.0, "shared_prefix": 8.0, "trl": 1.0}
-    assert found["ratios"] == {"padded": 4.0, "shared_prefix": 8.0}
-    assert "8.00x" in sft_table(found)
+    assert found["examples_per_s"] == {"padded": 4.0, "shared_prefix": 8.0, "trl": 1.0, "trl_packed": 2.0}
+    assert found["ratios"]["trl"] == {"padded": 4.0, "shared_prefix": 8.0}
+    assert found["ratios"]["trl_packed"] == {"padded": 2.0, "shared_prefix": 4.0}
+    assert sft_table(found).splitlines()[2].split() == ["shared_prefix", "8.00", "8.00x", "4.00x"]
+    with pytest.raises(ConfigError, match="trains all weights on both sides"):
+        compare_sft(load(ThroughputConfig, "throughput", [*given, "settings=['sft.frozen=[mlp]']"]), tmp_path)
     with pytest.raises(ConfigError, match="trl.micro_batch=3 must divide sft.batch_size=8"):
         compare_sft(load(ThroughputConfig, "throughput", [*given, "trl.micro_batch=3"]), tmp_path)
 
