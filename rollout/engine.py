@@ -157,9 +157,9 @@ class RolloutEngine:
         prompt is computed in parts. The engine is seeded instead.
         """
         from vllm import SamplingParams
-        from vllm.sampling_params import RequestOutputKind
+        from vllm.sampling_params import RequestOutputKind, StructuredOutputsParams
 
-        sampling = request.sampling
+        sampling, structure = request.sampling, self._spec.structure
         return SamplingParams(
             n=request.n,
             temperature=sampling.temperature,
@@ -170,6 +170,7 @@ class RolloutEngine:
             # Of the sampled token alone: what is trained on, and how damaged weights are noticed.
             logprobs=0,
             detokenize=False,
+            structured_outputs=None if structure is None else StructuredOutputsParams(structural_tag=structure),
             output_kind=RequestOutputKind.FINAL_ONLY,
         )
 

@@ -20,6 +20,7 @@ from dataclasses import dataclass, replace
 from typing import Literal, Protocol, TypeVar
 
 from conf.errors import QuorumError
+from conf.schema.environment import EXPERT
 from conf.schema.rollout import SamplingConfig
 from rewards.carriers import Answer
 from rollout.carriers import Completion, Group, Prompt, Trajectory, Turn
@@ -109,6 +110,8 @@ class MultiTurn:
     encoder: ObservationEncoder
     turns: int
     """Most turns in one episode."""
+    expert_turns: int | None = None
+    """The same for a question whose difficulty is expert. None: `turns`."""
     call_timeout_s: float
     """Longest wait for one reply of an environment, seconds. After that it counts as lost."""
     thoughts: Thoughts | None = None
@@ -155,6 +158,7 @@ class _Episode:
     ) -> None:
         self._sampler, self._multi_turn, self._prompt, self._id = sampler, multi_turn, prompt, id
         self._sampling = sampling
+        self._most_turns = (prompt.task.difficulty == EXPERT and multi_turn.expert_turns) or multi_turn.turns
         self._turns: list[Turn] = []
         self._context = prompt.token_ids
         """What the engine read before the last turn."""
@@ -188,7 +192,7 @@ class _Episode:
         if isinstance(found, Answer):
             return self._ended("answered", replace(found, text=said) if translate else found)
         self._turns[-1] = replace(self._turns[-1], mistake=found.mistake)
-        if len(self._turns) == self._multi_turn.turns:
+        if len(self._turns) == self._most_turns:
             return self._ended("turns", _NO_ANSWER)
         observed = self._multi_turn.encoder.encode(found, after=completion.token_ids)
         left = self._sampling.max_tokens - self._used - len(observed)

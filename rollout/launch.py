@@ -52,6 +52,7 @@ def ray_workers(
     seed: int,
     version: int = 0,
     log_dir: str | None = None,
+    structure: str | None = None,
 ) -> list[PortFactory]:
     """One factory for each worker.
 
@@ -60,6 +61,7 @@ def ray_workers(
         max_model_len: prompt plus completion, tokens.
         seed: seed of the run; see `engine_seed`.
         log_dir: folder for the vLLM log of each worker.
+        structure: see `EngineSpec`.
     """
     spec = EngineSpec(
         model=model,
@@ -71,6 +73,7 @@ def ray_workers(
         in_flight=config.in_flight,
         version=version,
         log_file=None,
+        structure=structure,
     )
     options = worker_options(config.engine, cluster)
     return [_factory(spec, index, options, log_dir) for index in range(config.workers)]

@@ -42,6 +42,9 @@ class EngineSpec:
     """Policy version of the weights in the folder."""
     log_file: str | None = None
     """File for vLLM's log. None: warnings are dropped, but failures still raise."""
+    structure: str | None = None
+    """A structural tag of xgrammar, as JSON. Every completion then has this form. It is for measuring only, because the
+    log-probabilities are those of the allowed tokens, which a learner does not know."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

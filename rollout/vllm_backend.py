@@ -105,7 +105,7 @@ def engine_arguments(spec: EngineSpec) -> dict[str, Any]:
     engine = spec.engine
     arguments: dict[str, Any] = {
         "model": spec.model,
-        "skip_tokenizer_init": True,
+        "skip_tokenizer_init": spec.structure is None,  # a grammar needs the text of each token
         "generation_config": "vllm",
         "dtype": engine.dtype,
         "seed": spec.seed,

@@ -42,6 +42,11 @@ from rewards.sql.executor import ExecutorPool
 def measure(config: AgentBenchmark) -> int:
     """Raises BenchmarkError and DataError."""
     config = _as_trained(config)
+    if config.constrained and config.environment.parser:
+        raise BenchmarkError(
+            f"constrained=true allows calls in the JSON form, and environment.parser={config.environment.parser} reads "
+            "another: leave constrained out"
+        )
     refuse_results(config.output, generates=True)
     questions = load_jsonl(config.data, config.limit, agents=True)
     if not config.environment.interactive and any(one.task.meant for one in questions.questions):
@@ -55,8 +60,10 @@ def measure(config: AgentBenchmark) -> int:
         found = summary(scored, floors(tasks))
         found["episodes_per_s"] = per_second
         about = {"benchmark": "agent", "data": questions.name, "source": config.model.path}
+        found["constrained"] = config.constrained
+        title = f"{config.model.path} as an agent{', with constrained calls' if config.constrained else ''}"
         write_whole(output / "config.yaml", to_yaml(config))
-        write_whole(output / "report.html", page(found, scored, records, title=f"{config.model.path} as an agent"))
+        write_whole(output / "report.html", page(found, scored, records, title=title))
         write_whole(output / SCORES, json.dumps(about | found, indent=1) + "\n")
     _show(found, output)
     return 0

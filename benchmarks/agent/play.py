@@ -20,7 +20,8 @@ from records.model_folder import model_folder
 from rollout.carriers import Group, Prompt
 from rollout.cluster import local_ray
 from rollout.environments.builder import open_multi_turn
-from rollout.environments.calls import MALFORMED
+from rollout.environments.calls import MALFORMED, call_structure
+from rollout.environments.tools import TOOLS
 from rollout.episodes import Episodes
 from rollout.errors import RolloutError
 from rollout.preflight import check_context, check_model_folder
@@ -40,6 +41,7 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
             "sampling": config.sampling.model_dump(),
             "prompt": config.prompt.model_dump(),
             "environment": config.environment.model_dump(exclude={"executors", "call_timeout_s"}),
+            "constrained": config.constrained,
             "seed": config.seed,
             "questions": split_digest([question.task for question in questions]).whole,
         }
@@ -86,7 +88,8 @@ async def _sample(
     sampling = SamplingConfig(**config.sampling.model_dump(include={"temperature", "top_p", "top_k", "max_tokens"}))
     best = sampling.model_copy(update={"temperature": 0.0, "top_p": 1.0, "top_k": 0})
     rollout = RolloutConfig(workers=config.workers, engine=config.engine, sampling=sampling)
-    pool = pool_of(rollout, config.cluster, folder, output, length=length, seed=config.seed)
+    structure = call_structure(TOOLS, thinking=config.prompt.thinking) if config.constrained else None
+    pool = pool_of(rollout, config.cluster, folder, output, length=length, seed=config.seed, structure=structure)
     budget, slots = config.execution.budget, asyncio.Semaphore(QUESTIONS_UNDER_WAY)
     with open_multi_turn(config.environment, budget, folder, thinking=config.prompt.thinking) as multi_turn:
         episodes = Episodes(pool, multi_turn)

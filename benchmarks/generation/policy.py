@@ -150,15 +150,24 @@ async def _sample(
 
 
 def pool_of(
-    rollout: RolloutConfig, cluster: ClusterConfig, folder: Path, output: Path, *, length: int, seed: int
+    rollout: RolloutConfig,
+    cluster: ClusterConfig,
+    folder: Path,
+    output: Path,
+    *,
+    length: int,
+    seed: int,
+    structure: str | None = None,
 ) -> RolloutPool:
     """Engines for the policy in `folder`, which `start` starts. Their logs go to the folder `output`. `length`: longest
-    prompt with its completion, tokens.
+    prompt with its completion, tokens. `structure`: see `EngineSpec`.
     """
     logs = output / "logs"
     logs.mkdir(exist_ok=True)
     model, log_dir = str(folder.resolve()), str(logs.resolve())
-    factories = ray_workers(model, rollout, cluster, max_model_len=length, seed=seed, log_dir=log_dir)
+    factories = ray_workers(
+        model, rollout, cluster, max_model_len=length, seed=seed, log_dir=log_dir, structure=structure
+    )
     return RolloutPool(rollout, factories, max_model_len=length)
 
 

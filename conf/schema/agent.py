@@ -28,6 +28,9 @@ class AgentBenchmark(Section):
     """Use only this many questions, from the start of the file (null: all)."""
     model: AgentModel
     environment: SqlAgent = SqlAgent()
+    constrained: bool = False
+    """The engine allows only tokens that make a turn one call of a tool, in the JSON form. This shows what an agent
+    knows apart from the form of its calls. Training never samples so."""
     sampling: BenchmarkSampling = BenchmarkSampling()
     prompt: PromptConfig = PromptConfig(template="agent", schema_format="names")
     engine: EngineConfig = EngineConfig()

@@ -6,6 +6,9 @@ from pydantic import Field, PositiveFloat, PositiveInt
 
 from conf.schema.base import Needs, Section, Word
 
+EXPERT = "expert"
+"""The difficulty of the questions that get `expert_turns`."""
+
 
 class PlainAnswer(Section):
     """No environment: the first completion is the answer."""
@@ -18,6 +21,8 @@ class Episode(Section):
 
     turns: PositiveInt = 6
     """Most turns in one episode. The last one must give the final answer."""
+    expert_turns: PositiveInt | None = None
+    """The same for a question whose difficulty is expert (null: twice `turns`)."""
     history: Annotated[Literal["append", "branch", "auto"], Needs("prompt.thinking=true", off="append")] = "append"
     """What a turn sees of the earlier ones. append: everything. branch: not their thoughts, as with chat templates that
     leave them out. An episode is then trained as several rows, each with the context that its turns had. auto:
@@ -29,6 +34,14 @@ class Episode(Section):
     """Processes that run the policy's queries during episodes."""
     call_timeout_s: PositiveFloat = 120.0
     """Longest wait for the reply to one turn, seconds. After that the episode is unscorable."""
+
+    def turns_of(self, difficulty: str | None) -> int:
+        """Most turns for a question of this difficulty.
+
+        >>> Episode().turns_of("hard"), Episode().turns_of("expert"), Episode(expert_turns=8).turns_of("expert")
+        (6, 12, 8)
+        """
+        return (self.expert_turns or 2 * self.turns) if difficulty == EXPERT else self.turns
 
 
 class SqlAgent(Episode):

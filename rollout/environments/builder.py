@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from conf.schema.environment import EnvironmentConfig, PlainAnswer, SqlAgent
+from conf.schema.environment import EXPERT, EnvironmentConfig, PlainAnswer, SqlAgent
 from conf.schema.reward import BudgetConfig
 from rewards.sql.executor import ExecutorPool
 from rollout.environments.lookup import Lookup
@@ -57,6 +57,7 @@ def open_multi_turn(
             environment=make,
             encoder=ObservationEncoder(tokenizer, thinking=thinking),
             turns=config.turns,
+            expert_turns=config.turns_of(EXPERT),
             call_timeout_s=config.call_timeout_s,
             thoughts=thoughts_of(config.history, tokenizer),
             translate=VllmParser(config.parser, tokenizer).translated if config.parser else None,

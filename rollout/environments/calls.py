@@ -115,6 +115,27 @@ def descriptions(tools: Mapping[str, type[Arguments]]) -> list[dict[str, Any]]:
     ]
 
 
+def call_structure(tools: Mapping[str, type[Arguments]], *, thinking: bool) -> str:
+    """A structural tag of xgrammar, as JSON, that allows exactly one call in the JSON form. With `thinking`, any
+    thoughts come first.
+    """
+    calls = [
+        {
+            "type": "tag",
+            "begin": f'{BEGIN}\n{{"name": "{name}", "arguments": ',
+            "content": {"type": "json_schema", "json_schema": _schema(own) | {"additionalProperties": False}},
+            "end": f"}}\n{END}",
+        }
+        for name, own in tools.items()
+    ]
+    thoughts = [
+        {"type": "tag", "begin": "", "content": {"type": "any_text"}, "end": END_THINK},
+        {"type": "regex", "pattern": r"\n{0,2}"},
+    ]
+    parts = [*(thoughts if thinking else ()), {"type": "or", "elements": calls}]
+    return json.dumps({"type": "structural_tag", "format": {"type": "sequence", "elements": parts}})
+
+
 def _schema(arguments: type[Arguments]) -> dict[str, Any]:
     """The JSON schema of the arguments, without what only repeats their names."""
     schema = arguments.model_json_schema()

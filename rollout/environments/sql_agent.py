@@ -72,7 +72,7 @@ class AgentEpisode:
         return self._observation("The user has nothing to add.", wasted=1.0, mistake=None)
 
     def _observation(self, text: str, *, wasted: float, mistake: Mistake | None) -> Observation:
-        limit, left = self._config.chars, self._config.turns - self._turn
+        limit, left = self._config.chars, self._config.turns_of(self._task.difficulty) - self._turn
         cut = text if len(text) <= limit else f"{text[:limit]}\nThe rest is cut off."
         return Observation(content=f"{cut}\nturns left: {left}", role="tool", wasted=wasted, mistake=mistake)
 

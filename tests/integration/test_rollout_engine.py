@@ -18,7 +18,9 @@ from conf.schema.rollout import RolloutConfig, SamplingConfig
 from conf.schema.stages import ClusterConfig
 from rewards.carriers import Answer, SqlTask
 from rollout.carriers import Group, Prompt
+from rollout.environments.calls import call_structure
 from rollout.environments.protocol import Observation, Text
+from rollout.environments.tools import TOOLS
 from rollout.episodes import Episodes, MultiTurn, ObservationEncoder
 from rollout.errors import EngineStartFailed, ModelFolderMissing, NotEnoughMemory
 from rollout.pool import RolloutPool
@@ -63,11 +65,15 @@ def config(dtype: str, in_flight: str = "keep", **engine: Any) -> RolloutConfig:
     )
 
 
-async def start(folder: Path, settings: RolloutConfig, logs: Path | None = None) -> RolloutPool:
+async def start(
+    folder: Path, settings: RolloutConfig, logs: Path | None = None, structure: str | None = None
+) -> RolloutPool:
     from rollout.launch import ray_workers
 
     log_dir = None if logs is None else str(logs)
-    workers = ray_workers(str(folder), settings, ClusterConfig(), max_model_len=CONTEXT, seed=0, log_dir=log_dir)
+    workers = ray_workers(
+        str(folder), settings, ClusterConfig(), max_model_len=CONTEXT, seed=0, log_dir=log_dir, structure=structure
+    )
     pool = RolloutPool(settings, workers, max_model_len=CONTEXT)
     await pool.start()
     return pool
@@ -368,3 +374,15 @@ def test_closed_pools_leave_nothing(runner: asyncio.Runner, pools: Pools) -> Non
         time.sleep(0.2)
     assert worker_processes() == []
     assert not [name for name in os.listdir("/dev/shm") if "quorum" in name]
+
+
+def test_a_constrained_engine_writes_calls_with_random_weights(runner: asyncio.Runner, tiny_policy: Path) -> None:
+    async def sampled() -> Group:
+        pool = await start(tiny_policy, config("float32"), structure=call_structure(TOOLS, thinking=False))
+        try:
+            return await ask(pool, "call", n=32, max_tokens=70)
+        finally:
+            await pool.close()
+
+    beginnings = {one.text.partition(', "arguments": {')[0] for one in run(runner, sampled()).completions}
+    assert beginnings == {f'<tool_call>\n{{"name": "{name}"' for name in TOOLS}

@@ -55,7 +55,7 @@ class Lookup:
         self.closed = 0
 
     async def open(self, task: SqlTask) -> None:
-        assert task is TASK
+        assert task.id == TASK.id
 
     async def step(self, action: Text) -> Observation | Answer:
         self.said.append(action.text)
@@ -131,6 +131,17 @@ def test_an_episode_ends_where_no_turn_or_no_room_is_left(
     [trajectory] = played(pool, Lookup, tokenizer, **limits).trajectories
     assert (trajectory.ended, trajectory.turns[0].observation_ids, len(pool.requests)) == (ended, (), 1)
     assert trajectory.answer.text == "", "what the environment took for a lookup is not scored as the answer"
+
+
+@pytest.mark.parametrize(("difficulty", "ended"), [("hard", "turns"), ("expert", "answered")])
+def test_an_expert_question_has_its_own_limit_of_turns(
+    difficulty: str, ended: str, tokenizer: PreTrainedTokenizerBase
+) -> None:
+    encoder = ObservationEncoder(tokenizer, thinking=False)
+    multi_turn = MultiTurn(environment=Lookup, encoder=encoder, turns=1, expert_turns=2, call_timeout_s=60)
+    prompt = Prompt(task=replace(TASK, difficulty=difficulty), text="?", token_ids=(9, 8, 7))
+    group = Episodes(Script((5,), (6,)), multi_turn).group(prompt, id="g", n=1, sampling=SamplingConfig())
+    assert asyncio.run(group).trajectories[0].ended == ended
 
 
 class Unplugged(Lookup):

@@ -19,11 +19,11 @@ from operate.ask.agent import response
 from rewards.carriers import Answer, Execution, Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.engine import Detokenizer
-from rollout.environments.calls import BadCall, ToolCall, read_call, written
+from rollout.environments.calls import BadCall, ToolCall, call_structure, read_call, written
 from rollout.environments.lookup import Lookup
 from rollout.environments.protocol import EpisodeLost, Observation, Text
 from rollout.environments.sql_agent import AgentEpisode
-from rollout.environments.tools import TOOLS
+from rollout.environments.tools import EXAMPLES, TOOLS
 from rollout.prompt import PromptRenderer
 from rollout.prompt.messages import TemplateUnfit
 from rollout.tasks.carriers import TaskSet, WorkedEpisode
@@ -114,6 +114,16 @@ def test_an_episode_reads_tries_and_answers(task: SqlTask, pool: ExecutorPool) -
     ]
     assert isinstance(seen[-1], Answer)
     assert (seen[-1].sql, seen[-1].tables_read) == ("SELECT count(*) FROM dog", ("dog",))
+
+
+@pytest.mark.parametrize(
+    ("difficulty", "settings", "left"), [("hard", {}, 5), ("expert", {}, 11), ("expert", {"expert_turns": 8}, 7)]
+)
+def test_an_expert_question_has_more_turns(
+    task: SqlTask, pool: ExecutorPool, difficulty: str, settings: dict[str, int], left: int
+) -> None:
+    [seen] = replies(replace(task, difficulty=difficulty), pool, [QUERY], **settings)
+    assert seen.content.endswith(f"turns left: {left}")
 
 
 def test_a_turn_that_brings_nothing_is_wasted(task: SqlTask, pool: ExecutorPool) -> None:
@@ -297,3 +307,27 @@ def test_of_many_tables_the_prompt_names_the_likely_ones(count: int, tmp_path: P
 def test_a_column_named_error_is_no_failure_and_more_rows_are_no_new_call(task: SqlTask, pool: ExecutorPool) -> None:
     said = [written("execute_sql", {"sql": "SELECT name AS error FROM dog", "rows": rows}) for rows in (1, 4, 5)]
     assert [one.mistake for one in replies(task, pool, said)] == [None, None, "repeated_call"]
+
+
+@pytest.mark.parametrize(
+    ("text", "thinking", "allowed"),
+    [
+        *((written(name, arguments), False, True) for name, arguments in EXAMPLES.items()),
+        (f"<think>Look.</think>\n\n{QUERY}", True, True),
+        (f"Look.</think>{QUERY}", True, True),  # the template has opened the thoughts
+        (QUERY, True, False),
+        (f"Look. {QUERY}", False, False),
+        (QUERY + QUERY, False, False),
+        (written("drop_all", {}), False, False),
+        (written("execute_sql", {"sql": "SELECT 1", "limit": 3}), False, False),
+        (written("get_table_schema", {"tables": []}), False, False),
+    ],
+)
+def test_a_constrained_turn_is_one_call_that_the_environment_reads(text: str, thinking: bool, allowed: bool) -> None:
+    import xgrammar
+
+    compiler = xgrammar.GrammarCompiler(xgrammar.TokenizerInfo([]))
+    grammar = compiler.compile_structural_tag(call_structure(TOOLS, thinking=thinking))
+    matcher = xgrammar.GrammarMatcher(grammar, terminate_without_stop_token=True)
+    assert (matcher.accept_string(text) and matcher.is_terminated()) == allowed
+    assert not allowed or not isinstance(read_call(text, TOOLS), BadCall)

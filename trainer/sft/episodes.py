@@ -67,7 +67,8 @@ def worked_episodes(
     with open_environment(config.environment, config.reward.execution.budget) as make:
         assert make is not None
         # A script that needs more turns than the agent will have ends without an answer.
-        scripts = {task.id: tuple(script(task, seed_of(config)))[: config.environment.turns] for task in tasks}
+        most = config.environment.turns_of
+        scripts = {task.id: tuple(script(task, seed_of(config)))[: most(task.difficulty)] for task in tasks}
         played = asyncio.run(_played(tasks, scripts, make))
     dropped = [
         Dropped(id=id, reason="episode fails", detail=found) for id, found in played.items() if isinstance(found, str)
