@@ -82,8 +82,8 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
         train = _check(tuple(learned.values()), config, config.reward, pool)
         heldout = _check(tasks.heldout, config, evaluation_reward(config.reward, config.evaluation.instances), pool)
         good = {task.id: task for task in train.tasks}
-        answers = _plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
-        histories = _plain_answers([task for task in heldout.tasks if task.dialog], config, pool)
+        answers = plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
+        histories = plain_answers([task for task in heldout.tasks if task.dialog], config, pool)
     good = {task.id: task for task in _in_plain_form(train.tasks, answers)}
     usable = {task.id: task for task in tasks.sft if task.id not in learned} | good
     sft = tuple(usable[task.id] for task in tasks.sft if task.id in usable)
@@ -161,16 +161,17 @@ def _check(tasks: Sequence[SqlTask], config: TrainConfig, reward: RewardConfig, 
     return Checked(tasks=golds.tasks, dropped=readable.dropped + golds.dropped)
 
 
-def _plain_answers(tasks: Sequence[SqlTask], config: TrainConfig, pool: ExecutorPool) -> dict[str, Trace]:
+def plain_answers(tasks: Sequence[SqlTask], config: TrainConfig, pool: ExecutorPool) -> dict[str, Trace]:
     """With sft.answers=plain: the rewritten gold queries that still give the same result, by task id."""
     if not tasks or not config.sft.enabled or config.sft.answers != "plain":
         return {}
-    written, spaced = [], config.prompt.schema_format == "spaced"
+    written = []
     for task in tasks:
         if not task.needs_query:
             continue
         dialect = dialect_of(task)
-        sql = plain(task.gold_sqls[0], dialect.schema(task.databases[0]), dialect, spaced=spaced)
+        schema = dialect.schema(task.databases[0])
+        sql = plain(task.gold_sqls[0], schema, dialect, schema_format=config.prompt.schema_format)
         if sql is not None:
             written.append((task, sql))
     verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), pool)

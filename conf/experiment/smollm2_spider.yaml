@@ -4,15 +4,24 @@
 defaults:
   - override /data: spider
   - override /model: smollm2_135m
-  - override /prompt: bare
+  - override /prompt: qualified
   - override /sft: real
 run: {name: smollm2_spider}
 data: {heldout_databases: 10}
-prompt: {max_tokens: 700}
+# The trials behind these settings are in docs/results.md.
+sft:
+  epochs: 1.0
+  batch_size: 24
+  learning_rate: 3.0e-4
+  frozen: [embeddings, mlp]
+  frozen_layers: 8
+  spellings: 4
+  max_tokens: 640
+  every: 80
 reward:
   format: {thinking: false}
   memory: {enabled: false}
-rollout: {sampling: {max_tokens: 96}}
+rollout: {sampling: {max_tokens: 128}}
 learner: {learning_rate: 1.0e-5}
 pipeline: {steps: 150, prompts_per_step: 8}
 evaluation: {every: 25, tasks: 150, n: 0}

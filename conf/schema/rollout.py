@@ -104,10 +104,11 @@ class RolloutConfig(Section):
 class PromptConfig(Section):
     """How a question and its database become a prompt."""
 
-    schema_format: Literal["ddl", "columns", "compact", "spaced", "names"] = "ddl"
+    schema_format: Literal["ddl", "columns", "compact", "spaced", "qualified", "names"] = "ddl"
     """How the database is described. ddl: CREATE TABLE statements with example values. columns: FINER-SQL's list of
     table.column. compact: one line a table. spaced: the same with every name in lower case and after a space, so
-    that it has the same tokens in a query. names: only the names of the tables, for agents."""
+    that it has the same tokens in a query. qualified: like spaced, and every column has its table's name. names: only
+    the names of the tables, for agents."""
     template: Literal["finer", "bare", "agent", "dialog"] = "finer"
     """The text around it. finer: FINER-SQL's messages. bare: only schema and question, for tiny policies. agent: what
     an agent should do, and its tools. dialog: as finer, and a turn of a conversation may ask back or decline."""

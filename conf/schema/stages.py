@@ -34,6 +34,11 @@ class SftConfig(Section):
     learning_rate: PositiveFloat = 1e-3
     """Highest learning rate. It is reached after a tenth of the steps (at most 50) and then falls to 0 along a
     cosine."""
+    frozen: Annotated[tuple[Literal["embeddings", "mlp"], ...], Needs("learner.lora.rank=0")] = ()
+    """Parts of the model that keep their weights. embeddings: the input and output embeddings. mlp: the feed-forward
+    part of every layer. Their gradients are not computed, so a step is faster."""
+    frozen_layers: Annotated[NonNegativeInt, Needs(".frozen=embeddings")] = 0
+    """Number of layers after the input that keep their weights. The backward pass ends before them."""
     max_tokens: PositiveInt = 1024
     """Longest prompt with its answer, tokens. Longer ones are left out and counted."""
     every: NonNegativeInt = 100
@@ -46,7 +51,7 @@ class SftConfig(Section):
     answers: Literal["gold", "plain"] = "gold"
     """How the gold query of a question without a worked answer is written for imitation. gold: as it is. plain: with
     the names of the schema, without T1 and T2, if it then still gives the same result. A small model copies such names
-    more reliably. With prompt.schema_format=spaced, they are in lower case and follow a space."""
+    more reliably. With prompt.schema_format=spaced or qualified, they are written as the prompt shows them."""
     spellings: Annotated[PositiveInt, Needs("prompt.thinking=false")] = 1
     """In how many ways the names of each database are written, such as pet_type and PetType (1: only its own). Tables
     and columns then also change places. So a small model learns to copy names instead of remembering databases.

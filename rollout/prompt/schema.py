@@ -206,6 +206,23 @@ def serialise_spaced(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
     return "\n".join(f"# {written(table)}: {', '.join(map(entry, own))}" for table, own in by_table(columns).items())
 
 
+def serialise_qualified(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
+    """One line for each table, `# table . column, table . column, ...`, with names as in `serialise_spaced`. A foreign
+    key is written as the condition that joins its tables.
+
+    A policy can copy a column together with its table, and need not find out in which line the column stands.
+    """
+    targets = {(a.table, a.name): b for a, b in foreign_keys(columns)}
+    written = lower_case(quoted)
+
+    def entry(column: DescribedColumn) -> str:
+        joined = filter(None, (column, targets.get((column.table, column.name))))
+        names = " = ".join(f"{written(one.table)} . {written(one.name)}" for one in joined)
+        return f"{names} {'|'.join(column.examples)}".rstrip()
+
+    return "\n".join(f"# {', '.join(map(entry, own))}" for own in by_table(columns).values())
+
+
 def lower_case(quoted: Quoted) -> Quoted:
     """Like `quoted`, but a name that needs no quotes is written in lower case, which every engine reads alike.
 
@@ -225,6 +242,9 @@ SERIALISERS: dict[str, Callable[[Sequence[DescribedColumn], Quoted], str]] = {
     "columns": serialise_columns,
     "compact": serialise_compact,
     "spaced": serialise_spaced,
+    "qualified": serialise_qualified,
     "names": serialise_names,
 }
 """The functions by prompt.schema_format."""
+SPACED = ("spaced", "qualified")
+"""The formats in which every name is in lower case and follows a space."""

@@ -123,6 +123,35 @@ def test_adapters_are_trained_alone_and_merged_in_the_end(tasks, tmp_path):
     assert changed == {name for name in before if name.endswith("proj.weight")}
 
 
+def test_frozen_parts_keep_their_weights_also_in_the_best_checkpoint(tasks, tmp_path):
+    base = tuned(tasks, tmp_path, steps=2).folder
+    frozen = {"frozen": ("embeddings", "mlp"), "frozen_layers": 1, "model": PretrainedModel(path=str(base))}
+    accuracies = {0: 0.0, 2: 0.5, 4: 0.1}
+    measured = {"every": 2, "evaluate": True, "measure": lambda model, folder, step: accuracies[step]}
+    policy = tuned(tasks, tmp_path, steps=4, **frozen, **measured)
+    before, after = (load_file(folder / "model.safetensors") for folder in (base, policy.folder))
+    assert before.keys() == after.keys()
+    changed = {name for name in before if not torch.equal(before[name], after[name])}
+    assert changed == {name for name in before if "norm.weight" in name or "self_attn" in name} - {
+        name for name in before if ".layers.0." in name
+    }
+    with pytest.raises(QuorumError, match="sft.frozen_layers=2 leaves nothing to train: a Qwen2ForCausalLM has 2"):
+        tuned(tasks, tmp_path, **frozen | {"frozen_layers": 2})
+
+
+def test_a_trial_scores_heldout_answers_and_a_longer_one_scores_better(tmp_path):
+    from measure.sft_trial import trial
+
+    sizes = ["data.sft_size=320", "data.train_size=8", "data.heldout_size=12", f"data.root={tmp_path}/demo"]
+    nats = {}
+    for steps in (1, 30):
+        settings = ["experiment=quickstart", *sizes, "model.layers=1", f"sft.steps={steps}", "sft.batch_size=8"]
+        found = trial(load(TrainConfig, "train", settings), tmp_path / str(steps))
+        assert len(found["each"]) == 12
+        nats[steps] = found["nats"]
+    assert nats[30] < 0.6 * nats[1]
+
+
 def test_what_cannot_be_learned_from_is_one_clear_error(tasks, tmp_path, monkeypatch):
     monkeypatch.setattr("trainer.sft.stage.fine_tune", lambda *_, **__: pytest.fail("it was trained for nothing"))
     with pytest.raises(QuorumError, match="no SFT task fits sft.max_tokens=10"):

@@ -19,6 +19,7 @@ EDGES = (
     "measure.contest",
     "measure.engine",
     "measure.learner",
+    "measure.sft_trial",
     "measure.throughput.peak",
     "measure.throughput.peer",
     "measure.throughput.random_policy",

@@ -57,6 +57,10 @@ def database(tmp_path) -> str:
             "SELECT n FROM (SELECT name AS n, count(*) FROM concert GROUP BY name) AS T1",
             "SELECT n FROM (SELECT Name AS n, count(*) FROM concert GROUP BY Name) AS T1",
         ),
+        (  # tables without aliases
+            "SELECT STADIUM.city FROM CONCERT JOIN STADIUM ON CONCERT.stadium_id = STADIUM.stadium_id",
+            "SELECT Stadium.City FROM concert JOIN Stadium ON concert.Stadium_ID = Stadium.Stadium_ID",
+        ),
         ("SELECT [seats LEFT] FROM stadium", "SELECT `Seats left` FROM Stadium"),
         ("SELECT T1.* FROM stadium AS T1", "SELECT Stadium.* FROM Stadium"),
         ("SELECT name FROM stadium UNION SELECT name FROM concert ORDER BY name", None),
@@ -90,7 +94,16 @@ def test_a_gold_is_written_with_the_names_of_the_schema(database, gold, learned)
 )
 def test_spaced_names_are_in_lower_case_and_follow_a_space(database, gold, learned):
     sqlite = dialect_named("sqlite")
-    assert plain(gold, sqlite.schema(database), sqlite, spaced=True) == learned
+    assert plain(gold, sqlite.schema(database), sqlite, schema_format="spaced") == learned
+
+
+def test_every_column_has_its_table_in_the_qualified_form(database):
+    sqlite = dialect_named("sqlite")
+    gold = "SELECT max(NAME), count(*) FROM STADIUM WHERE stadium_id IN (SELECT c.stadium_id FROM concert AS c)"
+    assert plain(gold, sqlite.schema(database), sqlite, schema_format="qualified") == (
+        "SELECT max( stadium . name), count(*) FROM stadium"
+        " WHERE stadium . stadium_id IN (SELECT concert . stadium_id FROM concert)"
+    )
 
 
 def test_a_spaced_schema_shows_the_same_names(database):
@@ -104,6 +117,10 @@ def test_a_spaced_schema_shows_the_same_names(database):
         "# stadium: stadium_id, name, city, `Seats left`",
         "# concert: concert_id, name, stadium_id, year",
         "# fan: stadium_id -> stadium, home -> stadium . city",
+    ]
+    assert SchemaReader(0).text(task, "qualified").splitlines()[1:] == [
+        "# concert . concert_id, concert . name, concert . stadium_id, concert . year",
+        "# fan . stadium_id = stadium . stadium_id, fan . home = stadium . city",
     ]
 
 
@@ -129,14 +146,14 @@ def test_a_stage_imitates_plain_golds_that_give_the_same_result_and_traces_as_th
 
 
 @pytest.mark.skipif(not SPIDER.is_dir(), reason=f"needs {SPIDER}")
-@pytest.mark.parametrize("spaced", [False, True])
-def test_spiders_golds_can_all_be_written_plainly(spaced):
+@pytest.mark.parametrize("schema_format", ["compact", "spaced", "qualified"])
+def test_spiders_golds_can_all_be_written_plainly(schema_format):
     """One question in twenty: the plain query names no T1 and gives the rows of the gold."""
     sqlite = dialect_named("sqlite")
     rows = json.loads((SPIDER / "train_rows.json").read_text())[::20]
     for row in rows:
         file = SPIDER / f"database/{row['db_id']}/{row['db_id']}.sqlite"
-        written = plain(row["query"], sqlite.schema(str(file)), sqlite, spaced=spaced)
+        written = plain(row["query"], sqlite.schema(str(file)), sqlite, schema_format=schema_format)
         assert written is not None, row["query"]
         connection = sqlite3.connect(f"file:{file}?mode=ro&immutable=1", uri=True)
         connection.text_factory = bytes

@@ -32,7 +32,7 @@ from rollout.tasks.carriers import Dropped, TaskSet
 from rollout.tasks.records import evenly_spaced
 from trainer.sft.corpus import trace_of
 
-RECIPE = 9
+RECIPE = 10
 """Increase this when trainer/sft writes something else for the same settings."""
 
 _DROPPED, _HISTORY = "dropped.json", "history.json"

@@ -23,7 +23,7 @@ from rollout.environments.protocol import Observation
 from rollout.episodes import ObservationEncoder
 from rollout.prompt import ChatTokenizer, PromptTooLong
 from rollout.prompt.dialog import DialogRenderer
-from rollout.prompt.schema import SchemaReader
+from rollout.prompt.schema import SPACED, SchemaReader
 from rollout.prompt.tokens import TextEncoder
 from rollout.tasks.carriers import Dropped, TaskSet, Trace, WorkedEpisode
 from trainer.sft.plain import single_spaced
@@ -97,7 +97,7 @@ def build_corpus(
     """
     # An agent reads the schema of the real database.
     numbers = {} if tasks.episodes else dealt(tasks.sft, spellings, portion)
-    styles = LOWER_STYLES if prompt.schema_format == "spaced" else STYLES
+    styles = LOWER_STYLES if prompt.schema_format in SPACED else STYLES
     spelled = Spellings(SchemaReader(prompt.example_values), numbers, styles)
     renderer = DialogRenderer(prompt, tokenizer, spelled)
     writer = _Writer(tokenizer, end_token, thinking=prompt.thinking)

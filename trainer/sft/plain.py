@@ -12,6 +12,10 @@ column that two joined tables have gets its table's name. So the model need not 
 
     SELECT name, max( year) FROM concert JOIN stadium ON concert . stadium_id = stadium . stadium_id GROUP BY name
 
+For prompt.schema_format=qualified, every column has its table's name, as in the prompt:
+
+    SELECT stadium . name FROM stadium WHERE stadium . capacity > 5000
+
 Only names, strings in double quotes and white space change. Execute the result before you use it in place of the gold
 query: trainer/data.py does.
 """
@@ -28,7 +32,7 @@ from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.dialect import Dialect
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import DatabaseSchema, fold
-from rollout.prompt.schema import lower_case
+from rollout.prompt.schema import SPACED, lower_case
 
 _SPACE = re.compile(r"""("(?:[^"]|"")*"|'(?:[^']|'')*'|`[^`]*`|\[[^\]]*\])|\s+(?=[,;)])|(?<=\()\s+|(\s+)""")
 """Matches text in quotes or brackets, white space that nothing needs, and other white space."""
@@ -45,8 +49,8 @@ def single_spaced(sql: str) -> str:
     return sql if commented else _SPACE.sub(lambda found: found[1] or (" " if found[2] else ""), sql).strip()
 
 
-def plain(sql: str, schema: DatabaseSchema, dialect: Dialect, *, spaced: bool = False) -> str | None:
-    """The query with the schema's names; None if it cannot be rewritten. `spaced`: as that format shows them.
+def plain(sql: str, schema: DatabaseSchema, dialect: Dialect, *, schema_format: str = "compact") -> str | None:
+    """The query with the names as `schema_format` shows them; None if it cannot be rewritten.
 
     >>> from rewards.sql.dialect import dialect_named
     >>> from rewards.sql.schema import Column, Table
@@ -58,11 +62,11 @@ def plain(sql: str, schema: DatabaseSchema, dialect: Dialect, *, spaced: bool = 
     """
     text = single_spaced(sql.lstrip(LEADING_SPACE))
     try:
-        edits = dict(_Names(schema, dialect, spaced=spaced).edits(dialect.parse(text)))
+        edits = dict(_Names(schema, dialect, schema_format).edits(dialect.parse(text)))
     except (ParseFailure, SqlglotError, _Captured):
         return None
     for (start, end), new in sorted(edits.items(), reverse=True):
-        space = " " if spaced and not text[start - 1].isspace() else ""
+        space = " " if schema_format in SPACED and not text[start - 1].isspace() else ""
         text = text[:start] + space + new + text[end:]
     return text.rstrip().removesuffix(";")
 
@@ -86,10 +90,10 @@ class _Source:
 
 
 class _Names:
-    def __init__(self, schema: DatabaseSchema, dialect: Dialect, *, spaced: bool) -> None:
+    def __init__(self, schema: DatabaseSchema, dialect: Dialect, schema_format: str) -> None:
         self._tables = {fold(table.name): table for table in schema.tables}
-        self._quoted = lower_case(dialect.quoted) if spaced else dialect.quoted
-        self._spaced = spaced
+        self._spaced, self._qualified = schema_format in SPACED, schema_format == "qualified"
+        self._quoted = lower_case(dialect.quoted) if self._spaced else dialect.quoted
         self._sources: dict[int, dict[str, _Source]] = {}
 
     def edits(self, tree: exp.Expr) -> Iterator[_Edit]:
@@ -122,7 +126,7 @@ class _Names:
                 yield (start, _place(written.this)[1]), called
             else:
                 yield (start, end), called
-                called = alias
+                called = called if written is None else alias
             columns = {fold(column.name): self._quoted(column.name) for column in table.columns}
             own[fold(alias)] = _Source(called=called, columns=columns)
 
@@ -145,7 +149,8 @@ class _Names:
         if self._spaced and not joining and fold(column.name) not in outputs:
             others = [other for other in others if other.columns is None or fold(column.name) in other.columns]
         dot = " . " if self._spaced else "."
-        yield (start, _place(column.this)[1]), f"{source.called}{dot}{name}" if others or outside else name
+        qualified = self._qualified or others or outside
+        yield (start, _place(column.this)[1]), f"{source.called}{dot}{name}" if qualified else name
 
     def _found(self, column: exp.Column, scope: Scope | None) -> tuple[_Source, bool] | None:
         """The table of a column, and whether it belongs to an outer query; None for an unknown column."""

@@ -36,6 +36,7 @@ from trainer.sft.cache import (
     working,
 )
 from trainer.sft.corpus import Corpus, build_corpus
+from trainer.sft.frozen import freeze
 from trainer.sft.order import portion_size, steps_of
 from trainer.sft.packing import check_sharing
 from trainer.sft.trainer import Report, SftProgress, fine_tune
@@ -74,8 +75,8 @@ def tune(config: TrainConfig, tasks: TaskSet, report: Report, evaluate: Evaluate
     transformers_logging.disable_progress_bar()
     with working(folder) as place:
         base = base_folder(config, tasks, place)
-        corpus = _corpus(config, tasks, base)
-        policy = _policy(config, base)
+        corpus = corpus_of(config, tasks, base)
+        policy = policy_for(config, base)
         steps = steps_of(corpus.examples, config.sft, seed=seed_of(config), weights=mix_weights(config.data))
         if config.sft.packing == "shared_prefix":
             check_sharing(corpus.examples, steps)
@@ -106,7 +107,7 @@ def tune(config: TrainConfig, tasks: TaskSet, report: Report, evaluate: Evaluate
     return TunedPolicy(folder=folder, cached=False)
 
 
-def _corpus(config: TrainConfig, tasks: TaskSet, base: Path) -> Corpus:
+def corpus_of(config: TrainConfig, tasks: TaskSet, base: Path) -> Corpus:
     """The examples. Raises QuorumError when no task is left."""
     tokenizer, longest = load_tokenizer(base), config.sft.max_tokens
     end = tokenizer.eos_token_id
@@ -125,7 +126,7 @@ def _corpus(config: TrainConfig, tasks: TaskSet, base: Path) -> Corpus:
     return corpus
 
 
-def _policy(config: TrainConfig, base: Path) -> Policy:
+def policy_for(config: TrainConfig, base: Path) -> Policy:
     """The model as the learner would train it, in float32. Raises PolicyNotLoadable."""
     learner, device = config.learner, {"cpu": "cpu", "gpu": "cuda"}[config.cluster.accelerator]
     model = load_model(str(base), packing=config.sft.packing, device=device, dtype=torch.float32)
@@ -133,4 +134,5 @@ def _policy(config: TrainConfig, base: Path) -> Policy:
         fuse(model, device)
     if learner.lora.rank:
         add_adapters(model, learner.lora, seed=seed_of(config))
+    freeze(model, config.sft.frozen, layers=config.sft.frozen_layers)
     return Policy(model, temperature=1.0, chunk=learner.logprob_chunk_tokens)

@@ -1,0 +1,98 @@
+"""python -m measure.sft_trial SETTINGS: runs a short SFT stage, and measures how well it predicts held-out answers.
+
+It is for comparing settings. It takes those of `quorum sft`, starts no engine and keeps no model. After a few hundred
+questions, the accuracies of two settings differ only by noise. The log-probability of the held-out answers tells them
+apart much earlier. The last line of output is a JSON object:
+
+  nats      -log p(answer | prompt), the mean over the held-out questions
+  seconds   time of training
+  each      the nats of every held-out question, for a paired comparison of two trials
+
+Example:
+  python -m measure.sft_trial experiment=smollm2_spider data.root=DIR sft.epochs=null sft.steps=40
+"""
+
+import json
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from statistics import fmean
+from tempfile import TemporaryDirectory
+
+import torch
+
+from conf.cli import run_entrypoint
+from conf.schema.root import TrainConfig
+from rewards.sql.executor import ExecutorPool
+from rollout.prompt.tokenizer import load_tokenizer
+from rollout.tasks import mix_weights
+from rollout.tasks.records import evenly_spaced
+from trainer.data import check_heldout, checked, plain_answers
+from trainer.inputs import load_inputs, located
+from trainer.learner.policy import Policy, quiet_transformers
+from trainer.sft.base_model import base_folder
+from trainer.sft.cache import seed_of
+from trainer.sft.corpus import Example
+from trainer.sft.order import steps_of
+from trainer.sft.packing import by_database, packed
+from trainer.sft.stage import corpus_of, policy_for
+from trainer.sft.trainer import fine_tune
+
+
+def answer_nats(policy: Policy, examples: Sequence[Example], config: TrainConfig) -> list[float]:
+    """-log p(answer | prompt) of each example, in the order of `by_database`."""
+    nats: dict[int, float] = {}
+    ordered = [example for members in by_database(examples) for example in members]
+    device = policy.language_model.device.type
+    with torch.no_grad():
+        for batch in packed(ordered, config.sft.packing, budget=config.learner.micro_batch_tokens):
+            logprobs, _ = policy(batch.to(device))
+            nats |= zip(batch.members, (-float(own.sum()) for own in logprobs.split(batch.lengths)), strict=True)
+    return [nats[place] for place in sorted(nats)]
+
+
+def trial(config: TrainConfig, place: Path) -> dict[str, object]:
+    """Trains in the folder `place`, and returns the results. Raises QuorumError."""
+    inputs = load_inputs(config, None)
+    config = located(config, inputs)
+    tasks = checked(config, inputs.tasks)
+    asked = tuple(evenly_spaced(tasks.heldout, config.evaluation.tasks))
+    check_heldout(config.evaluation.model_copy(update={"after": True}), asked)
+    with ExecutorPool(config.reward.server.executors) as pool:
+        heldout = replace(tasks, sft=asked, traces=plain_answers(asked, config, pool))
+    base = base_folder(config, tasks, place)
+    examples = corpus_of(config, tasks, base).examples
+    # Every trial is measured on the same questions, with the databases' own names.
+    whole = config.model_copy(update={"sft": config.sft.model_copy(update={"spellings": 1, "max_tokens": 2**20})})
+    policy = policy_for(config, base)
+    history = fine_tune(
+        policy,
+        load_tokenizer(base),
+        examples,
+        steps_of(examples, config.sft, seed=seed_of(config), weights=mix_weights(config.data)),
+        config=config.sft.model_copy(update={"every": 0, "evaluate": False}),
+        learner=config.learner,
+        place=place,
+        seed=seed_of(config),
+        gpu=config.cluster.accelerator == "gpu",
+        report=lambda progress: None,
+    )
+    nats = answer_nats(policy, corpus_of(whole, heldout, base).examples, config)
+    return {
+        "nats": fmean(nats),
+        "seconds": history[-1]["seconds"],
+        "each": [round(one, 2) for one in nats],
+    }
+
+
+def run(config: TrainConfig) -> int:
+    quiet_transformers()
+    torch.set_num_threads(config.sft.threads)
+    with TemporaryDirectory(prefix="sft-trial-") as place:
+        sys.stdout.write(json.dumps(trial(config, Path(place))) + "\n")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(run_entrypoint(TrainConfig, "train", run, __doc__ or "", sys.argv[1:]))
