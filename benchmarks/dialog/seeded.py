@@ -10,7 +10,7 @@ from benchmarks.carriers import Question, QuestionSet
 from benchmarks.scoring.runner import Known, Runner, accepted
 from conf.schema.benchmark import BenchmarkExecution
 from rewards.gold_check import checked
-from rewards.instances.mutants import mutants
+from rewards.instances.mutants import mutants, spelled_like
 from rewards.sql.dialect import dialect_of
 from rewards.sql.query import ParseFailure
 
@@ -49,4 +49,4 @@ def _mutants(question: Question, kind: str) -> Sequence[str]:
         found = mutants(question.gold, engine.schema(task.databases[0]), kinds=(kind,), dialect=task.dialect)
     except ParseFailure:
         return ()
-    return [mutant.sql for mutant in found]
+    return [spelled_like(question.gold, mutant.sql, task.dialect) for mutant in found]

@@ -5,6 +5,7 @@ deterministic, no text comes twice, and none equals the query. A mutant may fail
 query on every database (DISTINCT over a key, LEFT JOIN over a total foreign key).
 """
 
+import re
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 
@@ -87,6 +88,18 @@ def mutants(
                     seen.add(text)
                     found.append(Mutant(kind=edit.kind, sql=text))
     return found
+
+
+def spelled_like(original: str, mutant: str, dialect: str = "sqlite") -> str:
+    """The mutant without sqlglot's own spellings, by which a policy could tell a mistake without reading it.
+
+    >>> spelled_like("SELECT sum(age) FROM dog", 'SELECT SUM("weight") FROM dog WHERE NOT age IN (1)')
+    'SELECT sum(weight) FROM dog WHERE age NOT IN (1)'
+    """
+    sql = re.sub(r'"(\w+)"', lambda name: dialect_named(dialect).quoted(name[1]), mutant)
+    called = {f"{name.upper()}(": f"{name}(" for name in re.findall(r"(\w+)\s*\(", original)}
+    sql = re.sub(r"\w+\(", lambda name: called.get(name[0], name[0]), sql)
+    return re.sub(r"\bNOT ([\w.]+) (IN|LIKE|BETWEEN)\b", r"\1 NOT \2", sql)
 
 
 def _replace(kind: str, node: exp.Expr, new: exp.Expr) -> Iterator[_Edit]:

@@ -10,6 +10,8 @@ from benchmarks.carriers import BenchmarkError
 from benchmarks.compare import main as compare
 from benchmarks.dialog.__main__ import measure
 from benchmarks.dialog.follow_ups import follow_up
+from benchmarks.dialog.questions import load_dialogs
+from benchmarks.dialog.seeded import with_mistakes
 from conf.errors import ConfigError, QuorumError
 from conf.load import load
 from conf.schema.benchmark import DialogBenchmark
@@ -170,6 +172,13 @@ def test_each_turn_shows_the_earlier_sql(history: str, shown: list[str], tmp_pat
     scores = json.loads((tmp_path / "run" / "scores.json").read_text())
     counts = {name: one["turns"] for name, one in scores["by_query_before"].items()}
     assert counts == ({"gold query": 2, "planted mistake": 1} if history.startswith("seeded") else {})
+
+
+def test_a_planted_mistake_writes_functions_as_its_gold_query_does(tmp_path: Path) -> None:
+    layout(tmp_path, [("dogs", ["SELECT count ( * ) FROM dog WHERE age > 3"])])
+    config = load(DialogBenchmark, "benchmark_dialog", [f"data.root={tmp_path}", "predictions=p", "output=o"])
+    [turn] = with_mistakes(load_dialogs(config.data, None), "condition", config.execution).questions
+    assert turn.mistake == "SELECT count(*) FROM dog"
 
 
 def test_a_turn_that_is_continued_has_one_answer() -> None:

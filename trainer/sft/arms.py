@@ -1,7 +1,6 @@
 """The ways to teach follow-up questions (data.arm), each as a change of the same tasks."""
 
 import random
-import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
@@ -9,7 +8,7 @@ from conf.schema.data import Observations, Taught
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rewards.combine import RIGHT
-from rewards.instances.mutants import mutants
+from rewards.instances.mutants import mutants, spelled_like
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import ParseFailure
@@ -114,22 +113,13 @@ def _mistakes(task: SqlTask) -> list[str]:
     gold, schema, rng = task.gold_sqls[0], dialect_of(task).schema(task.databases[0]), random.Random(task.gold_sqls[0])
     try:
         for kind in rng.sample(MISTAKES, len(MISTAKES)):
-            found = [
-                _as_people_write(one.sql, task) for one in mutants(gold, schema, kinds=(kind,), dialect=task.dialect)
-            ]
+            changed = mutants(gold, schema, kinds=(kind,), dialect=task.dialect)
+            found = [spelled_like(gold, one.sql, task.dialect) for one in changed]
             if found:
                 return rng.sample(found, min(len(found), TRIED))
     except ParseFailure:
         pass
     return []
-
-
-def _as_people_write(sql: str, task: SqlTask) -> str:
-    """The query without sqlglot's own spellings, by which a policy could tell a mistake without reading it."""
-    sql = re.sub(r'"(\w+)"', lambda name: dialect_of(task).quoted(name[1]), sql)
-    called = {name.upper(): name for name in re.findall(r"\w+\(", task.gold_sqls[0])}
-    sql = re.sub(r"\w+\(", lambda name: called.get(name[0], name[0]), sql)
-    return re.sub(r"\bNOT ([\w.]+) (IN|LIKE|BETWEEN)\b", r"\1 NOT \2", sql)
 
 
 ARMS: Mapping[str, Callable[[TaskSet, TrainConfig], TaskSet]] = {
