@@ -47,7 +47,13 @@ def _by_model(tiny: float, pretrained: float, *, _root_: DictConfig) -> float:
     return tiny if OmegaConf.select(_root_, "model.type") == "tiny" else pretrained
 
 
+def _by_device(cpu: object, gpu: object, *, _root_: DictConfig) -> object:
+    """Resolves ${by_device:A,B} in a YAML file: A on a CPU, B on a GPU."""
+    return gpu if OmegaConf.select(_root_, "cluster.accelerator") == "gpu" else cpu
+
+
 OmegaConf.register_new_resolver("by_model", _by_model, replace=True)
+OmegaConf.register_new_resolver("by_device", _by_device, replace=True)
 
 
 def load(schema: type[Config], primary: str, overrides: Sequence[str]) -> Config:

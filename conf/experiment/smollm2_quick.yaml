@@ -1,10 +1,10 @@
 # @package _global_
 # A part of smollm2_spider, to see on two cores that everything works: 1,056 questions of SFT, and a few
-# steps of GRPO. Steps of 24 questions compute 90 tokens for each, and steps of 8 would compute 150.
+# steps of GRPO.
 defaults:
   - smollm2_spider
 run: {name: smollm2_quick}
-sft: {epochs: null, steps: 44, batch_size: 24, every: 0, evaluate: false}
+sft: {epochs: null, steps: 44, every: 0, evaluate: false}
 pipeline: {steps: 2, prompts_per_step: 4}
 evaluation: {before: true, after: true, every: 0, tasks: 60}
 checkpoint: {every: 0}

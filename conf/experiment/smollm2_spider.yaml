@@ -21,8 +21,12 @@ sft:
 reward:
   format: {thinking: false}
   memory: {enabled: false}
-rollout: {sampling: {max_tokens: 128}}
-learner: {learning_rate: 1.0e-5}
+# ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu.
+rollout:
+  workers: ${by_device:2,1}
+  sampling: {max_tokens: 128}
+  engine: {dtype: "${by_device:float32,bfloat16}"}
+learner: {dtype: "${by_device:float32,bfloat16}", learning_rate: 1.0e-5}
 pipeline: {steps: 150, prompts_per_step: 8}
 evaluation: {every: 25, tasks: 150, n: 0}
 checkpoint: {every: 25}

@@ -126,6 +126,14 @@ class TrainConfig(Section):
         return isinstance(self.data, Conversational) and self.data.history == "generated"
 
     @property
+    def sft_frozen(self) -> tuple[tuple[str, ...], int]:
+        """sft.frozen and sft.frozen_layers as far as they have an effect. An override may switch off those of an
+        experiment.
+        """
+        parts = self.sft.frozen if self.sft.enabled and not self.learner.lora.rank else ()
+        return parts, self.sft.frozen_layers if "embeddings" in parts else 0
+
+    @property
     def shares_prefixes(self) -> bool:
         """Whether GRPO or SFT computes several sequences in one row."""
         return self.learner.packing == "shared_prefix" or (self.sft.enabled and self.sft.packing == "shared_prefix")

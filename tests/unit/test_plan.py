@@ -156,6 +156,33 @@ def test_a_rank_that_no_device_holds_is_refused_part_by_part():
         build(settings, shape_of(settings.model), assumed(settings))
 
 
+def test_an_sft_stage_must_fit_one_device_however_the_learner_is_divided():
+    divided = ("cluster=split", "learner.ranks=4", "learner.zero_stage=3", "pipeline.prompts_per_step=4")
+    settings = config(*divided, "plan.gpu_memory_gib=40")
+    assert build(settings, shape_of(settings.model), assumed(settings)).sft is None
+    settings = config(*divided, "plan.gpu_memory_gib=40", "sft=smoke")
+    # 3.09 B parameters: 4 bytes for each weight and gradient, and 8 for Adam's moments.
+    with pytest.raises(PlanImpossible, match=r"SFT stage needs .*weights 11\.5 \+ gradients 11\.5 \+ optimizer 23\.0"):
+        build(settings, shape_of(settings.model), assumed(settings))
+    assert advised(settings) == ["learner.lora.rank=32"]
+
+
+@pytest.mark.parametrize("name", ["smollm2_spider", "smollm2_quick"])
+def test_the_recipe_for_real_questions_needs_only_a_cluster_for_one_gpu(name: str) -> None:
+    assert (experiment(name).learner.dtype, experiment(name).rollout.workers) == ("float32", 2)
+    settings = experiment(name, "cluster=single_gpu")
+    assert (settings.learner.dtype, settings.rollout.engine.dtype) == ("bfloat16", "bfloat16")
+    assert places(build(settings, shape_of(settings.model), assumed(settings))).startswith("SFT stage")
+
+
+def test_frozen_parts_of_an_experiment_can_be_switched_off_and_must_leave_a_layer():
+    assert experiment("smollm2_spider").sft_frozen == (("embeddings", "mlp"), 8)
+    assert experiment("smollm2_spider", "sft.frozen=[mlp]").sft_frozen == (("mlp",), 0)
+    assert experiment("smollm2_spider", "learner.lora.rank=8").sft_frozen == ((), 0)
+    said = refusal(experiment("smollm2_spider", "sft.frozen_layers=30"))
+    assert said == "sft.frozen_layers=30 leaves none of the model's 30 layers to train"
+
+
 def test_too_few_devices_are_refused_and_more_nodes_take_them():
     more = ("cluster=split", "rollout.workers=10")
     settings = config(*more)
@@ -353,7 +380,8 @@ def test_a_run_shows_its_plan_and_is_refused_when_no_machine_holds_it(tmp_path, 
     small = load(TrainConfig, "train", ["experiment=quickstart"])
     caplog.set_level(logging.INFO)
     check_plan(small, None)
-    assert caplog.messages[0].startswith("plan: 1 x learner rank, ")
+    assert caplog.messages[0].startswith("plan: 1 x SFT stage, ")
+    assert caplog.messages[1].startswith("plan: 1 x learner rank, ")
     assert any(note.startswith("plan: 2 x reward actor") for note in caplog.messages)
     huge = load(TrainConfig, "train", ["experiment=quickstart", "plan.process_gib=1e6"])
     with pytest.raises(PlanImpossible, match=r"process 1000000\.0 .* of host memory, and the machine has"):

@@ -1,6 +1,6 @@
 """Turns a configuration into a plan: the needs of its actors, their places, and the cost of a step."""
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, replace
 
 from conf.schema.data import DataConfig, DemoData, JsonlData, MixData
 from conf.schema.root import TrainConfig
@@ -37,6 +37,8 @@ class Plan:
     """None on a CPU, for which the cost model is not valid."""
     sequences: int
     """Sequences of full length that fit into one engine together."""
+    sft: Demand | None = None
+    """The process of the SFT stage, which ends before the learner starts."""
 
     @property
     def nodes(self) -> int:
@@ -99,8 +101,11 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
             f"rollout.engine.tensor_parallel_size={width} does not divide the model's {shape.heads} attention heads: "
             f"set it to {widths[-1]}"
         )
-    demands = [*rank_demands(config, shape), *worker_demands(config, shape, machine), *_others(config)]
-    places = place(demands, machine)
+    workers, others = worker_demands(config, shape, machine), _others(config)
+    places = place([*rank_demands(config, shape), *workers, *others], machine)
+    sft = sft_demand(config, shape) if config.sft.enabled else None
+    if sft is not None:
+        place([sft, *(workers if config.sft.evaluate else ()), *others], machine)
     rollout = rollout_of(config)
     gpu = config.cluster.accelerator == "gpu"
     fits = sequences_held(config, shape, machine)
@@ -109,7 +114,7 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
         devices = len({(one.node, device) for one in places for device in one.devices})
         load = load_of(config)
         cost = step_cost(shape, learner_of(config), rollout, load, device_of(config), fits=fits, devices=devices)
-    return Plan(shape=shape, machine=machine, places=tuple(places), cost=cost, sequences=fits)
+    return Plan(shape=shape, machine=machine, places=tuple(places), cost=cost, sequences=fits, sft=sft)
 
 
 def sequences_held(config: TrainConfig, shape: ModelShape, machine: Machine) -> int:
@@ -147,14 +152,7 @@ def checkpoint_bytes(config: TrainConfig, shape: ModelShape) -> float:
 def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     learner = learner_of(config)
     memory = learner_memory(shape, learner)
-    tensors = (
-        ("weights", memory.weights),
-        ("gradients", memory.gradients),
-        ("optimizer", memory.optimizer),
-        ("reference", memory.reference),
-        ("activations", memory.activations),
-        ("logits", memory.logits),
-    )
+    tensors = tuple(asdict(memory).items())
     gpu = config.cluster.accelerator == "gpu"
     process = ("process", config.plan.process_gib * GIB)
     # Rank 0 gathers the policy in host memory to write it, and where its device or shared memory offers it to engines.
@@ -179,6 +177,26 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
         )
         for rank in range(learner.ranks)
     ]
+
+
+def sft_demand(config: TrainConfig, shape: ModelShape) -> Demand:
+    """The SFT stage is one process with float32 weights, however the learner is divided. It is an upper bound with
+    sft.frozen, because frozen parts count as trained.
+    """
+    memory = learner_memory(shape, replace(learner_of(config), ranks=1, zero_stage=0, reference=False))
+    tensors = tuple(asdict(memory).items())
+    gpu = config.cluster.accelerator == "gpu"
+    process = ("process", config.plan.process_gib * GIB)
+    return Demand(
+        name="SFT stage",
+        gpus=config.cluster.learner_gpus if gpu else 0.0,
+        gpu_parts=(*tensors, ("context", config.plan.device_overhead_gib * GIB)) if gpu else (),
+        host_parts=(process, ("policy to write", memory.weights)) if gpu else (process, *tensors),
+        remedy="lower learner.micro_batch_tokens, set learner.gradient_checkpointing=true, or train adapters with "
+        "learner.lora.rank=32; more learner.ranks do not help, because SFT runs in one process",
+        host_remedy=MORE_HOST if gpu else "",
+        narrower="cluster.learner_gpus",
+    )
 
 
 def worker_demands(config: TrainConfig, shape: ModelShape, machine: Machine) -> list[Demand]:

@@ -17,11 +17,11 @@ your settings (plan.*), not measurements.
 def places(plan: Plan) -> str:
     """The place and the needs of each actor."""
     machine, lines = plan.machine, []
+    if plan.sft is not None:
+        lines.append(f"{plan.sft.name:<18} before the learner: {_all_needs(plan.sft)}")
     for one in plan.places:
         device = f" device {','.join(str(number) for number in one.devices)}" if one.devices else ""
-        needs = [f"GPU {_needs(one.demand.gpu_parts)}"] if one.devices else []
-        needs.append(f"host {_needs(one.demand.host_parts)}")
-        lines.append(f"{one.demand.name:<18} node {one.node}{device}: {'; '.join(needs)}")
+        lines.append(f"{one.demand.name:<18} node {one.node}{device}: {_all_needs(one.demand)}")
     total = sum(one.demand.host_bytes for one in plan.places)
     have = f"{machine.host_bytes / GIB:.1f} GiB host memory a node"
     if machine.gpus_per_node:
@@ -36,7 +36,7 @@ def places(plan: Plan) -> str:
 
 def brief(plan: Plan) -> list[str]:
     """One line for each kind of actor, shown when a run starts."""
-    kinds: dict[str, list[Demand]] = {}
+    kinds: dict[str, list[Demand]] = {} if plan.sft is None else {plan.sft.name: [plan.sft]}
     for one in plan.places:
         kinds.setdefault(one.demand.name.rstrip(" 0123456789"), []).append(one.demand)
     lines = []
@@ -70,6 +70,11 @@ def table(rows: Sequence[Scaled]) -> str:
         for row in rows
     ]
     return "\n".join(lines) + "\n"
+
+
+def _all_needs(demand: Demand) -> str:
+    device = f"GPU {_needs(demand.gpu_parts)}; " if demand.gpus else ""
+    return f"{device}host {_needs(demand.host_parts)}"
 
 
 def _needs(parts: Sequence[tuple[str, float]]) -> str:

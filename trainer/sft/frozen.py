@@ -30,7 +30,7 @@ PARTS: dict[str, Callable[[PreTrainedModel], list[nn.Module]]] = {"embeddings": 
 """The modules of each value of sft.frozen."""
 
 
-def freeze(model: PreTrainedModel, parts: Collection[str], *, layers: int) -> None:
+def freeze(model: PreTrainedModel, parts: Collection[str], layers: int) -> None:
     """Switches off the gradients of `parts` and of the first `layers` layers, in place.
 
     Raises QuorumError when the model lacks such a part, or when no layer would be trained.

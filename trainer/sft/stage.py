@@ -134,5 +134,5 @@ def policy_for(config: TrainConfig, base: Path) -> Policy:
         fuse(model, device)
     if learner.lora.rank:
         add_adapters(model, learner.lora, seed=seed_of(config))
-    freeze(model, config.sft.frozen, layers=config.sft.frozen_layers)
+    freeze(model, *config.sft_frozen)
     return Policy(model, temperature=1.0, chunk=learner.logprob_chunk_tokens)

@@ -94,7 +94,7 @@ class PackedTrainer(SFTTrainer):
         total = torch.zeros((), device=self.accelerator.device)
         for batch in batches:
             with torch.autocast(self.accelerator.device.type, dtype=torch.bfloat16, enabled=self._autocast):
-                logprobs, _ = self._policy(batch)
+                logprobs, _ = self._policy(batch.to(self.accelerator.device.type))
             loss = -logprobs.sum() / tokens
             self.accelerator.backward(loss)
             total += loss.detach()
