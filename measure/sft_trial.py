@@ -23,6 +23,7 @@ from tempfile import TemporaryDirectory
 import torch
 
 from conf.cli import run_entrypoint
+from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from rewards.sql.executor import ExecutorPool
 from rollout.prompt.tokenizer import load_tokenizer
@@ -45,7 +46,7 @@ def answer_nats(policy: Policy, examples: Sequence[Example], config: TrainConfig
     nats: dict[int, float] = {}
     ordered = [example for members in by_database(examples) for example in members]
     device = policy.language_model.device.type
-    with torch.no_grad():
+    with torch.no_grad(), torch.autocast(device, torch.bfloat16, enabled=config.learner.dtype == "bfloat16"):
         for batch in packed(ordered, config.sft.packing, budget=config.learner.micro_batch_tokens):
             logprobs, _ = policy(batch.to(device))
             nats |= zip(batch.members, (-float(own.sum()) for own in logprobs.split(batch.lengths)), strict=True)
@@ -65,6 +66,10 @@ def trial(config: TrainConfig, place: Path) -> dict[str, object]:
     examples = corpus_of(config, tasks, base).examples
     # Every trial is measured on the same questions, with the databases' own names.
     whole = config.model_copy(update={"sft": config.sft.model_copy(update={"spellings": 1, "max_tokens": 2**20})})
+    measured = corpus_of(whole, heldout, base)
+    if measured.dropped:
+        first = measured.dropped[0]
+        raise QuorumError(f"held-out question {first.id} cannot be measured, so trials would differ: {first.detail}")
     policy = policy_for(config, base)
     history = fine_tune(
         policy,
@@ -78,7 +83,7 @@ def trial(config: TrainConfig, place: Path) -> dict[str, object]:
         gpu=config.cluster.accelerator == "gpu",
         report=lambda progress: None,
     )
-    nats = answer_nats(policy, corpus_of(whole, heldout, base).examples, config)
+    nats = answer_nats(policy, measured.examples, config)
     return {
         "nats": fmean(nats),
         "seconds": history[-1]["seconds"],

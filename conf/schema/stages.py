@@ -38,7 +38,8 @@ class SftConfig(Section):
     """Parts of the model that keep their weights. embeddings: the input and output embeddings. mlp: the feed-forward
     part of every layer. Their gradients are not computed, so a step is faster."""
     frozen_layers: Annotated[NonNegativeInt, Needs(".frozen=embeddings")] = 0
-    """Number of layers after the input that keep their weights. The backward pass ends before them."""
+    """Number of layers after the input that keep their weights. The backward pass ends before them, except with
+    learner.gradient_checkpointing."""
     max_tokens: PositiveInt = 1024
     """Longest prompt with its answer, tokens. Longer ones are left out and counted."""
     every: NonNegativeInt = 100

@@ -180,8 +180,8 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
 
 
 def sft_demand(config: TrainConfig, shape: ModelShape) -> Demand:
-    """The SFT stage is one process with float32 weights, however the learner is divided. It is an upper bound with
-    sft.frozen, because frozen parts count as trained.
+    """The SFT stage is one process with float32 weights, however the learner is divided. Frozen parts count as
+    trained.
     """
     memory = learner_memory(shape, replace(learner_of(config), ranks=1, zero_stage=0, reference=False))
     tensors = tuple(asdict(memory).items())
