@@ -170,6 +170,7 @@ class _Session:
             if self._sft_alone:
                 if not self._record.begun:
                     self._record.begin(inputs.tasks)
+                self._folder.write_identity(inputs.identity)
                 self._fine_tune(tasks, inputs, SftRecord(sinks, memory, seed=config.seed), console)
                 return
             data, policy = self._prepared(tasks, inputs, console)

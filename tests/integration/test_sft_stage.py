@@ -1,5 +1,6 @@
 """The SFT stage with TRL's SFTTrainer: learns, is reproducible, and leaves a folder that transformers loads."""
 
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -172,3 +173,22 @@ def test_spider_questions_without_traces_are_learned_through_their_golds(tmp_pat
     policy = tuned(spider, tmp_path, prompt=prompt, model=SMALL, steps=3, batch_size=4)
     assert policy.dropped == ()
     assert (policy.folder / "model.safetensors").is_file()
+
+
+def test_an_interrupted_run_of_the_stage_refuses_to_continue_with_other_settings(tmp_path, monkeypatch):
+    from trainer.resume import ResumeRefused
+    from trainer.run import run
+    from trainer.sft.trainer import SftProgress
+
+    async def interrupted(config, tasks, record, *, whole):
+        record(SftProgress(step=1, steps=9, seconds=1.0, loss=2.0, tokens=5))
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("trainer.run.fine_tuned", interrupted)
+    monkeypatch.setattr("trainer.run.local_ray", nullcontext)
+    places = [f"run.dir={tmp_path}", f"sft.cache={tmp_path}/cache", f"data.root={tmp_path}/demo"]
+    settings = ["experiment=quickstart", *places, "data.sft_size=8", "data.train_size=8", "data.heldout_size=4"]
+    with pytest.raises(KeyboardInterrupt):
+        run(load(TrainConfig, "train", settings), sft_alone=True)
+    with pytest.raises(ResumeRefused, match="sft.learning_rate"):
+        run(load(TrainConfig, "train", [*settings, "resume=auto", "sft.learning_rate=0.5"]), sft_alone=True)
