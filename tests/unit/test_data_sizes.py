@@ -22,7 +22,9 @@ def config(folder, *settings: str) -> DataSizesConfig:
     questions.write_text("".join(json.dumps(row | {"id": str(number)}) + "\n" for number in range(30)))
     heldout = ("data.heldout_databases=null", f"data.heldout={questions}", "evaluation.tasks=20")
     data = ("data=jsonl", f"data.train={questions}", *heldout)
-    return DataSizesConfig(output=str(folder / "out"), sizes=(40, 10), steps=60, settings=(*data, *settings))
+    return DataSizesConfig(
+        output=str(folder / "out"), sizes=(40, 10), steps=60, settings=(*data, "sft.every=30", *settings)
+    )
 
 
 def write_runs(plans, accuracies) -> None:

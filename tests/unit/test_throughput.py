@@ -255,7 +255,7 @@ def test_real_questions_are_asked_as_the_recipe_asks_them(tmp_path, monkeypatch,
         placed = two_cores("spider", variant)
         train = load(TrainConfig, "train", [*placed, *workload.settings, *VARIANTS[variant]])
         assert (train.data.type, train.data.root, train.model.path) == ("spider", "/spider", "/policy")
-        assert (train.prompt.schema_format, train.prompt.template) == ("compact", "bare")
+        assert (train.prompt.schema_format, train.prompt.template) == ("qualified", "bare")
         assert not train.sft.enabled
         options = grpo_options(train, PEER | {"micro_batch": workload.micro_batch})
         assert (options["num_generations"], options["max_completion_length"]) == (16, 96)
