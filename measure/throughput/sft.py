@@ -125,8 +125,8 @@ def _block(spec: Mapping[str, Any], config: ThroughputConfig) -> list[float]:
     file, log = place.with_suffix(".json"), place.with_suffix(".log")
     file.write_text(json.dumps(spec), encoding="utf-8")
     environment = os.environ | {"OMP_NUM_THREADS": str(config.cores), "TOKENIZERS_PARALLELISM": "false"}
-    if spec["system"] not in PEERS:  # as trainer/sft/task.py starts the stage
-        environment |= {"OMP_WAIT_POLICY": "PASSIVE"} | (cpu_environment(local=True) if config.device == "cpu" else {})
+    if spec["system"] not in PEERS and config.device == "cpu":  # as trainer/sft/task.py starts the stage
+        environment |= cpu_environment(local=True)
     command = module_command("measure.throughput.sft_block", str(file))
     code = run_process(command, name=place.name, log=log, timeout_s=config.block_timeout_s, environment=environment)
     if code:
