@@ -5,6 +5,7 @@ defaults:
   - smollm2_spider
 run: {name: smollm2_quick}
 sft: {epochs: null, steps: 44, every: 0, evaluate: false}
+learner: {warmup_steps: 0}
 pipeline: {steps: 2, prompts_per_step: 4}
-evaluation: {before: true, after: true, every: 0, tasks: 60}
+evaluation: {every: 0}
 checkpoint: {every: 0}

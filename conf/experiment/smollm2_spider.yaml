@@ -5,6 +5,7 @@ defaults:
   - override /data: spider
   - override /model: smollm2_135m
   - override /prompt: qualified
+  - override /reward: near_miss
   - override /sft: real
 run: {name: smollm2_spider}
 data: {heldout_databases: 10}
@@ -18,15 +19,24 @@ sft:
   spellings: 4
   max_tokens: 640
   every: 80
+algo: {advantage: {scale: none}}
 reward:
   format: {thinking: false}
   memory: {enabled: false}
 # ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu.
 rollout:
   workers: ${by_device:2,1}
+  group_size: 8
   sampling: {max_tokens: 128}
   engine: {dtype: "${by_device:float32,bfloat16}"}
-learner: {dtype: "${by_device:float32,bfloat16}", learning_rate: 1.0e-5}
-pipeline: {steps: 150, prompts_per_step: 8}
-evaluation: {every: 25, tasks: 150, n: 0}
-checkpoint: {every: 25}
+learner:
+  dtype: ${by_device:float32,bfloat16}
+  ranks: ${by_device:2,1}
+  threads: 1
+  micro_batch_tokens: 2048
+  learning_rate: 2.0e-5
+  warmup_steps: 3
+  schedule: linear
+pipeline: {steps: 32, prompts_per_step: 8}
+evaluation: {every: 16, tasks: 150, n: 0}
+checkpoint: {every: 16}

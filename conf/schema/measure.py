@@ -250,7 +250,7 @@ class SimulationConfig(Section):
         return devices
 
 
-Ablated = Literal["ranked", "without_execution", "without_atomic", "without_memory", "without_format"]
+Ablated = Literal["ranked", "near_miss", "without_execution", "without_atomic", "without_memory", "without_format"]
 """The rewards that are compared with `finer`. `finer` always runs."""
 
 

@@ -128,6 +128,9 @@ class ExecutionReward(Section):
     """Whether this component is part of the reward."""
     weight: NonNegativeFloat = 1.0
     """Weight of this component in the reward."""
+    wrong_result: float = Field(default=1.0, ge=0.0, lt=2.0)
+    """What a query earns that runs but gives another result. Published: 1. With 1, a policy that often fails at joins
+    learns to leave them out; with 0 it earns only the atomic overlap. The component's own value stays 1."""
     instances: Annotated[Literal["primary", "all"], Needs()] = "primary"
     """The databases that decide. primary: only the first instance. all: a right answer must be right on every instance
     of the database."""

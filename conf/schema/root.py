@@ -252,10 +252,11 @@ class TrainConfig(Section):
         instead = [f"reward.penalties.{name}=0" for name, weight in weights.items() if weight]
         instead += ["reward.rank_correct_first=false"] * reward.rank_correct_first
         instead += ["reward.execution.constant_answer=score"] * (reward.execution.constant_answer == "wrong")
+        instead += ["reward.execution.wrong_result=1"] * (reward.execution.wrong_result != 1.0)
         if instead:
             yield (
-                "algo.advantage.rewards=normalised_components compares raw components, which penalties, ranks and "
-                f"constant_answer do not change: set {' '.join(instead)}, or algo.advantage.rewards=total"
+                "algo.advantage.rewards=normalised_components compares raw components, which these settings do not "
+                f"change: set {' '.join(instead)}, or algo.advantage.rewards=total"
             )
 
     @model_validator(mode="after")

@@ -1,9 +1,9 @@
 """quorum bench ablation: measures what each reward component is worth.
 
 Trains the reasoning quickstart with the published reward (`finer`), then without each of its components, and with
-`reward=ranked`. The runs follow one another, each in its own process. `settings` may name another experiment. All runs
-of a seed start from the same SFT stage. The same command continues where it was stopped. After every run,
-ablation.json, the table ablation.md and the plot ablation.svg in the output folder are updated.
+`reward=ranked` and `reward=near_miss`. The runs follow one another, each in its own process. `settings` may name
+another experiment. All runs of a seed start from the same SFT stage. The same command continues where it was stopped.
+After every run, ablation.json, the table ablation.md and the plot ablation.svg in the output folder are updated.
 
 Examples:
   quorum bench ablation output=DIR

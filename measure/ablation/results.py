@@ -20,6 +20,7 @@ METRICS = {"greedy": "eval/greedy_ex", "mean": "eval/mean_at_n", "vote": "eval/v
 LABELS = {
     "finer": "finer (all components)",
     "ranked": "ranked",
+    "near_miss": "near miss",
     **{f"without_{name}": f"finer without {name}" for name in PUBLISHED},
 }
 

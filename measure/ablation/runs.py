@@ -1,6 +1,7 @@
 """The settings of each training run in an ablation.
 
-Every variant differs from the reference in one component. Without the format component there is no format gate either.
+The reference has the published reward, whichever the experiment chooses. A variant has another reward, or lacks one
+component. Without the format component there is no format gate either.
 """
 
 from collections.abc import Sequence
@@ -17,9 +18,10 @@ from rewards.components.list import PUBLISHED, components
 
 REFERENCE = "finer"
 SETTINGS: dict[str, tuple[str, ...]] = {
-    REFERENCE: (),
+    REFERENCE: ("reward=finer",),
     "ranked": ("reward=ranked",),
-    **{f"without_{name}": (f"reward.{name}.enabled=false",) for name in PUBLISHED},
+    "near_miss": ("reward=near_miss",),
+    **{f"without_{name}": ("reward=finer", f"reward.{name}.enabled=false") for name in PUBLISHED},
 }
 """Settings by variant. conf/schema/measure.py has the same names."""
 

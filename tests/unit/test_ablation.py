@@ -125,8 +125,9 @@ def test_every_variant_differs_from_the_reference_in_its_component_alone():
 
 def test_another_experiment_is_compared_without_the_components_that_it_has_off():
     config = AblationConfig(output="out", seeds=(0,), settings=("experiment=smollm2_spider", "data.root=/x"))
-    variants = ["finer", "ranked", "without_execution", "without_atomic", "without_format"]
-    assert [plan.variant for plan in planned(config)] == variants
+    paid = {plan.variant: load(TrainConfig, "train", plan.arguments).reward.execution for plan in planned(config)}
+    assert [*paid] == ["finer", "ranked", "near_miss", "without_execution", "without_atomic", "without_format"]
+    assert [variant for variant, execution in paid.items() if execution.wrong_result != 1.0] == ["near_miss"]
     with pytest.raises(ConfigError, match=r"without_memory would change nothing: .* reward\.memory\.enabled=false"):
         planned(config.model_copy(update={"variants": ("ranked", "without_memory")}))
     with pytest.raises(ConfigError, match=r"settings=\[experiment=smollm2_spider\]"):

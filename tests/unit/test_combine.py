@@ -5,6 +5,7 @@ import itertools
 import pytest
 
 from conf.errors import ConfigError
+from conf.load import load
 from conf.schema.reward import (
     AtomicReward,
     ExecutionReward,
@@ -12,6 +13,7 @@ from conf.schema.reward import (
     PenaltyConfig,
     RewardConfig,
 )
+from conf.schema.root import TrainConfig
 from rewards.combine import AnswerValues, Combiner
 from rewards.components.list import COMPONENTS, components
 from rewards.components.repetition import repeated_share
@@ -49,6 +51,25 @@ def values(
 )
 def test_published_totals(given: AnswerValues, total: float) -> None:
     assert Combiner(RewardConfig()).total(given) == pytest.approx(total, abs=1e-12)
+
+
+@pytest.mark.parametrize(
+    ("given", "total"),
+    [
+        (values(1, 2, 0.2, None), 3.0),
+        (values(1, 1, 0.9, None), 1.0 + 0.8 * 0.81),
+        (values(1, 1, 0.0, None), 1.0),
+        (values(1, 0, 0.9, None), 1.0),
+    ],
+)
+def test_near_miss_pays_a_wrong_query_for_its_overlap_and_not_for_running(given: AnswerValues, total: float) -> None:
+    reward = load(TrainConfig, "train", ["reward=near_miss"]).reward
+    assert Combiner(reward).total(given) == pytest.approx(total, abs=1e-12)
+
+
+def test_near_miss_is_refused_where_raw_components_are_compared() -> None:
+    with pytest.raises(ConfigError, match="set reward.execution.wrong_result=1, or algo.advantage.rewards=total"):
+        load(TrainConfig, "train", ["reward=near_miss", "algo.advantage.rewards=normalised_components"])
 
 
 def test_published_shaping_is_nearly_flat_as_the_reference_page_says() -> None:
