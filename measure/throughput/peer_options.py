@@ -18,6 +18,8 @@ def grpo_options(config: TrainConfig, spec: Mapping[str, Any]) -> dict[str, Any]
     loss, algo, learner, sampling = config.algo.loss, config.algo, config.learner, config.rollout.sampling
     if not isinstance(loss, ClippedLoss) or algo.kl.coefficient or algo.updates_per_step != 1:
         raise QuorumError("the comparison knows clipped losses without a KL term and with one update a step")
+    if learner.schedule != "constant" or learner.warmup_steps:
+        raise QuorumError("the comparison needs learner.schedule=constant learner.warmup_steps=0")
     completions = config.pipeline.prompts_per_step * config.rollout.group_size
     micro_batch = min(spec["micro_batch"], completions)
     on_gpu = config.cluster.accelerator == "gpu"

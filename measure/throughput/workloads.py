@@ -206,6 +206,8 @@ def _spider(config: ThroughputConfig, folder: Path) -> Workload:
             "rollout.sampling.max_tokens=96",
             "rollout.group_size=16",
             "pipeline.prompts_per_step=4",
+            "learner.schedule=constant",
+            "learner.warmup_steps=0",
         ),
         micro_batch=config.trl.micro_batch or MICRO_BATCH["spider"],
         variants=("synchronous", *config.variants),

@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from conf.errors import ConfigError
+from conf.errors import ConfigError, QuorumError
 from conf.load import load
 from conf.schema.data import DemoData
 from conf.schema.measure import ThroughputConfig
@@ -241,6 +241,12 @@ def test_more_settings_hold_for_both_trainers(tmp_path, monkeypatch):
     workload = make_workload("short", config, tmp_path)
     # Both blocks are started with workload.settings and nothing else of the configuration's.
     assert grpo_options(load(TrainConfig, "train", list(workload.settings)), PEER)["num_generations"] == 4
+
+
+@pytest.mark.parametrize("setting", ["learner.schedule=linear", "learner.warmup_steps=3"])
+def test_a_learning_rate_that_only_this_trainer_would_change_is_refused(setting):
+    with pytest.raises(QuorumError, match="needs learner.schedule=constant learner.warmup_steps=0"):
+        grpo_options(load(TrainConfig, "train", [setting]), PEER)
 
 
 REAL = ["against=trl", "data_root=/spider", "policy=/policy"]
