@@ -1,7 +1,7 @@
 """Turns a pydantic validation error into sentences that name the setting and the nearest valid choice."""
 
 import difflib
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, get_args
 
 from pydantic import BaseModel, ValidationError
@@ -34,12 +34,17 @@ def fields_at(schema: type[BaseModel], path: Sequence[str]) -> list[FieldInfo]:
     return [model.model_fields[path[-1]] for model in models if path[-1] in model.model_fields]
 
 
-def explain_validation(schema: type[BaseModel], values: dict[str, Any], error: ValidationError) -> str:
-    """One line for each problem: the setting, what is wrong, and what to write instead if that is known."""
+def explain_validation(
+    schema: type[BaseModel], values: dict[str, Any], error: ValidationError, *, of_experiment: Collection[str] = ()
+) -> str:
+    """One line for each problem: the setting, what is wrong, and what to write instead if that is known.
+
+    `of_experiment`: the settings that the experiment wrote, which the user cannot simply leave out.
+    """
     lines: dict[tuple[str, ...], list[str]] = {}
     for problem in error.errors():
         path = _path(values, problem)
-        lines.setdefault(tuple(path), []).append(_explain(schema, path, problem))
+        lines.setdefault(tuple(path), []).append(_explain(schema, path, problem, of_experiment))
     # Where a setting takes one thing or many, an item's problem says more than that it should have been no list.
     sentences = [
         _together(problems)
@@ -56,13 +61,17 @@ def _together(lines: Sequence[str]) -> str:
     return " or ".join([first, *(other.removeprefix(head).removeprefix("input should be ") for other in others)])
 
 
-def _explain(schema: type[BaseModel], path: Sequence[str], problem: Mapping[str, Any]) -> str:
+def _explain(
+    schema: type[BaseModel], path: Sequence[str], problem: Mapping[str, Any], of_experiment: Collection[str]
+) -> str:
     name = ".".join(path)
     if problem["type"] == "extra_forbidden":
         variants = _variants(schema, path)
         if variants:
             parent = ".".join(path[:-1])
             choice = f"{parent}={variants[0]}" if len(path) == 2 else f"{parent}.type={variants[0]}"
+            if name in of_experiment:
+                return f"the experiment sets {name}, which this kind of {parent} lacks: add '~{name}' to remove it"
             return f"{name} is a setting of {choice}: choose that, or leave it out"
         siblings = [key for key in dotted_keys(schema) if key.rpartition(".")[0] == ".".join(path[:-1])]
         # A setting that has moved into a section of its old one.

@@ -124,7 +124,8 @@ def _validated(schema: type[Config], primary: str, prepared: Sequence[str]) -> C
     try:
         return schema.model_validate(values)
     except ValidationError as error:
-        raise ConfigError(explain_validation(schema, values, error)) from error
+        inherited = [name for name, when in _written(primary, prepared).settings.items() if when == EXPERIMENT]
+        raise ConfigError(explain_validation(schema, values, error, of_experiment=inherited)) from error
 
 
 def _holds_anyway(config: BaseModel, primary: str, prepared: Sequence[str], name: str) -> bool:

@@ -283,6 +283,12 @@ def test_samplers_and_options_load_by_name():
     assert config.learner.lora.rank == 8
 
 
+def test_other_data_than_the_experiments_is_told_how_to_remove_its_settings():
+    joint = ["experiment=smollm2_spider", "data=mix", "data.spider.root=x", "data.jsonl.train=y"]
+    assert refused(*joint).endswith("which this kind of data lacks: add '~data.heldout_databases' to remove it")
+    assert load(TrainConfig, "train", [*joint, "~data.heldout_databases"]).data.type == "mix"
+
+
 def test_a_mandatory_setting_is_named():
     assert "data.root" in refused("experiment=spider_smoke")
 

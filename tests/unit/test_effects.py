@@ -174,7 +174,7 @@ def documented() -> Iterator[tuple[str, str, list[str]]]:
                 module = command[1] or verbs[command[2]]
                 arguments = shlex.split(command[3].partition("  ")[0], comments=True)
                 # data=spider|bird stands for two commands.
-                settings = [one.partition("|")[0] for one in arguments if re.match(r"[\w.+]+=", one)]
+                settings = [one.partition("|")[0] for one in arguments if re.match(r"[\w.+]+=|~\w", one)]
                 if not EXTENDED & set(settings) and "config=FILE" not in settings:  # test_contest.py reads files
                     yield page.name, module, settings
 
