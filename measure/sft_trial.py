@@ -26,19 +26,14 @@ from conf.cli import run_entrypoint
 from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from rewards.sql.executor import ExecutorPool
-from rollout.prompt.tokenizer import load_tokenizer
-from rollout.tasks import mix_weights
 from rollout.tasks.records import evenly_spaced
 from trainer.data import check_heldout, checked, plain_answers
 from trainer.inputs import load_inputs, located
 from trainer.learner.policy import Policy, quiet_transformers
 from trainer.sft.base_model import base_folder
-from trainer.sft.cache import seed_of
 from trainer.sft.corpus import Example
-from trainer.sft.order import steps_of
 from trainer.sft.packing import by_database, packed
-from trainer.sft.stage import corpus_of, policy_for
-from trainer.sft.trainer import fine_tune
+from trainer.sft.stage import corpus_of, policy_for, train
 
 
 def answer_nats(policy: Policy, examples: Sequence[Example], config: TrainConfig) -> list[float]:
@@ -65,24 +60,13 @@ def trial(config: TrainConfig, place: Path) -> dict[str, object]:
     base = base_folder(config, tasks, place)
     examples = corpus_of(config, tasks, base).examples
     # Every trial is measured on the same questions, with the databases' own names.
-    whole = config.model_copy(update={"sft": config.sft.model_copy(update={"spellings": 1, "max_tokens": 2**20})})
-    measured = corpus_of(whole, heldout, base)
+    measured = corpus_of(_with_sft(config, spellings=1, max_tokens=2**20), heldout, base)
     if measured.dropped:
         first = measured.dropped[0]
         raise QuorumError(f"held-out question {first.id} cannot be measured, so trials would differ: {first.detail}")
     policy = policy_for(config, base)
-    history = fine_tune(
-        policy,
-        load_tokenizer(base),
-        examples,
-        steps_of(examples, config.sft, seed=seed_of(config), weights=mix_weights(config.data)),
-        config=config.sft.model_copy(update={"every": 0, "evaluate": False}),
-        learner=config.learner,
-        place=place,
-        seed=seed_of(config),
-        gpu=config.cluster.accelerator == "gpu",
-        report=lambda progress: None,
-    )
+    unbroken = _with_sft(config, every=0, evaluate=False)
+    history = train(unbroken, policy, examples, base=base, place=place, report=lambda progress: None)
     nats = answer_nats(policy, measured.examples, config)
     return {
         "nats": fmean(nats),
@@ -91,8 +75,14 @@ def trial(config: TrainConfig, place: Path) -> dict[str, object]:
     }
 
 
+def _with_sft(config: TrainConfig, **settings: object) -> TrainConfig:
+    return config.model_copy(update={"sft": config.sft.model_copy(update=settings)})
+
+
 def run(config: TrainConfig) -> int:
     quiet_transformers()
+    if config.sft.every:
+        sys.stderr.write("a trial is measured once and keeps no checkpoint: it ignores sft.every and sft.evaluate\n")
     torch.set_num_threads(config.sft.threads)
     with TemporaryDirectory(prefix="sft-trial-") as place:
         sys.stdout.write(json.dumps(trial(config, Path(place))) + "\n")

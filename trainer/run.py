@@ -246,8 +246,14 @@ class _Session:
 
     def _fine_tune(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> None:
         """Runs the SFT stage, and makes a checkpoint of the run with its policy."""
-        with console.stage("SFT"), self._clock.stage("sft"):
-            policy = asyncio.run(fine_tuned(self._config, tasks, record, whole=True))
+        try:
+            with console.stage("SFT"), self._clock.stage("sft"):
+                policy = asyncio.run(fine_tuned(self._config, tasks, record, whole=True))
+        finally:
+            if self._before is not None:  # only the stage knows how long its earlier parts took
+                earlier = max(0.0, record.seconds - self._clock.total["sft"])
+                self._clock.add("sft", 0.0, earlier)
+                self._started -= earlier
         self._record.leave_out(left_out(policy))
         identity = with_sft(self._config, inputs, policy)
         record.end(self._clock.take_step())

@@ -55,15 +55,19 @@ def _config(path: Path) -> tuple[dict[str, Any], str]:
     return read_config(path), file.read_text(encoding="utf-8")
 
 
-def _facts(config: dict[str, Any]) -> tuple[tuple[str, str], ...]:
+def _facts(config: dict[str, Any], *, sft_alone: bool) -> tuple[tuple[str, str], ...]:
     """The model, the data and the main settings. Missing settings are left out."""
-    model, data = config.get("model", {}), config.get("data", {})
-    facts = (
-        ("Policy", model.get("path") or model.get("type")),
-        ("Data", data.get("type")),
+    model, data, sft = config.get("model", {}), config.get("data", {}), config.get("sft", {})
+    of_sft = ("Questions a step", sft.get("batch_size")), ("Learning rate", sft.get("learning_rate"))
+    of_grpo = (
         ("Loss", config.get("algo", {}).get("loss", {}).get("type")),
         ("Group size", config.get("rollout", {}).get("group_size")),
         ("Prompts a step", config.get("pipeline", {}).get("prompts_per_step")),
+    )
+    facts = (
+        ("Policy", model.get("path") or model.get("type")),
+        ("Data", data.get("type")),
+        *(of_sft if sft_alone else of_grpo),
         ("Seed", config.get("seed")),
     )
     return tuple((label, str(value)) for label, value in facts if value is not None)
@@ -97,8 +101,8 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
         status=status,
         error=visible(reached["error"] or "", 4_000),
         step=reached["steps"],
-        steps=_planned(rows, config) or reached["steps"],
-        facts=_facts(config),
+        steps=_sft_steps(rows) or config.get("pipeline", {}).get("steps") or reached["steps"],
+        facts=_facts(config, sft_alone=_sft_steps(rows) is not None),
         states=tuple(read_states(path).items()) if status == "running" else (),
         results=results(reached, evaluated),
         costs=costs(reached),
@@ -112,11 +116,10 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
     )
 
 
-def _planned(rows: list[Json], config: dict[str, Any]) -> int | None:
-    """The number of planned steps."""
-    sft = [row["sft/steps"] for row in rows if row.get("sft/steps") is not None]
-    planned: int | None = int(sft[-1]) if sft else config.get("pipeline", {}).get("steps")
-    return planned
+def _sft_steps(rows: list[Json]) -> int | None:
+    """The planned steps of a run that is only an SFT stage; None for any other run."""
+    planned = [row["sft/steps"] for row in rows if row.get("sft/steps") is not None]
+    return int(planned[-1]) if planned else None
 
 
 def _event(row: Json) -> tuple[str, str, str, str]:

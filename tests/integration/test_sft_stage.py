@@ -1,6 +1,8 @@
 """The SFT stage with TRL's SFTTrainer: learns, is reproducible, and leaves a folder that transformers loads."""
 
-from contextlib import nullcontext
+import json
+import sqlite3
+from contextlib import closing, nullcontext
 from pathlib import Path
 
 import pytest
@@ -153,6 +155,21 @@ def test_a_trial_scores_heldout_answers_and_a_longer_one_scores_better(tmp_path)
     assert nats[30] < 0.6 * nats[1]
 
 
+def test_a_trial_refuses_to_leave_out_a_heldout_question(tmp_path):
+    from measure.sft_trial import trial
+
+    with closing(sqlite3.connect(tmp_path / "dogs.sqlite")) as database:
+        database.execute("CREATE TABLE dog AS SELECT 3 AS age")
+    short, long = "How old are the dogs?", "How old are they? " * 200
+    for name, questions in (("train", ["List the ages."]), ("heldout", [short, long])):
+        lines = ({"question": text, "database": "dogs.sqlite", "sql": "SELECT age FROM dog"} for text in questions)
+        (tmp_path / f"{name}.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    files = [f"data.{name}={tmp_path}/{name}.jsonl" for name in ("train", "heldout")]
+    config = load(TrainConfig, "train", ["experiment=quickstart", "data=jsonl", *files, "prompt.max_tokens=200"])
+    with pytest.raises(QuorumError, match="held-out question .* cannot be measured"):
+        trial(config, tmp_path / "trial")
+
+
 def test_what_cannot_be_learned_from_is_one_clear_error(tasks, tmp_path, monkeypatch):
     monkeypatch.setattr("trainer.sft.stage.fine_tune", lambda *_, **__: pytest.fail("it was trained for nothing"))
     with pytest.raises(QuorumError, match="no SFT task fits sft.max_tokens=10"):
@@ -175,13 +192,14 @@ def test_spider_questions_without_traces_are_learned_through_their_golds(tmp_pat
     assert (policy.folder / "model.safetensors").is_file()
 
 
-def test_an_interrupted_run_of_the_stage_refuses_to_continue_with_other_settings(tmp_path, monkeypatch):
-    from trainer.resume import ResumeRefused
+@pytest.fixture
+def interrupted_run(tmp_path, monkeypatch) -> list[str]:
+    """The settings of a `quorum sft` that is interrupted each time after it has reported 500 seconds of training."""
     from trainer.run import run
     from trainer.sft.trainer import SftProgress
 
     async def interrupted(config, tasks, record, *, whole):
-        record(SftProgress(step=1, steps=9, seconds=1.0, loss=2.0, tokens=5))
+        record(SftProgress(step=1, steps=9, seconds=500.0, loss=2.0, tokens=5))
         raise KeyboardInterrupt
 
     monkeypatch.setattr("trainer.run.fine_tuned", interrupted)
@@ -190,5 +208,28 @@ def test_an_interrupted_run_of_the_stage_refuses_to_continue_with_other_settings
     settings = ["experiment=quickstart", *places, "data.sft_size=8", "data.train_size=8", "data.heldout_size=4"]
     with pytest.raises(KeyboardInterrupt):
         run(load(TrainConfig, "train", settings), sft_alone=True)
+    return settings
+
+
+def test_a_continued_run_of_the_stage_counts_the_time_of_its_earlier_parts(interrupted_run, tmp_path):
+    from trainer.run import run
+
+    with pytest.raises(KeyboardInterrupt):
+        run(load(TrainConfig, "train", [*interrupted_run, "resume=auto"]), sft_alone=True)
+    summary = json.loads((tmp_path / "quickstart" / "summary.json").read_text())
+    assert summary["seconds_by_stage"]["sft"] == pytest.approx(500.0)
+    assert summary["wall_s"] > 500.0
+
+
+def test_the_page_of_a_run_of_the_stage_names_its_own_settings(interrupted_run, tmp_path):
+    page = (tmp_path / "quickstart" / "report.html").read_text()
+    assert "Questions a step" in page
+    assert "Group size" not in page
+
+
+def test_an_interrupted_run_of_the_stage_refuses_to_continue_with_other_settings(interrupted_run):
+    from trainer.resume import ResumeRefused
+    from trainer.run import run
+
     with pytest.raises(ResumeRefused, match="sft.learning_rate"):
-        run(load(TrainConfig, "train", [*settings, "resume=auto", "sft.learning_rate=0.5"]), sft_alone=True)
+        run(load(TrainConfig, "train", [*interrupted_run, "resume=auto", "sft.learning_rate=0.5"]), sft_alone=True)

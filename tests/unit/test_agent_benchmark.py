@@ -6,9 +6,10 @@ from typing import Any
 
 import pytest
 
-from benchmarks.agent.__main__ import _as_trained, _scored
+from benchmarks.agent.__main__ import _as_trained, _scored, measure
 from benchmarks.agent.metrics import summary
 from benchmarks.agent.page import page
+from benchmarks.carriers import BenchmarkError
 from conf.load import load, to_yaml
 from conf.schema.agent import AgentBenchmark
 from conf.schema.root import TrainConfig
@@ -34,6 +35,12 @@ def test_an_agent_plays_as_it_was_trained(tmp_path: Path) -> None:
     assert played.sampling.max_tokens == trained.rollout.sampling.max_tokens
     (tmp_path / "config.yaml").write_text(to_yaml(load(TrainConfig, "train", ["experiment=quickstart"])))
     assert _as_trained(settings(tmp_path)) == settings(tmp_path)
+
+
+def test_constrained_calls_are_refused_with_a_parser_of_another_form(tmp_path: Path) -> None:
+    given = ["data.questions=none", f"model.path={tmp_path}", "output=none", "environment.parser=hermes"]
+    with pytest.raises(BenchmarkError, match="environment.parser=hermes reads another: leave constrained out"):
+        measure(load(AgentBenchmark, "benchmark_agent", [*given, "constrained=true"]))
 
 
 def test_the_experiment_leaves_a_pretrained_model_room_for_its_tools() -> None:

@@ -24,11 +24,13 @@ class SftRecord:
     def __init__(self, sinks: Sinks, memory: MemoryWatch, *, seed: int) -> None:
         self._sinks, self._memory, self._seed = sinks, memory, seed
         self._last = 0
+        self.seconds = 0.0
+        """Time of the stage until its last report, over all its parts."""
         self._best: tuple[float, int] | None = None
 
     def __call__(self, progress: "SftProgress") -> None:
         show(progress)
-        self._last = progress.step
+        self._last, self.seconds = progress.step, progress.seconds
         metrics = StepMetrics(step=progress.step, version=0)
         metrics.update({"sft/steps": float(progress.steps), "perf/elapsed_s": progress.seconds})
         metrics.add("perf/rss_gib", self._memory.peak_gib)

@@ -6,10 +6,11 @@ gold query, with an empty <think></think> if the prompt asks for thinking. Such 
 not reasoning.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 import torch
 from transformers import PreTrainedModel
@@ -35,7 +36,7 @@ from trainer.sft.cache import (
     seed_of,
     working,
 )
-from trainer.sft.corpus import Corpus, build_corpus
+from trainer.sft.corpus import Corpus, Example, build_corpus
 from trainer.sft.frozen import freeze
 from trainer.sft.order import portion_size, steps_of
 from trainer.sft.packing import check_sharing
@@ -77,34 +78,53 @@ def tune(config: TrainConfig, tasks: TaskSet, report: Report, evaluate: Evaluate
         base = base_folder(config, tasks, place)
         corpus = corpus_of(config, tasks, base)
         policy = policy_for(config, base)
-        steps = steps_of(corpus.examples, config.sft, seed=seed_of(config), weights=mix_weights(config.data))
-        if config.sft.packing == "shared_prefix":
-            check_sharing(corpus.examples, steps)
-        threads = torch.get_num_threads()
-        if config.cluster.accelerator == "cpu":
-            torch.set_num_threads(config.sft.threads)
-        try:
-            history = fine_tune(
-                policy,
-                load_tokenizer(base),
-                corpus.examples,
-                steps,
-                config=config.sft,
-                learner=config.learner,
-                place=place,
-                seed=seed_of(config),
-                gpu=config.cluster.accelerator == "gpu",
-                report=report,
-                evaluate=partial(evaluate, policy.language_model, base) if evaluate and config.sft.evaluate else None,
-            )
-        finally:
-            torch.set_num_threads(threads)
+        measure = partial(evaluate, policy.language_model, base) if evaluate and config.sft.evaluate else None
+        history = train(config, policy, corpus.examples, base=base, place=place, report=report, evaluate=measure)
         with publishing(folder) as scratch:
             weights = {name: tensor.cpu() for name, tensor in gathered_weights(policy.language_model, sharded=False)}
             save_policy(scratch, policy.language_model, weights, base)
             keep_left_out(scratch, corpus.dropped)
             keep_history(scratch, history)
     return TunedPolicy(folder=folder, cached=False)
+
+
+def train(
+    config: TrainConfig,
+    policy: Policy,
+    examples: Sequence[Example],
+    *,
+    base: Path,
+    place: Path,
+    report: Report,
+    evaluate: Callable[[int], float] | None = None,
+) -> list[dict[str, Any]]:
+    """Trains `policy` in place, with the order and the threads of `config`. Returns the trainer's history.
+
+    `base` is the folder of the starting model, and `place` that of the checkpoints. Raises QuorumError when the
+    examples cannot share their schemas as sft.packing asks.
+    """
+    steps = steps_of(examples, config.sft, seed=seed_of(config), weights=mix_weights(config.data))
+    if config.sft.packing == "shared_prefix":
+        check_sharing(examples, steps)
+    threads = torch.get_num_threads()
+    if config.cluster.accelerator == "cpu":
+        torch.set_num_threads(config.sft.threads)
+    try:
+        return fine_tune(
+            policy,
+            load_tokenizer(base),
+            examples,
+            steps,
+            config=config.sft,
+            learner=config.learner,
+            place=place,
+            seed=seed_of(config),
+            gpu=config.cluster.accelerator == "gpu",
+            report=report,
+            evaluate=evaluate,
+        )
+    finally:
+        torch.set_num_threads(threads)
 
 
 def corpus_of(config: TrainConfig, tasks: TaskSet, base: Path) -> Corpus:
