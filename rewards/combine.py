@@ -3,7 +3,8 @@
 `published` (FINER-SQL): the reward is 0 if the format is wrong. Otherwise it is format + execution + f(atomic) +
 memory. The term f(atomic) is for queries that run but have another result. Each term has its weight (1 as published).
 Components that are off add nothing. Penalties are deducted, but never below 0. The execution term of a query with
-another result is reward.execution.wrong_result (1 as published).
+another result is reward.execution.wrong_result (1 as published). With reward.atomic.needs_execution=false, a query
+that does not run earns f(atomic) too.
 
 `rank_correct_first` (reward=ranked): every wrong answer earns less than every right one. For this, the totals of wrong
 answers are scaled down to at most RANK_GAP of the lowest total of a right answer. A right answer in a wrong format
@@ -103,8 +104,9 @@ class Combiner:
 
     def _sum(self, answer: AnswerValues) -> float:
         # Without the execution term a right answer must not fall behind a near miss: its overlap counts too.
-        graded = answer.level == 1 or (answer.level == RIGHT and not self._config.execution.enabled)
-        executed = (0.0, self._config.execution.wrong_result, float(RIGHT))[answer.level]
+        atomic, execution = self._config.atomic, self._config.execution
+        graded = (not atomic.needs_execution, True, not execution.enabled)[answer.level]
+        executed = (0.0, execution.wrong_result, float(RIGHT))[answer.level]
         total = 0.0
         for part in self._earned:
             value = executed if part.name == "execution" else answer.values.get(part.name)

@@ -19,6 +19,7 @@ sft:
   spellings: 4
   max_tokens: 640
   every: 80
+# GRPO with these settings lowers the accuracy of the SFT stage (docs/results.md). `quorum sft` ends before it.
 algo: {advantage: {scale: none}}
 reward:
   format: {thinking: false}
@@ -27,7 +28,7 @@ reward:
 rollout:
   workers: ${by_device:2,1}
   group_size: 8
-  sampling: {max_tokens: 128}
+  sampling: {temperature: 0.6, max_tokens: 128}
   engine: {dtype: "${by_device:float32,bfloat16}"}
 learner:
   dtype: ${by_device:float32,bfloat16}
@@ -37,6 +38,6 @@ learner:
   learning_rate: 2.0e-5
   warmup_steps: 3
   schedule: linear
-pipeline: {steps: 32, prompts_per_step: 8}
-evaluation: {every: 16, tasks: 150, n: 0}
-checkpoint: {every: 16}
+pipeline: {steps: 24, prompts_per_step: 8}
+evaluation: {every: 0, tasks: 150, n: 0}
+checkpoint: {every: 12}

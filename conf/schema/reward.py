@@ -129,8 +129,8 @@ class ExecutionReward(Section):
     weight: NonNegativeFloat = 1.0
     """Weight of this component in the reward."""
     wrong_result: float = Field(default=1.0, ge=0.0, lt=2.0)
-    """What a query earns that runs but gives another result. Published: 1. With 1, a policy that often fails at joins
-    learns to leave them out; with 0 it earns only the atomic overlap. The component's own value stays 1."""
+    """What a query earns that runs but gives another result. Published: 1. With 0 it earns only the atomic overlap,
+    so a policy gains less from simple queries that are sure to run. The component's own value stays 1."""
     instances: Annotated[Literal["primary", "all"], Needs()] = "primary"
     """The databases that decide. primary: only the first instance. all: a right answer must be right on every instance
     of the database."""
@@ -175,6 +175,8 @@ class AtomicReward(Section):
     """Weight of this component in the reward."""
     shaping: Annotated[PublishedShaping | LinearShaping, Field(discriminator="type")] = PublishedShaping()
     """How the similarity s becomes f(s), the part of the reward."""
+    needs_execution: bool = True
+    """true, as published: a query that does not run earns nothing. false: it earns f(s) too."""
 
 
 class MemoryReward(Section):

@@ -204,6 +204,7 @@ def _spider(config: ThroughputConfig, folder: Path) -> Workload:
             *spider_settings(config),
             *_training_alone(policy),
             "rollout.sampling.max_tokens=96",
+            "rollout.sampling.temperature=1.0",
             "rollout.group_size=16",
             "pipeline.prompts_per_step=4",
             "learner.schedule=constant",

@@ -57,9 +57,9 @@ def test_published_totals(given: AnswerValues, total: float) -> None:
     ("given", "total"),
     [
         (values(1, 2, 0.2, None), 3.0),
-        (values(1, 1, 0.9, None), 1.0 + 0.8 * 0.81),
+        (values(1, 1, 0.9, None), 1.0 + 1.5 * 0.9),
         (values(1, 1, 0.0, None), 1.0),
-        (values(1, 0, 0.9, None), 1.0),
+        (values(1, 0, 0.9, None), 1.0 + 1.5 * 0.9),
     ],
 )
 def test_near_miss_pays_a_wrong_query_for_its_overlap_and_not_for_running(given: AnswerValues, total: float) -> None:
