@@ -23,7 +23,7 @@ from statistics import fmean
 
 from conf.errors import ConfigError
 from conf.events import report
-from conf.schema.reward import NO_RANKS, PublishedShaping, RewardConfig
+from conf.schema.reward import NO_RANKS, RewardConfig
 from rewards.carriers import Answer, RewardResult, ScoreRequest, SqlTask
 from rewards.components.component import Facts, RemoteComponent
 from rewards.components.format import read_answer
@@ -96,11 +96,7 @@ class Combiner:
 
     def shaped(self, similarity: float) -> float:
         """The term f(s) for a similarity s in [0, 1]."""
-        shaping = self._config.atomic.shaping
-        if isinstance(shaping, PublishedShaping):
-            rest = (1.0 - shaping.epsilon) * shaping.beta * similarity**shaping.gamma
-            return shaping.epsilon * similarity + rest
-        return shaping.scale * similarity**shaping.power
+        return self._config.atomic.shaping.apply(similarity)
 
     def _sum(self, answer: AnswerValues) -> float:
         # Without the execution term a right answer must not fall behind a near miss: its overlap counts too.

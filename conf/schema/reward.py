@@ -2,6 +2,7 @@
 score.
 """
 
+import math
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -155,6 +156,10 @@ class PublishedShaping(Section):
     gamma: PositiveFloat = 0.20
     """Exponent of the power term. A value below 1 raises small similarities."""
 
+    def apply(self, similarity: float) -> float:
+        """f(s) for a similarity s in [0, 1]."""
+        return self.epsilon * similarity + (1.0 - self.epsilon) * self.beta * math.pow(similarity, self.gamma)
+
 
 class LinearShaping(Section):
     """f(s) = scale * s**power. A power slightly above 1 widens the distance between near and far misses."""
@@ -164,6 +169,10 @@ class LinearShaping(Section):
     """Value at similarity 1."""
     power: PositiveFloat = 1.0
     """Exponent; 1: linear."""
+
+    def apply(self, similarity: float) -> float:
+        """f(s) for a similarity s in [0, 1]."""
+        return self.scale * math.pow(similarity, self.power)
 
 
 class AtomicReward(Section):
@@ -285,6 +294,21 @@ def without_lengths(config: "RewardConfig") -> "RewardConfig":
     if config.penalties.length:
         raise ValueError(
             "reward.penalties.length has no effect here, where nothing is known of token budgets: leave it out"
+        )
+    return config
+
+
+def right_earns_most(config: "RewardConfig") -> "RewardConfig":
+    """Refuses weights with which a wrong query earns more for its overlap than a right one for its result."""
+    execution, atomic = config.execution, config.atomic
+    if config.rank_correct_first or not (execution.enabled and execution.weight and atomic.enabled):
+        return config
+    right = 2.0 * execution.weight
+    wrong = execution.weight * execution.wrong_result + atomic.weight * atomic.shaping.apply(1.0)
+    if wrong > right:
+        raise ValueError(
+            f"with these weights a wrong query earns up to {wrong:g}, and a right one only {right:g}: lower "
+            "reward.atomic.weight, raise reward.execution.weight, or set reward.rank_correct_first=true"
         )
     return config
 

@@ -9,7 +9,7 @@ from pydantic import AfterValidator, Field, NonNegativeInt, PositiveFloat, Posit
 
 from conf.passwords import VariableName
 from conf.schema.base import PathText, Section, Word
-from conf.schema.reward import BudgetConfig, RewardConfig, without_lengths
+from conf.schema.reward import BudgetConfig, RewardConfig, right_earns_most, without_lengths
 from conf.web.access import is_loopback
 
 
@@ -47,7 +47,7 @@ class RewardHttpConfig(Section):
     """Longest time for a client to send the body of a request, seconds."""
     max_concurrent_requests: PositiveInt = 64
     """Most requests that are handled at the same time."""
-    reward: Annotated[RewardConfig, AfterValidator(without_lengths)]
+    reward: Annotated[RewardConfig, AfterValidator(without_lengths), AfterValidator(right_earns_most)]
 
     @field_validator("host")
     @classmethod

@@ -10,7 +10,7 @@ from conf.schema.base import Section
 from conf.schema.data import Conversational, DataConfig, Taught
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.learner import SMALLEST_VOCABULARY, LearnerConfig, ModelConfig
-from conf.schema.reward import LOST_LIMIT, RewardConfig
+from conf.schema.reward import LOST_LIMIT, RewardConfig, right_earns_most
 from conf.schema.rollout import PromptConfig, RolloutConfig
 from conf.schema.stages import (
     CheckpointConfig,
@@ -247,17 +247,25 @@ class TrainConfig(Section):
         """Refuses settings that change only the total reward when the advantage uses raw components."""
         if self.algo.advantage.rewards == "total":
             return
-        reward = self.reward
+        reward, atomic = self.reward, self.reward.atomic
         weights: dict[str, float] = reward.penalties.model_dump()
         instead = [f"reward.penalties.{name}=0" for name, weight in weights.items() if weight]
         instead += ["reward.rank_correct_first=false"] * reward.rank_correct_first
         instead += ["reward.execution.constant_answer=score"] * (reward.execution.constant_answer == "wrong")
         instead += ["reward.execution.wrong_result=1"] * (reward.execution.wrong_result != 1.0)
+        instead += ["reward.atomic.needs_execution=true"] * (atomic.enabled and not atomic.needs_execution)
         if instead:
             yield (
                 "algo.advantage.rewards=normalised_components compares raw components, which these settings do not "
                 f"change: set {' '.join(instead)}, or algo.advantage.rewards=total"
             )
+
+    @model_validator(mode="after")
+    def _prefers_right_answers(self) -> "TrainConfig":
+        # Normalised components have another scale, so their weights do not say which answer is ahead.
+        if self.algo.advantage.rewards == "total":
+            right_earns_most(self.reward)
+        return self
 
     @model_validator(mode="after")
     def _can_be_learned_from(self) -> "TrainConfig":

@@ -13,6 +13,7 @@ from conf.schema.reward import (
     PenaltyConfig,
     RewardConfig,
 )
+from conf.schema.reward_commands import RewardHttpConfig
 from conf.schema.root import TrainConfig
 from rewards.combine import AnswerValues, Combiner
 from rewards.components.list import COMPONENTS, components
@@ -68,8 +69,31 @@ def test_near_miss_pays_a_wrong_query_for_its_overlap_and_not_for_running(given:
 
 
 def test_near_miss_is_refused_where_raw_components_are_compared() -> None:
-    with pytest.raises(ConfigError, match="set reward.execution.wrong_result=1, or algo.advantage.rewards=total"):
+    advice = "set reward.execution.wrong_result=1 reward.atomic.needs_execution=true, or algo.advantage.rewards=total"
+    with pytest.raises(ConfigError, match=advice):
         load(TrainConfig, "train", ["reward=near_miss", "algo.advantage.rewards=normalised_components"])
+
+
+@pytest.mark.parametrize(
+    ("written", "wrong", "right"),
+    [
+        ("reward=near_miss reward.atomic.weight=2", "3", "2"),
+        ("reward=finer reward.atomic.weight=2", "2.601", "2"),
+        ("reward=finer reward.execution.weight=0.5", "1.3005", "1"),
+        ("reward=finer reward.execution.wrong_result=1.5", "2.3005", "2"),
+    ],
+)
+def test_weights_that_pay_a_wrong_query_more_than_a_right_one_are_refused(written: str, wrong: str, right: str) -> None:
+    told = f"a wrong query earns up to {wrong}, and a right one only {right}:"
+    with pytest.raises(ConfigError, match=told):
+        load(TrainConfig, "train", written.split())
+    with pytest.raises(ConfigError, match=told):
+        load(RewardHttpConfig, "reward_http", ["databases=.", *written.split()])
+    load(TrainConfig, "train", [*written.split(), "reward.rank_correct_first=true"])
+
+
+def test_normalised_components_take_any_weights() -> None:
+    load(TrainConfig, "train", ["algo.advantage.rewards=normalised_components", "reward.atomic.weight=2"])
 
 
 def test_published_shaping_is_nearly_flat_as_the_reference_page_says() -> None:

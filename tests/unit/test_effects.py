@@ -87,7 +87,7 @@ def test_a_switch_may_be_off_where_it_is_off_anyway_and_not_on(others: str, name
 
 
 def test_a_later_setting_may_switch_off_what_those_before_it_have_tuned() -> None:
-    tuned, off = "reward.atomic.weight=2", "reward.atomic.enabled=false"
+    tuned, off = "reward.atomic.weight=0.5", "reward.atomic.enabled=false"
     load(TrainConfig, "train", [tuned, off])
     load(TrainConfig, "train", ["evaluation.n=4", "evaluation=none", "evaluation.every=0"])
     with pytest.raises(ConfigError, match="reward.atomic.weight has no effect"):
@@ -95,7 +95,7 @@ def test_a_later_setting_may_switch_off_what_those_before_it_have_tuned() -> Non
 
 
 def test_every_run_of_an_ablation_takes_settings_of_the_component_that_one_switches_off() -> None:
-    tuned = ("reward.memory.min_words=5", "reward.atomic.weight=2", "reward.format.min_reasoning_chars=50")
+    tuned = ("reward.memory.min_words=5", "reward.atomic.weight=0.5", "reward.format.min_reasoning_chars=50")
     for plan in planned(AblationConfig(output="out", seeds=(0,), settings=tuned)):
         load(TrainConfig, "train", plan.arguments)
 
