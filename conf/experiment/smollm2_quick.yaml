@@ -7,5 +7,5 @@ run: {name: smollm2_quick}
 sft: {epochs: null, steps: 44, every: 0, evaluate: false}
 learner: {warmup_steps: 0}
 pipeline: {steps: 2, prompts_per_step: 4}
-evaluation: {every: 0}
+evaluation: {n: 0}
 checkpoint: {every: 0}

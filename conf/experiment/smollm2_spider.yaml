@@ -19,7 +19,6 @@ sft:
   spellings: 4
   max_tokens: 640
   every: 80
-# GRPO with these settings lowers the accuracy of the SFT stage (docs/results.md). `quorum sft` ends before it.
 algo: {advantage: {scale: none}}
 reward:
   format: {thinking: false}
@@ -35,9 +34,10 @@ learner:
   ranks: ${by_device:2,1}
   threads: 1
   micro_batch_tokens: 2048
-  learning_rate: 2.0e-5
+  # With 2e-5 the policy stops writing joins, and loses 5 points.
+  learning_rate: 4.0e-6
   warmup_steps: 3
   schedule: linear
 pipeline: {steps: 24, prompts_per_step: 8}
-evaluation: {every: 0, tasks: 150, n: 0}
+evaluation: {every: 0, tasks: 150, n: 30}
 checkpoint: {every: 12}
