@@ -303,12 +303,12 @@ def right_earns_most(config: "RewardConfig") -> "RewardConfig":
     execution, atomic = config.execution, config.atomic
     if config.rank_correct_first or not (execution.enabled and execution.weight and atomic.enabled):
         return config
-    right = 2.0 * execution.weight
+    right = 2.0 * execution.weight + config.outcome.weight * config.outcome.enabled
     wrong = execution.weight * execution.wrong_result + atomic.weight * atomic.shaping.apply(1.0)
     if wrong > right:
         raise ValueError(
-            f"with these weights a wrong query earns up to {wrong:g}, and a right one only {right:g}: lower "
-            "reward.atomic.weight, raise reward.execution.weight, or set reward.rank_correct_first=true"
+            f"for its result and its overlap, a wrong query earns up to {wrong:g}, and a right one only {right:g}: "
+            "lower reward.atomic.weight or reward.execution.wrong_result, or set reward.rank_correct_first=true"
         )
     return config
 

@@ -92,6 +92,10 @@ def test_weights_that_pay_a_wrong_query_more_than_a_right_one_are_refused(writte
     load(TrainConfig, "train", [*written.split(), "reward.rank_correct_first=true"])
 
 
+def test_the_outcome_counts_for_a_right_query() -> None:
+    load(RewardHttpConfig, "reward_http", ["databases=.", "reward.outcome.enabled=true", "reward.atomic.weight=2"])
+
+
 def test_normalised_components_take_any_weights() -> None:
     load(TrainConfig, "train", ["algo.advantage.rewards=normalised_components", "reward.atomic.weight=2"])
 
