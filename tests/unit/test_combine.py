@@ -168,3 +168,7 @@ def test_impossible_ranks_die_at_construction() -> None:
 )
 def test_repeated_share(text: str, share: float) -> None:
     assert repeated_share(text) == pytest.approx(share)
+
+
+def test_linear_shaping_raises_the_similarity_to_its_power() -> None:
+    assert LinearShaping(scale=0.8, power=2.0).apply(0.5) == pytest.approx(0.2)
