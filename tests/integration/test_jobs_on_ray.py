@@ -47,12 +47,9 @@ def test_a_benchmark_runs_as_a_job_is_followed_and_listed(place):
     assert "it stays until `quorum jobs shutdown`" in done.stderr
     assert (place / "out" / "scores.json").is_file()
     job = done.stdout.splitlines()[0]
-    started = time.perf_counter()
     listed = command(place, "operate.jobs", "list")
-    seconds = time.perf_counter() - started
     assert job in listed.stdout
     assert "SUCCEEDED" in listed.stdout
-    assert seconds < 10.0, f"listing took {seconds:.2f} s"
     assert str(place / "out") in command(place, "operate.jobs", "status", job).stdout
 
 

@@ -1,6 +1,5 @@
 """Composition, validation and the messages that a wrong setting gets."""
 
-import resource
 import subprocess
 import sys
 
@@ -14,6 +13,7 @@ from conf.schema.reward import RewardConfig
 from conf.schema.reward_commands import RewardHttpConfig, ScoreConfig
 from conf.schema.root import TrainConfig
 from conf.schema.selection import StudyConfig
+from tests.unit.test_imports import SLOW, started
 
 
 def refused(*overrides: str) -> str:
@@ -307,16 +307,10 @@ def run_python(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([sys.executable, *arguments], capture_output=True, text=True, timeout=60)
 
 
-def test_help_answers_in_under_two_seconds_without_heavy_imports():
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    answer = run_python("-X", "importtime", "-m", "trainer", "--help")
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    assert answer.returncode == 0
-    assert "experiment" in answer.stdout
-    for heavy in ("torch", "ray", "vllm", "transformers", "deepspeed"):
-        assert f"| {heavy}\n" not in answer.stderr.replace(" " * 2, "")
-    # CPU time: what others do on the machine is no reason to fail.
-    assert after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime < 2.0
+def test_help_imports_no_slow_package():
+    said, packages = started("trainer", "--help")
+    assert "experiment" in said
+    assert not packages & set(SLOW)
 
 
 def test_a_wrong_setting_ends_with_code_2_and_one_line():

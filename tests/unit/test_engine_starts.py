@@ -1,7 +1,6 @@
 """The order in which a run's parts start, and its checkpoints' turns."""
 
 import asyncio
-import time
 from pathlib import Path
 from typing import ClassVar
 
@@ -106,9 +105,12 @@ def test_whoever_interrupts_the_starts_finds_none_under_way_while_the_parts_are_
 class StartingActor:
     """A process that does not answer yet."""
 
-    killed = False
+    def __init__(self) -> None:
+        self.killed = False
+        self.called: list[str] = []
 
     async def call(self, method: str, *arguments: object) -> None:
+        self.called.append(method)
         await asyncio.sleep(60)
 
     async def progress(self) -> int:
@@ -122,17 +124,16 @@ class StartingActor:
 def test_a_reward_actor_that_is_still_starting_is_not_waited_for() -> None:
     actor = StartingActor()
 
-    async def run() -> float:
+    async def run() -> None:
         replica = Replica(lambda: actor, Memory(), timeout_s=60.0)
         call = asyncio.ensure_future(replica.call("remember", []))
         await asyncio.sleep(0.01)
         call.cancel()
         await asyncio.gather(call, return_exceptions=True)
-        begun = time.monotonic()
         await replica.close()
-        return time.monotonic() - begun
 
-    assert asyncio.run(run()) < 1.0
+    asyncio.run(run())
+    assert "close" not in actor.called
     assert actor.killed
 
 

@@ -2,9 +2,7 @@
 
 import json
 import os
-import resource
 import socket
-import subprocess
 import sys
 import threading
 import tomllib
@@ -25,6 +23,7 @@ from operate.jobs.command import _is_setting
 from operate.jobs.head import Head, running_head
 from operate.jobs.settings import KINDS, prepare, take_address
 from operate.jobs.submit import MAX_BYTES, NO_NODE, PackageTooLarge, source_files, stage, submit, submit_when_ready
+from tests.unit.test_imports import SLOW, started
 
 ROOT = Path(__file__).resolve().parents[2]
 TOKEN = "t0ken"
@@ -109,18 +108,17 @@ def test_submitted_jobs_are_listed_oldest_first(api):
 
 
 @pytest.mark.parametrize(
-    ("limit_s", "arguments"),
-    [(4.0, ["operate.jobs", "list", "--address", "ADDRESS"]), (1.0, ["operate.jobs", "--help"]), (1.0, ["conf.front"])],
+    ("arguments", "text", "slow"),
+    [
+        (["operate.jobs", "list", "--address", "ADDRESS"], "early", {"ray"}),
+        (["operate.jobs", "--help"], "jobs on a Ray cluster", set()),
+        (["conf.front"], "quorum VERB", set()),
+    ],
 )
-def test_only_a_question_to_a_cluster_waits_for_the_import_of_ray(api, limit_s, arguments):
-    words = [api.address if word == "ADDRESS" else word for word in arguments]
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    answer = subprocess.run([sys.executable, "-m", *words], capture_output=True, text=True, timeout=60, cwd=ROOT)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    assert answer.returncode == 0, answer.stderr
-    assert any(word in answer.stdout for word in ("early", "quorum VERB", "jobs on a Ray cluster"))
-    # CPU time: what others do on the machine is no reason to fail.
-    assert after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime < limit_s
+def test_only_a_question_to_a_cluster_waits_for_the_import_of_ray(api, arguments, text, slow):
+    said, packages = started(*(api.address if word == "ADDRESS" else word for word in arguments))
+    assert text in said
+    assert packages & set(SLOW) == slow
 
 
 def test_following_yields_each_piece_once_and_ends_with_the_job(api):

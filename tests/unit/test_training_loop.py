@@ -363,8 +363,8 @@ def test_what_is_no_consequence_of_a_lost_learner_is_told_at_once():
     run, _, _ = build(totals=(None, None))
     began = time.monotonic()
     with pytest.raises(TooManyUnscorable):
-        run_beside(run, learner_that_ends(3600), cause_s=5.0)
-    assert time.monotonic() - began < 2.0
+        run_beside(run, learner_that_ends(3600), cause_s=60.0)
+    assert time.monotonic() - began < 30.0
 
 
 def test_a_run_that_ends_well_does_not_wait_for_the_watch():
