@@ -51,12 +51,12 @@ def preset(primary: str) -> dict[str, Any]:
     for group, option in chosen.items():
         values |= option_values(group, option) if option else {}
     own = {name: value for name, value in _read(f"{primary}.yaml").items() if name != "defaults"}
-    return values | dict(_flat(own)) | later
+    return values | dict(flat(own)) | later
 
 
 def option_values(group: str, option: str) -> dict[str, Any]:
     """The values that `group=option` sets, by dotted name."""
-    return dict(_flat(_read(f"{group}/{option}.yaml"), f"{group}."))
+    return dict(flat(_read(f"{group}/{option}.yaml"), f"{group}."))
 
 
 def settings_of(name: str) -> tuple[dict[str, str | None], dict[str, Any]]:
@@ -75,7 +75,7 @@ def settings_of(name: str) -> tuple[dict[str, str | None], dict[str, Any]]:
         elif one != "_self_":
             below, inner = settings_of(one)
             chosen, values = chosen | below, values | inner
-    return chosen, values | dict(_flat(content))
+    return chosen, values | dict(flat(content))
 
 
 def _read(file: str) -> dict[str, Any]:
@@ -85,9 +85,14 @@ def _read(file: str) -> dict[str, Any]:
     return content or {}
 
 
-def _flat(values: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
+def flat(values: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """The values of nested settings, with dotted names.
+
+    >>> dict(flat({"algo": {"kl": {"coefficient": 0}}}))
+    {'algo.kl.coefficient': 0}
+    """
     for name, value in values.items():
         if isinstance(value, Mapping):
-            yield from _flat(value, f"{prefix}{name}.")
+            yield from flat(value, f"{prefix}{name}.")
         else:
             yield f"{prefix}{name}", value

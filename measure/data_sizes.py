@@ -22,7 +22,7 @@ from conf.load import load, quoted
 from conf.output import replace_text
 from conf.schema.measure import DataSizesConfig
 from conf.schema.root import TrainConfig
-from measure.runs import PlannedRun, finished, train
+from measure.runs import PlannedRun, check_earlier_runs, finished, train
 from records.files import read_rows
 from records.report.chart import Chart, Series, draw
 from records.report.page import picture
@@ -121,6 +121,7 @@ def plot(points: Sequence[Point]) -> str:
 def run(config: DataSizesConfig) -> int:
     """Makes the missing runs and writes the results of all. Raises RunFailed."""
     plans = planned(config)
+    check_earlier_runs(plans)
     output = Path(config.output)
     output.mkdir(parents=True, exist_ok=True)
     points: list[Point] = []

@@ -1,12 +1,25 @@
 """Training runs of a study: each has its own process and log. A finished run is not repeated."""
 
 import json
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
+from conf.errors import ConfigError
+from conf.load import load
+from conf.options import flat
+from conf.paths import absolute
 from conf.processes import module_command
+from conf.schema.root import TrainConfig
 from measure.processes import RunFailed, run_process
+from records.run_folder import CONFIG, read_config
+
+MAY_CHANGE = (
+    *("run.", "resume", "checkpoint.", "cluster.", "logging.", "plan.", "profile", "pipeline.steps"),
+    *("rollout.workers", "rollout.engine.threads", "learner.ranks", "learner.threads", "sft.threads", "sft.cache"),
+)
+"""Beginnings of the settings that say where, how long and with what resources a run trains."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -23,6 +36,21 @@ class PlannedRun:
     @property
     def log(self) -> Path:
         return self.folder.with_name(f"{self.name}.log")
+
+
+def check_earlier_runs(plans: Iterable[PlannedRun]) -> None:
+    """Raises ConfigError if a folder holds a run with other settings than its plan."""
+    for plan in plans:
+        if not (plan.folder / CONFIG).is_file():
+            continue
+        saved = dict(flat(read_config(plan.folder)))
+        config = absolute(load(TrainConfig, "train", plan.arguments), Path.cwd())
+        for name, value in flat(config.model_dump(mode="json")):
+            if saved.get(name, value) != value and not name.startswith(MAY_CHANGE) and not name.endswith("timeout_s"):
+                raise ConfigError(
+                    f"{plan.folder} holds a run with {name}={saved[name]}, not {value}: choose another output, or "
+                    "delete that folder"
+                )
 
 
 def finished(plan: PlannedRun, steps: int | None = None) -> bool:

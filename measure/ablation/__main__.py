@@ -21,12 +21,13 @@ from conf.output import replace_text
 from conf.schema.measure import AblationConfig
 from measure.ablation.results import as_json, compare, markdown, plot, read_run
 from measure.ablation.runs import REFERENCE, planned
-from measure.runs import finished, train
+from measure.runs import check_earlier_runs, finished, train
 
 
 def run(config: AblationConfig) -> int:
     """Makes the missing runs and writes the results of all. Raises RunFailed."""
     plans = planned(config)
+    check_earlier_runs(plans)
     output = Path(config.output)
     output.mkdir(parents=True, exist_ok=True)
     outcomes = []

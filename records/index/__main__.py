@@ -9,12 +9,13 @@ Examples:
 
 import argparse
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from conf.arguments import parser
 from conf.errors import QuorumError
+from conf.options import flat
 from conf.terminal import aligned, tell, visible
 from records.digests import WeightsUnreadable, digest_of, weights_digest
 from records.index.collect import checkpoints, collect, garbage
@@ -107,19 +108,6 @@ def weights(row: RunRow) -> str | None:
         return weights_digest(policies[-1]) if policies else None
     except WeightsUnreadable:  # the rest is still worth reading
         return "unreadable"
-
-
-def flat(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-    """A nested mapping with dotted names.
-
-    >>> flat({"algo": {"kl": {"coefficient": 0}}})
-    {'algo.kl.coefficient': 0}
-    """
-    for name, value in tree.items():
-        if isinstance(value, Mapping):
-            yield from flat(value, f"{prefix}{name}.")
-        else:
-            yield f"{prefix}{name}", value
 
 
 def _percent(value: float | None) -> str:

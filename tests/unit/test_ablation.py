@@ -8,7 +8,8 @@ from xml.etree import ElementTree
 import pytest
 
 from conf.errors import ConfigError
-from conf.load import load
+from conf.load import load, to_yaml
+from conf.paths import absolute
 from conf.schema.measure import Ablated, AblationConfig
 from conf.schema.root import TrainConfig
 from measure.ablation.__main__ import run
@@ -87,6 +88,19 @@ def test_finished_runs_are_read_and_not_made_again(tmp_path, capsys):
     assert run(SMALL.model_copy(update={"output": str(tmp_path)})) == 0
     assert "finer without atomic" in capsys.readouterr().out
     assert {file.name for file in tmp_path.glob("ablation.*")} == {"ablation.json", "ablation.md", "ablation.svg"}
+
+
+def test_runs_with_other_settings_are_not_taken_for_the_planned_ones(tmp_path):
+    write_all(tmp_path)
+    first = SMALL.model_copy(update={"output": str(tmp_path), "settings": ("learner.learning_rate=0.001",)})
+    last = planned(first)[-1]
+    (last.folder / "config.yaml").write_text(to_yaml(absolute(load(TrainConfig, "train", last.arguments), Path.cwd())))
+    with pytest.raises(
+        ConfigError, match=r"without_atomic-seed1 holds a run with learner.learning_rate=0.001, not 0.002"
+    ):
+        run(first.model_copy(update={"settings": ("learner.learning_rate=0.002",)}))
+    assert not list(tmp_path.glob("ablation.*"))
+    assert run(first.model_copy(update={"settings": (*first.settings, "rollout.workers=3")})) == 0
 
 
 @pytest.mark.parametrize(("status", "steps"), [("stopped", 2), ("finished", 1)])
