@@ -69,7 +69,8 @@ class PreparedData:
 
 def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     """The tasks whose database can be read and whose gold queries can be used, and what is left out, with the reason.
-    Training tasks are checked with the run's reward, held-out tasks with the rule of evaluations.
+    Training tasks are checked with the run's reward, SFT tasks and held-out tasks with the rule of evaluations. So runs
+    with different rewards share one SFT stage.
 
     An SFT task that is no training task and has a trace is imitated by this trace, so its gold query need not run.
     The turns of conversations are changed as data.arm says. Raises DataError when no training task remains, and for
@@ -78,19 +79,26 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     check_responses((*tasks.sft, *tasks.train, *tasks.heldout), config)
     imitated = [task for task in tasks.sft if task.id not in tasks.traces]
     learned = {task.id: task for task in (*tasks.train, *imitated)}
+    rule = evaluation_reward(config.reward, config.evaluation.instances)
     with ExecutorPool(config.reward.server.executors) as pool:
-        train = _check(tuple(learned.values()), config, config.reward, pool)
-        heldout = _check(tasks.heldout, config, evaluation_reward(config.reward, config.evaluation.instances), pool)
-        good = {task.id: task for task in train.tasks}
+        if config.sft.enabled and not _same_golds(config.reward, rule):
+            train = _check(tasks.train, config, config.reward, pool)
+            shown = _check([learned[task.id] for task in tasks.sft if task.id in learned], config, rule, pool)
+        else:
+            train = shown = _check(tuple(learned.values()), config, config.reward, pool)
+        heldout = _check(tasks.heldout, config, rule, pool)
+        good = {task.id: task for task in shown.tasks}
         answers = plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
         histories = plain_answers([task for task in heldout.tasks if task.dialog], config, pool)
     good = {task.id: task for task in _in_plain_form(train.tasks, answers)}
-    usable = {task.id: task for task in tasks.sft if task.id not in learned} | good
+    usable = {task.id: task for task in tasks.sft if task.id not in learned}
+    usable |= {task.id: task for task in _in_plain_form(shown.tasks, answers)}
     sft = tuple(usable[task.id] for task in tasks.sft if task.id in usable)
     traces = {**tasks.traces, **answers}
     scripted = [replace(task, gold_sqls=(traces[task.id].sql,)) if task.id in traces else task for task in sft]
     episodes, unplayed = worked_episodes(scripted if config.sft.enabled else (), config)
-    dropped = (*tasks.dropped, *train.dropped, *heldout.dropped, *unplayed)
+    unusable = {entry.id: entry for entry in (*train.dropped, *shown.dropped)}
+    dropped = (*tasks.dropped, *unusable.values(), *heldout.dropped, *unplayed)
     found = replace(
         tasks,
         sft=tuple(task for task in sft if not episodes or task.id in episodes),
@@ -153,6 +161,12 @@ def restore(stream: Stream, checkpoint: Checkpoint) -> None:
         stream.load_state_dict(state)
     except StreamDamaged as error:
         raise damaged(checkpoint.stream, checkpoint.folder, str(error)) from error
+
+
+def _same_golds(first: RewardConfig, second: RewardConfig) -> bool:
+    """Whether two rewards can use the same gold queries."""
+    same_empty = first.empty_needs_empty_everywhere == second.empty_needs_empty_everywhere
+    return same_empty and first.execution == second.execution
 
 
 def _check(tasks: Sequence[SqlTask], config: TrainConfig, reward: RewardConfig, pool: ExecutorPool) -> Checked:

@@ -77,7 +77,7 @@ def test_training_and_held_out_tasks_are_each_asked_by_the_rule_that_will_judge_
     heldout = (task("asked", dogs, first), task("broken", dogs, "SELECT"))
     given = TaskSet(sft=tasks, train=tasks, heldout=heldout)
     ranked = checked(load(TrainConfig, "train", ["experiment=quickstart", "reward=ranked"]), given)
-    assert names(ranked.train) == names(ranked.sft) == ["steady"]
+    assert names(ranked.train) == ["steady"]
     assert names(ranked.heldout) == ["asked"]
     assert [(d.id, d.reason) for d in ranked.dropped] == [
         ("unordered", "gold order-dependent"),
@@ -85,6 +85,8 @@ def test_training_and_held_out_tasks_are_each_asked_by_the_rule_that_will_judge_
     ]
     finer = checked(load(TrainConfig, "train", ["experiment=quickstart", "reward=finer"]), given)
     assert names(finer.train) == ["steady", "unordered"]
+    # An ablation of rewards compares runs that start from one SFT stage.
+    assert ranked.sft == finer.sft == tasks
 
 
 def test_a_run_without_a_usable_training_task_names_the_first_reason(config, dogs):
