@@ -1,6 +1,7 @@
 """Training runs of a study: each has its own process and log. A finished run is not repeated."""
 
 import json
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,13 +14,14 @@ from conf.paths import absolute
 from conf.processes import module_command
 from conf.schema.root import TrainConfig
 from measure.processes import RunFailed, run_process
-from records.run_folder import CONFIG, read_config
+from records.run_folder import CONFIG, has_rows, read_config
 
-MAY_CHANGE = (
-    *("run.", "resume", "checkpoint.", "cluster.", "logging.", "plan.", "profile", "pipeline.steps"),
-    *("rollout.workers", "rollout.engine.threads", "learner.ranks", "learner.threads", "sft.threads", "sft.cache"),
+RESOURCES = re.compile(
+    r"(run|checkpoint|cluster|logging|plan|profile|reward\.server)\..*|resume|sft\.cache"
+    r"|.*\.(workers|ranks|threads|executors|max_restarts|\w*timeout_s|gradient_checkpointing)"
+    r"|learner\.(micro_batch|logprob_chunk)_tokens|rollout\.engine\.(kv_cache_gib|gpu_memory_utilization|max_num_\w+)"
 )
-"""Beginnings of the settings that say where, how long and with what resources a run trains."""
+"""Names of the settings that say where a run trains, and with what resources."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -41,12 +43,12 @@ class PlannedRun:
 def check_earlier_runs(plans: Iterable[PlannedRun]) -> None:
     """Raises ConfigError if a folder holds a run with other settings than its plan."""
     for plan in plans:
-        if not (plan.folder / CONFIG).is_file():
+        if not has_rows(plan.folder) or not (plan.folder / CONFIG).is_file():
             continue
         saved = dict(flat(read_config(plan.folder)))
         config = absolute(load(TrainConfig, "train", plan.arguments), Path.cwd())
         for name, value in flat(config.model_dump(mode="json")):
-            if saved.get(name, value) != value and not name.startswith(MAY_CHANGE) and not name.endswith("timeout_s"):
+            if saved.get(name, value) != value and not RESOURCES.fullmatch(name):
                 raise ConfigError(
                     f"{plan.folder} holds a run with {name}={saved[name]}, not {value}: choose another output, or "
                     "delete that folder"

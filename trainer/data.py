@@ -69,8 +69,8 @@ class PreparedData:
 
 def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     """The tasks whose database can be read and whose gold queries can be used, and what is left out, with the reason.
-    Training tasks are checked with the run's reward, SFT tasks and held-out tasks with the rule of evaluations. So runs
-    with different rewards share one SFT stage.
+    Training tasks are checked with the run's reward, held-out tasks with the rule of evaluations, and SFT tasks with
+    that rule on the primary database. So runs with different rewards share one SFT stage.
 
     An SFT task that is no training task and has a trace is imitated by this trace, so its gold query need not run.
     The turns of conversations are changed as data.arm says. Raises DataError when no training task remains, and for
@@ -79,18 +79,21 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     check_responses((*tasks.sft, *tasks.train, *tasks.heldout), config)
     imitated = [task for task in tasks.sft if task.id not in tasks.traces]
     learned = {task.id: task for task in (*tasks.train, *imitated)}
-    rule = evaluation_reward(config.reward, config.evaluation.instances)
+    rule = evaluation_reward(config.reward, "primary")
     with ExecutorPool(config.reward.server.executors) as pool:
         if config.sft.enabled and not _same_golds(config.reward, rule):
             train = _check(tasks.train, config, config.reward, pool)
             shown = _check([learned[task.id] for task in tasks.sft if task.id in learned], config, rule, pool)
         else:
             train = shown = _check(tuple(learned.values()), config, config.reward, pool)
-        heldout = _check(tasks.heldout, config, rule, pool)
+        heldout = _check(tasks.heldout, config, evaluation_reward(config.reward, config.evaluation.instances), pool)
         good = {task.id: task for task in shown.tasks}
         answers = plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
         histories = plain_answers([task for task in heldout.tasks if task.dialog], config, pool)
-    good = {task.id: task for task in _in_plain_form(train.tasks, answers)}
+    # A plain answer stands for the first gold of its SFT task, which the run's reward may have refused.
+    first = {task.id: task.gold_sqls[:1] for task in train.tasks}
+    scorable = {name: answer for name, answer in answers.items() if first.get(name) == good[name].gold_sqls[:1]}
+    good = {task.id: task for task in _in_plain_form(train.tasks, scorable)}
     usable = {task.id: task for task in tasks.sft if task.id not in learned}
     usable |= {task.id: task for task in _in_plain_form(shown.tasks, answers)}
     sft = tuple(usable[task.id] for task in tasks.sft if task.id in usable)
@@ -166,7 +169,8 @@ def restore(stream: Stream, checkpoint: Checkpoint) -> None:
 def _same_golds(first: RewardConfig, second: RewardConfig) -> bool:
     """Whether two rewards can use the same gold queries."""
     same_empty = first.empty_needs_empty_everywhere == second.empty_needs_empty_everywhere
-    return same_empty and first.execution == second.execution
+    one, other = first.execution, second.execution
+    return same_empty and (one.instances, one.order_dependent_gold) == (other.instances, other.order_dependent_gold)
 
 
 def _check(tasks: Sequence[SqlTask], config: TrainConfig, reward: RewardConfig, pool: ExecutorPool) -> Checked:
@@ -188,7 +192,7 @@ def plain_answers(tasks: Sequence[SqlTask], config: TrainConfig, pool: ExecutorP
         sql = plain(task.gold_sqls[0], schema, dialect, schema_format=config.prompt.schema_format)
         if sql is not None:
             written.append((task, sql))
-    verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), pool)
+    verdicts = Verdicts(evaluation_reward(config.reward, "primary"), pool)
     answers = {}
     for start in range(0, len(written), CHECKED_TOGETHER):
         part = written[start : start + CHECKED_TOGETHER]

@@ -99,8 +99,11 @@ def test_runs_with_other_settings_are_not_taken_for_the_planned_ones(tmp_path):
         ConfigError, match=r"without_atomic-seed1 holds a run with learner.learning_rate=0.001, not 0.002"
     ):
         run(first.model_copy(update={"settings": ("learner.learning_rate=0.002",)}))
+    with pytest.raises(ConfigError, match=r"pipeline.steps=2, not 4"):
+        run(first.model_copy(update={"steps": 4}))
     assert not list(tmp_path.glob("ablation.*"))
-    assert run(first.model_copy(update={"settings": (*first.settings, "rollout.workers=3")})) == 0
+    smaller = ("rollout.workers=3", "learner.micro_batch_tokens=3000", "reward.server.actors=3")
+    assert run(first.model_copy(update={"settings": (*first.settings, *smaller)})) == 0
 
 
 @pytest.mark.parametrize(("status", "steps"), [("stopped", 2), ("finished", 1)])

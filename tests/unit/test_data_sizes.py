@@ -62,3 +62,11 @@ def test_finished_runs_are_read_by_their_best_evaluation(tmp_path, capsys):
     line = picture.find(".//{http://www.w3.org/2000/svg}path[@class='line']").attrib["d"]
     start, end = (float(one.split()[1]) for one in line.removeprefix("M").split("L"))
     assert end < start
+
+
+def test_a_run_with_other_settings_is_refused(tmp_path):
+    plans = planned(config(tmp_path))
+    write_runs(plans, [(0.0, 0.1, 0.2)] * 2)
+    (plans[0].folder / "config.yaml").write_text("sft: {batch_size: 7}")
+    with pytest.raises(ConfigError, match=r"questions-10 holds a run with sft.batch_size=7, not 24"):
+        run(config(tmp_path))

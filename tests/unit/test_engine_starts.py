@@ -128,9 +128,9 @@ def test_a_reward_actor_that_is_still_starting_is_not_waited_for() -> None:
         replica = Replica(lambda: actor, Memory(), timeout_s=60.0)
         call = asyncio.ensure_future(replica.call("remember", []))
         await asyncio.sleep(0.01)
+        await replica.close()
         call.cancel()
         await asyncio.gather(call, return_exceptions=True)
-        await replica.close()
 
     asyncio.run(run())
     assert "close" not in actor.called

@@ -1,6 +1,7 @@
 """What may be imitated, trained and evaluated on: tasks with a database that can be read and a gold that runs."""
 
 import sqlite3
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -87,6 +88,17 @@ def test_training_and_held_out_tasks_are_each_asked_by_the_rule_that_will_judge_
     assert names(finer.train) == ["steady", "unordered"]
     # An ablation of rewards compares runs that start from one SFT stage.
     assert ranked.sft == finer.sft == tasks
+
+
+def test_a_gold_that_fails_only_on_another_instance_is_imitated_with_every_reward(dogs, tmp_path):
+    other = tmp_path / "other.sqlite"
+    with sqlite3.connect(other) as connection:
+        connection.execute("CREATE TABLE dog (age INT)")
+    connection.close()
+    tasks = (task("steady", dogs), replace(task("fails there", dogs), databases=(dogs, str(other))))
+    config = load(TrainConfig, "train", ["experiment=quickstart", "reward=ranked"])
+    usable = checked(config, TaskSet(sft=tasks, train=tasks, heldout=()))
+    assert (names(usable.sft), names(usable.train)) == (["steady", "fails there"], ["steady"])
 
 
 def test_a_run_without_a_usable_training_task_names_the_first_reason(config, dogs):

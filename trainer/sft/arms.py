@@ -50,9 +50,10 @@ def _context(tasks: TaskSet, config: TrainConfig) -> TaskSet:
 
 
 def _hints(tasks: TaskSet, config: TrainConfig) -> TaskSet:
-    different = {task.id: task for task in (*tasks.sft, *tasks.train, *tasks.heldout)}
-    told = {name: hinted(task) for name, task in different.items()}
-    sft, train, heldout = (tuple(told[task.id] for task in own) for own in (tasks.sft, tasks.train, tasks.heldout))
+    different = {(task.id, task.gold_sqls): task for task in (*tasks.sft, *tasks.train, *tasks.heldout)}
+    told = {key: hinted(task) for key, task in different.items()}
+    splits = (tasks.sft, tasks.train, tasks.heldout)
+    sft, train, heldout = (tuple(told[task.id, task.gold_sqls] for task in split) for split in splits)
     return replace(tasks, sft=sft, train=train, heldout=heldout)
 
 
