@@ -177,13 +177,14 @@ def test_the_hash_covers_what_decides_the_weights_and_nothing_else(tasks):
         digest(seed=1),
         digest(sft={"steps": 3}),
         digest(model=TinyModel(layers=3)),
+        digest(learner=config.learner.model_copy(update={"dtype": "bfloat16"})),
         digest(prompt=BARE.model_copy(update={"example_values": 1})),
         digest(
             tasks=TaskSet(sft=tasks.sft[1:], train=tasks.train, heldout=tasks.heldout, traces=tasks.traces),
         ),
         digest(tasks=TaskSet(sft=tasks.sft, train=tasks.train, heldout=tasks.heldout, traces=retold)),
     ]
-    assert len({first, *changed}) == 7
+    assert len({first, *changed}) == 8
 
 
 def test_a_policy_folder_appears_whole_or_not_at_all(tmp_path):

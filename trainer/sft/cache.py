@@ -1,8 +1,8 @@
 """Finished SFT stages by content hash. A folder appears by rename, or not at all. It also lists the omitted tasks.
 
-The hash covers everything that decides the weights: model, prompt and SFT settings, the seed, the content of every
-prompt, every answer, and the versions of the libraries that train. It does not cover the machine, and another CPU may
-round differently.
+The hash covers everything that decides the weights: model, prompt and SFT settings, the precision, the seed, the
+content of every prompt, every answer, and the versions of the libraries that train. It does not cover the machine, and
+another CPU may round differently.
 """
 
 import fcntl
@@ -64,7 +64,7 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
     add(prompt.model_dump(mode="json"))
     add(mix_weights(config.data))
     add(sft.model_dump(mode="json", exclude={*SFT_IRRELEVANT}))
-    add(config.learner.lora.model_dump(mode="json"))
+    add(config.learner.model_dump(mode="json", include={"dtype", "lora"}))
     for task in {task.databases[0]: task for task in tasks.sft}.values():
         add([asdict(column) for column in schemas.read(task)])
     for task in tasks.sft:
