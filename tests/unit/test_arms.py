@@ -77,6 +77,13 @@ def test_hints_name_the_tables_and_columns_of_the_gold_query(task: SqlTask) -> N
     assert tasks.train[0].evidence == tasks.sft[0].evidence == "tables: dog\ncolumns: dog.name, dog.age"
 
 
+def test_hints_keep_the_golds_that_a_task_has_in_each_split(task: SqlTask) -> None:
+    trained = replace(task, gold_sqls=("SELECT age FROM dog",))
+    tasks = taught(TaskSet(sft=(task,), train=(trained,), heldout=()), config("hints", "run.name=oracle"))
+    assert (tasks.sft[0].gold_sqls, tasks.train[0].gold_sqls) == (task.gold_sqls, trained.gold_sqls)
+    assert tasks.train[0].evidence == "tables: dog\ncolumns: dog.age"
+
+
 def test_a_run_that_knows_a_part_of_the_answers_says_so(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match=r"run\.name=dialog-oracle"):
         config("hints")

@@ -101,6 +101,18 @@ def test_a_gold_that_fails_only_on_another_instance_is_imitated_with_every_rewar
     assert (names(usable.sft), names(usable.train)) == (["steady", "fails there"], ["steady"])
 
 
+def test_a_gold_that_the_reward_refuses_does_not_come_back_in_plain_form(dogs):
+    with sqlite3.connect(dogs) as connection:
+        connection.execute("INSERT INTO dog VALUES ('Rex'), ('Ace')")
+    connection.close()
+    unordered, steady = "SELECT NAME FROM DOG LIMIT 1", "SELECT max(name) FROM dog"
+    tasks = (replace(task("turn", dogs), dialog="first", gold_sqls=(unordered, steady)),)
+    config = load(TrainConfig, "train", ["experiment=quickstart", "reward=ranked", "sft.answers=plain"])
+    usable = checked(config, TaskSet(sft=tasks, train=tasks, heldout=()))
+    assert usable.sft[0].gold_sqls == ("SELECT name FROM dog LIMIT 1", steady)
+    assert usable.train[0].gold_sqls == (steady,)
+
+
 def test_a_run_without_a_usable_training_task_names_the_first_reason(config, dogs):
     train = (task("fails", dogs, "SELECT size FROM dog"),)
     with pytest.raises(DataError, match=r"no training task remains of 1; first: gold fails \(no such column: size"):
