@@ -13,9 +13,12 @@ Example:
 """
 
 import json
+import os
 import sys
 from collections.abc import Sequence
+from concurrent.futures import ProcessPoolExecutor
 from dataclasses import replace
+from multiprocessing import get_context
 from pathlib import Path
 from statistics import fmean
 from tempfile import TemporaryDirectory
@@ -30,6 +33,7 @@ from rollout.tasks.records import evenly_spaced
 from trainer.data import check_heldout, checked, plain_answers
 from trainer.inputs import load_inputs, located
 from trainer.learner.policy import Policy, quiet_transformers
+from trainer.learner.processor import cpu_environment
 from trainer.sft.base_model import base_folder
 from trainer.sft.corpus import Example
 from trainer.sft.packing import by_database, packed
@@ -79,13 +83,20 @@ def _with_sft(config: TrainConfig, **settings: object) -> TrainConfig:
     return config.model_copy(update={"sft": config.sft.model_copy(update=settings)})
 
 
-def run(config: TrainConfig) -> int:
+def _results(config: TrainConfig, place: Path) -> str:
     quiet_transformers()
+    torch.set_num_threads(config.sft.threads)
+    return json.dumps(trial(config, place))
+
+
+def run(config: TrainConfig) -> int:
     if config.sft.every:
         sys.stderr.write("a trial is measured once and keeps no checkpoint: it ignores sft.every and sft.evaluate\n")
-    torch.set_num_threads(config.sft.threads)
-    with TemporaryDirectory(prefix="sft-trial-") as place:
-        sys.stdout.write(json.dumps(trial(config, Path(place))) + "\n")
+    # A stage has these variables. They work only in a new process, and without them it can take twice as long.
+    if config.cluster.accelerator == "cpu":
+        os.environ.update(cpu_environment(local=True))
+    with TemporaryDirectory(prefix="sft-trial-") as place, ProcessPoolExecutor(1, get_context("spawn")) as process:
+        sys.stdout.write(process.submit(_results, config, Path(place)).result() + "\n")
     return 0
 
 
