@@ -16,7 +16,7 @@ import json
 import os
 import sys
 from collections.abc import Sequence
-from concurrent.futures import ProcessPoolExecutor
+from concurrent.futures import BrokenExecutor, ProcessPoolExecutor
 from dataclasses import replace
 from multiprocessing import get_context
 from pathlib import Path
@@ -96,7 +96,10 @@ def run(config: TrainConfig) -> int:
     if config.cluster.accelerator == "cpu":
         os.environ.update(cpu_environment(local=True))
     with TemporaryDirectory(prefix="sft-trial-") as place, ProcessPoolExecutor(1, get_context("spawn")) as process:
-        sys.stdout.write(process.submit(_results, config, Path(place)).result() + "\n")
+        try:
+            sys.stdout.write(process.submit(_results, config, Path(place)).result() + "\n")
+        except BrokenExecutor as error:
+            raise QuorumError("the trial was killed: if memory ran out, lower learner.micro_batch_tokens") from error
     return 0
 
 
