@@ -25,6 +25,7 @@ from transformers import Qwen2Config, Qwen2ForCausalLM
 
 from conf.schema.algo import AlgoConfig
 from conf.schema.learner import LearnerConfig
+from conf.web.address import reserve_port
 from rollout.shape import PUBLISHED, ModelShape, to_config
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.backend import leave_group
@@ -97,12 +98,13 @@ def main() -> None:
     arguments = _arguments()
     case = CASES[arguments.case]
     data = sequences(case)
+    port = reserve_port()
     shape = PUBLISHED[arguments.shape] if arguments.shape else _small(arguments.hidden, arguments.layers)
     with tempfile.TemporaryDirectory() as folder:
         _save_random(shape, folder, arguments.accelerator)
         ranks = {
             (packing, dtype, budget): learner(
-                Path(folder), arguments.port, arguments.accelerator, packing=packing, dtype=dtype, budget=budget
+                Path(folder), port, arguments.accelerator, packing=packing, dtype=dtype, budget=budget
             )
             for packing, dtype, budget in itertools.product(arguments.packing, arguments.dtype, arguments.budget)
         }
@@ -171,7 +173,6 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--hidden", type=int, default=128)
     parser.add_argument("--layers", type=int, default=4)
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--port", type=int, default=29511)
     arguments = parser.parse_args()
     if arguments.accelerator == "gpu" and arguments.dtype != ["bfloat16"]:
         parser.error("--accelerator gpu needs --dtype bfloat16: shared prompts have no float32 attention there")

@@ -15,7 +15,6 @@ Examples:
 
 import math
 import os
-import socket
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -27,6 +26,7 @@ from conf.errors import QuorumError
 from conf.schema.algo import AlgoConfig, ClippedLoss
 from conf.schema.root import TrainConfig
 from conf.terminal import tell, visible
+from conf.web.address import reserve_port
 from operate.trained_run import run_config
 from records.model_folder import model_folder
 from trainer.batch.sequences import SkippedUpdates, divide
@@ -214,9 +214,7 @@ def _rank(config: TrainConfig, policy: Path, reference: Path | None) -> "Learner
         temperature=config.rollout.sampling.temperature,
         accelerator=config.cluster.accelerator,
     )
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
+    port = reserve_port()
     limit = config.learner.step_timeout_s
     return LearnerRank(spec, Rendezvous(rank=0, world_size=1, address="127.0.0.1", port=port, timeout_s=limit))
 

@@ -1,4 +1,4 @@
-"""Addresses of this machine: checks before anything slow starts whether a port is free, and whether a URL leads here.
+"""Addresses of this machine: reserves ports, checks whether a port is free, and whether a URL leads here.
 
 Requests to this machine must not go through a proxy, because the proxy's loopback address is another machine.
 """
@@ -12,10 +12,31 @@ from conf.errors import QuorumError
 from conf.web import access
 
 NO_PROXY = ("no_proxy", "NO_PROXY")
+_RESERVATIONS: list[socket.socket] = []
 
 
 class AddressInUse(QuorumError):
     """The port is in use or forbidden, or the machine has no such address."""
+
+
+def reserve_port() -> int:
+    """A TCP port for a server that starts later, in this process or another one. It is reserved until this one ends.
+
+    A port that was only found free can be gone a moment later: Linux gives the same ports to outgoing connections, and
+    Ray opens many. It does not give away the port of a bound socket. That socket does not listen, so a server can still
+    take the port if it sets SO_REUSEADDR, as those of torch, Ray, vLLM and uvicorn do.
+
+    >>> socket.create_server(("127.0.0.1", reserve_port())).close()
+    """
+    # torch listens on all addresses of both families, so the port must be free on all of them.
+    both = socket.has_dualstack_ipv6()
+    holder = socket.socket(socket.AF_INET6 if both else socket.AF_INET)
+    if both:
+        holder.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("", 0))
+    _RESERVATIONS.append(holder)
+    return int(holder.getsockname()[1])
 
 
 def check_port(host: str, port: int, *, host_setting: str, port_setting: str) -> None:

@@ -11,7 +11,6 @@ import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -23,6 +22,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import QuorumError, first_line
 from conf.processes import new_short_folder
+from conf.web.address import reserve_port
 from operate.jobs.client import JobsClient, token_file
 from records.files import write_atomically
 from rewards.ray_start import home_holds_token
@@ -78,12 +78,12 @@ def start_head(cpus: int, file: Path = HEAD_FILE) -> Head:
     _ensure_token(ray, environment)
     # The paths of Ray's sockets have about 100 characters: the folder's name must be short.
     folder = new_short_folder()
-    port = _free_port()
+    port = reserve_port()
     command = [
-        *(ray, "start", "--head", "--block", f"--node-ip-address={LOOPBACK}", f"--port={_free_port()}"),
+        *(ray, "start", "--head", "--block", f"--node-ip-address={LOOPBACK}", f"--port={reserve_port()}"),
         *(f"--dashboard-host={LOOPBACK}", f"--dashboard-port={port}", "--include-dashboard=true"),
         # Ports that Ray takes as fixed numbers, so that another Ray on this machine may have them.
-        *(f"--dashboard-agent-listen-port={_free_port()}", f"--ray-client-server-port={_free_port()}"),
+        *(f"--dashboard-agent-listen-port={reserve_port()}", f"--ray-client-server-port={reserve_port()}"),
         *(f"--num-cpus={cpus}", f"--temp-dir={folder}", "--disable-usage-stats"),
     ]
     log = Path(folder, "head.log")
@@ -154,9 +154,3 @@ def _ensure_token(ray: str, environment: dict[str, str]) -> None:
     file = token_file()
     if file is not None and not file.is_file():
         subprocess.run([ray, "get-auth-token", "--generate"], env=environment, check=True, capture_output=True)
-
-
-def _free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind((LOOPBACK, 0))
-        return int(probe.getsockname()[1])

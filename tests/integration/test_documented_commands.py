@@ -9,7 +9,6 @@ import os
 import re
 import shlex
 import signal
-import socket
 import sqlite3
 import subprocess
 import sys
@@ -21,6 +20,7 @@ from urllib.request import urlopen
 
 import pytest
 
+from conf.web.address import reserve_port
 from rewards.http import HEALTH
 from tests.unit.test_tutorial import follow
 
@@ -139,9 +139,7 @@ def test_a_documented_command_runs(page: str, command: str, places: dict[str, Pa
 
 def serves(command: str, place: Path, port_is: str, page: str) -> None:
     """The server answers, and Ctrl-C ends it."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
+    port = reserve_port()
     process = started(command, place, *port_is.format(port).split())
     try:
         limit = time.monotonic() + 400

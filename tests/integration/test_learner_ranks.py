@@ -2,7 +2,6 @@
 
 import json
 import os
-import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -12,6 +11,7 @@ import pytest
 import torch
 from transformers import Qwen2ForCausalLM
 
+from conf.web.address import reserve_port
 from tests.tiny_qwen2 import tiny_qwen2
 
 pytestmark = pytest.mark.integration
@@ -60,12 +60,6 @@ CASES = [
 EXACT = [c["name"] for c in CASES if not c["name"].startswith("bf16")]
 
 
-def free_ports() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 @pytest.fixture(scope="module")
 def results(tmp_path_factory: pytest.TempPathFactory) -> dict[int, list[dict[str, Any]]]:
     """[world size][rank][case name] -> what that rank got."""
@@ -82,7 +76,7 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> dict[int, list[dict[str
     processes: dict[int, list[subprocess.Popen[str]]] = {}
     # Both at once: a single rank leaves a core idle.
     for world_size in (1, 2):
-        port = free_ports()
+        port = reserve_port()
         processes[world_size] = [
             subprocess.Popen(
                 [sys.executable, script, str(rank), str(world_size), str(port), str(folder)],

@@ -17,6 +17,8 @@ import httpx
 import psutil
 import pytest
 
+from conf.web.address import reserve_port
+
 pytestmark = pytest.mark.integration
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -36,15 +38,9 @@ def databases(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return root
 
 
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
-
-
 @pytest.fixture(scope="module")
 def server(databases: Path) -> Iterator[str]:
-    port = free_port()
+    port = reserve_port()
     environment = {**os.environ, "QUORUM_REWARD_TOKEN": "secret"}
     command = [sys.executable, "-m", "rewards.server", f"databases={databases}", f"port={port}"]
     command += ["header_timeout_s=3", "body_timeout_s=2"]
@@ -196,7 +192,7 @@ def test_an_open_address_needs_a_token(databases: Path) -> None:
 
 def test_reward_actors_that_cannot_start_end_the_command(databases: Path) -> None:
     store = databases / "nowhere.sqlite"
-    command = [sys.executable, "-m", "rewards.server", f"databases={databases}", f"port={free_port()}"]
+    command = [sys.executable, "-m", "rewards.server", f"databases={databases}", f"port={reserve_port()}"]
     command.append(f"reward.memory.store={store}")
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=240, check=False)
     assert done.returncode == 1
@@ -213,7 +209,7 @@ def test_a_ray_that_does_not_come_up_is_one_sentence(
         raise Exception("The current node\ntimed out during startup.")
 
     monkeypatch.setattr("ray.init", late)
-    assert main([f"databases={databases}", f"port={free_port()}"]) == 1
+    assert main([f"databases={databases}", f"port={reserve_port()}"]) == 1
     assert capsys.readouterr().err == (
         "error: Ray could not be used on this machine: The current node timed out during startup.\n"
     )

@@ -5,7 +5,6 @@ The policy is a tiny Qwen2 with random weights: what it says is worth nothing, t
 
 import json
 import os
-import socket
 import sqlite3
 import subprocess
 import sys
@@ -21,6 +20,7 @@ import pytest
 
 from conf.load import load, to_yaml
 from conf.schema.root import TrainConfig
+from conf.web.address import reserve_port
 from trainer.sft.base_model import tiny_policy, train_tokenizer
 
 pytestmark = pytest.mark.integration
@@ -59,9 +59,7 @@ class Server:
 def server(run: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     """Starts while the question is asked: vLLM takes one core for a quarter of a minute, twice."""
     log = tmp_path_factory.mktemp("server") / "log"
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
+    port = reserve_port()
     with log.open("wb") as output:
         process = subprocess.Popen(
             command("operate.serve", str(run), "--port", str(port)), cwd=ROOT, stdout=output, stderr=subprocess.STDOUT

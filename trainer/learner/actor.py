@@ -16,7 +16,7 @@ from rollout.weights.handle import Incarnation
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.processor import cpu_environment
 from trainer.learner.spec import LearnerSpec, Rendezvous, UpdateOutcome
-from trainer.weights.sender import free_address
+from trainer.weights.sender import reserve_address
 
 if TYPE_CHECKING:
     from trainer.learner.rank import LearnerRank
@@ -62,9 +62,9 @@ class LearnerActor:
         self._rank: LearnerRank | None = None
         self._trace: RankTrace | None = None
 
-    def free_address(self, *, loopback: bool) -> tuple[str, int]:
-        """(address, free port) of this process's machine, which rank 0 offers to the others."""
-        return free_address(loopback=loopback)
+    def reserve_address(self, *, loopback: bool) -> tuple[str, int]:
+        """(address, reserved port) of this process's machine, which rank 0 offers to the others."""
+        return reserve_address(loopback=loopback)
 
     def join(self, rendezvous: Rendezvous) -> None:
         """Loads the policy and connects to the other ranks. Raises the errors of `LearnerRank`."""

@@ -70,7 +70,7 @@ class LearnerGroup:
         loopback = self._cluster.address is None
         ((address, port),) = await self._gather(
             "starting",
-            [self._actors[0].free_address.remote(loopback=loopback)],
+            [self._actors[0].reserve_address.remote(loopback=loopback)],
             config.start_timeout_s,
             "start_timeout_s",
         )

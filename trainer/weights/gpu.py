@@ -14,7 +14,7 @@ from torch.multiprocessing.reductions import reduce_tensor
 
 from rollout.errors import WeightUpdateFailed
 from rollout.weights.handle import Incarnation, IpcHandle, NcclHandle, TensorSpec
-from trainer.weights.sender import NamedTensors, NcclOptions, free_address
+from trainer.weights.sender import NamedTensors, NcclOptions, reserve_address
 
 BUFFER_BYTES = 2**30
 BUFFERS = 2
@@ -105,7 +105,7 @@ class NcclSender:
             self._renew()
         self._copies.fill(weights)
         if self._place is None:
-            self._place = free_address(loopback=self._options.loopback)
+            self._place = reserve_address(loopback=self._options.loopback)
         address, port = self._place
         handle = NcclHandle(
             version=version,

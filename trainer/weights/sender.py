@@ -4,13 +4,13 @@ A sender transfers tensors and knows nothing about models (trainer/learner/polic
 factory and the learner calls it, so only the learner imports torch.
 """
 
-import socket
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Literal, Protocol
 
 from conf.errors import ConfigError
+from conf.web.address import reserve_port
 from rollout.weights.handle import Incarnation, WeightHandle
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ class WeightSender(Protocol):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class NcclOptions:
-    """Settings of an nccl broadcast. Its address is chosen by the sender (`free_address`)."""
+    """Settings of an nccl broadcast. Its address is chosen by the sender (`reserve_address`)."""
 
     loopback: bool
     """All participants are on the sender's machine."""
@@ -55,20 +55,18 @@ class NcclOptions:
     """Longest wait for the previous broadcast to end, seconds."""
 
 
-def free_address(*, loopback: bool) -> tuple[str, int]:
-    """(address, free port) of this process's machine, for others to connect to.
+def reserve_address(*, loopback: bool) -> tuple[str, int]:
+    """(address, reserved port) of this process's machine, for others to connect to.
 
-    The port is free when this returns, but it is not reserved, so use it at once. Without `loopback` the process must
-    be a Ray actor or driver, because other machines of the cluster can reach the address of its node.
+    Without `loopback` the process must be a Ray actor or driver, because other machines of the cluster can reach the
+    address of its node.
     """
     address = "127.0.0.1"
     if not loopback:
         import ray
 
         address = ray.util.get_node_ip_address()
-    with socket.socket() as probe:
-        probe.bind((address, 0))
-        return address, probe.getsockname()[1]
+    return address, reserve_port()
 
 
 def sender_factory(
