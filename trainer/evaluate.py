@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from statistics import fmean
 from typing import Literal
 
-from conf.schema.reward import RemoteReward, RewardConfig
+from conf.schema.reward import JudgeReward, RemoteReward, RewardConfig
 from conf.schema.rollout import SamplingConfig
 from conf.schema.stages import EvaluationConfig
 from rewards.carriers import Cause
@@ -59,6 +59,7 @@ def evaluation_reward(config: RewardConfig, instances: Literal["primary", "all"]
             "atomic": config.atomic.model_copy(update={"enabled": False}),
             "memory": config.memory.model_copy(update={"enabled": False}),
             "remote": RemoteReward(),
+            "judge": JudgeReward(),
             "rank_correct_first": False,
         }
     )

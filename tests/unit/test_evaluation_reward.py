@@ -32,3 +32,9 @@ def test_evaluation_names_its_own_instances_and_scores_constants() -> None:
 def test_evaluation_keeps_the_budget_that_the_run_was_given() -> None:
     config = evaluation_reward(reward("reward=ranked", "reward.execution.budget.sqlite.vm_steps=1234"))
     assert config.execution.budget.sqlite.vm_steps == 1234
+
+
+def test_an_evaluation_calls_no_paid_judge_and_no_remote_reward() -> None:
+    trained = reward("reward.judge.api=http://127.0.0.1:1/v1", "reward.judge.name=judge", "reward.remote.url=http://a")
+    evaluated = evaluation_reward(trained)
+    assert (evaluated.judge.api, evaluated.remote.url) == (None, None)
