@@ -13,7 +13,8 @@ from dataclasses import dataclass
 from statistics import fmean
 from typing import Literal
 
-from conf.schema.reward import JudgeReward, RemoteReward, RewardConfig
+from conf.schema.endpoint import JudgeReward
+from conf.schema.reward import RemoteReward, RewardConfig
 from conf.schema.rollout import SamplingConfig
 from conf.schema.stages import EvaluationConfig
 from rewards.carriers import Cause
