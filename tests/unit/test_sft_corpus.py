@@ -5,7 +5,6 @@ import logging
 import random
 import unicodedata
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from transformers import Qwen2Config
@@ -27,6 +26,7 @@ from trainer.sft.cache import content_hash, publishing
 from trainer.sft.corpus import answer_text, build_corpus, tokenizer_texts
 from trainer.sft.plain import single_spaced
 from trainer.sft.task import Due, SftLost, show, watched
+from trainer.sft.trainer import SftProgress, report_interval
 
 BARE = PromptConfig(schema_format="compact", template="bare", example_values=0, thinking=False, max_tokens=200)
 
@@ -230,7 +230,7 @@ def test_a_policy_folder_appears_whole_or_not_at_all(tmp_path):
 
 def test_an_sft_stage_that_goes_silent_ends_with_its_limit(caplog):
     caplog.set_level(logging.INFO)
-    step = SimpleNamespace(step=40, steps=400, loss=1.25, greedy_ex=None)
+    step = SftProgress(step=40, steps=400, seconds=1.0, loss=1.25)
     given = []
 
     async def heard(*messages, limit_s, pause_s=0.0):
@@ -256,3 +256,14 @@ def test_an_sft_stage_that_goes_silent_ends_with_its_limit(caplog):
     due = Due(step=50, base=Path("base"))
     assert asyncio.run(heard(due, step, Path("folder"), limit_s=9)) == Path("folder")
     assert given == [None, 0.5, None]
+
+
+@pytest.mark.parametrize(
+    ("steps", "shown"), [(4, [1, 2, 3, 4]), (472, [48, 96, 144, 192, 236, 284, 332, 380, 428, 472])]
+)
+def test_the_loss_is_shown_after_each_tenth_of_the_steps(steps, shown, caplog):
+    interval = report_interval(steps)
+    with caplog.at_level(logging.INFO):
+        for step in range(interval, steps + 1, interval):
+            show(SftProgress(step=step, steps=steps, seconds=1.0, loss=2.0))
+    assert caplog.messages == [f"SFT step {step}/{steps}  loss 2.000" for step in shown]

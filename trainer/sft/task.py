@@ -71,7 +71,7 @@ def show(progress: "SftProgress") -> None:
     done = f"SFT step {progress.step}/{progress.steps}"
     if progress.greedy_ex is not None:
         logger.info(f"{done}  greedy EX {100 * progress.greedy_ex:.1f} %")
-    elif progress.step % max(1, progress.steps // 10) == 0:
+    elif progress.ends_tenth:
         logger.info(f"{done}  loss {progress.loss:.3f}")
 
 

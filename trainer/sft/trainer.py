@@ -26,10 +26,15 @@ from trainer.sft.corpus import Example
 from trainer.sft.packing import packed
 
 REPORTS = 100
-"""Most progress reports of one stage."""
+"""Number of progress reports of a long stage, roughly."""
 ACCURACY = "eval_greedy_ex"
 _STATE = "trainer_state.json"
 _WEIGHTS = "model.safetensors"
+
+
+def report_interval(steps: int) -> int:
+    """The number of steps between two reports of the loss, in a stage of `steps` steps."""
+    return max(1, steps // REPORTS)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,6 +53,12 @@ class SftProgress:
     grad_norm: float = 0.0
     greedy_ex: float | None = None
     """Share of held-out questions with a right greedy answer."""
+
+    @property
+    def ends_tenth(self) -> bool:
+        """Whether a tenth of the steps has ended since the last report of the loss."""
+        before = self.step - report_interval(self.steps)
+        return 10 * self.step // self.steps > 10 * before // self.steps
 
     @classmethod
     def of(cls, entry: dict[str, Any], steps: int) -> "SftProgress | None":
@@ -240,7 +251,7 @@ def _arguments(
         bf16=False,
         train_sampling_strategy="sequential",
         seed=seed,
-        logging_steps=max(1, steps // REPORTS),
+        logging_steps=report_interval(steps),
         report_to="none",
         disable_tqdm=True,
         dataloader_pin_memory=False,
