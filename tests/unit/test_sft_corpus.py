@@ -187,28 +187,6 @@ def test_the_hash_covers_what_decides_the_weights_and_nothing_else(tasks):
     assert len({first, *changed}) == 8
 
 
-@pytest.mark.parametrize(
-    ("setting", "chooses"),
-    [
-        ("rollout.sampling.max_tokens=17", True),
-        ("rollout.engine.dtype=bfloat16", True),
-        ("evaluation.instances=all", True),
-        ("reward.execution.budget.rows=7", True),
-        ("reward.execution.weight=3", False),
-        ("reward.execution.wrong_result=0.5", False),
-        ("rollout.sampling.temperature=0.3", False),
-        ("rollout.workers=3", False),
-    ],
-)
-def test_the_hash_covers_the_settings_that_choose_the_best_checkpoint(tasks, setting, chooses):
-    def changes_hash(*settings):
-        configs = (load(TrainConfig, "train", ["experiment=quickstart", *settings, *more]) for more in ([], [setting]))
-        return len({content_hash(config, tasks) for config in configs}) == 2
-
-    assert changes_hash("sft.every=2", "sft.evaluate=true") is chooses
-    assert not changes_hash()
-
-
 def test_a_policy_folder_appears_whole_or_not_at_all(tmp_path):
     target = tmp_path / "cache" / "abc"
 

@@ -1,8 +1,8 @@
 """Finished SFT stages by content hash. A folder appears by rename, or not at all. It also lists the omitted tasks.
 
 The hash covers everything that decides the weights: model, prompt and SFT settings, the precision, the seed, the
-content of every prompt, every answer, the evaluations that choose the best checkpoint, and the versions of the
-libraries that train. It does not cover the machine, and another CPU may round differently.
+content of every prompt, every answer, and the versions of the libraries that train. It does not cover the machine, and
+another CPU may round differently.
 """
 
 import fcntl
@@ -30,7 +30,6 @@ from rollout.prompt.schema import SchemaReader
 from rollout.tasks import mix_weights
 from rollout.tasks.carriers import Dropped, TaskSet
 from rollout.tasks.records import evenly_spaced
-from trainer.evaluate import evaluation_reward
 from trainer.sft.corpus import trace_of
 
 RECIPE = 10
@@ -75,21 +74,11 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
             continue
         trace = trace_of(task, tasks)
         add([task.id, task.db_id, task.question, task.evidence, trace.reasoning, trace.sql, *task.earlier])
-    if sft.evaluate:
-        add(_evaluation(config, tasks))
+    if sft.evaluate:  # they choose the best checkpoint
+        add(
+            [(task.id, task.question, task.gold_sqls) for task in evenly_spaced(tasks.heldout, config.evaluation.tasks)]
+        )
     return digest.hexdigest()[:20]
-
-
-def _evaluation(config: TrainConfig, tasks: TaskSet) -> list[object]:
-    """The questions and settings of the evaluations that choose the best checkpoint."""
-    rule = evaluation_reward(config.reward, config.evaluation.instances).execution
-    return [
-        [(task.id, task.question, task.gold_sqls) for task in evenly_spaced(tasks.heldout, config.evaluation.tasks)],
-        rule.model_dump(mode="json", include={"instances", "budget"}),
-        config.rollout.sampling.max_tokens,
-        config.rollout.engine.dtype,
-        config.environment.model_dump(mode="json", exclude={"executors", "call_timeout_s"}),
-    ]
 
 
 def keep_left_out(folder: Path, dropped: Sequence[Dropped]) -> None:
