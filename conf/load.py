@@ -13,7 +13,6 @@ from collections.abc import Sequence
 from types import NoneType
 from typing import Any, TypeVar, get_args, get_origin
 
-from hydra import compose, initialize_config_dir
 from hydra.core.override_parser.overrides_parser import OverridesParser
 from hydra.core.override_parser.types import Override
 from hydra.errors import HydraException
@@ -21,10 +20,11 @@ from omegaconf import DictConfig, OmegaConf
 from omegaconf.errors import OmegaConfBaseException
 from pydantic import BaseModel, ValidationError
 
+from conf.compose import add_experiment, compose_files
 from conf.effects import COMMAND_LINE, EXPERIMENT, Written, no_effect, without_effect
 from conf.errors import ConfigError, first_line
 from conf.explain import dotted_keys, explain_validation, fields_at, nearest
-from conf.options import FOLDER, chosen_groups, groups
+from conf.options import chosen_groups, groups
 from conf.passwords import NO_PASSWORD, with_password, without_secrets
 from conf.paths import inner_types, kinds
 
@@ -40,20 +40,6 @@ RENAMED_SETTINGS = {
 """Names of settings, sections and groups in earlier versions, with the names to use now."""
 
 Config = TypeVar("Config", bound=BaseModel)
-
-
-def _by_model(tiny: float, pretrained: float, *, _root_: DictConfig) -> float:
-    """Resolves ${by_model:A,B} in a YAML file: A for the tiny policy, B for a pretrained model."""
-    return tiny if OmegaConf.select(_root_, "model.type") == "tiny" else pretrained
-
-
-def _by_device(cpu: object, gpu: object, *, _root_: DictConfig) -> object:
-    """Resolves ${by_device:A,B} in a YAML file: A on a CPU, B on a GPU."""
-    return gpu if OmegaConf.select(_root_, "cluster.accelerator") == "gpu" else cpu
-
-
-OmegaConf.register_new_resolver("by_model", _by_model, replace=True)
-OmegaConf.register_new_resolver("by_device", _by_device, replace=True)
 
 
 def load(schema: type[Config], primary: str, overrides: Sequence[str]) -> Config:
@@ -93,7 +79,8 @@ def _of_other_variants(primary: str, prepared: Sequence[str]) -> list[str]:
         if name != "type" or not section or parsed.is_delete():
             continue
         try:
-            before = OmegaConf.select(_compose(primary, [other for other in prepared if other is not one]), section)
+            others = [other for other in prepared if other is not one]
+            before = OmegaConf.select(compose_files(primary, others), section)
         except (HydraException, OmegaConfBaseException):  # reported where the whole is composed
             continue
         if isinstance(before, DictConfig) and before.get("type") not in (None, parsed.value()):
@@ -104,7 +91,7 @@ def _of_other_variants(primary: str, prepared: Sequence[str]) -> list[str]:
 def _validated(schema: type[Config], primary: str, prepared: Sequence[str]) -> Config:
     """Raises ConfigError."""
     try:
-        composed = _compose(primary, prepared)
+        composed = compose_files(primary, prepared)
         missing = sorted(OmegaConf.missing_keys(composed))
         if missing:
             verb, these = ("has", "it") if len(missing) == 1 else ("have", "them")
@@ -144,7 +131,7 @@ def _written(primary: str, overrides: Sequence[str]) -> Written:
     named = [one.value() for one in parsed if one.key_or_group == "experiment"]
     name = named[-1] if named else chosen_groups(primary).get("experiment")
     if name is not None:
-        _add_experiment(written, str(name))
+        add_experiment(written, str(name))
     for when, one in enumerate(parsed, start=COMMAND_LINE):
         if one.key_or_group in available:
             written.groups[one.key_or_group] = when
@@ -153,26 +140,9 @@ def _written(primary: str, overrides: Sequence[str]) -> Written:
     return written
 
 
-def _add_experiment(written: Written, name: str) -> None:
-    """Adds the settings of an experiment, after those of the experiments that it extends."""
-    values = OmegaConf.to_container(OmegaConf.load(FOLDER / "experiment" / f"{name}.yaml"))
-    assert isinstance(values, dict)
-    for one in values.pop("defaults", []):
-        if isinstance(one, str) and one != "_self_":
-            _add_experiment(written, one)
-        elif isinstance(one, dict):
-            written.groups |= {key.removeprefix("override /"): EXPERIMENT for key in one}
-    written.add(values, EXPERIMENT)
-
-
 def needed(primary: str) -> list[str]:
     """The settings of `primary`.yaml that have no default."""
-    return sorted(OmegaConf.missing_keys(_compose(primary, [])))
-
-
-def _compose(primary: str, prepared: Sequence[str]) -> Any:
-    with initialize_config_dir(config_dir=str(FOLDER), version_base="1.3"):
-        return compose(config_name=primary, overrides=list(prepared))
+    return sorted(OmegaConf.missing_keys(compose_files(primary, [])))
 
 
 def _refuse_renamed(schema: type[Config], override: str) -> None:
