@@ -22,13 +22,13 @@ from conf.load import load, quoted
 from conf.output import replace_text
 from conf.schema.measure import DataSizesConfig
 from conf.schema.root import TrainConfig
-from measure.runs import PlannedRun, check_earlier_runs, finished, train
 from records.files import read_rows
 from records.report.chart import Chart, Series, draw
 from records.report.page import picture
 from records.statistics.intervals import share_interval
 from rollout.tasks import load_tasks
 from rollout.tasks.records import evenly_spaced
+from trainer.planned_runs import PlannedRun, check_earlier_runs, finished, train
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

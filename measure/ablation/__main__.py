@@ -21,7 +21,7 @@ from conf.output import replace_text
 from conf.schema.measure import AblationConfig
 from measure.ablation.results import as_json, compare, markdown, plot, read_run
 from measure.ablation.runs import REFERENCE, planned
-from measure.runs import check_earlier_runs, finished, train
+from trainer.planned_runs import check_earlier_runs, finished, train
 
 
 def run(config: AblationConfig) -> int:

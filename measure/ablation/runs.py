@@ -13,8 +13,8 @@ from conf.errors import ConfigError
 from conf.load import load, quoted
 from conf.schema.measure import Ablated, AblationConfig
 from conf.schema.root import TrainConfig
-from measure.runs import PlannedRun
 from rewards.components.list import PUBLISHED, components
+from trainer.planned_runs import PlannedRun
 
 REFERENCE = "finer"
 SETTINGS: dict[str, tuple[str, ...]] = {

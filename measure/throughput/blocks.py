@@ -9,9 +9,9 @@ from statistics import median
 from typing import Any
 
 from conf.load import quoted
+from conf.logged_process import RunFailed, run_process
 from conf.processes import module_command
 from conf.schema.measure import ThroughputConfig, Variant
-from measure.processes import RunFailed, run_process
 from measure.throughput.arithmetic import GroupLengths
 from measure.throughput.workloads import VARIANTS, Workload, two_cores
 from records.files import read_rows

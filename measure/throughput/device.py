@@ -11,9 +11,9 @@ from typing import Any
 
 from conf.errors import QuorumError
 from conf.load import quoted
+from conf.logged_process import RunFailed
 from conf.processes import module_command
 from conf.schema.measure import ThroughputConfig
-from measure.processes import RunFailed
 from measure.throughput.arithmetic import utilisation
 from measure.throughput.blocks import TAIL, Step, our_block
 from measure.throughput.workloads import Workload, random_weights, sized_settings

@@ -17,10 +17,10 @@ from typing import Any
 
 from conf.errors import ConfigError
 from conf.load import load
+from conf.logged_process import RunFailed, run_process
 from conf.processes import module_command
 from conf.schema.measure import ThroughputConfig
 from conf.schema.root import TrainConfig
-from measure.processes import RunFailed, run_process
 from measure.throughput.workloads import MICRO_BATCH, policy_settings, pretrained, spider_settings
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import load_tasks

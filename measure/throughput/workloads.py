@@ -16,13 +16,13 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from conf.load import load, quoted
+from conf.logged_process import RunFailed, run_process
 from conf.processes import module_command
 from conf.schema.data import DemoData
 from conf.schema.learner import PretrainedModel
 from conf.schema.measure import ThroughputConfig, Variant
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
-from measure.processes import RunFailed, run_process
 from records.model_folder import model_folder
 from rewards.carriers import SqlTask
 from rollout.prompt import ChatTokenizer, PromptRenderer

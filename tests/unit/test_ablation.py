@@ -9,14 +9,14 @@ import pytest
 
 from conf.errors import ConfigError
 from conf.load import load, to_yaml
+from conf.logged_process import RunFailed
 from conf.paths import absolute
 from conf.schema.measure import Ablated, AblationConfig
 from conf.schema.root import TrainConfig
 from measure.ablation.__main__ import run
 from measure.ablation.results import LABELS, as_json, compare, markdown, plot, read_run
 from measure.ablation.runs import REFERENCE, SETTINGS, planned
-from measure.processes import RunFailed
-from measure.runs import PlannedRun, finished, train
+from trainer.planned_runs import PlannedRun, finished, train
 
 SMALL = AblationConfig(output="out", seeds=(0, 1), steps=2, evaluate_every=2, n=4, variants=("without_atomic",))
 

@@ -11,7 +11,7 @@ from conf.errors import ConfigError, QuorumError
 from conf.load import load
 from conf.schema.contest import ContestConfig
 from conf.schema.root import TrainConfig
-from measure.contest import main, planned, run
+from operate.contest import main, planned, run
 from tests.unit.chat_server import Serve
 
 BIG = "models=[api:big@http://127.0.0.1:9/v1]"

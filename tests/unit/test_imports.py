@@ -16,7 +16,7 @@ EDGES = (
     "benchmarks.generation.hosted",
     "benchmarks.generation.policy",
     "benchmarks.head_to_head.run",
-    "measure.contest",
+    "operate.contest",
     "measure.engine",
     "measure.learner",
     "measure.sft_trial",

@@ -12,7 +12,7 @@ import pytest
 SCRIPT = """
 import sys
 from pathlib import Path
-from measure.processes import run_process
+from conf.logged_process import run_process
 
 run_process(["sleep", "600"], name="sleep", log=Path(sys.argv[1]), timeout_s=600)
 """

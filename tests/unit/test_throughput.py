@@ -8,11 +8,11 @@ import pytest
 
 from conf.errors import ConfigError, QuorumError
 from conf.load import load
+from conf.logged_process import RunFailed
 from conf.schema.data import DemoData
 from conf.schema.measure import ThroughputConfig
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
-from measure.processes import RunFailed
 from measure.throughput.arithmetic import GroupLengths
 from measure.throughput.blocks import (
     Block,

@@ -43,13 +43,13 @@ from conf.schema.root import TrainConfig
 from conf.settings_file import expanded
 from conf.terminal import say, table, tell, visible
 from curation.single_table.build import build
-from measure.runs import PlannedRun, finished, train
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rollout.prompt.schema import SchemaReader
 from rollout.tasks.jsonl import read_split
 from rollout.tasks.records import evenly_spaced
 from trainer.inputs import load_inputs
+from trainer.planned_runs import PlannedRun, finished, train
 
 SHOWN_ROWS = 5
 WIDTH = 110

@@ -9,11 +9,11 @@ from typing import Literal
 
 from conf.errors import ConfigError
 from conf.load import load
+from conf.logged_process import RunFailed, run_process
 from conf.options import flat
 from conf.paths import absolute
 from conf.processes import module_command
 from conf.schema.root import TrainConfig
-from measure.processes import RunFailed, run_process
 from records.run_folder import CONFIG, has_rows, read_config
 
 RESOURCES = re.compile(
