@@ -15,6 +15,7 @@ PACKAGES = (
     "benchmarks",
     "operate",
     "measure",
+    "quorum",
 )
 """The product's packages, lowest layer first. Each has its own logger."""
 

@@ -41,6 +41,7 @@ COPY trainer trainer
 COPY benchmarks benchmarks
 COPY operate operate
 COPY measure measure
+COPY quorum quorum
 RUN uv pip install --system --no-cache --no-deps .
 USER 1000
 WORKDIR /home/quorum
@@ -61,6 +62,7 @@ COPY trainer trainer
 COPY benchmarks benchmarks
 COPY operate operate
 COPY measure measure
+COPY quorum quorum
 RUN uv pip install --system --no-cache --no-deps .
 USER 1000
 WORKDIR /home/quorum

@@ -1,0 +1,1 @@
+"""Quorum from Python: a few names that do whole jobs (docs/python.md)."""
