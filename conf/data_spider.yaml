@@ -1,0 +1,3 @@
+# quorum data spider. Defaults of single settings: conf/schema/spider_files.py.
+data:
+  root: ???
