@@ -1,0 +1,178 @@
+"""The settings of a resumed run: what the user writes counts, and everything else comes from the run's config.yaml.
+
+So no default that has changed since reaches the run, be it of the schema, of a group or of an experiment, and a setting
+that was given once stays until it is given again. Whether the result may continue the run is checked elsewhere
+(trainer/resume.py).
+"""
+
+import json
+import os
+import sys
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from pydantic import ValidationError
+
+from conf.errors import ConfigError
+from conf.explain import explain_validation, fields_at
+from conf.moved import moved
+from conf.options import chosen_groups, flat, groups, option_values, settings_of
+from conf.paths import kinds
+from conf.schema.base import Kind
+from conf.schema.root import TrainConfig
+
+OF_THE_COMMAND = ("run.dir", "run.name", "resume")
+"""The settings by which the run was found. It may have been moved or renamed."""
+WHEN_ABSENT = {"reward.execution.budget.clock": "present"}
+"""For a run that is older than a setting, the value that behaves as that run did, if it is not the schema's default."""
+
+
+def with_saved_settings(config: TrainConfig, overrides: Sequence[str]) -> TrainConfig:
+    """`config` with the saved settings of the run that resume=auto continues; unchanged if there is none.
+
+    `config` was loaded from `overrides` and has absolute paths. One line on stderr names the saved values that differ
+    from those of `config`. Raises ConfigError if the result is not valid, and RecordsDamaged.
+    """
+    if config.resume != "auto":
+        return config
+    from records.run_folder import CONFIG, has_rows, read_config  # slow to import, and a new run does not need it
+
+    folder = Path(config.run.dir) / config.run.name
+    # A run that ended before its first row may have ended because of a setting that is now left out.
+    if not (folder / CONFIG).is_file() or not has_rows(folder):
+        return config
+    today, saved = config.model_dump(mode="json"), read_config(folder)
+    for name, value in WHEN_ABSENT.items():
+        if name not in dict(flat(saved)):
+            _put(saved, name, value)
+    for name, value in list(_found_paths(saved, today)):
+        _put(saved, name, value)
+    values = _merged(saved, today, _written(overrides, dict(flat(saved)), dict(flat(today))))
+    try:
+        resumed = TrainConfig.model_validate(values)
+    except ValidationError as error:
+        explained = explain_validation(TrainConfig, values, error)
+        raise ConfigError(f"with the settings saved in {folder / CONFIG}: {explained}") from error
+    kept = ", ".join(_differences(resumed.model_dump(mode="json"), today))
+    if kept:
+        sys.stderr.write(f"run {config.run.name} keeps its saved settings: {kept}\n")
+    return resumed
+
+
+def _put(values: dict[str, Any], name: str, value: object) -> dict[str, Any]:
+    """Sets a dotted name in nested values, and returns them."""
+    *sections, last = name.split(".")
+    inner = values
+    for section in sections:
+        inner = inner.setdefault(section, {})
+    inner[last] = value
+    return values
+
+
+def _written(overrides: Sequence[str], saved: Mapping[str, Any], today: Mapping[str, Any]) -> set[str]:
+    """The present dotted names of the settings that the command decides. `saved` and `today` are by dotted name.
+
+    An experiment decides nothing: it gave the run its first values, and may have changed since.
+    """
+    typed: dict[str, Any] = {}
+    for override in overrides:
+        name, _, text = override.lstrip("+~").partition("=")
+        # The present name of a setting can depend on whether its value is a text.
+        typed |= flat(moved(_put({}, name.strip(), None if text.isdecimal() or text == "null" else text)))
+    available = groups()
+    written = {*OF_THE_COMMAND, *(typed.keys() - available.keys())}
+    experiment = typed.get("experiment", chosen_groups("train")["experiment"])
+    above = written | (settings_of(experiment)[1].keys() if experiment in available["experiment"] else set())
+    for group in typed.keys() & available.keys() - {"experiment"}:
+        written |= _newly_chosen([option_values(group, one) for one in available[group]], above, saved, today)
+    return written
+
+
+def _newly_chosen(
+    options: Sequence[Mapping[str, Any]], above: Collection[str], saved: Mapping[str, Any], today: Mapping[str, Any]
+) -> set[str]:
+    """The settings of a group's options, if the command chooses another option than the run has; otherwise none.
+
+    config.yaml holds values and no choices. The choice is new if it is of another type, or if one of `options` explains
+    more of the saved values than it does. `above` are the settings that win over every option.
+    """
+    names = {name for option in options for name in option if name not in above}
+    known = names & saved.keys()
+    if any(name.endswith(".type") and today.get(name, saved[name]) != saved[name] for name in known):
+        return names
+    explained = sum(name in today and today[name] == saved[name] for name in known)
+    best = max(sum(saved[name] in _values_with(option, name) for name in known) for option in options)
+    return names if best > explained else set()
+
+
+def _values_with(option: Mapping[str, Any], name: str) -> list[Any]:
+    """The value that an option gives a setting, or else its default in each variant of its section."""
+    return [option[name]] if name in option else [field.default for field in fields_at(TrainConfig, name.split("."))]
+
+
+def _merged(
+    saved: Mapping[str, Any], today: Mapping[str, Any], written: Collection[str], prefix: str = ""
+) -> dict[str, Any]:
+    """A saved section with today's values of the written settings. Another type, if written, replaces all of it."""
+    if f"{prefix}type" in written and saved.get("type") != today.get("type"):
+        return dict(today)
+    values = dict(saved)
+    for key, value in today.items():
+        name = prefix + key
+        if name in written:
+            values[key] = value
+        elif isinstance(value, dict) and any(one.startswith(f"{name}.") for one in written):
+            before = saved.get(key)
+            values[key] = _merged(before, value, written, f"{name}.") if isinstance(before, dict) else value
+    return values
+
+
+def _found_paths(saved: Mapping[str, Any], today: Mapping[str, Any]) -> Iterator[tuple[str, Any]]:
+    """The saved paths by dotted name, as they are called now.
+
+    A file or folder that is nowhere gets today's value if there is one: that is a cache, which is made again.
+    """
+    before, now = dict(flat(saved)), dict(flat(today))
+    was, here = Path(before.get("run.dir", now["run.dir"])), Path(now["run.dir"])
+    for name, value in before.items():
+        marks = {mark for field in fields_at(TrainConfig, name.split(".")) for mark in kinds(field)}
+        if not marks & {Kind.PATH, Kind.MODEL}:
+            continue
+        if isinstance(value, list):
+            yield name, [_found(one, was, here) or one for one in value]
+        elif isinstance(value, str) and Kind.PATH in marks:
+            variant = f"{name.rpartition('.')[0]}.type"
+            default = now.get(name) if now.get(variant) == before.get(variant) else None
+            yield name, _found(value, was, here) or default or os.path.abspath(value)
+        elif isinstance(value, str):  # a model, perhaps by its name on the hub
+            yield name, _found(value, was, here) or value
+
+
+def _found(saved: str, was: Path, here: Path) -> str | None:
+    """Where a saved path exists, after run.dir has moved from `was` to `here`; None if nowhere.
+
+    What lies in run.dir belongs to it, so a copy uses its own. Anything else is looked for in its place first, and then
+    beside the run, as if a folder above both had moved.
+    """
+    path = Path(saved)
+    places = [path.absolute()]
+    if path.is_relative_to(was):
+        places.insert(0, here / path.relative_to(was))
+    while was.name and was.name == here.name:
+        was, here = was.parent, here.parent
+    for above, now in ((was, here), (was.parent, here.parent)):
+        if path.is_relative_to(above):
+            places.append(now / path.relative_to(above))
+    return next((str(place) for place in places if os.path.exists(place)), None)
+
+
+def _differences(resumed: Mapping[str, Any], today: Mapping[str, Any]) -> Iterator[str]:
+    defaults = dict(flat(today))
+    for name, value in flat(resumed):
+        if defaults.get(name, value) != value:
+            yield f"{name}={_shown(value)} (default: {_shown(defaults[name])})"
+
+
+def _shown(value: object) -> str:
+    return value if isinstance(value, str) else json.dumps(value, separators=(",", ":"))
