@@ -95,7 +95,7 @@ def test_without_gives_the_same_files_whether_a_database_is_there_or_not(root, t
 def test_training_and_benchmark_read_the_files_from_another_folder(root, tmp_path):
     output = tmp_path / "selected"
     assert select(root, f"output={output}") == 0
-    (root / "tables.json").write_text("[]")
+    (root / "tables.json").write_text('[{"db_id": "birds"}, {"db_id": "fish"}]')
     settings = ["data=spider", f"data.root={root}", f"data.train_file={output}/train_rows.json"]
     assert len(load_tasks(load(TrainConfig, "train", settings).data).train) == 4
     settings = [f"data.root={root}", f"data.questions={output}/dev_with_database.json", "audit=gold", "output=out"]
