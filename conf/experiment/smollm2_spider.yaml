@@ -9,7 +9,7 @@ defaults:
   - override /sft: real
 run: {name: smollm2_spider}
 data: {heldout_databases: 10}
-# The trials behind these settings are in docs/results.md.
+# docs/results.md has the scores of this recipe.
 sft:
   epochs: 1.0
   batch_size: 24
@@ -23,7 +23,8 @@ algo: {advantage: {scale: none}}
 reward:
   format: {thinking: false}
   memory: {enabled: false}
-# ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu.
+# ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu. A CPU keeps float32: the decoding kernel needs
+# it, and bfloat16 gains little on processors with instructions for it, and is slower on the others.
 rollout:
   workers: ${by_device:2,1}
   group_size: 8
@@ -34,7 +35,7 @@ learner:
   ranks: ${by_device:2,1}
   threads: 1
   micro_batch_tokens: 2048
-  # With 2e-5 the policy stops writing joins, and loses 5 points.
+  # With 2e-5 the policy stops writing joins.
   learning_rate: 4.0e-6
   warmup_steps: 3
   schedule: linear

@@ -116,7 +116,7 @@ class Workload:
 
 
 def two_cores(workload: str, variant: Variant) -> tuple[str, ...]:
-    """The fastest placement found (docs/performance.md): two engines and two ranks with one thread each. If generation
+    """The fastest placement on two cores: two engines and two ranks with one thread each. If generation
     runs during training and prompts are long, it uses only one core. Pretrained policies keep that of their experiment.
     """
     if workload in ("spider", "agent"):

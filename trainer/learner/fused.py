@@ -5,7 +5,7 @@ the data kept for the backward pass also limits the micro-batch.
 The parameters keep their names, and the function stays the same. Results differ from transformers' by rounding (on a
 GPU, a norm's product with its weight is rounded once, after it). Compiled operations keep only their inputs for the
 backward pass and compute the rest again. On a CPU, it does not help to combine the MLP, or the products for queries,
-keys and values (docs/performance.md). Other architectures are not changed.
+keys and values. Other architectures are not changed.
 """
 
 from collections.abc import Callable

@@ -1,8 +1,7 @@
 """Writes the names of a database in other ways, so that a policy learns to copy them from the prompt.
 
 A data set asks many questions about each of its databases. A small model remembers their names, and invents names for a
-database that it has never seen (docs/results.md). With several spellings of each database, only reading the schema
-helps:
+database that it has never seen. With several spellings of each database, only reading the schema helps:
 
     Has_Pet(StuID -> Student, PetID -> Pets)      SELECT count(*) FROM Has_Pet WHERE PetID = 2
     hasPets(petId -> pet, stuId -> students)      SELECT count(*) FROM hasPets WHERE petId = 2

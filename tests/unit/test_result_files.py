@@ -1,0 +1,26 @@
+"""docs/results holds only the evidence of figures that a page reports."""
+
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+PAGES = (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md")))
+
+
+def linked_paths():
+    return {
+        (page.parent / link).resolve()
+        for page in PAGES
+        for link in re.findall(r"\]\(([^)\s#]+)", page.read_text(encoding="utf-8"))
+    }
+
+
+def test_every_folder_of_results_is_cited():
+    links = linked_paths()
+    folders = sorted((ROOT / "docs/results").iterdir())
+    assert folders
+    assert [folder.name for folder in folders if not any(link.is_relative_to(folder) for link in links)] == []
+
+
+def test_every_picture_is_shown():
+    assert set((ROOT / "docs").rglob("*.svg")) - linked_paths() == set()
