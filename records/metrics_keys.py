@@ -1,10 +1,11 @@
 """Every metric of a run: name, unit, reduction and meaning, defined once.
 
-A key that is not listed here cannot be logged. `docs/metrics.md` shows the same table, and a test compares the two.
+A key that is not listed here cannot be logged. `python -m records.metrics_page` writes the tables of docs/metrics.md
+from this file.
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from types import MappingProxyType
 from typing import Literal, get_args
 
@@ -36,7 +37,7 @@ FLOORS = {
     "question": "knows only the question",
     "schema": "knows only the schema",
 }
-"""Policies that never look into the database (records/statistics/floors.py)."""
+"""Strategies that never look into the database (records/statistics/floors.py)."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -52,13 +53,28 @@ class MetricKey:
     unit: str
     reduction: Reduction
     meaning: str
+    family: "MetricKey | None" = None
+    """For keys that differ only in one word: the entry that stands for all of them in docs/metrics.md."""
 
 
-Rows = Iterable[tuple[str, str, Reduction, str]]
+Row = tuple[str, str, Reduction, str]
+"""Name within the group, unit, reduction and meaning."""
 
 
-def _keys(group: str, rows: Rows) -> list[MetricKey]:
+def _keys(group: str, rows: Iterable[Row]) -> list[MetricKey]:
     return [MetricKey(name=f"{group}/{n}", unit=u, reduction=r, meaning=m) for n, u, r, m in rows]
+
+
+def _family(group: str, row: Row, mark: str, words: Iterable[object]) -> list[MetricKey]:
+    """One key for each word, which takes the place of `mark` in the row's name and meaning."""
+    (pattern,), texts = _keys(group, [row]), [str(word) for word in words]
+    family = replace(pattern, meaning=f"{pattern.meaning} {mark}: {', '.join(f'`{text}`' for text in texts)}.")
+    return [
+        replace(
+            pattern, name=pattern.name.replace(mark, text), meaning=pattern.meaning.replace(mark, text), family=family
+        )
+        for text in texts
+    ]
 
 
 _POLICY = _keys(
@@ -90,7 +106,7 @@ _POLICY = _keys(
 _SFT = _keys(
     "sft",
     [
-        ("loss", "nats", "mean", "Mean cross-entropy of the answer tokens since the last row."),
+        ("loss", "nats", "mean", "Mean cross-entropy of the answer tokens since the last line."),
         ("steps", "steps", "last", "Optimizer steps that the stage is to make."),
     ],
 )
@@ -141,15 +157,6 @@ _REWARD = _keys(
             "mean",
             "Scored completions with a gold's result, by the task's `denotation`: mean over groups (pass@1).",
         ),
-        *[
-            (
-                f"pass_at_{k}",
-                "share",
-                "mean",
-                f"Unbiased estimate that one of {k} completions is right; groups of >= {k}.",
-            )
-            for k in PASS_AT
-        ],
         (
             "zero_variance_share",
             "share",
@@ -178,7 +185,7 @@ _REWARD = _keys(
             (f"response/{name}", "share", "mean", f"For agents: episodes whose response is {what}.")
             for name, what in RESPONSES.items()
         ],
-        ("component_gaps", "count", "sum", "Values that a component of the reward could not give: it was away."),
+        ("component_gaps", "count", "sum", "Values that a component of the reward could not give: it was unreachable."),
         ("no_sql_share", "share", "mean", "Scored completions from which no query could be extracted."),
         ("cache_hit_share", "share", "last", "Queries, golds aside, whose verdict a reward actor knew already."),
         (
@@ -189,17 +196,25 @@ _REWARD = _keys(
         ),
     ],
 )
+_REWARD += _family(
+    "reward",
+    ("pass_at_K", "share", "mean", "Unbiased estimate that one of K completions is right; groups of >= K."),
+    "K",
+    PASS_AT,
+)
 _REWARD += [
-    MetricKey(name=f"reward/{component}/{name}", unit="reward", reduction="mean", meaning=text)
-    for component in COMPONENTS
-    for name, text in (
-        ("mean", f"Mean raw value of the {component} component where it was computed."),
-        ("std", f"Standard deviation of the {component} component where it was computed."),
+    key
+    for name, what in (("mean", "Mean raw value"), ("std", "Standard deviation"))
+    for key in _family(
+        "reward",
+        (f"NAME/{name}", "reward", "mean", f"{what} of the component NAME where it was computed."),
+        "NAME",
+        COMPONENTS,
     )
 ]
 _ERROR_MEANINGS = {
     "syntax": "do not parse",
-    "not_a_query": "are no query",
+    "not_a_query": "are statements of another kind, not queries",
     "forbidden": "ask for something a read-only query may not do",
     "timeout": "ran past the step or time budget",
     "too_large": "were too long, or returned more rows or bytes than the budget",
@@ -281,7 +296,7 @@ _PERF = _keys(
         ("sync_pause_s", "s", "sum", "Weight update: the longest that an engine took to pause."),
         ("sync_transfer_s", "s", "sum", "Weight update: the longest that an engine took to load."),
         ("sync_resume_s", "s", "sum", "Weight update: the longest that an engine took to reset its cache and resume."),
-        ("check_s", "s", "sum", "Time of checking the data; like the next three in the first row of a process."),
+        ("check_s", "s", "sum", "Time of checking the data; like the next three in the first line of a process."),
         ("sft_s", "s", "sum", "Time of the SFT stage, or of finding it in its cache."),
         ("render_s", "s", "sum", "Time of rendering the prompts."),
         ("start_s", "s", "sum", "Time of starting Ray, engines, reward actors and learner, restarts included."),
@@ -300,7 +315,12 @@ _PERF = _keys(
         ),
         ("rss_gib", "GiB", "max", "Memory of the driver and its descendants; pages that they share count once."),
         ("gpu_memory_gib", "GiB", "max", "Peak device memory of a learner rank."),
-        ("nonfinite_metrics", "count", "sum", "Values of this row that were NaN or infinite; they are logged as null."),
+        (
+            "nonfinite_metrics",
+            "count",
+            "sum",
+            "Values of this line that were NaN or infinite; they are logged as null.",
+        ),
     ],
 )
 
@@ -308,7 +328,6 @@ _EVAL = _keys(
     "eval",
     [
         ("greedy_ex", "share", "last", "Greedy execution accuracy on the held-out tasks."),
-        *((f"greedy_ex/{source}", "share", "last", f"The same on data.{source} of a mix.") for source in SOURCES),
         *(
             (f"response/{name}", "share", "last", f"For agents: the same where the right response is {what}.")
             for name, what in RESPONSES.items()
@@ -336,6 +355,7 @@ _EVAL = _keys(
         ("tokens_mean", "tokens", "last", "Mean length of the sampled candidates."),
     ],
 )
+_EVAL += _family("eval", ("greedy_ex/NAME", "share", "last", "greedy_ex on data.NAME of a mix."), "NAME", SOURCES)
 
 _DATA = _keys(
     "data",
@@ -351,12 +371,12 @@ _AGENT = _keys(
     "agent",
     [
         *(
-            (f"floor/{name}", "reward", "mean", f'Outcome reward of the policy "{what}".')
+            (f"floor/{name}", "reward", "mean", f'Outcome reward of the strategy "{what}".')
             for name, what in FLOORS.items()
         ),
-        *((f"mistake/{kind}", "share", "mean", f"Turns with the mistake `{kind}`.") for kind in MISTAKES),
     ],
 )
+_AGENT += _family("agent", ("mistake/KIND", "share", "mean", "Turns with the mistake KIND."), "KIND", MISTAKES)
 
 _TOKENS = _keys(
     "tokens",

@@ -12,6 +12,7 @@ import pytest
 from records.group_metrics import length_metrics, pass_at_k, prompt_metrics, reward_metrics, staleness_metrics
 from records.metrics import Row, Sinks, StepMetrics, UnknownMetric
 from records.metrics_keys import GROUPS, KEYS
+from records.metrics_page import TableMissing, update_tables
 from rewards.carriers import Cause, ErrorKind, RewardResult, SqlTask
 from rollout.carriers import Completion, Group, Prompt, ScoredGroup
 
@@ -167,14 +168,33 @@ def test_every_group_metric_is_registered() -> None:
 
 
 def test_the_documentation_lists_exactly_the_registered_keys() -> None:
-    listed = re.findall(r"^\| `([a-z]+/[^`]+)` \|", DOCS.read_text(encoding="utf-8"), flags=re.MULTILINE)
+    listed = []
+    for name, meaning in re.findall(r"^\| `([a-z]+/[^`]+)` \|(.*)", DOCS.read_text(encoding="utf-8"), re.MULTILINE):
+        if mark := re.search("[A-Z]+", name):
+            words = re.findall(r"`(\w+)`", meaning.partition(f" {mark[0]}: ")[2])
+            listed += [name.replace(mark[0], word) for word in words]
+        else:
+            listed.append(name)
     assert sorted(listed) == sorted(KEYS)
 
 
-@pytest.mark.parametrize("name", sorted(KEYS))
-def test_each_documented_row_says_what_the_registry_says(name: str) -> None:
-    key = KEYS[name]
-    assert f"| `{name}` | {key.unit} | {key.reduction} | {key.meaning} |" in DOCS.read_text(encoding="utf-8")
+def test_the_tables_of_the_documentation_are_current() -> None:
+    page = DOCS.read_text(encoding="utf-8")
+    assert page == update_tables(page), "run python -m records.metrics_page"
+
+
+def test_a_stale_table_is_written_again_and_the_text_around_it_stays() -> None:
+    page = DOCS.read_text(encoding="utf-8").replace("## policy\n", "## policy\n\nA new sentence.\n")
+    row = "| `policy/grad_norm` | norm | mean | Global L2 norm of the gradient before clipping. |\n"
+    assert row in page
+    for stale in ("", row.replace("L2", "L1"), row + "| `policy/gone` | count | sum | Gone. |\n"):
+        assert update_tables(page.replace(row, stale)) == page
+
+
+def test_a_group_without_a_table_in_the_documentation_is_named() -> None:
+    page = DOCS.read_text(encoding="utf-8")
+    with pytest.raises(TableMissing, match="## sft"):
+        update_tables(re.sub(r"(?:^\|.*\n)+", "", page, count=1, flags=re.MULTILINE))
 
 
 def test_keys_are_unique() -> None:
