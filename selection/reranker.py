@@ -23,7 +23,7 @@ LARGEST, LEAST_DEVIATION = 1e9, 1e-100
 
 
 class RerankerUnusable(QuorumError):
-    """The file is missing, is no reranker, or was trained on the databases of these questions."""
+    """The file is missing, is not a reranker, or was trained on the databases of these questions."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -63,11 +63,9 @@ def load_reranker(file: str, databases: frozenset[str]) -> Reranker:
     try:
         content = load_json(Path(file).read_bytes())
     except (OSError, ValueError, RecursionError) as error:
-        raise RerankerUnusable(
-            f"reranker={file}: a file written by benchmarks.study.train_reranker expected ({error})"
-        ) from error
+        raise RerankerUnusable(f"reranker={file}: expected a file that `quorum reranker` wrote ({error})") from error
     if not isinstance(content, dict):
-        raise RerankerUnusable(f"reranker={file}: a file written by benchmarks.study.train_reranker expected")
+        raise RerankerUnusable(f"reranker={file}: expected a file that `quorum reranker` wrote")
     if content.get("format") != FORMAT or content.get("features") != list(NAMES):
         raise RerankerUnusable(f"reranker={file} was trained on other features: train it again")
     trained_on, questions = content.get("databases"), content.get("questions")

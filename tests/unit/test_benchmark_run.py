@@ -281,9 +281,7 @@ def test_missing_files_say_what_was_expected(spider_root: Path, tmp_path: Path) 
 def test_a_reranker_that_cannot_be_used_is_refused_before_the_answers_are_asked_for(
     spider_root: Path, tmp_path: Path
 ) -> None:
-    with pytest.raises(
-        RerankerUnusable, match=r"reranker=.*absent.json: a file written by benchmarks.study.train_reranker"
-    ):
+    with pytest.raises(RerankerUnusable, match=r"reranker=.*absent.json: expected a file that `quorum reranker` wrote"):
         run_spider(spider_root, tmp_path / "absent.txt", "selection=reranker", f"reranker={tmp_path / 'absent.json'}")
 
 

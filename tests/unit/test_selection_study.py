@@ -320,7 +320,7 @@ def test_damaged_rerankers(change: dict[str, object], message: str, tmp_path: Pa
     with pytest.raises(RerankerUnusable, match=message):
         load_reranker(str(file), frozenset())
     file.write_text("[1]")
-    with pytest.raises(RerankerUnusable, match="a file written by benchmarks.study.train_reranker expected"):
+    with pytest.raises(RerankerUnusable, match="expected a file that `quorum reranker` wrote"):
         load_reranker(str(file), frozenset())
 
 
