@@ -88,7 +88,9 @@ def value_aware_conditioned(candidates: Sequence[Candidate], context: Context = 
     Plain value-aware voting never chooses such a result while anything else ran. For "how many concerts had no
     visitors", 29 votes for 0 would lose to one stray value. Here a vote for such a result has a small weight, and the
     smallest one if the question neither asks for a number nor mentions absence. The weights are likelihood ratios of
-    right and wrong answers of public models; docs/benchmarks.md has the counts.
+    right and wrong answers of two public models on BIRD, with synthetic databases, so they are only a rough guide.
+    Trivial were 15 of 616 right and 193 of 684 wrong answers to such questions, and 10 of 946 and 217 of 787 to the
+    others. Relative to a vote for a value, that gives 0.06 and 0.03.
     """
     groups = groups_by_result(candidates)
     if not groups:

@@ -97,11 +97,14 @@ def outcome_of(name: str) -> Outcome:
     return "exact" if shared is None else "refused", "exact" if padded is None else "refused"
 
 
-def row_of(name: str, outcome: Outcome) -> str:
-    """Of the table in docs/models.md."""
-    return f"| {name} | `{ARCHITECTURES[name][1]}` | {outcome[0]} | {outcome[1]} |"
+def table_rows(outcomes: dict[str, Outcome]) -> list[str]:
+    """Of the table in docs/models.md: one for each outcome, with the architectures that have it."""
+    rows = []
+    for shared, padded in sorted(set(outcomes.values())):
+        names = [f"{name} `{ARCHITECTURES[name][1]}`" for name, one in outcomes.items() if one == (shared, padded)]
+        rows.append(f"| {', '.join(names)} | {shared} | {padded} |")
+    return rows
 
 
 if __name__ == "__main__":
-    for each in ARCHITECTURES:
-        sys.stdout.write(f"{row_of(each, outcome_of(each))}\n")
+    sys.stdout.writelines(f"{row}\n" for row in table_rows({name: outcome_of(name) for name in ARCHITECTURES}))

@@ -12,7 +12,7 @@ from conf.load import load
 from conf.schema.learner import LoraConfig
 from conf.schema.root import TrainConfig
 from rollout.prompt.tokenizer import load_tokenizer
-from tests.architectures import ARCHITECTURES, config_of, outcome_of, row_of
+from tests.architectures import ARCHITECTURES, config_of, outcome_of, table_rows
 from tests.tiny_qwen2 import tiny_qwen2
 from trainer.learner import exactness, logprobs, policy, state
 from trainer.learner.attention import prefix
@@ -36,7 +36,7 @@ def test_the_documented_table_is_the_tested_one():
     rows = [
         line for line in DOCUMENT.read_text(encoding="utf-8").splitlines() if line.endswith(("exact |", "refused |"))
     ]
-    assert rows == [row_of(name, outcome) for name, (outcome, *_) in ARCHITECTURES.items()]
+    assert rows == table_rows({name: outcome for name, (outcome, *_) in ARCHITECTURES.items()})
 
 
 @pytest.mark.parametrize("name", ["Cohere", "Gemma 2", "Granite", "Falcon-H1", "MiniCPM3", "RecurrentGemma"])

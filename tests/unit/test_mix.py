@@ -135,7 +135,7 @@ def test_the_mix_of_the_documentation_is_an_experiment(tmp_path: Path, monkeypat
     assert written is not None
     folder = shutil.copytree(FOLDER, tmp_path / "conf", ignore=shutil.ignore_patterns("*.py", "__pycache__"))
     (folder / "experiment" / "joint.yaml").write_text(written[1])
-    monkeypatch.setattr("conf.load.FOLDER", folder)
+    monkeypatch.setattr("conf.compose.FOLDER", folder)
     monkeypatch.setattr("conf.options.FOLDER", folder)
     data = load(TrainConfig, "train", ["experiment=joint", "run.name=joint", "sft=smoke", "prompt.thinking=true"]).data
     assert data.type == "mix"

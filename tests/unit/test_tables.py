@@ -21,6 +21,7 @@ from conf.paths import inner_types
 from conf.schema.base import Section
 from conf.schema.root import TrainConfig
 from operate.jobs.settings import KINDS
+from rewards.components.list import COMPONENTS
 
 ROOT = Path(__file__).resolve().parents[2]
 Words = frozenset[str]
@@ -115,7 +116,8 @@ def test_tables_and_settings_offer_the_same_words() -> None:
 
 
 def test_pages_explain_the_same_words() -> None:
-    found, offered = dict(documented()), choices()
+    found, offered = dict(documented()), choices() | {frozenset(COMPONENTS): "COMPONENTS"}
+    assert found["docs/rewards.md, table 1"] == set(COMPONENTS)
     assert disagreements(found, offered) == []
     assert sum(words in offered for words in found.values()) > 1
 
