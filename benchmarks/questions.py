@@ -137,7 +137,7 @@ def _whole(name: str, tasks: Sequence[SqlTask], keys: Sequence[Key], limit: int 
 def first_place(root: Path, choices: Sequence[str], what: str) -> Path:
     """The first of several places that exists. Raises BenchmarkError, which names them all."""
     if not root.is_dir():
-        raise BenchmarkError(f"data.root={root} is no folder; {what} expected in it")
+        raise BenchmarkError(f"data.root={root} is not a folder; {what} expected in it")
     for choice in choices:
         if (root / choice).exists():
             return root / choice

@@ -126,7 +126,9 @@ def shape_of(model: ModelConfig, folder: Path | None = None) -> ModelShape:
             raise ShapeUnknown(f"{file} does not describe a decoder that can be planned: {error!r}") from error
     if model.path in PUBLISHED:
         return PUBLISHED[model.path]
-    raise ShapeUnknown(f"model.path={model.path} is no folder here, and its shape is not known: {', '.join(PUBLISHED)}")
+    raise ShapeUnknown(
+        f"model.path={model.path} is not a folder here, and its shape is not known: {', '.join(PUBLISHED)}"
+    )
 
 
 def from_config(config: Mapping[str, Any]) -> ModelShape:

@@ -49,7 +49,7 @@ class Candidate:
 
     def __post_init__(self) -> None:
         if self.logprob is not None and not comparable(self.logprob):
-            raise ValueError(f"{self.logprob} is no log-probability: it can be neither compared nor weighed")
+            raise ValueError(f"{self.logprob} is not a log-probability: it can be neither compared nor weighed")
 
 
 def executed_candidates(

@@ -77,7 +77,7 @@ def read_batch(file: Path) -> SkippedBatch:
             reference=found.get("reference"),
         )
     except (OSError, ValueError, KeyError, TypeError) as error:
-        raise BatchUnreadable(f"{file} is no batch that a run has kept ({error})") from error
+        raise BatchUnreadable(f"{file} is not a batch that a run has kept ({error})") from error
 
 
 def _sequence(row: dict[str, Any]) -> TrainingSequence:

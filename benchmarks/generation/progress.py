@@ -88,7 +88,7 @@ class Progress:
                 record = load_json(line)
                 self.done[record["key"]] = record
         except (ValueError, RecursionError, KeyError, TypeError, AttributeError) as error:
-            raise BenchmarkError(f"{self._file} is no file of generations: choose another output=DIR") from error
+            raise BenchmarkError(f"{self._file} is not a file of generations: choose another output=DIR") from error
 
     def __enter__(self) -> "Progress":
         return self

@@ -62,4 +62,4 @@ def known_verdicts(file: Path) -> dict[str, dict[str, Any]]:
     try:
         return {line["key"]: line for line in map(load_json, whole.splitlines())}
     except (ValueError, RecursionError, KeyError, TypeError) as error:
-        raise BenchmarkError(f"{file} is no file of verdicts: choose another output=DIR") from error
+        raise BenchmarkError(f"{file} is not a file of verdicts: choose another output=DIR") from error

@@ -18,11 +18,11 @@ MOST_SHOWN = 60
 
 
 def refuse_other_file(file: Path) -> None:
-    """Raises BenchmarkError when `file` exists and is no page of a comparison."""
+    """Raises BenchmarkError when `file` exists and is not a page of a comparison."""
     if not file.exists():
         return
     if not file.is_file():  # a device or a pipe has no beginning to look at, and is nothing to replace
-        raise BenchmarkError(f"output={file} is no file: choose another output=FILE")
+        raise BenchmarkError(f"output={file} is not a file: choose another output=FILE")
     try:
         with file.open("rb") as stream:
             begin = stream.read(MARK_WITHIN)
@@ -30,7 +30,7 @@ def refuse_other_file(file: Path) -> None:
         raise BenchmarkError(f"output={file} cannot be written: {error.strerror}") from error
     # A run's own files may hold the words, in a question for instance.
     if not begin.lower().startswith(b"<!doctype html") or TITLE.encode() not in begin:
-        raise BenchmarkError(f"output={file} is no page of a comparison: choose another output=FILE, or remove it")
+        raise BenchmarkError(f"output={file} is not a page of a comparison: choose another output=FILE, or remove it")
 
 
 def write_comparison(

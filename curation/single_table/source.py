@@ -187,6 +187,6 @@ def _content(value: Any, folder: Path) -> Path | Rows | None:
         raise RowRefused("table elsewhere", f"table {path[:200]!r} is not below the folder of the questions")
     if not file.name.lower().endswith(TABLE_SUFFIXES) or not file.is_file():
         raise RowRefused(
-            "table unreadable", f"table {path[:200]!r} is no file with the ending {', '.join(TABLE_SUFFIXES)}"
+            "table unreadable", f"table {path[:200]!r} is not a file with the ending {', '.join(TABLE_SUFFIXES)}"
         )
     return file

@@ -43,7 +43,7 @@ def read_run(folder: Path) -> MeasuredRun:
         config = TrainConfig.model_validate(read_config(folder))
         rows = list(_step_rows(read_rows(folder / METRICS)))
     except (OSError, ValueError) as error:
-        raise RunUnusable(f"{folder} is no run folder that can be read: {error}") from error
+        raise RunUnusable(f"{folder} is not a run folder that can be read: {error}") from error
     if len(rows) < WARMUP + TAIL + 1:
         raise RunUnusable(f"{folder} holds {len(rows)} steps: at least {WARMUP + TAIL + 1} are needed")
     return MeasuredRun(

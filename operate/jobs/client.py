@@ -88,7 +88,7 @@ class JobsClient:
         if "@" in address:
             raise JobsUnavailable(f"the address of the dashboard: {NO_PASSWORD}")
         if not address.startswith(("http://", "https://")):
-            raise JobsUnavailable(f"{address} is no address of a Ray dashboard: write http://HEAD:8265")
+            raise JobsUnavailable(f"{address} is not the address of a Ray dashboard: write http://HEAD:8265")
         self.address = address.rstrip("/")
 
     def jobs(self) -> list[JobInfo]:
@@ -162,7 +162,7 @@ class JobsClient:
             said = text.strip().splitlines()[-1:] or [f"status {status}"]
             raise (JobUnknown if status == "404" else JobsUnavailable)(f"{self.address}: {said[0]}") from error
         except (LookupError, TypeError) as error:  # what answers is JSON, but none of Ray's
-            raise JobsUnavailable(f"{self.address} is no dashboard of Ray") from error
+            raise JobsUnavailable(f"{self.address} is not a dashboard of Ray") from error
         except (OSError, ValueError) as error:
             reason = first_line(error, otherwise="it does not say why")
             raise JobsUnavailable(f"no Ray Jobs API answers at {self.address}: {reason}") from error

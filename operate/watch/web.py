@@ -118,7 +118,7 @@ class _Handler(BaseHTTPRequestHandler):
         try:
             address = urlsplit(self.path)
         except ValueError:
-            self._answer(HTTPStatus.BAD_REQUEST, "text/plain", "This is no address.")
+            self._answer(HTTPStatus.BAD_REQUEST, "text/plain", "This is not an address.")
             return
         # An address that names a host itself counts before the header.
         hosts = [address.netloc] if address.netloc else self.headers.get_all("Host", [])

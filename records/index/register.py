@@ -149,7 +149,7 @@ def record_stopped(folder: Path, cause: str) -> bool:
         }
         where = index_path(config["run"]["dir"], config["run"].get("index"))
     except (KeyError, TypeError) as error:
-        raise RecordsDamaged(f"{folder / CONFIG} is no whole configuration of a run: it lacks {error}") from error
+        raise RecordsDamaged(f"{folder / CONFIG} is not a whole configuration of a run: it lacks {error}") from error
     summary = _summary(rows, settings, cause)
     write_atomically(folder / SUMMARY, json.dumps(summary.as_json(), indent=2, allow_nan=False) + "\n")
     (folder / STATES).unlink(missing_ok=True)

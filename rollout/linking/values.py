@@ -118,7 +118,7 @@ class ValueIndex:
             self._index = sqlite3.connect(f"{file.absolute().as_uri()}?mode=ro", uri=True)
             digest = self._index.execute("SELECT digest FROM source").fetchone()
         except sqlite3.Error as error:
-            raise QuorumError(f"{file} is no value index: {error}") from error
+            raise QuorumError(f"{file} is not a value index: {error}") from error
         if digest != (reader.dialect.content_key(reader.database),):
             self.close()
             raise QuorumError(f"{reader.database} has changed since {file} was made: remove the index to make it again")

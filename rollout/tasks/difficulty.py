@@ -102,7 +102,7 @@ class DifficultyStream:
         saved = state_as(_State, state)
         strange = [task for task in (*(task for _, task in saved.open), *saved.tried) if task not in self._places]
         if strange:
-            raise StreamDamaged(f"it names {strange[0]!r}, which is no task")
+            raise StreamDamaged(f"it names {strange[0]!r}, which is not a task")
         self._next = saved.next
         self._open = {position: self._places[task] for position, task in saved.open}
         self._tried = {self._places[task]: tried for task, tried in saved.tried.items()}

@@ -265,7 +265,7 @@ def test_missing_files_say_what_was_expected(spider_root: Path, tmp_path: Path) 
         run_spider(spider_root, tmp_path / "absent.txt")
     with pytest.raises(BenchmarkError, match=r"test.json or .*test_data/dev.json"):
         run_spider(spider_root, good, "data.split=test")
-    with pytest.raises(BenchmarkError, match="is no folder"):
+    with pytest.raises(BenchmarkError, match="is not a folder"):
         run_spider(tmp_path / "nowhere", good)
     (spider_root / "database" / "dogs" / "dogs_v1.sqlite").write_text("not a database")
     with pytest.raises(BenchmarkError, match=r"a SQLite database expected at .*dogs_v1.sqlite"):

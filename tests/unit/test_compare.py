@@ -191,12 +191,12 @@ def test_a_page_is_written_anew_and_no_other_file_is(tmp_path: Path, capsys: pyt
     scores = tmp_path / "a" / "scores.json"
     before = scores.read_text()
     assert main([*runs, f"output={scores}"]) == 1
-    assert "scores.json is no page of a comparison: choose another output=FILE" in capsys.readouterr().err
+    assert "scores.json is not a page of a comparison: choose another output=FILE" in capsys.readouterr().err
     assert scores.read_text() == before
     os.mkfifo(tmp_path / "pipe")
     for output in (tmp_path, tmp_path / "pipe", "/dev/null"):
         assert main([*runs, f"output={output}"]) == 1
-        assert f"output={output} is no file: choose another output=FILE" in capsys.readouterr().err
+        assert f"output={output} is not a file: choose another output=FILE" in capsys.readouterr().err
     assert not Path("/dev/null").is_file()
 
 

@@ -140,5 +140,5 @@ def test_a_configuration_that_lacks_something_does_not_end_the_recording(tmp_pat
     other, _ = started(tmp_path, "two")
     (path / "config.yaml").write_text(text)
     record([job("a", "RUNNING", path), job("b", "RUNNING", other)])
-    assert "is no whole configuration of a run: it lacks" in caplog.messages[0]
+    assert "is not a whole configuration of a run: it lacks" in caplog.messages[0]
     assert caplog.messages[1].endswith("it is recorded as stopped")

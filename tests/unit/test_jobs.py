@@ -147,7 +147,7 @@ def test_an_unknown_job_a_missing_token_and_a_silent_address_are_one_sentence_ea
         JobsClient(api.address).jobs()
     with pytest.raises(JobsUnavailable, match="no Ray Jobs API answers at http://127.0.0.1:9"):
         JobsClient("http://127.0.0.1:9").jobs()
-    with pytest.raises(JobsUnavailable, match="no address of a Ray dashboard"):
+    with pytest.raises(JobsUnavailable, match="not the address of a Ray dashboard"):
         JobsClient("127.0.0.1:8265")
 
 
@@ -176,7 +176,7 @@ def test_a_program_that_is_no_dashboard_is_one_sentence(api, monkeypatch, answer
 
     monkeypatch.setattr(Api, "_answer", other)
     for ask in (api.jobs, lambda: api.job("x"), lambda: api.logs("x"), lambda: api.stop("x")):
-        with pytest.raises(JobsUnavailable, match="is no dashboard of Ray|no Ray Jobs API answers") as told:
+        with pytest.raises(JobsUnavailable, match="is not a dashboard of Ray|no Ray Jobs API answers") as told:
             ask()
         assert "\n" not in str(told.value)
 

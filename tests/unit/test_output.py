@@ -104,7 +104,7 @@ def test_a_comparison_is_not_written_over_the_files_of_a_run(
     os.link(verdicts, tmp_path / "page.html")
     for output in (verdicts, tmp_path / "page.html"):
         assert compare([*runs, f"output={output}"]) == 1
-        assert "is no page of a comparison" in capsys.readouterr().err
+        assert "is not a page of a comparison" in capsys.readouterr().err
         assert verdicts.read_bytes() == before
 
 

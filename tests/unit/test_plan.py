@@ -365,7 +365,7 @@ def test_shapes_come_from_settings_folders_and_published_names(tmp_path):
         '"tie_word_embeddings": true}'
     )
     assert shape_of(PretrainedModel(path=str(tmp_path))) == SHAPE
-    with pytest.raises(ShapeUnknown, match="no folder here"):
+    with pytest.raises(ShapeUnknown, match="not a folder here"):
         shape_of(PretrainedModel(path="some/model"))
     with pytest.raises(KeyError):
         from_config({"model_type": "other"})

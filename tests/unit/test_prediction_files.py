@@ -267,6 +267,6 @@ def test_generations_that_no_run_wrote_are_refused_and_a_cut_line_is_dropped(tmp
     nan = '{"made_with": {"model": "a"}}\n{"key": 1, "completions": [{"logprob": NaN}]}\n'
     for content in ("nonsense\n", "[1]\n", '{"made_with": {"model": "a"}}\n{"other": 1}\n', nan):
         file.write_text(content)
-        with pytest.raises(BenchmarkError, match="is no file of generations: choose another output=DIR"):
+        with pytest.raises(BenchmarkError, match="is not a file of generations: choose another output=DIR"):
             Progress(tmp_path, {"model": "a"}, 2)
         assert file.read_text() == content

@@ -138,7 +138,7 @@ def test_no_candidates_is_an_error_not_an_answer(name: str) -> None:
 
 @pytest.mark.parametrize("logprob", [float("nan"), float("inf"), float("-inf"), -1e300, 5.0])
 def test_no_candidate_has_a_log_probability_that_cannot_be_compared(logprob: float) -> None:
-    with pytest.raises(ValueError, match="is no log-probability"):
+    with pytest.raises(ValueError, match="is not a log-probability"):
         Candidate(index=0, sql="SELECT 1", digest="a", logprob=logprob)
 
 

@@ -121,7 +121,7 @@ def test_what_is_extreme_about_a_completion_is_told(numbers: Numbers, words: str
 def test_what_is_no_batch_is_one_sentence(tmp_path: Path, text: str) -> None:
     file = tmp_path / "batch.json"
     file.write_text(text)
-    with pytest.raises(BatchUnreadable, match="no batch that a run has kept"):
+    with pytest.raises(BatchUnreadable, match="not a batch that a run has kept"):
         read_batch(file)
 
 
