@@ -24,11 +24,11 @@ from typing import TYPE_CHECKING
 from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.schema.algo import AlgoConfig, ClippedLoss
-from conf.schema.root import TrainConfig
 from conf.terminal import tell, visible
 from conf.web.address import reserve_port
 from operate.trained_run import run_config
 from records.model_folder import model_folder
+from records.run_settings import RunSettings
 from trainer.batch.sequences import SkippedUpdates, divide
 from trainer.skipped import SkippedBatch, read_batch
 
@@ -105,7 +105,7 @@ def main(arguments: Sequence[str]) -> int:
     return 0 if finite else 3
 
 
-def replay(batch: SkippedBatch, config: TrainConfig, policy: Path) -> tuple[bool, list[str]]:
+def replay(batch: SkippedBatch, config: RunSettings, policy: Path) -> tuple[bool, list[str]]:
     """Whether all gradients are finite, and lines about the step, its updates, and each group and completion whose part
     of a gradient is not finite.
     """
@@ -184,13 +184,13 @@ def _old(batch: SkippedBatch, places: Sequence[Sequence[int]]) -> list[list[tupl
     return [values if any(values) else [] for values in of_updates]
 
 
-def _reference(batch: SkippedBatch, config: TrainConfig, policy: Path) -> tuple[Path | None, list[str]]:
+def _reference(batch: SkippedBatch, config: RunSettings, policy: Path) -> tuple[Path | None, list[str]]:
     """The reference policy's folder, if the loss needs one, and a line if another policy is used instead."""
     if config.algo.kl.coefficient == 0 or config.algo.kl.place != "loss":
         return None, []
     known = Path(batch.reference) if batch.reference else None
-    if known is None and config.model.type == "pretrained":
-        known = model_folder(config.model)
+    if known is None and (model := config.model).type == "pretrained":
+        known = model_folder(model)
     if known is not None and known.is_dir():
         return known, []
     return policy, [
@@ -198,8 +198,8 @@ def _reference(batch: SkippedBatch, config: TrainConfig, policy: Path) -> tuple[
     ]
 
 
-def _rank(config: TrainConfig, policy: Path, reference: Path | None) -> "LearnerRank":
-    os.environ["DS_ACCELERATOR"] = {"cpu": "cpu", "gpu": "cuda"}[config.cluster.accelerator]
+def _rank(config: RunSettings, policy: Path, reference: Path | None) -> "LearnerRank":
+    os.environ["DS_ACCELERATOR"] = {"cpu": "cpu", "gpu": "cuda"}[config.accelerator]
     from trainer.learner.rank import LearnerRank
     from trainer.learner.spec import LearnerSpec, Rendezvous
 
@@ -209,10 +209,10 @@ def _rank(config: TrainConfig, policy: Path, reference: Path | None) -> "Learner
         reference=str(reference) if reference else None,
         learner=config.learner.model_copy(update=alone),
         algo=config.algo,
-        completion_budget=config.rollout.sampling.max_tokens,
+        completion_budget=config.sampling.max_tokens,
         total_updates=1,
-        temperature=config.rollout.sampling.temperature,
-        accelerator=config.cluster.accelerator,
+        temperature=config.sampling.temperature,
+        accelerator=config.accelerator,
     )
     port = reserve_port()
     limit = config.learner.step_timeout_s

@@ -97,13 +97,13 @@ def _is_beginning(name: str, option: str) -> bool:
 
 def command(chosen: TrainedRun, *, host: str, port: int, more: Sequence[str] = ()) -> list[str]:
     """The command that starts vLLM's OpenAI server for a trained policy, with the engine settings of its training."""
-    engine, run = chosen.config.rollout.engine, chosen.config.run
-    length = engine.max_model_len or chosen.config.prompt.max_tokens + chosen.config.rollout.sampling.max_tokens
+    engine = chosen.config.engine
+    length = engine.max_model_len or chosen.config.longest_sequence
     line = [
         # What `vllm serve` runs, without the working directory on its path; that command itself needs a distribution
         # named vllm, and the CPU build's is not.
         *(sys.executable, "-P", "-m", "vllm.entrypoints.openai.api_server", "--model", str(chosen.policy.resolve())),
-        *("--served-model-name", run.name, "--host", host, "--port", str(port)),
+        *("--served-model-name", chosen.config.name, "--host", host, "--port", str(port)),
         *("--dtype", engine.dtype, "--max-model-len", str(length), "--max-num-seqs", str(engine.max_num_seqs)),
         *("--tensor-parallel-size", str(engine.tensor_parallel_size)),
         # Sampling is the client's to choose, as in training.
@@ -114,11 +114,11 @@ def command(chosen: TrainedRun, *, host: str, port: int, more: Sequence[str] = (
 
 def environment(chosen: TrainedRun) -> dict[str, str]:
     """Environment variables in addition to the user's own. Raises NoShortFolder."""
-    engine = chosen.config.rollout.engine
+    engine = chosen.config.engine
     common = {"VLLM_NO_USAGE_STATS": "1"}
     if not room_in(tempfile.gettempdir(), SOCKET):
         common["VLLM_RPC_BASE_PATH"] = os.environ.get("VLLM_RPC_BASE_PATH") or new_short_folder()
-    if chosen.config.cluster.accelerator == "gpu":
+    if chosen.config.accelerator == "gpu":
         return common
     cpu = common | {
         "VLLM_CPU_KVCACHE_SPACE": str(math.ceil(engine.kv_cache_gib)),
@@ -168,10 +168,10 @@ def main() -> int:
         check_port(arguments.host, arguments.port, host_setting="--host", port_setting="--port")
         if find_spec("vllm") is None:
             raise ServeRefused("vLLM is not installed: install the cpu or the gpu extra")
+        line = command(chosen, host=arguments.host, port=arguments.port, more=more)
         variables = os.environ | environment(chosen)
     except QuorumError as error:
         return tell(error)
-    line = command(chosen, host=arguments.host, port=arguments.port, more=more)
     variables |= {GUARDED: json.dumps(asdict(guard))}
     if KEY in variables:
         variables[KEY] = variables[KEY].strip()

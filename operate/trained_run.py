@@ -3,15 +3,12 @@
 from dataclasses import dataclass
 from pathlib import Path
 
-from pydantic import ValidationError
-
 from conf.errors import QuorumError
-from conf.explain import explain_validation
-from conf.schema.root import TrainConfig
 from records.checkpoint import check_newest, check_whole, step_of
 from records.files import Json, RecordsDamaged, read_rows
 from records.index.collect import best_checkpoint, checkpoints
-from records.run_folder import CHECKPOINTS, CONFIG, METRICS, read_config
+from records.run_folder import CHECKPOINTS, METRICS
+from records.run_settings import RunSettings, read_settings
 
 
 class NotUsable(QuorumError):
@@ -21,7 +18,7 @@ class NotUsable(QuorumError):
 @dataclass(frozen=True, kw_only=True, slots=True)
 class TrainedRun:
     folder: Path
-    config: TrainConfig
+    config: RunSettings
     checkpoint: Path
 
     @property
@@ -76,14 +73,9 @@ def _chosen(run: Path, whole: list[Path], which: str) -> Path:
     raise NotUsable(f"{run} holds no checkpoint {which}: choose last, best or {steps}")
 
 
-def run_config(run: Path) -> TrainConfig:
-    """The configuration of a run. Raises NotUsable."""
+def run_config(run: Path) -> RunSettings:
+    """The settings of a run, which are checked as they are read. Raises NotUsable."""
     try:
-        values = read_config(run)
+        return read_settings(run)
     except RecordsDamaged as error:
         raise NotUsable(f"{run} is no run folder that can be used: {error}") from error
-    try:
-        return TrainConfig.model_validate(values)
-    except ValidationError as error:
-        explained = explain_validation(TrainConfig, values, error)
-        raise NotUsable(f"{run / CONFIG} was written by another version: {explained}") from error

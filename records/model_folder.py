@@ -6,7 +6,8 @@ from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import PromptConfig
 from records.checkpoint import check_whole
 from records.index.collect import best_checkpoint, checkpoints
-from records.run_folder import CHECKPOINTS, CONFIG, read_config
+from records.run_folder import CHECKPOINTS, CONFIG
+from records.run_settings import read_settings
 from rollout.errors import ModelFolderMissing
 from rollout.models.gguf import converted
 from rollout.models.hub import NAME, downloaded
@@ -56,4 +57,4 @@ def trained_prompt(path: str) -> PromptConfig | None:
     run = Path(path)
     if not (run / CONFIG).is_file() or not (run / CHECKPOINTS).is_dir():
         return None
-    return PromptConfig.model_validate(read_config(run).get("prompt", {}))
+    return read_settings(run).prompt

@@ -27,12 +27,11 @@ from benchmarks.questions import load_jsonl
 from conf.cli import run_entrypoint
 from conf.load import to_yaml
 from conf.schema.agent import AgentBenchmark
-from conf.schema.environment import SqlAgent
 from conf.schema.reward import AtomicReward, ExecutionReward, FormatReward, MemoryReward, RewardConfig
-from conf.schema.rollout import PromptConfig
 from conf.terminal import aligned, visible
 from records.report.page import interval, share
-from records.run_folder import CONFIG, read_config
+from records.run_folder import CONFIG
+from records.run_settings import read_settings
 from records.statistics.floors import floors
 from rewards.carriers import Answer, RewardResult, ScoreRequest, SqlTask
 from rewards.scorer import Scorer
@@ -76,13 +75,13 @@ def _as_trained(config: AgentBenchmark) -> AgentBenchmark:
     run = Path(config.model.path)
     if not (run / CONFIG).is_file():
         return config
-    saved = read_config(run)
-    if saved.get("environment", {}).get("type") != "sql_agent":  # its prompt would show no tools
+    trained = read_settings(run)
+    if trained.saved("environment.type") != "sql_agent":  # its prompt would show no tools
         return config
-    budget = min(config.sampling.max_tokens, saved["rollout"]["sampling"]["max_tokens"])
+    budget = min(config.sampling.max_tokens, trained.sampling.max_tokens)
     own = {
-        "prompt": PromptConfig.model_validate(saved["prompt"]),
-        "environment": SqlAgent.model_validate(saved["environment"]),
+        "prompt": trained.prompt,
+        "environment": trained.environment,
         "sampling": config.sampling.model_copy(update={"max_tokens": budget}),
     }
     return config.model_copy(update=own)

@@ -24,6 +24,7 @@ from rich.segment import Segment, Segments
 
 from conf.arguments import parser
 from conf.errors import QuorumError
+from conf.schema.reward import ExecutionReward, RewardConfig
 from conf.schema.rollout import PromptConfig
 from conf.schema.stages import EvaluationConfig
 from conf.terminal import table, tell, visible
@@ -53,17 +54,20 @@ def ask(chosen: TrainedRun, arguments: argparse.Namespace) -> VotedAnswer:
     prompt = renderer.render(task)
     sys.stderr.write("".join(f"{line}\n" for line in (renderer.remark, unshown(prompt, config.prompt)) if line))
 
-    n = arguments.n or config.evaluation.n or EvaluationConfig().n
+    n = arguments.n or config.candidates or EvaluationConfig().n
+    # Read before the engine starts, because each may be refused.
+    voter, size = config.voter, config.executors
+    used = {"format": config.format, "execution": ExecutionReward(budget=config.budget)}
     if arguments.server:
         completions = sample_served(chosen, prompt, n=n, seed=arguments.seed, url=arguments.server)
     else:
         completions = sample(chosen, prompt, n=n, seed=arguments.seed, log=None)
-    with ExecutorPool(config.reward.server.executors) as executors:
+    with ExecutorPool(size) as executors:
         return choose(
             completions,
             task=task,
-            voter=config.evaluation.selection,
-            reward=config.reward,
+            voter=voter,
+            reward=RewardConfig().model_copy(update=used),
             executors=executors,
             opened=prompt.opened,
         )
@@ -79,7 +83,7 @@ def task_of(chosen: TrainedRun, arguments: argparse.Namespace) -> SqlTask:
         gold_sqls=(),
         databases=(str(arguments.db if on_server(arguments.db) else arguments.db.absolute()),),
         dialect=engine_of(arguments.db),
-        denotation=chosen.config.data.denotation,
+        denotation=chosen.config.denotation,
     )
 
 
@@ -155,7 +159,7 @@ def main() -> int:
             answer = ask(chosen, arguments)
             show(answer, Console())
             if arguments.log:
-                offer(answer, arguments, chosen.config.run.name)
+                offer(answer, arguments, chosen.config.name)
     except QuorumError as error:
         return tell(error)
     except KeyboardInterrupt:

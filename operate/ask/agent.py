@@ -41,7 +41,7 @@ def show_episode(chosen: TrainedRun, task: SqlTask, *, seed: int) -> int:
 
 def result(chosen: TrainedRun, task: SqlTask, sql: str) -> list[str]:
     """The first rows of the final query as lines, or its error."""
-    budget = chosen.config.reward.execution.budget.model_copy(update={"clock": PRESENT})
+    budget = chosen.config.budget.model_copy(update={"clock": PRESENT})
     with ExecutorPool(1) as pool:
         [found] = pool.run([Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)])
     if found.status != "ok":
@@ -76,8 +76,8 @@ def played(chosen: TrainedRun, task: SqlTask, *, seed: int) -> Trajectory:
         ) -> tuple[Completion, ...]:
             return finished(engine, GenerationRequest(id=id, prompt_ids=prompt_ids, n=n, sampling=sampling))
 
-    budget = config.reward.execution.budget.model_copy(update={"clock": PRESENT})
-    greedy = config.rollout.sampling.model_copy(update={"temperature": 0.0})
+    budget = config.budget.model_copy(update={"clock": PRESENT})
+    greedy = config.sampling.model_copy(update={"temperature": 0.0})
     with open_multi_turn(config.environment, budget, chosen.policy, thinking=config.prompt.thinking) as multi_turn:
         group = asyncio.run(Episodes(Alone(), multi_turn).group(prompt, id="ask", n=1, sampling=greedy))
     return group.trajectories[0]

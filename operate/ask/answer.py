@@ -35,17 +35,17 @@ class GenerationStalled(QuorumError):
 
 def sample(chosen: TrainedRun, prompt: Prompt, *, n: int, seed: int, log: Path | None) -> tuple[Completion, ...]:
     """`n` completions at the temperature of training. Raises RolloutError, GenerationStalled."""
+    sampling = chosen.config.sampling
     engine = started_engine(chosen, n=n, seed=seed, log=log)
-    sampling = chosen.config.rollout.sampling
     return finished(engine, GenerationRequest(id="ask", prompt_ids=prompt.token_ids, n=n, sampling=sampling))
 
 
 def started_engine(chosen: TrainedRun, *, n: int, seed: int, log: Path | None) -> "RolloutEngine":
     """An engine in this process for at most `n` completions at a time. Raises RolloutError."""
     config = chosen.config
-    engine = config.rollout.engine.model_copy(update={"max_num_seqs": max(n, 1)})
+    engine = config.engine.model_copy(update={"max_num_seqs": max(n, 1)})
     # Both must be known before torch and vLLM are imported.
-    os.environ.update(environment(engine, config.cluster.accelerator))
+    os.environ.update(environment(engine, config.accelerator))
     # PYTHONWARNINGS among them comes too late for this interpreter.
     warnings.filterwarnings("ignore", category=FutureWarning)
     from rollout.engine import RolloutEngine
@@ -53,10 +53,10 @@ def started_engine(chosen: TrainedRun, *, n: int, seed: int, log: Path | None) -
     spec = EngineSpec(
         model=str(chosen.policy.resolve()),
         engine=engine,
-        max_model_len=engine.max_model_len or config.prompt.max_tokens + config.rollout.sampling.max_tokens,
+        max_model_len=engine.max_model_len or config.longest_sequence,
         seed=seed,
-        accelerator=config.cluster.accelerator,
-        weight_transfer="shared_memory" if config.cluster.accelerator == "cpu" else "ipc",
+        accelerator=config.accelerator,
+        weight_transfer="shared_memory" if config.accelerator == "cpu" else "ipc",
         log_file=str(log) if log else None,
     )
     return RolloutEngine(spec)

@@ -24,13 +24,13 @@ def sample_served(chosen: TrainedRun, prompt: Prompt, *, n: int, seed: int, url:
         http_address(url)
     except ValueError as error:
         raise ServerUnusable(f"--server: {error}") from None
-    sampling, key = chosen.config.rollout.sampling, os.environ.get(KEY, "").strip()
+    sampling, key = chosen.config.sampling, os.environ.get(KEY, "").strip()
     # The loopback address of a proxy would be another machine.
     http = httpx.Client(trust_env=not is_loopback(url), timeout=LIMIT_S)
     try:
         with openai.OpenAI(base_url=url, api_key=key or "none", http_client=http, max_retries=0) as client:
             reply = client.completions.create(
-                model=chosen.config.run.name,
+                model=chosen.config.name,
                 prompt=list(prompt.token_ids),
                 n=n,
                 seed=seed,

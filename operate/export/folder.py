@@ -5,19 +5,20 @@ purpose, results and how to serve it.
 import os
 import shutil
 from dataclasses import dataclass
+from functools import partial
 from math import ceil
 from pathlib import Path
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from conf.errors import QuorumError
-from conf.schema.root import TrainConfig
 from operate.trained_run import TrainedRun
 from records.files import Json
 from records.index.index import RunIndex, RunRow
 from records.index.register import index_path
+from records.run_settings import RunSettings
 from records.statistics.intervals import share_interval
-from rewards.components.list import components
+from rewards.components.list import COMPONENTS
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -70,31 +71,39 @@ def scores(run: TrainedRun) -> list[Score]:
 
 
 def card(run: TrainedRun, *, code: str, data: dict[str, str]) -> str:
-    """The text of README.md. `data`: split -> digest, from the run index."""
+    """The text of README.md. `data`: split -> digest, from the run index. Settings are shown as they were saved."""
     loader = FileSystemLoader(Path(__file__).parent)
     templates = Environment(loader=loader, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True)
     config, evaluation = run.config, run.evaluation()
     scored, exact = scored_tasks(evaluation)
     return templates.get_template("card.md.j2").render(
-        config=config,
+        saved=partial(config.saved, otherwise="unknown"),
         base=_base(config),
+        denotation=config.denotation if config.saved("data.type") == "mix" else config.saved("data.denotation"),
         step=run.step,
         code=code,
         data=data,
         tasks=int(evaluation.get("eval/tasks", 0)),
         scored=scored,
         exact=exact,
-        n=int(evaluation.get("eval/n", config.evaluation.n)),
+        n=int(evaluation.get("eval/n", 0)) or config.saved("evaluation.n"),
         scores=scores(run),
-        rewards=[part.name for part in components(config.reward)],
-        length=config.prompt.max_tokens + config.rollout.sampling.max_tokens,
+        rewards=[name for name in COMPONENTS if _rewarded(config, name)],
+        length=config.longest_sequence,
     )
 
 
-def _base(config: TrainConfig) -> str:
-    if config.model.type == "tiny":
+def _rewarded(config: RunSettings, component: str) -> bool:
+    """Whether a component was on: by its switch, by the address that computes it, or by its weight as a penalty."""
+    switches = (f"{component}.enabled", f"{component}.url", f"{component}.api", f"penalties.{component}")
+    return any(config.saved(f"reward.{name}") for name in switches)
+
+
+def _base(config: RunSettings) -> str:
+    if config.saved("model.type") == "tiny":
         return "a small Qwen2 with random weights, fine-tuned on the task source's own traces"
-    return config.model.path if not Path(config.model.path).is_absolute() else Path(config.model.path).name
+    path = str(config.saved("model.path", "an unknown model"))
+    return Path(path).name if Path(path).is_absolute() else path
 
 
 class ExportFailed(QuorumError):
@@ -111,13 +120,14 @@ def export(run: TrainedRun, folder: Path) -> Path:
     data = (
         {name: f"{split['tasks']} tasks, digest {split['sha256']}" for name, split in row.data.items()} if row else {}
     )
+    text = card(run, code=code, data=data)
     try:
         shutil.rmtree(hidden, ignore_errors=True)
         shutil.copytree(run.policy, hidden)
         for file in hidden.rglob("*"):
             # Weights are written for their owner alone; what is exported is to be read.
             file.chmod(0o755 if file.is_dir() else 0o644)
-        (hidden / "README.md").write_text(card(run, code=code, data=data), encoding="utf-8")
+        (hidden / "README.md").write_text(text, encoding="utf-8")
         os.rename(hidden, folder)
     except OSError as error:
         shutil.rmtree(hidden, ignore_errors=True)
@@ -127,7 +137,6 @@ def export(run: TrainedRun, folder: Path) -> Path:
 
 def _row(run: TrainedRun) -> RunRow | None:
     """The run's row in the index; None for a run that is not listed."""
-    settings = run.config.run
-    index = Path(settings.index) if settings.index else index_path(str(run.folder.parent), None)
+    index = index_path(str(run.folder.parent), run.config.index)
     folder = str(run.folder.resolve())
     return next((row for row in RunIndex(index).rows() if row.folder == folder), None)

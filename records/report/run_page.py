@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from conf.options import flat
 from records.events import EVENTS
 from records.files import Json, read_rows, write_atomically
 from records.report.curves import Section, sections
@@ -57,16 +58,16 @@ def _config(path: Path) -> tuple[dict[str, Any], str]:
 
 def _facts(config: dict[str, Any], *, sft_alone: bool) -> tuple[tuple[str, str], ...]:
     """The model, the data and the main settings. Missing settings are left out."""
-    model, data, sft = config.get("model", {}), config.get("data", {}), config.get("sft", {})
-    of_sft = ("Questions a step", sft.get("batch_size")), ("Learning rate", sft.get("learning_rate"))
+    saved = dict(flat(config))
+    of_sft = ("Questions a step", saved.get("sft.batch_size")), ("Learning rate", saved.get("sft.learning_rate"))
     of_grpo = (
-        ("Loss", config.get("algo", {}).get("loss", {}).get("type")),
-        ("Group size", config.get("rollout", {}).get("group_size")),
-        ("Prompts a step", config.get("pipeline", {}).get("prompts_per_step")),
+        ("Loss", saved.get("algo.loss.type")),
+        ("Group size", saved.get("rollout.group_size")),
+        ("Prompts a step", saved.get("pipeline.prompts_per_step")),
     )
     facts = (
-        ("Policy", model.get("path") or model.get("type")),
-        ("Data", data.get("type")),
+        ("Policy", saved.get("model.path") or saved.get("model.type")),
+        ("Data", saved.get("data.type")),
         *(of_sft if sft_alone else of_grpo),
         ("Seed", config.get("seed")),
     )

@@ -18,6 +18,9 @@ from operate.export.folder import ExportFailed, card, export
 from operate.serve import ServeRefused, check_host, command, environment
 from operate.trained_run import NotUsable, TrainedRun, trained_run
 from records.checkpoint import CheckpointInvalid
+from records.files import RecordsDamaged
+from records.model_folder import trained_prompt
+from records.report.run_page import write_report
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
@@ -70,11 +73,42 @@ def test_weights_that_were_cut_are_not_exported(run, tmp_path):
         trained_run(run)
 
 
-def test_a_configuration_of_another_version_is_named(run):
-    text = (run / "config.yaml").read_text()
-    (run / "config.yaml").write_text(text + "old_section: 1\n")
-    with pytest.raises(NotUsable, match="written by another version: old_section is not a setting"):
-        trained_run(run)
+def rewrite(run, changes):
+    saved = OmegaConf.load(run / "config.yaml")
+    for name, value in changes.items():
+        OmegaConf.update(saved, name, value, merge=False)
+    OmegaConf.save(saved, run / "config.yaml")
+
+
+def test_a_setting_of_another_version_is_named_by_those_who_use_it(run, tmp_path):
+    rewrite(run, {"rollout.engine.old": 1, "evaluation.n": -1})
+    with pytest.raises(RecordsDamaged, match="written by another version: rollout.engine.old is not a setting"):
+        command(trained_run(run), host="127.0.0.1", port=8001)
+    with pytest.raises(RecordsDamaged, match="written by another version: evaluation.n"):
+        _ = trained_run(run).config.candidates
+    assert (export(trained_run(run), tmp_path / "out") / "model.safetensors").read_bytes() == bytes([40])
+
+
+def test_what_a_reader_does_not_use_may_hold_anything(run, tmp_path):
+    unused = dict.fromkeys(("algo", "learner", "sft", "checkpoint", "logging", "plan", "model", "old_section"), 7)
+    beside = ("reward.atomic", "reward.execution.weight", "reward.server.timeout_s", "rollout.workers", "data.root")
+    rewrite(run, unused | dict.fromkeys((*beside, "cluster.old", "evaluation.every", "run.old"), [-1]))
+    chosen = trained_run(run)
+    text = (export(chosen, tmp_path / "out") / "README.md").read_text()
+    assert "Rewards: format, execution.\n* Loss `unknown`" in text
+    assert "256" in command(chosen, host="127.0.0.1", port=8001)
+    assert environment(chosen)["VLLM_CPU_KVCACHE_SPACE"] == "1"
+    assert trained_prompt(str(run)).max_tokens == 192
+    assert "mine" in write_report(run).read_text()
+    asked = chosen.config
+    assert (asked.denotation, asked.voter, asked.executors, asked.accelerator) == ("spider", "value_aware", 1, "cpu")
+    assert (asked.environment.type, asked.format.thinking, asked.budget.rows) == ("none", False, 100_000)
+
+
+def test_a_mix_compares_results_as_its_heaviest_source(run):
+    sources = {"demo": {"weight": 1.0}, "jsonl": {"train": "a.jsonl", "weight": 2.0}}
+    rewrite(run, {"data": {"type": "mix", **sources}})
+    assert "Data: `mix`, denotation `value`" in card(trained_run(run), code="c", data={})
 
 
 @pytest.mark.parametrize(
@@ -82,6 +116,7 @@ def test_a_configuration_of_another_version_is_named(run):
     [
         ("reward.execution.budget", {"vm_steps": 9, "value_bytes": 9, "heap_mib": 9}),
         ("reward.atomic", {"weight": 0.0}),
+        ("reward.execution", {"weight": 0.5}),
         ("reward.atomic", {"enabled": False, "weight": 2.0}),
         ("reward.memory", {"store": "traces.db"}),
         ("reward", {"rank_correct_first": True, "execution.enabled": False, "memory.enabled": True}),
@@ -98,7 +133,8 @@ def test_a_run_whose_settings_would_be_refused_today_can_still_be_used(run, sect
         whole = OmegaConf.select(saved, name.partition(".")[0]) is not None and "." in name
         OmegaConf.update(saved, name if whole else f"{section}.{name}", value)
     OmegaConf.save(saved, run / "config.yaml")
-    assert trained_run(run).step == 40
+    assert "40 steps of" in card(trained_run(run), code="c", data={})
+    assert trained_run(run).config.budget.wall_s == 9.0
 
 
 def test_the_card_tells_data_rewards_scores_with_intervals_and_how_to_serve(run):
