@@ -24,6 +24,7 @@ DATA_REMEDY = "give back the data that the run began with"
 SFT_REMEDY = "give back the folder of sft.cache that the run began with, or the machine and libraries that made it"
 SFT_TOKENIZER = "the tokenizer of the fine-tuned policy"
 SFT_WEIGHTS = "the weights of the fine-tuned policy"
+SFT_FACTS = (SFT_TOKENIZER, SFT_WEIGHTS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,6 +101,7 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
     fixed["sft.enabled"] = config.sft.enabled
     if config.sft.enabled:
         fixed |= _section("sft", config.sft.model_dump(exclude={*SFT_IRRELEVANT}))
+        fixed["sft.seed"] = "null" if config.sft.seed is None else config.sft.seed
     if config.reward.memory.enabled:
         # Vectors of another embedder are no neighbours of the checkpoint's.
         embedder = config.reward.memory.embedder.model_dump(exclude={"device", "batch_size"})

@@ -156,6 +156,14 @@ class RunFolder:
         with _writing(self.path):
             write_atomically(self.path / DROPPED, "".join(rows))
 
+    def dropped(self) -> list[Dropped]:
+        """What `write_dropped` has written, if anything. Raises RecordsDamaged."""
+        file = self.path / DROPPED
+        try:
+            return TypeAdapter(list[Dropped]).validate_python(list(read_rows(file))) if file.is_file() else []
+        except ValidationError as error:
+            raise RecordsDamaged(f"{file} is damaged ({first_line(error, otherwise='')}): remove it") from error
+
     def write_cut(self, entries: Sequence[CutPrompt]) -> None:
         """Writes which prompts lack columns of their schema, one row for each prompt. Raises RunFolderError."""
         with _writing(self.path):

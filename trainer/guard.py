@@ -73,8 +73,8 @@ class Recovery:
     console: RunConsole
     clock: StageClock
     preemption: Preemption
-    policy: Path
-    """The folder from which GRPO starts."""
+    policy: Path | None
+    """The folder from which GRPO starts. None: it is gone, and the run's checkpoints have all that it needs."""
     current_identity: Callable[[], Identity]
     """The run's identity, computed from its files as they are now."""
     _lost_at: float | None = None
@@ -107,8 +107,12 @@ class Recovery:
             resumed = self._roll_back()
 
     async def _open_services(self, stack: AsyncExitStack, resumed: Checkpoint | None) -> Services:
+        # Chosen at each start: the checkpoint from which this process began may have been removed since.
+        policy = self.policy or (resumed.policy if resumed else None)
+        if policy is None:
+            raise CheckpointInvalid(f"{self.folder.path} has lost its checkpoints, and its SFT stage is gone too")
         with self.console.stage("starting services"), self.clock.stage("start"):
-            services = await stack.enter_async_context(open_services(self.config, self.policy, resumed))
+            services = await stack.enter_async_context(open_services(self.config, policy, resumed))
         if self._lost_at is not None:
             seconds = time.monotonic() - self._lost_at
             why = f"the learner and the engines are back after {seconds:.1f} s"

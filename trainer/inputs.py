@@ -10,7 +10,7 @@ from pathlib import Path
 
 from conf.events import report
 from conf.schema.root import TrainConfig
-from records.identity import Identity, identity_of, sft_facts
+from records.identity import SFT_FACTS, Identity, identity_of, sft_facts
 from records.model_folder import model_folder
 from records.sinks.console import RunConsole
 from rewards.builder import check_rewards
@@ -101,12 +101,17 @@ def located(config: TrainConfig, inputs: Inputs) -> TrainConfig:
     return config.model_copy(update={"model": config.model.model_copy(update={"path": str(inputs.policy.resolve())})})
 
 
-def with_sft(config: TrainConfig, inputs: Inputs, policy: Path) -> Identity:
+def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: Saved | None = None) -> Identity:
     """The identity of a run with the SFT stage's policy, from its files as they are now. `policy` is the folder from
-    which GRPO starts.
+    which GRPO starts. If it is gone (None), the run keeps what `before` knows of it.
     """
     found = identity_of(config, inputs.tasks, inputs.policy)
-    return replace(found, facts=found.facts | sft_facts(policy)) if config.sft.enabled else found
+    if not config.sft.enabled:
+        return found
+    if policy is not None:
+        return replace(found, facts=found.facts | sft_facts(policy))
+    known = before.facts if before else {}
+    return replace(found, facts=found.facts | {name: known[name] for name in SFT_FACTS if name in known})
 
 
 def _check_folder(config: TrainConfig, folder: Path) -> None:

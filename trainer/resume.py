@@ -6,6 +6,7 @@ difference is named. For a checkpoint without an identity, only the seed, the sa
 checked: `Saved.whole` is False.
 """
 
+import logging
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -20,6 +21,8 @@ from records.files import RecordsDamaged
 from records.identity import FILE, SFT_WEIGHTS, Fact, Facts, Identity, differences, setting_fact
 from records.run_folder import has_rows
 from trainer.learner.spec import LEARNER, META, read_saved
+
+logger = logging.getLogger(__name__)
 
 
 class ResumeRefused(QuorumError):
@@ -55,6 +58,29 @@ class Saved:
             why = f"the SFT stage gave other weights than when the run began: the checkpoint's count{reference}"
             report("policy_changed", "SFT", why)
         self.check(facts, config.learner)
+
+    def without_stage(self, config: TrainConfig, checkpoint: Checkpoint | None) -> bool:
+        """Whether the run goes on without its SFT stage, which is gone. Says so, or reports why it is trained again.
+
+        Raises ResumeRefused if adapters build on it and nothing could show that a new stage has the same weights.
+        """
+        gone = f"the SFT stage that the run began with is not in sft.cache={config.sft.cache}"
+        if checkpoint is None:
+            why = "there is no checkpoint"
+        elif config.learner.lora.rank:
+            if SFT_WEIGHTS not in self.facts:
+                raise ResumeRefused(
+                    f"{gone}, and the adapters of {self.where} build on its weights: set sft.cache to the folder that "
+                    f"holds it, or start another run with model=pretrained model.path={checkpoint.policy} sft=none"
+                )
+            why = "the adapters build on it, and the run goes on only if it gives the same weights"
+        elif config.algo.kl.coefficient:
+            why = "it is the reference policy (algo.kl), which may then be another one"
+        else:
+            logger.info(f"{gone}: it is not needed, because the checkpoint has all weights")
+            return True
+        report("policy_changed", "SFT", f"{gone}, and is made again: {why}")
+        return False
 
 
 def saved(run: Path, checkpoint: Checkpoint | None) -> Saved | None:

@@ -3,7 +3,8 @@
 1. The inputs are checked, so that whatever is wrong is found early (trainer/inputs.py). Nothing has started yet, and a
    new run leaves no folder behind.
 2. The run begins: its configuration is written to its folder, and a row to the run index. The data is checked.
-3. Ray starts. The SFT stage makes the policy, if there is one, and the prompts are rendered.
+3. Ray starts. The SFT stage makes the policy, if there is one, and the prompts are rendered. A continued run keeps the
+   stage with which it began (trainer/sft/begun.py).
 4. The services start (trainer/services.py), and the training uses them (trainer/training.py). If the learner is lost,
    both start again from the last checkpoint.
 5. However the run ends, its actors are stopped, summary.json and report.html are written, and the last checkpoint stays
@@ -30,7 +31,7 @@ from conf.errors import QuorumError, Terminated
 from conf.events import Lines, listening, report
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint, CheckpointStore
-from records.identity import Identity, setting_facts
+from records.identity import SFT_WEIGHTS, Identity, setting_facts
 from records.metrics import Sink, Sinks
 from records.run_folder import CHECKPOINTS, RunFolder
 from records.sinks.console import RunConsole, open_console
@@ -45,6 +46,7 @@ from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_sft
 from trainer.preemption import Preempted, Preemption
 from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders
+from trainer.sft.begun import BegunStage, stage_name, stage_with
 from trainer.sft.cache import left_out
 from trainer.sft.record import SftRecord, keep_policy
 from trainer.sft.task import fine_tuned
@@ -174,7 +176,7 @@ class _Session:
                 self._fine_tune(tasks, inputs, SftRecord(sinks, memory, seed=config.seed), console)
                 return
             data, policy = self._prepared(tasks, inputs, console)
-            current_identity = partial(with_sft, config, inputs, policy)
+            current_identity = partial(with_sft, config, inputs, policy, self._before)
             identity = current_identity()
             self._check_resumed(identity, data)
             if not self._record.begun:
@@ -232,23 +234,45 @@ class _Session:
         check_heldout(self._config.evaluation, good.heldout)
         return good
 
-    def _prepared(self, tasks: TaskSet, inputs: Inputs, console: RunConsole) -> tuple[PreparedData, Path]:
-        """The rendered prompts, and the policy from which GRPO starts."""
+    def _prepared(self, tasks: TaskSet, inputs: Inputs, console: RunConsole) -> tuple[PreparedData, Path | None]:
+        """The rendered prompts, and the policy from which GRPO starts: None if it is gone and not needed."""
         # A pretrained policy keeps its tokenizer in the SFT stage: what does not fit is known before.
         data = self._rendered(tasks, inputs.policy, console) if inputs.policy is not None else None
         policy = inputs.policy
         if self._config.sft.enabled:
             with console.stage("SFT"), self._clock.stage("sft"):
-                policy = asyncio.run(fine_tuned(self._config, tasks))
+                policy = self._stage(tasks, inputs)
+            if policy is None:
+                assert self._resumed is not None
+                data = data or self._rendered(tasks, self._resumed.policy, console)
+                self._record.leave_out_as_before()
+                return data, None
             self._record.leave_out(left_out(policy))
         assert policy is not None  # the schema refuses model=tiny without an SFT stage
         return data or self._rendered(tasks, policy, console), policy
 
+    def _stage(self, tasks: TaskSet, inputs: Inputs) -> Path | None:
+        """The policy of the SFT stage: the one with which the run began, or a new one. None if the former is gone and
+        the checkpoint is enough. Raises ResumeRefused, and the errors of the stage.
+        """
+        config, before = self._config, self._before
+        weights = before.facts.get(SFT_WEIGHTS) if before else None
+        found = stage_with(weights, Path(config.sft.cache)) if weights else None
+        if found is not None:
+            return found
+        name, own = stage_name(config, tasks, self._folder.path, inputs.identity.facts)
+        if before is not None and (weights or not own) and before.without_stage(config, self._resumed):
+            return None
+        self._record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
+        return asyncio.run(fine_tuned(config, tasks, name=name))
+
     def _fine_tune(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> None:
         """Runs the SFT stage, and makes a checkpoint of the run with its policy."""
+        name, _ = stage_name(self._config, tasks, self._folder.path, inputs.identity.facts)
+        self._record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         try:
             with console.stage("SFT"), self._clock.stage("sft"):
-                policy = asyncio.run(fine_tuned(self._config, tasks, record, whole=True))
+                policy = asyncio.run(fine_tuned(self._config, tasks, record, name=name, whole=True))
         finally:
             if self._before is not None:  # only the stage knows how long its earlier parts took
                 earlier = max(0.0, record.seconds - self._clock.total["sft"])

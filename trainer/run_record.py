@@ -18,6 +18,7 @@ from records.summary import Status, engine_versions, summarise
 from rollout.prompt.cut import CUT, CutPrompt
 from rollout.tasks import Dropped, TaskSet
 from trainer.data import PreparedData
+from trainer.sft.begun import BegunStage
 
 logger = logging.getLogger(__name__)
 
@@ -33,6 +34,7 @@ class RunRecord:
         self._resumed = resumed
         self._entry: Registration | None = None
         self._dropped: list[Dropped] = []
+        self._stage: BegunStage | None = None
 
     @property
     def begun(self) -> bool:
@@ -43,9 +45,22 @@ class RunRecord:
         if self._config.resume == "auto":
             self._folder.rewind(self._resumed.state.step if self._resumed else None)
         self._entry = Registration(self._config, self._folder.path)
+        if self._stage is not None:  # first: the earlier config.yaml may be all that names the stage
+            self._stage.write(self._folder.path)
         self._folder.write_config(to_yaml(self._config))
         self._entry.add_data(tasks)
         self._folder.write_dropped(self._dropped)
+
+    def keep_stage(self, stage: BegunStage) -> None:
+        """Writes which SFT stage the run has, once the run has begun."""
+        self._stage = stage
+        if self.begun:
+            stage.write(self._folder.path)
+
+    def leave_out_as_before(self) -> None:
+        """Keeps the other rows of dropped.jsonl: those of an SFT stage that is gone. Raises RecordsDamaged."""
+        known = {(entry.id, entry.reason) for entry in self._dropped}
+        self.leave_out([entry for entry in self._folder.dropped() if (entry.id, entry.reason) not in known])
 
     def leave_out(self, entries: Sequence[Dropped]) -> None:
         """Reports what was left out of the data, and writes it to dropped.jsonl once the run has begun."""

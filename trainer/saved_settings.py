@@ -17,7 +17,7 @@ from pydantic import ValidationError
 from conf.errors import ConfigError
 from conf.explain import explain_validation, fields_at
 from conf.moved import moved
-from conf.options import chosen_groups, flat, groups, option_values, settings_of
+from conf.options import FOLDER, chosen_groups, flat, groups, option_values, settings_of
 from conf.paths import kinds
 from conf.schema.base import Kind
 from conf.schema.root import TrainConfig
@@ -36,11 +36,14 @@ def with_saved_settings(config: TrainConfig, overrides: Sequence[str]) -> TrainC
     """
     if config.resume != "auto":
         return config
-    from records.run_folder import CONFIG, has_rows, read_config  # slow to import, and a new run does not need it
+    # Slow to import, and a new run does not need it.
+    from records.run_folder import CONFIG, has_rows, read_config, read_summary
 
     folder = Path(config.run.dir) / config.run.name
-    # A run that ended before its first row may have ended because of a setting that is now left out.
-    if not (folder / CONFIG).is_file() or not has_rows(folder):
+    if not (folder / CONFIG).is_file():
+        return config
+    # A run that failed before its first row may have failed because of a setting that is now left out.
+    if not has_rows(folder) and (read_summary(folder) or {}).get("status") == "failed":
         return config
     today, saved = config.model_dump(mode="json"), read_config(folder)
     for name, value in WHEN_ABSENT.items():
@@ -85,7 +88,9 @@ def _written(overrides: Sequence[str], saved: Mapping[str, Any], today: Mapping[
     experiment = typed.get("experiment", chosen_groups("train")["experiment"])
     above = written | (settings_of(experiment)[1].keys() if experiment in available["experiment"] else set())
     for group in typed.keys() & available.keys() - {"experiment"}:
-        written |= _newly_chosen([option_values(group, one) for one in available[group]], above, saved, today)
+        # With those in folders below: a run may have an option of an earlier release.
+        files = (file.relative_to(FOLDER / group).with_suffix("") for file in (FOLDER / group).rglob("*.yaml"))
+        written |= _newly_chosen([option_values(group, str(file)) for file in files], above, saved, today)
     return written
 
 

@@ -210,7 +210,7 @@ def interrupted_run(tmp_path, monkeypatch) -> list[str]:
     from trainer.run import run
     from trainer.sft.trainer import SftProgress
 
-    async def interrupted(config, tasks, record, *, whole):
+    async def interrupted(config, tasks, record, *, name, whole):
         record(SftProgress(step=1, steps=9, seconds=500.0, loss=2.0, tokens=5))
         raise KeyboardInterrupt
 

@@ -26,7 +26,7 @@ from records.files import RecordsDamaged
 from records.identity import FILE, _tokenizer_digest
 from records.run_folder import LedgerRow, read_summary
 from rollout.errors import WeightUpdateFailed
-from rollout.tasks import TaskSet
+from rollout.tasks import Dropped, TaskSet
 from tests.tiny_qwen2 import tiny_qwen2
 from trainer.data import PreparedData
 from trainer.resume import ResumeRefused
@@ -122,6 +122,7 @@ async def steps(recovery: trainer.guard.Recovery, training: Any, data: PreparedD
             (folder / "learner" / "state.json").write_text(json.dumps(meta | {"applied": STEPS, "skipped": 0}))
             (folder / STREAM).write_text(json.dumps(data.stream.state_dict()))
             training.keywords["identity"].write(folder)
+            shutil.copytree(recovery.policy, folder / "policy")
 
         state = RunState(step=STEPS, version=STEPS, consumed=8, seed=recovery.config.seed, wall_s=1.0)
         await recovery.checkpoints.save(state, write)
@@ -129,7 +130,7 @@ async def steps(recovery: trainer.guard.Recovery, training: Any, data: PreparedD
 
 
 def in_place_of_services(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def fine_tuned(config: TrainConfig, tasks: TaskSet) -> Path:
+    async def fine_tuned(config: TrainConfig, tasks: TaskSet, *, name: str) -> Path:
         return place.warm
 
     # Looked at in tests of its own; it imports torch in a process of its own each time.
@@ -291,12 +292,16 @@ def test_data_and_models_may_move(place):
         place.start("resume=auto", ADAPTERS, f"model.path={moved}/model", *data)
 
 
-def test_a_checkpoint_without_an_identity_is_gone_on_from_unchecked_and_that_is_said(place, capsys):
+def forget_identity(place: Place) -> None:
     checkpoint = place.run / "checkpoints" / "step-000002"
     (checkpoint / FILE).unlink()
     manifest = json.loads((checkpoint / "MANIFEST.json").read_text())
     del manifest["files"][FILE]
     (checkpoint / "MANIFEST.json").write_text(json.dumps(manifest))
+
+
+def test_a_checkpoint_without_an_identity_is_gone_on_from_unchecked_and_that_is_said(place, capsys):
+    forget_identity(place)
     for setting in ("seed=3", "algo.sampler.type=difficulty", "learner.zero_stage=2", "learner.lora.rank=8"):
         assert setting.partition("=")[0] + " was" in place.refused(ADAPTERS, setting)
     other_evidence(place)
@@ -330,14 +335,68 @@ def test_an_sft_stage_that_was_made_again_is_said_and_refused_where_adapters_go_
     shutil.rmtree(place.run)
     begin(place, *WARM)
     assert "sft.steps was 5" in place.refused("sft.enabled=true", "sft.steps=6")
+    assert "sft.seed was null" in place.refused(*WARM, "sft.seed=1")
     trained_further(place.warm)
     with pytest.raises(TrainingReached):
-        place.start("resume=auto", *WARM)
-    assert "the checkpoint's count" in capsys.readouterr().out
+        place.start("resume=auto", *WARM, "algo.kl.coefficient=0.1")
+    said = " ".join(capsys.readouterr().out.split())
+    assert "is made again: it is the reference policy" in said
+    assert "the checkpoint's count" in said
     shutil.rmtree(place.run)
     begin(place, *WARM, ADAPTERS)
     trained_further(place.warm)
     assert "the weights of the fine-tuned policy was" in place.refused(*WARM, ADAPTERS)
+
+
+def never_fine_tuned(monkeypatch: pytest.MonkeyPatch) -> list[Path | None]:
+    """Collects the policies from which the trainings start."""
+    policies: list[Path | None] = []
+
+    async def train(recovery: trainer.guard.Recovery, *_: object) -> None:
+        policies.append(recovery.policy)
+        raise TrainingReached("engines")
+
+    monkeypatch.setattr(trainer.run, "fine_tuned", lambda *_, **__: pytest.fail("the stage was trained again"))
+    monkeypatch.setattr(trainer.guard.Recovery, "train", train)
+    return policies
+
+
+def test_a_run_keeps_its_sft_stage_under_another_hash_and_in_another_cache(place, monkeypatch):
+    shutil.rmtree(place.run)
+    begin(place, *WARM, ADAPTERS)
+    policies = never_fine_tuned(monkeypatch)
+    monkeypatch.setattr("trainer.sft.cache.RECIPE", -1)
+    again = ("resume=auto", *WARM, ADAPTERS, "learner.dtype=bfloat16", f"sft.cache={place.root}/cache")
+    with pytest.raises(TrainingReached):
+        place.start(*again)
+    shutil.copytree(place.warm, place.root / "cache" / "another")
+    trained_further(place.root / "cache" / "another")
+    place.warm.rename(place.root / "cache" / "renamed")
+    with pytest.raises(TrainingReached):
+        place.start(*again)
+    assert policies == [place.warm, place.root / "cache" / "renamed"]
+
+
+def test_a_checkpoint_with_all_weights_needs_no_sft_stage_and_the_run_remembers_which_it_had(place, monkeypatch):
+    shutil.rmtree(place.run)
+    keep_left_out(place.warm, [Dropped(id="long", reason="trace too long", detail="300 tokens")])
+    begin(place, *WARM)
+    records = {name: (place.run / name).read_text() for name in (FILE, "dropped.jsonl")}
+    policies = never_fine_tuned(monkeypatch)
+    shutil.rmtree(place.warm)
+    with pytest.raises(TrainingReached):
+        place.start("resume=auto", *WARM)
+    assert policies == [None]
+    assert {name: (place.run / name).read_text() for name in records} == records
+    assert "trace too long" in records["dropped.jsonl"]
+
+
+def test_adapters_whose_sft_stage_is_gone_and_unknown_are_refused(place, monkeypatch):
+    shutil.rmtree(place.run)
+    begin(place, *WARM, ADAPTERS)
+    forget_identity(place)
+    never_fine_tuned(monkeypatch)
+    assert "build on its weights: set sft.cache to the folder that holds it" in place.refused(*WARM, ADAPTERS)
 
 
 class FakeServices:
@@ -375,27 +434,28 @@ def test_a_run_does_not_go_on_by_itself_from_what_was_replaced_under_it(place, m
     assert FakeServices.opened == 1
 
 
-def test_an_sft_stage_that_was_made_again_does_not_end_a_run_that_loses_its_engines(place, monkeypatch, capsys):
+@pytest.mark.parametrize("kl", [0.0, 0.1])
+def test_an_sft_stage_that_is_gone_or_was_made_again_does_not_end_a_run_that_loses_its_engines(place, monkeypatch, kl):
     shutil.rmtree(place.run)
     begin(place, *WARM)
     trained_further(place.warm)
-    opened: list[int] = []
+    opened: list[Path] = []
 
     class Losing:
         async def watch(self) -> None:
             raise WeightUpdateFailed("the previous weight broadcast failed")
 
     @contextlib.asynccontextmanager
-    async def services(*_: object) -> AsyncIterator[Losing]:
-        opened.append(1)
+    async def services(config: TrainConfig, policy: Path, resumed: object) -> AsyncIterator[Losing]:
+        opened.append(policy)
         yield Losing()
 
     monkeypatch.setattr(trainer.guard.Recovery, "train", TRAIN)
     monkeypatch.setattr(trainer.guard, "open_services", services)
     monkeypatch.setattr(trainer.run, "Training", EndlessTraining)
     with pytest.raises(WeightUpdateFailed):
-        place.start("resume=auto", *WARM, "learner.max_restarts=2")
-    assert len(opened) == 3
+        place.start("resume=auto", *WARM, "learner.max_restarts=2", f"algo.kl.coefficient={kl}")
+    assert opened == [place.warm if kl else place.run / "checkpoints" / "step-000002" / "policy"] * 3
 
 
 DAMAGED_ROWS = {

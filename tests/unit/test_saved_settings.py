@@ -1,5 +1,6 @@
 """A resumed run has its saved settings, except those that the command writes."""
 
+import json
 import shutil
 from pathlib import Path
 
@@ -10,6 +11,7 @@ from conf.errors import ConfigError
 from conf.load import load, to_yaml
 from conf.paths import absolute
 from conf.schema.root import TrainConfig
+from records.summary import summarise
 from trainer.saved_settings import with_saved_settings
 
 
@@ -48,13 +50,16 @@ def test_the_same_command_gives_the_same_settings_and_says_nothing(capsys):
     assert capsys.readouterr().err == ""
 
 
-def test_only_a_run_with_rows_is_resumed_and_only_with_resume_auto():
+def test_saved_settings_need_resume_auto_and_a_run_that_did_not_fail_before_its_first_row():
     assert resumed().seed == 0
     folder = begin("seed=3")
     assert with_saved_settings(loaded(), []).seed == 0
     assert resumed().seed == 3
     (folder / "metrics.jsonl").write_text("")
-    assert resumed().seed == 0
+    for status, seed in (("stopped", 3), ("failed", 0)):
+        summary = summarise([], status=status, wall_s=1.0, n=0, selection="first", seed=3, versions={})
+        (folder / "summary.json").write_text(json.dumps(summary.as_json()))
+        assert resumed().seed == seed
 
 
 def test_saved_values_win_over_changed_defaults_of_schema_group_and_experiment(capsys):
@@ -85,6 +90,7 @@ def test_a_written_setting_counts_even_with_the_default_value_and_one_left_out_s
         ("algo=grpo", "algo=dapo"),
         ("reward=finer", "reward=ranked"),
         ("reward=ranked", "reward=finer"),
+        ("reward=strict", "reward=ranked"),
         ("evaluation=voting", "evaluation=none"),
         ("algo.loss.type=dapo", "algo.loss.type=gspo"),
     ],

@@ -35,6 +35,10 @@ from trainer.sft.corpus import trace_of
 RECIPE = 10
 """Increase this when trainer/sft writes something else for the same settings."""
 
+CONTINUED = "-continued"
+"""Ends the name of a stage that was begun under one hash and finished under another. No other run takes it for its
+own."""
+
 _DROPPED, _HISTORY = "dropped.json", "history.json"
 _LIBRARIES = ("torch", "transformers", "trl", "tokenizers")
 
@@ -114,6 +118,11 @@ def _damaged(file: Path, error: Exception) -> QuorumError:
     return QuorumError(f"{file} is damaged ({reason}): remove {file.parent} to make the SFT stage again")
 
 
+def unfinished(folder: Path) -> Path:
+    """Where the stage that will become `folder` keeps its checkpoints."""
+    return folder.parent / f".{folder.name.removesuffix(CONTINUED)}.unfinished"
+
+
 @contextmanager
 def working(folder: Path) -> Iterator[Path]:
     """The folder for the checkpoints of the stage that will become `folder`. An interrupted stage continues from them,
@@ -122,7 +131,7 @@ def working(folder: Path) -> Iterator[Path]:
 
     Raises QuorumError when the folder cannot be written.
     """
-    place = folder.parent / f".{folder.name}.unfinished"
+    place = unfinished(folder)
     with ExitStack() as opened:
         try:
             place.mkdir(parents=True, exist_ok=True)
@@ -142,12 +151,17 @@ def working(folder: Path) -> Iterator[Path]:
                 shutil.rmtree(place, ignore_errors=True)
 
 
+def stages(cache: Path) -> list[Path]:
+    """The finished stages in a cache."""
+    try:
+        return sorted(entry for entry in cache.iterdir() if entry.is_dir() and not entry.name.startswith("."))
+    except OSError:  # missing, or no readable folder
+        return []
+
+
 def may_hold(cache: Path) -> bool:
     """Whether the cache has any finished stage. Which one a run needs is only known after its data was checked."""
-    try:
-        return any(entry.is_dir() and not entry.name.startswith(".") for entry in cache.iterdir())
-    except OSError:  # missing, or no readable folder
-        return False
+    return bool(stages(cache))
 
 
 def check_writable(cache: Path) -> None:

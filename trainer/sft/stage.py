@@ -59,13 +59,15 @@ class TunedPolicy:
         return left_out(self.folder)
 
 
-def tune(config: TrainConfig, tasks: TaskSet, report: Report, evaluate: Evaluate | None = None) -> TunedPolicy:
+def tune(
+    config: TrainConfig, tasks: TaskSet, report: Report, evaluate: Evaluate | None = None, *, name: str | None = None
+) -> TunedPolicy:
     """Runs the stage. Reports its whole progress, including that of earlier runs. `evaluate` is needed with
-    sft.evaluate.
+    sft.evaluate. `name` is the stage's folder in the cache (None: its content hash).
 
     Raises QuorumError when no task can be learned from, or when the model or the cache cannot be used.
     """
-    folder = Path(config.sft.cache) / content_hash(config, tasks)
+    folder = Path(config.sft.cache) / (name or content_hash(config, tasks))
     if folder.is_dir():
         history = history_of(folder)
         for progress in (SftProgress.of(entry, history[-1]["step"]) for entry in history):

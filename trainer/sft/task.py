@@ -37,7 +37,6 @@ from rollout.weights.handle import Incarnation
 from trainer.evaluate import evaluate, nothing_scored
 from trainer.learner.processor import cpu_environment
 from trainer.services import Measured, open_measured, weight_sender
-from trainer.sft.cache import content_hash
 from trainer.weights.sender import WeightSender
 
 if TYPE_CHECKING:
@@ -76,19 +75,25 @@ def show(progress: "SftProgress") -> None:
 
 
 async def fine_tuned(
-    config: TrainConfig, tasks: TaskSet, record: "Callable[[SftProgress], None]" = show, *, whole: bool = False
+    config: TrainConfig,
+    tasks: TaskSet,
+    record: "Callable[[SftProgress], None]" = show,
+    *,
+    name: str,
+    whole: bool = False,
 ) -> Path:
     """The fine-tuned policy's folder, made now or found in the cache. `record` receives the progress of the stage.
 
-    `whole`: also report the progress if the policy is in the cache. Raises the QuorumError of the stage, and SftLost.
+    `name`: the stage's folder in the cache. `whole`: also report the progress if the policy is in the cache. Raises the
+    QuorumError of the stage, and SftLost.
     """
     # Looked up here: a resumed run need not wait until another process has imported what SFT needs.
-    folder = Path(config.sft.cache) / content_hash(config, tasks)
+    folder = Path(config.sft.cache) / name
     if folder.is_dir() and not whole:
         return folder.resolve()
     import ray
 
-    process = ray.remote(SftProcess).options(**_options(config)).remote(config, tasks)
+    process = ray.remote(SftProcess).options(**_options(config)).remote(config, tasks, name)
     try:
         async with AsyncExitStack() as opened:
             accuracy = _Accuracy(config, tasks, opened)
@@ -187,7 +192,7 @@ class _Accuracy:
 class SftProcess:
     """The Ray actor that runs the stage in a thread."""
 
-    def __init__(self, config: TrainConfig, tasks: TaskSet) -> None:
+    def __init__(self, config: TrainConfig, tasks: TaskSet, name: str) -> None:
         check_same_code()
         from trainer.sft.stage import tune
 
@@ -197,7 +202,7 @@ class SftProcess:
         self._messages: SimpleQueue[Any] = SimpleQueue()
         self._accuracies: SimpleQueue[float] = SimpleQueue()
         thread = ThreadPoolExecutor(1, thread_name_prefix="SFT")
-        self._policy = thread.submit(tune, config, tasks, self._messages.put, self._evaluated)
+        self._policy = thread.submit(tune, config, tasks, self._messages.put, self._evaluated, name=name)
         self._policy.add_done_callback(lambda _: self._messages.put(None))
 
     def next(self, accuracy: float | None = None) -> Any:

@@ -1,0 +1,80 @@
+"""The SFT stage with which a run began, so that a resumed run keeps it although its content hash has changed.
+
+The hash changes with the libraries, the recipe and some settings that a run may change on the way. A run that has
+trained knows the digest of its stage's weights (records/identity.py), and finds them by that. Before, it only knows the
+stage's name.
+"""
+
+import json
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from pydantic import TypeAdapter, ValidationError
+
+from conf.errors import first_line
+from conf.schema.root import TrainConfig
+from records.digests import weights_digest
+from records.files import RecordsDamaged, write_atomically
+from records.identity import Fact, Facts, differences
+from rollout.tasks import TaskSet
+from trainer.sft.cache import CONTINUED, content_hash, stages, unfinished
+from trainer.sft.warmup_hash import warmup_hash
+
+FILE = "sft_stage.json"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class BegunStage:
+    """What a run records before its SFT stage starts."""
+
+    name: str
+    """The stage's folder in sft.cache."""
+    facts: dict[str, Fact]
+    """The run's identity then. A run without rows may be started again with another one, and then has another stage."""
+
+    def write(self, run: Path) -> None:
+        """Writes sft_stage.json by rename."""
+        write_atomically(run / FILE, json.dumps(asdict(self), indent=1) + "\n")
+
+
+def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> tuple[str, bool]:
+    """The stage's folder in sft.cache, and whether that is the finished stage with which the run began.
+
+    `facts` are the run's identity. Raises RecordsDamaged, and the errors of `content_hash`.
+    """
+    cache, today = Path(config.sft.cache), content_hash(config, tasks)
+    began = _recorded_name(run, facts, tasks) if config.resume == "auto" else None
+    if began is None:
+        return today, False
+    if (cache / began).is_dir():
+        return began, True
+    first = began.removesuffix(CONTINUED)
+    if first != today and unfinished(cache / first).is_dir():
+        return first + CONTINUED, False
+    return today, False
+
+
+def _recorded_name(run: Path, facts: Facts, tasks: TaskSet) -> str | None:
+    file = run / FILE
+    if not file.is_file():
+        return warmup_hash(run, tasks)
+    try:
+        begun = TypeAdapter(BegunStage).validate_json(file.read_bytes(), strict=True)
+    except (OSError, ValidationError) as error:
+        reason = first_line(error, otherwise="it cannot be read")
+        raise RecordsDamaged(f"{file} is damaged ({reason}): remove it to go on without it") from error
+    return None if differences(begun.facts, facts) else begun.name
+
+
+def stage_with(weights: Fact, cache: Path) -> Path | None:
+    """The stage that has the weights of a run's identity; None if it is gone. Raises WeightsUnreadable."""
+    found = (folder for folder in _places(weights, cache) if weights_digest(folder) == weights.value)
+    return next((folder.resolve() for folder in found), None)
+
+
+def _places(weights: Fact, cache: Path) -> Iterator[Path]:
+    """The likeliest first: under its name in today's cache, where it was, and under any other name."""
+    was = Path(weights.shown.rpartition(" (digest ")[0])
+    yield from (folder for folder in (cache / was.name, was) if folder.is_dir())
+    yield from stages(cache)
