@@ -18,7 +18,8 @@ PACKAGES = (
     "quorum",
 )
 """The product's packages, lowest layer first. Each has its own logger."""
+SILENCE = logging.NullHandler()
+"""Without a handler Python writes a library's warnings to stderr: who imports the packages decides what is shown."""
 
 for _name in PACKAGES:
-    # Without a handler Python writes a library's warnings to stderr: who imports the packages decides what is shown.
-    logging.getLogger(_name).addHandler(logging.NullHandler())
+    logging.getLogger(_name).addHandler(SILENCE)

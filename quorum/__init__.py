@@ -1,1 +1,17 @@
-"""Quorum from Python: a few names that do whole jobs (docs/python.md)."""
+"""Quorum from Python: a few names that do whole jobs (docs/python.md).
+
+Every job runs in a process of its own, so the calling program imports neither torch nor Ray. It keeps its event loop,
+its signal handlers, its logging, its own Hydra and Ray, and its own modules named `rewards` or `trainer`.
+"""
+
+from importlib.metadata import version as _version
+
+from quorum import _own_conf  # noqa: F401 - before anything imports `conf`
+
+# isort: split
+from conf.errors import QuorumError
+from quorum._jobs import bench, load_config, sft, train
+from quorum.scoring import open_scorer, reward_function
+
+__version__ = _version("quorum-sql")
+__all__ = ["QuorumError", "bench", "load_config", "open_scorer", "reward_function", "sft", "train"]

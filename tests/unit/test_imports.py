@@ -116,6 +116,13 @@ def test_commands_that_only_look_import_nothing_slow() -> None:
     assert failed(QUICK, SLOW) == {}
 
 
+def test_a_python_program_imports_nothing_slow_and_of_our_packages_only_conf() -> None:
+    """The names of the others stay free for the program's own modules."""
+    command = [sys.executable, "-c", "import quorum, sys; print(*sys.modules)"]
+    imported = subprocess.run(command, capture_output=True, text=True, timeout=120, cwd=ROOT, check=True).stdout.split()
+    assert set(imported) & {*PACKAGES, *SLOW, "hydra", "omegaconf", "pydantic"} == {"conf", "quorum"}
+
+
 def test_every_folder_of_modules_is_a_package() -> None:
     """The check of the layers sees no others."""
     folders = {file.parent for package in PACKAGES for file in (ROOT / package).rglob("*.py")}

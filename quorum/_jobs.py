@@ -1,0 +1,58 @@
+"""The jobs that a command does too. Each returns when it is done, and raises QuorumError with the cause otherwise."""
+
+from contextlib import closing
+from typing import TYPE_CHECKING, Any
+
+from quorum._child import Child
+from quorum._settings import Setting, gather_settings, plain_value, working_directory
+from quorum.results import BenchResult, Run
+
+if TYPE_CHECKING:
+    from conf.schema.root import TrainConfig
+
+
+def load_config(*settings: Setting, **keywords: Any) -> "TrainConfig":
+    """The frozen configuration that `train` would run with these settings, with all defaults and absolute paths.
+
+    Settings are words of the command line, mappings and keywords. The last one wins. Raises QuorumError.
+
+    >>> load_config("experiment=quickstart", pipeline={"steps": 2}).pipeline.steps  # doctest: +SKIP
+    2
+    """
+    config: TrainConfig = _do("load_config", gather_settings(settings, keywords))
+    return config
+
+
+def train(*settings: "Setting | TrainConfig", **keywords: Any) -> Run:
+    """Trains a policy, as `quorum train` does. It takes the settings of `load_config`, or its result.
+
+    Raises QuorumError. On KeyboardInterrupt the run stops, and resume="auto" continues it.
+
+    >>> train(experiment="quickstart").summary["greedy_ex_after"]  # doctest: +SKIP
+    0.83
+    """
+    run: Run = _do("train", gather_settings(settings, keywords))
+    return run
+
+
+def sft(*settings: "Setting | TrainConfig", **keywords: Any) -> Run:
+    """Runs only supervised fine-tuning, as `quorum sft` does. Settings and errors are those of `train`."""
+    run: Run = _do("sft", gather_settings(settings, keywords))
+    return run
+
+
+def bench(benchmark: str, /, *settings: Setting, **keywords: Any) -> BenchResult:
+    """Measures a model or a file of predictions, as `quorum bench BENCHMARK` does. Raises QuorumError.
+
+    `benchmark` is spider, bird, jsonl, dialog, agent, demo or head_to_head. Settings are written as for `load_config`.
+
+    >>> bench("demo", model={"path": run.policy}, output="measured").scores["totals"]["exec"]  # doctest: +SKIP
+    {'mean': 0.83, 'low': 0.78, 'high': 0.87}
+    """
+    result: BenchResult = _do("bench", plain_value(benchmark, "benchmark"), gather_settings(settings, keywords))
+    return result
+
+
+def _do(job: str, *arguments: object) -> Any:
+    with closing(Child(working_directory())) as child:
+        return child.call(job, *arguments)

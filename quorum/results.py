@@ -1,0 +1,56 @@
+"""What the jobs return."""
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from conf.errors import QuorumError
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Run:
+    """A training run that has done its steps. Its paths are absolute."""
+
+    folder: Path
+    """It holds config.yaml, metrics.jsonl, report.html and the checkpoints."""
+    checkpoint: Path | None
+    """The folder of the last checkpoint; None if the run saved none."""
+    summary: dict[str, Any]
+    """The content of summary.json, such as "steps" and "greedy_ex_after"."""
+
+    @property
+    def policy(self) -> Path:
+        """The policy of the last checkpoint, as a Hugging Face folder. Raises QuorumError if the run saved none."""
+        if self.checkpoint is None:
+            raise QuorumError(f"{self.folder} holds no checkpoint, and so no policy: train with checkpoint.last=true")
+        return self.checkpoint / "policy"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class BenchResult:
+    """A finished benchmark."""
+
+    folder: Path
+    """The absolute path of `output`. It holds report.html."""
+    scores: dict[str, Any]
+    """The content of scores.json. Accuracies are in 0..1."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Score:
+    """What one completion is worth. It is unscorable if its gold query or its database cannot be used, or if the
+    infrastructure lost its query.
+    """
+
+    correct: bool | None
+    """Whether its result equals that of a gold query; None when it is unscorable."""
+    reward: float | None
+    """None when it is unscorable."""
+    components: dict[str, float | None]
+    """The value of each component, such as "execution", before its weight. None: not computed."""
+    sql: str | None
+    """The query that the completion holds."""
+    error: str | None
+    """Why the query did not run, why its form earns nothing, or why it is unscorable."""
+    error_kind: str | None
+    """For a query that did not run: syntax, not_a_query, forbidden, timeout, too_large or runtime."""

@@ -1,0 +1,186 @@
+"""Rewards for a Python program: a scorer, and a reward function for TRL. rewards/examples.py does the scoring."""
+
+import os
+import threading
+import warnings
+import weakref
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Self, TypeAlias
+
+from conf.errors import QuorumError
+from quorum._child import Child
+from quorum._settings import Given, Setting, gather_settings, plain_value, working_directory
+from quorum.results import Score
+
+if TYPE_CHECKING:
+    from conf.schema.root import TrainConfig
+
+Place: TypeAlias = str | os.PathLike[str]
+Messages: TypeAlias = Sequence[Mapping[str, Any]]
+
+
+class Scorer:
+    """What `open_scorer` returns. Threads may share it. A copy, also in another process, starts its own executors."""
+
+    def __init__(self, opening: tuple[Given, str | None, str | None], folder: Path) -> None:
+        self._opening, self._folder = opening, folder
+        self._lock = threading.Lock()
+        self._child: Child | None = None
+        self._end_child: Callable[[], object] = lambda: None
+        self._closed = False
+
+    def score(
+        self,
+        completion: str | Messages,
+        *,
+        gold: str | Sequence[str],
+        database: Place | Sequence[Place],
+        question: str = "",
+        ordered: bool = False,
+    ) -> Score:
+        """Runs the completion's query, and compares its result with the gold's. Raises QuorumError for a wrong
+        argument, and if the scorer's process is lost; the next call starts another.
+
+        Args:
+            completion: a query, with or without a code fence and reasoning; or messages, of which the assistant's last
+                one counts.
+            gold: the right query, or several of which any is right.
+            database: a file, postgres:NAME, or a db_id if the scorer has `databases`. A list names several instances.
+            question: for the components that read it, such as a judge.
+            ordered: the question asks for an order, so the order of the rows counts even if the gold does not sort.
+        """
+        example = {"completion": completion, "gold": gold, "database": database}
+        return self.score_batch([example | {"question": question, "ordered": ordered}])[0]
+
+    def score_batch(self, examples: Iterable[Mapping[str, Any]]) -> list[Score]:
+        """One score for each example, in order. An example holds the arguments of `score` by name. Their queries run
+        in parallel.
+        """
+        plain = [plain_value(example, "") for example in examples]
+        with self._lock:
+            scores: list[Score] = self._started().call("score", plain, working_directory())
+        return scores
+
+    def close(self) -> None:
+        """Ends the executors. They also end with the program, and when nothing refers to the scorer any more."""
+        with self._lock:
+            self._closed = True
+            self._end_child()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    def __reduce__(self) -> tuple[type[Self], tuple[object, ...]]:
+        return type(self), (self._opening, self._folder)
+
+    def _started(self) -> Child:
+        if self._closed:
+            raise QuorumError("this scorer is closed: open another one")
+        if self._child is not None and self._child.usable:
+            return self._child
+        self._end_child()
+        child = Child(self._folder)
+        self._end_child = weakref.finalize(self, child.close)
+        try:
+            child.call("open_scorer", *self._opening)
+        except QuorumError:
+            self._end_child()
+            raise
+        self._child = child
+        return child
+
+
+def open_scorer(
+    *settings: "Setting | TrainConfig", databases: Place | None = None, denotation: str | None = None, **keywords: Any
+) -> Scorer:
+    """Starts a scorer. Raises QuorumError.
+
+    Args:
+        settings: `reward` and its settings, written as for `load_config`; or a loaded configuration, whose reward is
+            used. Plain SQL needs no <think>, unless they say reward.format.thinking=true.
+        databases: a folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql. Examples then name their database by db_id.
+        denotation: when two results are equal: value, relaxed, spider or bird. None: value, or that of a loaded
+            configuration.
+
+    >>> with open_scorer(reward="ranked") as scorer:  # doctest: +SKIP
+    ...     scorer.score("SELECT count(name) FROM dog", gold="SELECT count(*) FROM dog", database="dogs.sqlite").correct
+    True
+    """
+    given = gather_settings(settings, keywords)
+    opening = given, plain_value(databases, "databases"), plain_value(denotation, "denotation")
+    scorer = Scorer(opening, working_directory())
+    scorer.score_batch([])  # wrong settings are refused here, and not at the first query
+    return scorer
+
+
+class RewardFunction:
+    """What `reward_function` returns."""
+
+    def __init__(self, scorer: Scorer, columns: Mapping[str, str], name: str) -> None:
+        """`columns`: the columns of the data set that hold an example's gold and database."""
+        self._scorer, self._columns = scorer, columns
+        self.__name__ = name
+
+    def __call__(
+        self,
+        prompts: Sequence[str | Messages] | None = None,
+        completions: Sequence[str | Messages] | None = None,
+        **columns: Any,
+    ) -> list[float | None]:
+        """One reward for each completion. An unscorable one gets None, and a warning says why.
+
+        Each column has a value for each completion. Raises QuorumError as `Scorer.score` does.
+        """
+        if completions is None:
+            raise QuorumError(f"{self.__name__} needs completions=[...]")
+        for field, column in self._columns.items():
+            if column not in columns:
+                raise QuorumError(f"the data set has no column {column!r}: name the right one with {field}_column=")
+        named = {name: name for name in ("question", "ordered") if name in columns} | dict(self._columns)
+        fields = {"completion": completions} | {field: columns[column] for field, column in named.items()}
+        if prompts is not None and all(isinstance(prompt, str) for prompt in prompts):
+            fields["prompt"] = prompts
+        for field, values in fields.items():
+            if isinstance(values, str) or not isinstance(values, Sequence) or len(values) != len(completions):
+                raise QuorumError(f"{named.get(field, field + 's')}: a list with a value for each completion expected")
+        rows = zip(*fields.values(), strict=True)
+        scores = self._scorer.score_batch(dict(zip(fields, row, strict=True)) for row in rows)
+        for why in dict.fromkeys(score.error for score in scores if score.reward is None):
+            warnings.warn(f"{self.__name__} cannot score a completion: {why}", stacklevel=2)
+        return [score.reward for score in scores]
+
+    def close(self) -> None:
+        """Ends the executors, as `Scorer.close` does."""
+        self._scorer.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+
+def reward_function(
+    *settings: "Setting | TrainConfig",
+    gold_column: str = "sql",
+    database_column: str | None = None,
+    databases: Place | None = None,
+    denotation: str | None = None,
+    name: str = "sql_reward",
+    **keywords: Any,
+) -> RewardFunction:
+    """Starts a scorer, as a function for `reward_funcs` of TRL's GRPOTrainer. Raises QuorumError.
+
+    Args:
+        settings, databases, denotation: as for `open_scorer`.
+        gold_column: the column of the data set with the gold query, or a list of them.
+        database_column: the column with the database. None: "database", or "db_id" with `databases`. The columns
+            "question" and "ordered" are read too, if the data set has them.
+        name: the reward's name in TRL's metrics.
+    """
+    columns = {"gold": gold_column, "database": database_column or ("database" if databases is None else "db_id")}
+    return RewardFunction(open_scorer(*settings, databases=databases, denotation=denotation, **keywords), columns, name)

@@ -1,0 +1,203 @@
+"""Scores examples that a program gives as plain values: a completion, its gold queries and its database.
+
+Guarantees: the rewards are those of `quorum score`. A completion needs no <think> unless the settings ask for it. The
+memory is read and never changed, so a reward does not depend on earlier calls.
+"""
+
+import asyncio
+import os
+from collections import defaultdict
+from collections.abc import Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass
+from hashlib import blake2b
+from pathlib import Path
+from typing import Annotated, Any, get_args
+
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError
+
+from conf.errors import ConfigError, QuorumError, first_line
+from conf.load import load
+from conf.notice import warn_once
+from conf.paths import absolute
+from conf.schema.data import Denotation
+from conf.schema.reward import RewardConfig, idle_length_penalty
+from conf.schema.reward_commands import ScoreConfig
+from conf.schema.root import TrainConfig
+from rewards.builder import check_rewards, open_scorer
+from rewards.carriers import RewardResult, ScoreRequest, SqlTask, plain_answers
+from rewards.combine import RemoteComponents
+from rewards.sql.completion import END_THINK, THINK
+from rewards.sql.files import SERVER, SUFFIXES, engine_of, expected_files, on_server
+
+NO_FILES = ("input=none", "output=none", "databases=none")
+"""The other settings of `quorum score`, which its YAML file requires."""
+
+
+class ExampleInvalid(QuorumError):
+    """An example lacks a field, or has one of another type."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Rules:
+    """How examples are scored."""
+
+    reward: RewardConfig
+    format_required: bool
+    """False: a completion may have reasoning or not, and the format component does not apply."""
+    databases: Path | None
+    """The folder in which an example's db_id is found. None: examples have paths."""
+    denotation: Denotation
+
+
+def rules_of_settings(overrides: Sequence[str], databases: str | None, denotation: str | None) -> Rules:
+    """The rules for words of a command line, such as reward=ranked. Raises ConfigError."""
+    for name in (override.lstrip("+~").partition("=")[0] for override in overrides):
+        if name.partition(".")[0] != "reward":
+            raise ConfigError(
+                f"{name} is no setting of a scorer: it takes reward and reward.*, and the keywords databases and "
+                "denotation"
+            )
+    reward = absolute(load(ScoreConfig, "score", [*NO_FILES, *overrides]), Path.cwd()).reward
+    return Rules(
+        reward=reward,
+        format_required="thinking" in reward.format.model_fields_set,
+        databases=_folder(databases),
+        denotation=_denotation("value" if denotation is None else denotation),
+    )
+
+
+def rules_of_run(config: TrainConfig, databases: str | None, denotation: str | None) -> Rules:
+    """The rules by which a training scores. Raises ConfigError."""
+    for sentence in idle_length_penalty(config.reward):
+        warn_once(sentence)
+    own = config.data.model_dump().get("denotation", "value")
+    return Rules(
+        reward=config.reward,
+        format_required=True,
+        databases=_folder(databases),
+        denotation=_denotation(own if denotation is None else denotation),
+    )
+
+
+def _folder(databases: str | None) -> Path | None:
+    if databases is None:
+        return None
+    folder = Path(os.path.expanduser(str(databases))).absolute()
+    if not os.path.isdir(folder):
+        raise ConfigError(f"databases={folder}: no such folder")
+    return folder
+
+
+def _denotation(name: str) -> Denotation:
+    known: tuple[Denotation, ...] = get_args(Denotation)
+    for one in known:
+        if one == name:
+            return one
+    raise ConfigError(f"denotation={name} does not exist; choices: {', '.join(known)}")
+
+
+def _answer_text(completion: Any) -> Any:
+    """The text of the assistant's last message, with the reasoning that a chat template has taken out of it.
+
+    >>> _answer_text([{"role": "assistant", "reasoning_content": "Count.", "content": "SELECT 1"}])
+    '<think>Count.</think>SELECT 1'
+    """
+    if not isinstance(completion, list):
+        return completion
+    said = [one for one in completion if isinstance(one, dict) and one.get("role") == "assistant"]
+    if not said:
+        raise ValueError("a text expected, or messages of which one has the role assistant")
+    content, reasoning = said[-1].get("content") or "", said[-1].get("reasoning_content")
+    if isinstance(content, list):
+        content = "".join(str(part.get("text") or "") for part in content if isinstance(part, dict))
+    return f"{THINK}{reasoning}{END_THINK}{content}" if reasoning else content
+
+
+Texts = Annotated[list[str], BeforeValidator(lambda one: [one] if isinstance(one, str) else one), Field(min_length=1)]
+
+
+class Example(BaseModel):
+    """One completion with its task. A data set has None where a row lacks an optional field."""
+
+    model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
+
+    completion: Annotated[str, BeforeValidator(_answer_text)]
+    gold: Texts
+    database: Texts
+    """Instances with one schema, the primary one first."""
+    question: str | None = None
+    ordered: bool | None = None
+    prompt: str = ""
+    """Only its end is read: a <think> that it opens belongs to the completion."""
+
+    @property
+    def text(self) -> str:
+        return THINK * self.prompt.rstrip().endswith(THINK) + self.completion
+
+
+class ExampleScorer:
+    """Scores from one thread that runs no event loop. `opened` ends its executors. Raises QuorumError."""
+
+    def __init__(self, rules: Rules, opened: ExitStack) -> None:
+        check_rewards(rules.reward)
+        self._rules = rules
+        self._scorer = opened.enter_context(open_scorer(rules.reward))
+        self._loop = opened.enter_context(asyncio.Runner())
+        self._remote = RemoteComponents(rules.reward)
+
+    def score(self, examples: Sequence[object], folder: Path) -> list[RewardResult]:
+        """One result for each mapping with the fields of `Example`, in order. Relative paths start at `folder`.
+
+        Raises ExampleInvalid before any query runs.
+        """
+        read = [_read_example(example, number) for number, example in enumerate(examples)]
+        groups: dict[SqlTask, list[int]] = defaultdict(list)
+        for number, example in enumerate(read):
+            groups[self._task(example, folder)].append(number)
+        requests = [
+            ScoreRequest(task=task, answers=plain_answers(read[number].text for number in numbers))
+            for task, numbers in groups.items()
+        ]
+        results = self._loop.run(self._remote.join_all(requests, self._scorer.score_batch(requests)))
+        self._scorer.take_verified()  # nothing is remembered, so the traces would only pile up
+        found: dict[int, RewardResult] = {}
+        for numbers, group in zip(groups.values(), results, strict=True):
+            found.update(zip(numbers, group, strict=True))
+        return [found[number] for number in range(len(read))]
+
+    def _task(self, example: Example, folder: Path) -> SqlTask:
+        databases = tuple(file for name in example.database for file in self._instances(name, folder))
+        engine, *others = dict.fromkeys(map(engine_of, databases))
+        if others:
+            raise ExampleInvalid(f"the instances of {databases[0]} are of several engines: {engine}, {others[0]}")
+        content = ascii((databases, example.question, example.gold, example.ordered)).encode()
+        return SqlTask(
+            id=blake2b(content, digest_size=12).hexdigest(),
+            db_id=Path(databases[0].removeprefix(SERVER)).stem,
+            question=example.question or "",
+            gold_sqls=tuple(example.gold),
+            databases=databases,
+            dialect=engine,
+            denotation=self._rules.denotation,
+            ordered=bool(example.ordered),
+            format_required=self._rules.format_required,
+        )
+
+    def _instances(self, name: str, folder: Path) -> tuple[str, ...]:
+        if on_server(name):
+            return (name,)
+        if self._rules.databases is None:
+            return (str(folder / os.path.expanduser(name)),)
+        if Path(name).name != name or name in ("", "..") or "\0" in name:
+            raise ExampleInvalid(f"{name!r} is no db_id: with databases=FOLDER, a database is named and has no path")
+        return expected_files(self._rules.databases, name, SUFFIXES)
+
+
+def _read_example(example: object, number: int) -> Example:
+    if not isinstance(example, dict):
+        raise ExampleInvalid(f"example {number}: a mapping with completion, gold and database expected")
+    try:
+        return Example.model_validate(example)
+    except ValidationError as error:
+        raise ExampleInvalid(f"example {number}: {first_line(error, otherwise='it cannot be read')}") from error
