@@ -40,16 +40,8 @@ from trainer.command import TrainingCommand, check_sft_alone
 if TYPE_CHECKING:
     from rewards.carriers import RewardResult
 
-BENCHMARKS = {
-    "spider": "benchmarks.spider",
-    "bird": "benchmarks.bird",
-    "jsonl": "benchmarks.jsonl",
-    "dialog": "benchmarks.dialog.__main__",
-    "agent": "benchmarks.agent.__main__",
-    "demo": "benchmarks.demo",
-    "head_to_head": "benchmarks.head_to_head.run",
-}
-"""For each benchmark, the module with its function `measure`."""
+BENCHMARKS = [verb[1] for verb, (module, _) in VERBS.items() if verb[0] == "bench" and module.startswith("benchmarks.")]
+"""The benchmarks of a model. The others measure Quorum itself, and write no scores.json."""
 WATCH_S = 0.5
 
 
@@ -118,16 +110,25 @@ def _run(config: TrainConfig, *, sft_alone: bool) -> Run:
 def bench(name: str, given: Given) -> BenchResult:
     from benchmarks.folder import SCORES
 
-    if not isinstance(name, str) or name not in BENCHMARKS:
+    if name not in BENCHMARKS:
         raise ConfigError(f"{name} is no benchmark{nearest(str(name), BENCHMARKS)}; choices: {', '.join(BENCHMARKS)}")
     schema, primary = schema_of(VERBS["bench", name][0])
     config = absolute(load(schema, primary, command_line(given, primary).settings), Path.cwd())
     values = config.model_dump()
     if values.get("plan"):
         raise ConfigError(f"plan=true makes no scores to return: run `quorum bench {name} plan=true` in a shell")
-    import_module(BENCHMARKS[name]).measure(config)
+    measure_of(name)(config)
     folder = Path(values["output"])
     return BenchResult(folder=folder, scores=json.loads((folder / SCORES).read_text(encoding="utf-8")))
+
+
+def measure_of(benchmark: str) -> Callable[[Any], int]:
+    """The function that the benchmark's command calls."""
+    module = import_module(VERBS["bench", benchmark][0])
+    if module.__name__ == module.__package__:
+        module = import_module(f"{module.__name__}.__main__")
+    measure: Callable[[Any], int] = module.measure
+    return measure
 
 
 class Scoring:

@@ -38,7 +38,8 @@ AFTER = """
 import rewards, trainer
 assert rewards.MINE and trainer.MINE
 assert (tuned.policy / "config.json").is_file() and tuned.summary["status"] == "finished"
-assert (config.seed, config.learner.learning_rate) == (1, 1e-4)
+assert (config.resume, config.learner.learning_rate) == ("auto", 1e-4)
+assert quorum.train(config) == run
 """
 
 

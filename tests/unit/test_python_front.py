@@ -9,7 +9,6 @@ import subprocess
 import sys
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
-from importlib import import_module
 from pathlib import Path
 
 import numpy
@@ -19,7 +18,6 @@ from hydra import initialize_config_dir
 
 import quorum
 from conf.errors import ConfigError
-from conf.front import GROUPS
 from conf.processes import ROOT
 from quorum import _work
 from quorum._settings import gather_settings
@@ -97,9 +95,8 @@ def test_the_jobs_refuse_what_the_commands_refuse(tmp_path):
 
 
 def test_every_benchmark_of_a_model_can_be_called():
-    assert {verb[1] for verb in GROUPS["Measure a model"] if verb[0] == "bench"} == _work.BENCHMARKS.keys()
-    for module in _work.BENCHMARKS.values():
-        assert callable(import_module(module).measure)
+    assert set(_work.BENCHMARKS) == {"spider", "bird", "jsonl", "dialog", "agent", "demo", "head_to_head"}
+    assert [name for name in _work.BENCHMARKS if not callable(_work.measure_of(name))] == []
 
 
 def test_a_run_without_a_checkpoint_says_why_it_has_no_policy(tmp_path):

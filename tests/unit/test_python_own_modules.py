@@ -55,7 +55,7 @@ def test_plain_folders_hide_nothing(first, tmp_path):
 
 def test_a_hydra_application_keeps_its_conf(tmp_path):
     (tmp_path / "conf").mkdir()
-    (tmp_path / "conf/config.yaml").write_text("quorum: {seed: 7, pipeline: {steps: 3}}\n")
+    (tmp_path / "conf" / "config.yaml").write_text("quorum: {seed: 7, pipeline: {steps: 3}}\n")
     program = """
 import hydra, quorum
 @hydra.main(config_path="conf", config_name="config", version_base="1.3")
