@@ -1,12 +1,14 @@
-"""Refuses a setting that has no effect together with the other settings.
+"""Finds the settings that have no effect together with the other settings.
 
 The schema names the conditions of a setting beside its field (`Needs`, conf/schema/base.py). In a section with a field
 `enabled`, all other fields need `enabled=true`. Only settings that a user wrote are checked, on the command line or in
-an experiment; defaults are not.
+an experiment; defaults are not. Such a setting gets a warning if a release accepted it (conf/moved.py), and is refused
+otherwise.
 
-A later setting may switch off what an earlier one configured: the command line may switch off parts of an experiment,
-and a later override may switch off an earlier one, for example one that a script always passes. conf/load.py accepts a
-written value that equals the value the configuration has anyway, so that a sweep can include it.
+A later setting may switch off what an earlier one configured. The command line may switch off parts of an experiment,
+without a warning. A later override may switch off an earlier one, for example one that a script always passes, with a
+warning. conf/load.py accepts a written value that equals the value the configuration has anyway, so that a sweep can
+include it.
 """
 
 import re
@@ -16,6 +18,7 @@ from typing import Any
 
 from pydantic import BaseModel
 
+from conf.moved import LATER_CAUSES, accepted_without_effect
 from conf.schema.base import Needs, Section
 
 EXPERIMENT, COMMAND_LINE = 1, 2
@@ -54,29 +57,47 @@ class Idle:
     sentence: str
     """The condition that is not met, and what to write instead."""
     switch: bool
-    """Whether it is a switch that was turned on without effect. That is refused even if it is the default."""
+    """Whether it is a switch that was turned on without effect. That counts even if it is the default."""
+    causes: frozenset[str]
+    """The settings whose values take its effect away."""
+    overridden: bool
+    """Whether one of them was written later."""
+
+    def was_accepted(self, command: str) -> bool:
+        """Whether a release accepted this. `command` is the name of the command's YAML file."""
+        return self.overridden or (accepted_without_effect(command, self.name) and not self.causes <= LATER_CAUSES)
 
 
 def without_effect(config: BaseModel, written: Written) -> Iterator[Idle]:
-    """The written settings that have no effect."""
+    """The written settings that have no effect, each with its first condition that is not met."""
     for name, when in written.settings.items():
-        for needs, value in _needs(config, name.split(".")):
-            conditions = [_Condition.read(text, config) for text in needs.conditions]
-            if any(one.holds for one in conditions) or (needs.off is not None and value == needs.off):
-                continue
-            if when >= max(written.when(one.name) for one in conditions):
-                yield Idle(name=name, sentence=_sentence(name, conditions), switch=needs.off is not None)
-                break
+        found = sorted(_unmet(config, written, name), key=lambda one: one.overridden)
+        if found and (when >= COMMAND_LINE or not found[0].overridden):
+            yield found[0]
 
 
-def no_effect(config: BaseModel) -> Iterator[str]:
-    """The sentences of every section's own `no_effect`, one for each value without effect."""
+def _unmet(config: BaseModel, written: Written, name: str) -> Iterator[Idle]:
+    for needs, value in _needs(config, name.split(".")):
+        conditions = [_Condition.read(text, config) for text in needs.conditions]
+        if any(one.holds for one in conditions) or (needs.off is not None and value == needs.off):
+            continue
+        yield Idle(
+            name=name,
+            sentence=_sentence(name, conditions),
+            switch=needs.off is not None,
+            causes=frozenset(one.name for one in conditions),
+            overridden=written.settings[name] < max(written.when(one.name) for one in conditions),
+        )
+
+
+def sections(config: BaseModel) -> Iterator[Section]:
+    """The configuration and every section inside it."""
     if isinstance(config, Section):
-        yield from config.no_effect()
+        yield config
     for name in type(config).model_fields:
         value = getattr(config, name)
         if isinstance(value, BaseModel):
-            yield from no_effect(value)
+            yield from sections(value)
 
 
 def _needs(config: BaseModel, path: Sequence[str]) -> Iterator[tuple[Needs, Any]]:

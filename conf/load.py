@@ -8,10 +8,11 @@ A text setting takes the text as typed, even if Hydra would read a number, a tru
 run.name=20261130, model.revision=1e5, data.root=/tmp/a=b. Quotes, escapes and ${...} keep their meaning in Hydra.
 """
 
+import os
 import re
 from collections.abc import Sequence
 from types import NoneType
-from typing import Any, TypeVar, get_args, get_origin
+from typing import Any, TypeVar, cast, get_args, get_origin
 
 from hydra.core.override_parser.overrides_parser import OverridesParser
 from hydra.core.override_parser.types import Override
@@ -21,23 +22,18 @@ from omegaconf.errors import OmegaConfBaseException
 from pydantic import BaseModel, ValidationError
 
 from conf.compose import add_experiment, compose_files
-from conf.effects import COMMAND_LINE, EXPERIMENT, Written, no_effect, without_effect
+from conf.effects import COMMAND_LINE, EXPERIMENT, Written, sections, without_effect
 from conf.errors import ConfigError, first_line
 from conf.explain import dotted_keys, explain_validation, fields_at, nearest
+from conf.moved_settings import EARLIER_OPTIONS, present_overrides, present_values
+from conf.notice import warn_once
 from conf.options import chosen_groups, groups
-from conf.passwords import NO_PASSWORD, with_password, without_secrets
+from conf.passwords import NO_PASSWORD, with_password, without_passwords, without_secrets
 from conf.paths import inner_types, kinds
+from conf.schema.base import Section
+from conf.terminal import visible
 
 WRITE = "write settings as name=value, and values with special characters in quotes: 'name=\"VALUE\"'"
-RENAMED_SETTINGS = {
-    "job": "workload",
-    "data.train_limit": "data.train_size",
-    "data.heldout_limit": "data.heldout_size",
-    "data.warmup_size": "data.sft_size",
-    "data.train_databases": "data.train_database_folder",
-    "warmup": "sft",
-}
-"""Names of settings, sections and groups in earlier versions, with the names to use now."""
 
 Config = TypeVar("Config", bound=BaseModel)
 
@@ -45,25 +41,36 @@ Config = TypeVar("Config", bound=BaseModel)
 def load(schema: type[Config], primary: str, overrides: Sequence[str]) -> Config:
     """Composes `primary`.yaml with Hydra overrides and validates it.
 
+    An earlier name gets a warning on stderr, once in a process. So does a setting without effect that a release
+    accepted (conf/moved.py).
+
     Raises:
         ConfigError: an override cannot be parsed, names an unknown setting, or the schema refuses its value.
     """
+    config, warnings = _load(schema, primary, present_overrides(schema, overrides))
+    for sentence in warnings:
+        warn_once(visible(sentence))
+    return config.usable() if isinstance(config, Section) else config
+
+
+def _load(schema: type[Config], primary: str, overrides: Sequence[str]) -> tuple[Config, list[str]]:
+    """The configuration, and the warnings about its values. Raises ConfigError."""
     # A text setting takes what was typed, commas included, before anything is taken for several values.
     texts = [_as_text(override, schema) for override in overrides]
     for text in texts:
-        _refuse_renamed(schema, text)
         _refuse_other_group(schema, primary, text)
         _refuse_several(schema, primary, texts, text)
     prepared = [_prepare(text) for text in texts]
     prepared = [*_of_other_variants(primary, prepared), *prepared]
     config = _validated(schema, primary, prepared)
-    idle = [*no_effect(config)]
+    refusals = [sentence for section in sections(config) for sentence in section.no_effect()]
+    warnings = [sentence for section in sections(config) for sentence in section.doubts()]
     for one in without_effect(config, _written(primary, prepared)):
         if one.switch or not _holds_anyway(config, primary, prepared, one.name):
-            idle.append(one.sentence)
-    if idle:
-        raise ConfigError("\n".join(idle))
-    return config
+            (warnings if one.was_accepted(primary) else refusals).append(one.sentence)
+    if refusals:
+        raise ConfigError("\n".join(refusals))
+    return config, warnings
 
 
 def _of_other_variants(primary: str, prepared: Sequence[str]) -> list[str]:
@@ -108,6 +115,7 @@ def _validated(schema: type[Config], primary: str, prepared: Sequence[str]) -> C
     name = with_password(values)
     if name is not None:
         raise ConfigError(f"{name}: {NO_PASSWORD}")
+    present_values(schema, primary, cast(dict[str, Any], values))
     try:
         return schema.model_validate(values)
     except ValidationError as error:
@@ -145,15 +153,6 @@ def needed(primary: str) -> list[str]:
     return sorted(OmegaConf.missing_keys(compose_files(primary, [])))
 
 
-def _refuse_renamed(schema: type[Config], override: str) -> None:
-    name = _parse(override).key_or_group
-    known = {*dotted_keys(schema), *groups()}
-    for old, new in RENAMED_SETTINGS.items():
-        instead = new + name.removeprefix(old)
-        if (name == old or name.startswith(f"{old}.")) and instead in known and name not in known:
-            raise ConfigError(f"{name} is not a setting: write {instead}")
-
-
 def _refuse_other_group(schema: type[Config], primary: str, override: str) -> None:
     """Refuses a group that the command does not have. Hydra's own advice (+group=option) does not work here."""
     parsed = _parse(override)
@@ -167,9 +166,7 @@ def _refuse_other_group(schema: type[Config], primary: str, override: str) -> No
 
 
 def _refuse_several(schema: type[Config], primary: str, overrides: Sequence[str], override: str) -> None:
-    """Refuses a setting with several values. Hydra would read it as a sweep and suggest --multirun, which does not work
-    here.
-    """
+    """Refuses a setting with several values, which Hydra would read as a sweep."""
     parsed = _parse(override)
     if not parsed.is_sweep_override():
         return
@@ -177,11 +174,13 @@ def _refuse_several(schema: type[Config], primary: str, overrides: Sequence[str]
     others = [one for one in overrides if one is not override]
     form = f"{key}=[{given}]"
     try:
-        load(schema, primary, [*others, form])
+        _load(schema, primary, [*others, form])
         advice = f"; as a list write '{form}'"
     except ConfigError:
         advice = ""
-    raise ConfigError(f"{key}={given} names several values and a run takes one: start one run for each{advice}")
+    # By its name: importing the trainer's schema would slow every other command.
+    each = "add --multirun to start" if schema.__name__ == "TrainConfig" else "start"
+    raise ConfigError(f"{key}={given} names several values and a run takes one: {each} one run for each{advice}")
 
 
 def to_yaml(config: BaseModel) -> str:
@@ -285,14 +284,14 @@ def _items(typed: str) -> list[str]:
     return [item.strip() for item in items] if typed.strip() else []
 
 
-RENAMED = {("reward", "strict"): "ranked"}
-"""Options in earlier versions, by group and name, with what to write now."""
-
-
 def _check_option(group: str, option: Any, options: list[str]) -> None:
     if not isinstance(option, str):
         raise ConfigError(f"{group}={option}: choose one of {', '.join(options)}")
-    if (group, option) in RENAMED:
-        raise ConfigError(f"{group}={option} has another name now: write {group}={RENAMED[group, option]}")
-    if option not in options:
-        raise ConfigError(f"{group}={option} does not exist{nearest(option, options)}; choices: {', '.join(options)}")
+    if option in options or f"{group}={option}" in EARLIER_OPTIONS.values():
+        return
+    if group == "model" and ("/" in option or os.path.exists(option)):
+        path = quoted(without_passwords(option))
+        raise ConfigError(
+            f"model= takes a kind of model, not its name or folder: write model=pretrained model.path={path}"
+        )
+    raise ConfigError(f"{group}={option} does not exist{nearest(option, options)}; choices: {', '.join(options)}")

@@ -102,7 +102,7 @@ class AdvantageConfig(Section):
     rewards: Literal["total", "normalised_components"] = "total"
     """The value that is compared within a group. total: the reward. normalised_components: each component is normalised
     within its group, and the results are added with the reward weights, so that no component dominates. The format gate
-    and the shaping then do not apply, and reward.rank_correct_first and penalties are refused. Usually used with
+    and the shaping then do not apply, nor do reward.rank_correct_first and penalties. Usually used with
     scale=batch."""
 
 

@@ -11,7 +11,7 @@ is resolved (conf/paths.py), and that a number stays text (conf/load.py). A test
 
 from collections.abc import Iterator
 from enum import StrEnum
-from typing import Annotated
+from typing import Annotated, Self
 
 from pydantic import AfterValidator, BaseModel, ConfigDict
 
@@ -26,14 +26,23 @@ class Section(BaseModel):
     def no_effect(self) -> Iterator[str]:
         """One sentence for each value that has no effect together with others, if `Needs` cannot express that.
 
-        It is called only when a command starts, so saved configurations of earlier versions stay readable.
+        The command is refused with them. It is called only when a command starts, so saved configurations stay
+        readable.
         """
         return iter(())
+
+    def doubts(self) -> Iterator[str]:
+        """Like `no_effect`, for values that a release accepted. Each sentence is a warning, and the command starts."""
+        return iter(())
+
+    def usable(self) -> Self:
+        """The settings with which the command starts, where a sentence of `doubts` says that a value is replaced."""
+        return self
 
 
 class Needs:
     """The conditions of a setting or of a whole section. If none of them holds, the setting has no effect, and a user
-    who writes it gets an error (conf/effects.py).
+    who writes it gets an error, or a warning if a release accepted it (conf/effects.py).
 
     A condition is a name, an operator (=, != or >) and a value: "cluster.accelerator=gpu", "algo.kl.coefficient>0",
     "model.api!=null". For a list, `=` means that it contains the value, and an empty list equals null. A name that

@@ -1,13 +1,36 @@
 """A hosted model with an OpenAI-compatible API: its address, limits and retries, and what it does as a judge."""
 
+import os
+import re
+from collections.abc import Callable
 from typing import Annotated, Literal, Self
 
-from pydantic import NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt, field_validator, model_validator
+from pydantic import (
+    NonNegativeFloat,
+    NonNegativeInt,
+    PositiveFloat,
+    PositiveInt,
+    WrapValidator,
+    field_validator,
+    model_validator,
+)
 
 from conf.passwords import NO_PASSWORD, VariableName
 from conf.schema.base import Needs, Section, Word
 
 HOSTED = Needs(".api!=null")
+_WORDS = re.compile(r"[A-Za-z]{1,12}(_[A-Za-z]{1,12})+[0-9]?")
+
+
+def _or_with_small_letters(value: object, in_capitals: Callable[[object], str]) -> str:
+    """Also takes a name that cannot be a key: one of short words, or that of a variable which is set."""
+    if isinstance(value, str) and (_WORDS.fullmatch(value) or value in os.environ):
+        return value
+    return in_capitals(value)
+
+
+SecretVariable = Annotated[VariableName, WrapValidator(_or_with_small_letters)]
+"""The name of the environment variable that holds a key or a token."""
 
 
 def http_address(text: str) -> str:
@@ -31,7 +54,7 @@ def http_address(text: str) -> str:
 class EndpointSettings(Section):
     """How a hosted model is called."""
 
-    key_variable: Annotated[VariableName, HOSTED] = "OPENAI_API_KEY"
+    key_variable: Annotated[SecretVariable, HOSTED] = "OPENAI_API_KEY"
     """Environment variable with the API key. It may be unset for a server that needs no key."""
     requests_per_minute: Annotated[PositiveFloat, HOSTED] = 60.0
     """Most requests in a minute."""

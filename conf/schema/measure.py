@@ -2,7 +2,8 @@
 rewards.
 """
 
-from typing import Annotated, Literal
+from collections.abc import Iterator
+from typing import Annotated, Literal, get_args
 
 from pydantic import (
     Field,
@@ -305,10 +306,7 @@ class RewardBenchmarkConfig(Section):
 
     root: PathText
     """Folder with spider/ and bird/ in their published layouts, and predictions/*.txt, *.json."""
-    measures: tuple[Measure, ...] = Field(
-        ("throughput", "engines", "agents", "votes", "counterexamples", "memory", "reference", "soak", "gaming"),
-        min_length=1,
-    )
+    measures: tuple[Measure, ...] = tuple(one for one in get_args(Measure) if one != "skyrl")
     """What is measured. throughput: completions scored in a second. engines: queries in a second of each SQL engine,
     and of its bare driver. agents: turns in a second of the agent's environment. votes: milliseconds to compare two
     results, and to group those of one vote. counterexamples: how fast databases are found on which two queries differ,
@@ -335,3 +333,7 @@ class RewardBenchmarkConfig(Section):
     """JSON file for the results."""
     seed: NonNegativeInt = 0
     """Seed of all random choices."""
+
+    def doubts(self) -> Iterator[str]:
+        if not self.measures:
+            yield "measures=[] measures nothing: name a measure, or leave it out"

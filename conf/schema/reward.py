@@ -289,27 +289,31 @@ class ServerConfig(Section):
     answered query and every compared result is progress, so an actor with much work is not replaced."""
 
 
-def without_lengths(config: "RewardConfig") -> "RewardConfig":
-    """Refuses the length penalty, for commands whose completions come without a token budget."""
+def idle_length_penalty(config: "RewardConfig") -> Iterator[str]:
+    """The warning about the length penalty, for commands whose completions come without a token budget."""
     if config.penalties.length:
-        raise ValueError(
-            "reward.penalties.length has no effect here, where nothing is known of token budgets: leave it out"
-        )
-    return config
+        yield "reward.penalties.length has no effect here, where nothing is known of token budgets: leave it out"
 
 
-def right_earns_most(config: "RewardConfig") -> "RewardConfig":
-    """Refuses weights with which a wrong query earns more for its overlap than a right one for its result."""
+def wrong_earns_most(config: "RewardConfig") -> Iterator[str]:
+    """A sentence if, with these weights, a wrong query earns more for its overlap than a right one for its result."""
     execution, atomic = config.execution, config.atomic
     if config.rank_correct_first or not (execution.enabled and execution.weight and atomic.enabled):
-        return config
+        return
     right = 2.0 * execution.weight + config.outcome.weight * config.outcome.enabled
     wrong = execution.weight * execution.wrong_result + atomic.weight * atomic.shaping.apply(1.0)
     if wrong > right:
-        raise ValueError(
+        yield (
             f"for its result and its overlap, a wrong query earns up to {wrong:g}, and a right one only {right:g}: "
             "lower reward.atomic.weight or reward.execution.wrong_result, or set reward.rank_correct_first=true"
         )
+
+
+def right_earns_most(config: "RewardConfig") -> "RewardConfig":
+    """Refuses what `wrong_earns_most` finds, unless the weights alone cause it: a release accepted those."""
+    sentence = next(wrong_earns_most(config), None)
+    if sentence is not None and (config.execution.wrong_result != 1.0 or config.outcome.enabled):
+        raise ValueError(sentence)
     return config
 
 
@@ -346,7 +350,7 @@ class RewardConfig(Section):
             raise ValueError(NO_RANKS)
         return self
 
-    def no_effect(self) -> Iterator[str]:
+    def doubts(self) -> Iterator[str]:
         if self.rank_correct_first and not (self.execution.enabled and self.execution.weight):
             yield NO_RANKS
         for name in ("format", "execution", "atomic", "memory"):

@@ -2,14 +2,15 @@
 instances`.
 """
 
+from collections.abc import Iterator
 from ipaddress import ip_address
 from typing import Annotated
 
 from pydantic import AfterValidator, Field, NonNegativeInt, PositiveFloat, PositiveInt, field_validator
 
-from conf.passwords import VariableName
 from conf.schema.base import PathText, Section, Word
-from conf.schema.reward import BudgetConfig, RewardConfig, right_earns_most, without_lengths
+from conf.schema.endpoint import SecretVariable
+from conf.schema.reward import BudgetConfig, RewardConfig, idle_length_penalty, right_earns_most, wrong_earns_most
 from conf.web.access import is_loopback
 
 
@@ -25,7 +26,10 @@ class ScoreConfig(Section):
     """JSON lines, one for each valid input line, in the same order."""
     batch_lines: PositiveInt = 64
     """Lines that are scored together."""
-    reward: Annotated[RewardConfig, AfterValidator(without_lengths)]
+    reward: RewardConfig
+
+    def doubts(self) -> Iterator[str]:
+        return idle_length_penalty(self.reward)
 
 
 class RewardHttpConfig(Section):
@@ -37,7 +41,7 @@ class RewardHttpConfig(Section):
     """Address to listen on. Every address except loopback needs a bearer token."""
     port: int = Field(default=8400, ge=1, le=65535)
     """Port to listen on."""
-    token_variable: VariableName = "QUORUM_REWARD_TOKEN"
+    token_variable: SecretVariable = "QUORUM_REWARD_TOKEN"
     """Environment variable with the bearer token. If it is set, clients must send the token."""
     max_request_mib: PositiveInt = 64
     """Largest request body, MiB."""
@@ -47,7 +51,11 @@ class RewardHttpConfig(Section):
     """Longest time for a client to send the body of a request, seconds."""
     max_concurrent_requests: PositiveInt = 64
     """Most requests that are handled at the same time."""
-    reward: Annotated[RewardConfig, AfterValidator(without_lengths), AfterValidator(right_earns_most)]
+    reward: Annotated[RewardConfig, AfterValidator(right_earns_most)]
+
+    def doubts(self) -> Iterator[str]:
+        yield from idle_length_penalty(self.reward)
+        yield from wrong_earns_most(self.reward)
 
     @field_validator("host")
     @classmethod

@@ -1,7 +1,7 @@
 """All settings of a training run, and the checks that involve several sections."""
 
 from collections.abc import Iterator
-from typing import Literal
+from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
@@ -10,7 +10,7 @@ from conf.schema.base import Section
 from conf.schema.data import Conversational, DataConfig, Taught
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.learner import SMALLEST_VOCABULARY, LearnerConfig, ModelConfig
-from conf.schema.reward import LOST_LIMIT, RewardConfig, right_earns_most
+from conf.schema.reward import LOST_LIMIT, RewardConfig, right_earns_most, wrong_earns_most
 from conf.schema.rollout import PromptConfig, RolloutConfig
 from conf.schema.stages import (
     CheckpointConfig,
@@ -28,6 +28,13 @@ TOKEN_LOSSES = ("dapo", "dr_grpo", "bnpo", "cispo")
 """The losses that weigh all tokens alike, however they are divided into rows."""
 ORACLE = "oracle"
 """A word in the names of runs that know a part of the answers."""
+
+
+def _only_the_total(instead: list[str]) -> str:
+    return (
+        "algo.advantage.rewards=normalised_components compares raw components, which these settings do not change: "
+        f"set {' '.join(instead)}, or algo.advantage.rewards=total"
+    )
 
 
 class TrainConfig(Section):
@@ -73,20 +80,10 @@ class TrainConfig(Section):
                 f"model.max_positions={self.model.max_positions} is smaller than prompt.max_tokens + "
                 f"rollout.sampling.max_tokens = {budget}: raise it to at least {budget}"
             )
-        if self.model.type == "tiny" and limit is not None and self.model.max_positions < limit:
-            raise ValueError(
-                f"rollout.engine.max_model_len={limit} is beyond model.max_positions={self.model.max_positions}: lower "
-                "the former or raise the latter"
-            )
         if self.model.type == "tiny" and self.model.vocabulary < SMALLEST_VOCABULARY:
             raise ValueError(
                 f"model.vocabulary={self.model.vocabulary} is too small: at least {SMALLEST_VOCABULARY} tokens are "
                 "needed"
-            )
-        if self.model.type == "pretrained" and self.model.random_weights and not self.sft.enabled:
-            raise ValueError(
-                "model.random_weights=true is what an SFT stage starts from, and without one the folder's weights are "
-                "trained: set sft.enabled=true, or leave it out"
             )
         if self.model.type == "tiny" and not self.sft.enabled:
             raise ValueError("model=tiny has random weights: set sft.enabled=true, or choose model=pretrained")
@@ -245,20 +242,48 @@ class TrainConfig(Section):
 
     def no_effect(self) -> Iterator[str]:
         """Refuses settings that change only the total reward when the advantage uses raw components."""
-        if self.algo.advantage.rewards == "total":
-            return
-        reward, atomic = self.reward, self.reward.atomic
-        weights: dict[str, float] = reward.penalties.model_dump()
-        instead = [f"reward.penalties.{name}=0" for name, weight in weights.items() if weight]
-        instead += ["reward.rank_correct_first=false"] * reward.rank_correct_first
-        instead += ["reward.execution.constant_answer=score"] * (reward.execution.constant_answer == "wrong")
-        instead += ["reward.execution.wrong_result=1"] * (reward.execution.wrong_result != 1.0)
+        execution, atomic = self.reward.execution, self.reward.atomic
+        instead = ["reward.execution.constant_answer=score"] * (execution.constant_answer == "wrong")
+        instead += ["reward.execution.wrong_result=1"] * (execution.wrong_result != 1.0)
         instead += ["reward.atomic.needs_execution=true"] * (atomic.enabled and not atomic.needs_execution)
-        if instead:
+        if instead and self.algo.advantage.rewards != "total":
+            yield _only_the_total([*self._without_ranks_and_penalties, *instead])
+
+    def doubts(self) -> Iterator[str]:
+        if self.algo.advantage.rewards == "total":
+            yield from wrong_earns_most(self.reward)
+        elif self._without_ranks_and_penalties:
+            yield _only_the_total(self._without_ranks_and_penalties)
+        if self.model.type == "pretrained" and self.model.random_weights and not self.sft.enabled:
             yield (
-                "algo.advantage.rewards=normalised_components compares raw components, which these settings do not "
-                f"change: set {' '.join(instead)}, or algo.advantage.rewards=total"
+                "model.random_weights=true is what an SFT stage starts from, and without one the folder's weights are "
+                "trained: set sft.enabled=true, or leave it out"
             )
+        if self._fewer_positions is not None:
+            yield (
+                f"rollout.engine.max_model_len={self.rollout.engine.max_model_len} is beyond model.max_positions="
+                f"{self._fewer_positions}, which the engine takes instead: lower the former or raise the latter"
+            )
+
+    def usable(self) -> Self:
+        """vLLM does not start with a length beyond the model's positions."""
+        if self._fewer_positions is None:
+            return self
+        engine = self.rollout.engine.model_copy(update={"max_model_len": self._fewer_positions})
+        return self.model_copy(update={"rollout": self.rollout.model_copy(update={"engine": engine})})
+
+    @property
+    def _fewer_positions(self) -> int | None:
+        """The positions of a tiny model, if they are fewer than rollout.engine.max_model_len."""
+        limit = self.rollout.engine.max_model_len or 0
+        return self.model.max_positions if self.model.type == "tiny" and self.model.max_positions < limit else None
+
+    @property
+    def _without_ranks_and_penalties(self) -> list[str]:
+        """The overrides that switch off the penalties and the ranking, as far as they are on."""
+        weights: dict[str, float] = self.reward.penalties.model_dump()
+        penalties = [f"reward.penalties.{name}=0" for name, weight in weights.items() if weight]
+        return penalties + ["reward.rank_correct_first=false"] * self.reward.rank_correct_first
 
     @model_validator(mode="after")
     def _prefers_right_answers(self) -> "TrainConfig":

@@ -18,6 +18,7 @@ from conf.schema.root import TrainConfig
 from rewards.combine import AnswerValues, Combiner
 from rewards.components.list import COMPONENTS, components
 from rewards.components.repetition import repeated_share
+from tests.warned import warned
 
 RANKED = RewardConfig(
     rank_correct_first=True, atomic=AtomicReward(shaping=LinearShaping()), penalties=PenaltyConfig(length=0.3)
@@ -78,8 +79,6 @@ def test_near_miss_is_refused_where_raw_components_are_compared() -> None:
     ("written", "wrong", "right"),
     [
         ("reward=near_miss reward.atomic.weight=2", "3", "2"),
-        ("reward=finer reward.atomic.weight=2", "2.601", "2"),
-        ("reward=finer reward.execution.weight=0.5", "1.3005", "1"),
         ("reward=finer reward.execution.wrong_result=1.5", "2.3005", "2"),
     ],
 )
@@ -92,12 +91,26 @@ def test_weights_that_pay_a_wrong_query_more_than_a_right_one_are_refused(writte
     load(TrainConfig, "train", [*written.split(), "reward.rank_correct_first=true"])
 
 
+@pytest.mark.parametrize(
+    ("name", "weight", "wrong", "right"), [("atomic", 2, "2.601", "2"), ("execution", 0.5, "1.3005", "1")]
+)
+def test_such_weights_alone_get_a_warning(name: str, weight: float, wrong: str, right: str) -> None:
+    written = f"reward=finer reward.{name}.weight={weight}"
+    for config, (said,) in (warned(written), warned(f"databases=. {written}", RewardHttpConfig, "reward_http")):
+        assert f"a wrong query earns up to {wrong}, and a right one only {right}:" in said
+        assert getattr(config.reward, name).weight == weight
+    assert warned(f"{written} reward.rank_correct_first=true")[1] == []
+
+
 def test_the_outcome_counts_for_a_right_query() -> None:
-    load(RewardHttpConfig, "reward_http", ["databases=.", "reward.outcome.enabled=true", "reward.atomic.weight=2"])
+    assert (
+        warned("databases=. reward.outcome.enabled=true reward.atomic.weight=2", RewardHttpConfig, "reward_http")[1]
+        == []
+    )
 
 
 def test_normalised_components_take_any_weights() -> None:
-    load(TrainConfig, "train", ["algo.advantage.rewards=normalised_components", "reward.atomic.weight=2"])
+    assert warned("algo.advantage.rewards=normalised_components reward.atomic.weight=2")[1] == []
 
 
 def test_published_shaping_is_nearly_flat_as_the_reference_page_says() -> None:

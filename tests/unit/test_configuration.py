@@ -14,6 +14,7 @@ from conf.schema.reward_commands import RewardHttpConfig, ScoreConfig
 from conf.schema.root import TrainConfig
 from conf.schema.selection import StudyConfig
 from tests.unit.test_imports import SLOW, started
+from tests.warned import value_of, warned
 
 
 def refused(*overrides: str) -> str:
@@ -80,10 +81,6 @@ def test_a_pretrained_model_does_not_inherit_the_tiny_policys_budgets(overrides,
         ("rollout.group_timeout_s=900", "pipeline.stall_timeout_s=900 has ended the run"),
         ("reward.server.timeout_s=300", "lower the former below a third of the latter"),
         ("reward.server.timeout_s=30", "reward.execution.budget.wall_s=30: raise the former above the latter"),
-        (
-            "reward.execution.budget.vm_steps=9",
-            "budget.vm_steps is not a setting: write reward.execution.budget.sqlite.vm_steps",
-        ),
         ("reward.execution.budget.clock=tomorrow", "'tomorrow' is no moment: write it as YYYY-MM-DD HH:MM:SS, in UTC"),
         ("reward.execution.budget.clock=2026-02-30", "'2026-02-30' is no moment"),
         (
@@ -96,23 +93,17 @@ def test_a_pretrained_model_does_not_inherit_the_tiny_policys_budgets(overrides,
         ("rollout.weight_transfer=ipc", "needs cluster.accelerator=gpu: choose cluster=single_gpu, or rollout.wei"),
         ("model.vocabulary=263", "model.vocabulary=263 is too small: at least 264 tokens are needed"),
         ("model.max_positions=100", "rollout.sampling.max_tokens = 256: raise it to at least 256"),
-        ("rollout.engine.max_model_len=4096", "is beyond model.max_positions=2048: lower the former or raise"),
         ("rollout.engine.max_num_seqs=9000", "is more than the tokens of a step, rollout.engine.max_num_batched_tok"),
         (
             "reward.rank_correct_first=true reward.execution.weight=0 reward.memory.enabled=false",
             "right answers to earn",
         ),
-        ("model=pretrained model.path=x model.random_weights=true sft.enabled=false", "set sft.enabled=true, or"),
         ("seed=4294967296", "seed=4294967296: input should be less than 4294967296"),
         ("model.path=here", "model.path is a setting of model=pretrained: choose that, or leave it out"),
         ("data.databases=y", "data.databases is a setting of data=jsonl: choose that"),
-        ("data=spider data.root=x data.train_limit=9", "data.train_limit is not a setting: write data.train_size"),
-        (
-            "data=bird data.root=x data.heldout_databases=dev_databases",
-            "the folder that holds them is data.heldout_database_folder",
-        ),
-        ("warmup.steps=9", "warmup.steps is not a setting: write sft.steps"),
-        ("warmup=none", "warmup is not a setting: write sft"),
+        ("model=Qwen/Qwen3-0.6B", "write model=pretrained model.path=Qwen/Qwen3-0.6B"),
+        ("model=./mine", "write model=pretrained model.path='./mine'"),
+        ("seed=1,2", "a run takes one: add --multirun to start one run for each"),
         (
             "reward.atomic.shaping={type: published, power: 2}",
             "power is a setting of reward.atomic.shaping.type=linear",
@@ -154,8 +145,6 @@ def test_a_wrong_setting_is_named_with_what_to_write_instead(override, message):
             ("rollout.engine.tensor_parallel_size=1",),
         ),
         (("rollout.engine.max_num_seqs=9000",), ("rollout.engine.max_num_batched_tokens=9000",)),
-        (("rollout.engine.max_model_len=4096",), ("model.max_positions=4096",)),
-        (("rollout.engine.max_model_len=4096",), ("rollout.engine.max_model_len=2048",)),
         (("model.max_positions=100",), ("model.max_positions=256",)),
     ],
 )
@@ -211,16 +200,7 @@ def test_finer_is_as_published_and_ranked_pays_no_cheat():
     ("overrides", "said"),
     [
         ("reward=ranked reward.execution.enabled=false", "set reward.execution.enabled=true"),
-        ("reward.atomic.weight=0", "write reward.atomic.enabled=false instead"),
-        ("reward.format.weight=0 reward.format_gate=false", "write reward.format.enabled=false instead"),
-        ("reward.atomic.enabled=false reward.atomic.weight=0.5", "reward.atomic.weight has no effect"),
-        ("reward.atomic.enabled=false reward.atomic.shaping.beta=0.5", "reward.atomic.shaping.beta has no effect"),
-        ("reward.memory.enabled=false reward.memory.store=m.db", "reward.memory.store has no effect"),
         ("reward.remote.required=false", "give reward.remote.url"),
-        (
-            "algo.advantage.rewards=normalised_components reward.penalties.length=0.1",
-            "set reward.penalties.length=0, or algo.advantage.rewards=total",
-        ),
         (
             "algo.advantage.rewards=normalised_components reward=ranked",
             "set reward.rank_correct_first=false reward.execution.constant_answer=score, or",
@@ -229,6 +209,55 @@ def test_finer_is_as_published_and_ranked_pays_no_cheat():
 )
 def test_reward_settings_without_effect_are_refused_with_what_to_write_instead(overrides, said):
     assert said in refused(*overrides.split())
+
+
+@pytest.mark.parametrize(
+    ("others", "name", "value", "said"),
+    [
+        ("", "reward.atomic.weight", 0, "write reward.atomic.enabled=false instead"),
+        ("reward.format_gate=false", "reward.format.weight", 0, "write reward.format.enabled=false instead"),
+        ("reward.atomic.enabled=false", "reward.atomic.weight", 0.5, "reward.atomic.weight has no effect"),
+        ("reward.atomic.enabled=false", "reward.atomic.shaping.beta", 0.5, "reward.atomic.shaping.beta has no effect"),
+        ("reward.memory.enabled=false", "reward.memory.store", "m.db", "reward.memory.store has no effect"),
+        (
+            "experiment=quickstart_reasoning reward.rank_correct_first=true",
+            "reward.execution.enabled",
+            False,
+            "set reward.execution.enabled=true",
+        ),
+        (
+            "algo.advantage.rewards=normalised_components",
+            "reward.penalties.length",
+            0.1,
+            "set reward.penalties.length=0, or algo.advantage.rewards=total",
+        ),
+        ("model=pretrained model.path=x sft=none", "model.random_weights", True, "set sft.enabled=true, or"),
+    ],
+)
+def test_what_a_release_accepted_without_effect_gets_a_warning_and_keeps_its_value(others, name, value, said):
+    config, (warning,) = warned(f"{others} {name}={value}")
+    assert said in warning
+    assert value_of(config, name) == value
+
+
+def test_an_engine_is_no_longer_than_the_positions_of_a_tiny_model():
+    config, (said,) = warned("rollout.engine.max_model_len=4096")
+    assert "is beyond model.max_positions=2048, which the engine takes instead" in said
+    assert config.rollout.engine.max_model_len == 2048
+    config, said = warned("rollout.engine.max_model_len=4096 model.max_positions=4096")
+    assert (config.rollout.engine.max_model_len, said) == (4096, [])
+
+
+def test_a_folder_in_the_place_of_a_model_leads_to_its_path(tmp_path, monkeypatch):
+    (tmp_path / "mine").mkdir()
+    monkeypatch.chdir(tmp_path)
+    assert refused("model=mine").endswith("write model=pretrained model.path=mine")
+    assert "did you mean tiny" in refused("model=tini")
+
+
+def test_only_training_is_advised_to_sweep():
+    with pytest.raises(ConfigError, match="a run takes one: start one run for each$"):
+        load(ScoreConfig, "score", ["batch_lines=1,2"])
 
 
 @pytest.mark.parametrize(
@@ -241,14 +270,15 @@ def test_reward_settings_without_effect_are_refused_with_what_to_write_instead(o
     ],
 )
 def test_reward_settings_with_an_effect_are_taken(overrides):
-    load(TrainConfig, "train", overrides.split())
+    assert warned(overrides)[1] == []
 
 
 @pytest.mark.parametrize(("schema", "primary"), [(ScoreConfig, "score"), (RewardHttpConfig, "reward_http")])
-def test_a_length_penalty_is_refused_where_no_length_is_known(schema, primary):
+def test_a_length_penalty_gets_a_warning_where_no_length_is_known(schema, primary):
     needed = ["databases=d", *(["input=i", "output=o"] if primary == "score" else [])]
-    with pytest.raises(ConfigError, match="nothing is known of token budgets"):
-        load(schema, primary, [*needed, "reward.penalties.length=0.1"])
+    config, (said,) = warned([*needed, "reward.penalties.length=0.1"], schema, primary)
+    assert "nothing is known of token budgets" in said
+    assert config.reward.penalties.length == 0.1
 
 
 @pytest.mark.parametrize(
@@ -266,10 +296,6 @@ def test_a_group_that_a_command_lacks_is_refused_without_advice_that_does_not_wo
     with pytest.raises(ConfigError) as told:
         load(JsonlBenchmark, "benchmark_jsonl", ["data.questions=q", "output=o", "predictions=p", choice])
     assert said in str(told.value)
-
-
-def test_a_reward_mode_of_an_earlier_version_is_refused_with_its_new_name():
-    assert "write reward=ranked" in refused("reward=strict")
 
 
 def test_resampling_needs_dropping():

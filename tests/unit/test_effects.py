@@ -1,4 +1,4 @@
-"""Nothing is silently off: a written setting that has no effect is refused, with what to write instead."""
+"""Nothing is silently off: a written setting without effect gets a warning or a refusal, with advice."""
 
 import re
 import shlex
@@ -19,16 +19,18 @@ from conf.front import VERBS
 from conf.load import load
 from conf.options import FOLDER, groups, settings_of
 from conf.schema.base import Needs
-from conf.schema.measure import AblationConfig, SimulationConfig, ThroughputConfig
+from conf.schema.benchmark import JsonlBenchmark, SpiderBenchmark
+from conf.schema.measure import AblationConfig, SimulationConfig
 from conf.schema.root import TrainConfig
+from conf.sweep import combinations
 from measure.ablation.runs import planned
+from tests.warned import value_of, warned
 
 ROOT = Path(__file__).resolve().parents[2]
-REFUSED = [
+ACCEPTED = [
     ("algo.kl.place=reward", "algo.kl.coefficient=0.0: set algo.kl.coefficient above 0"),
     ("algo.loss.epsilon_high=0.3", "algo.updates_per_step=1: set algo.updates_per_step above 1"),
     ("algo.importance.max_token_staleness=1", "pipeline.max_staleness=0: set pipeline.max_staleness above 0"),
-    ("algo.void_turns=mask", "environment.type=none: choose another environment.type"),
     ("learner.lora.alpha=16", "learner.lora.rank=0: set learner.lora.rank above 0"),
     ("rollout.engine.gpu_memory_utilization=0.5", "cluster.accelerator=cpu: set cluster.accelerator=gpu"),
     ("logging.wandb.project=mine", "logging.wandb.mode=disabled: choose another logging.wandb.mode"),
@@ -37,28 +39,50 @@ REFUSED = [
 ]
 
 
-@pytest.mark.parametrize(("written", "told"), REFUSED)
-def test_a_written_setting_without_effect_is_refused(written: str, told: str) -> None:
-    name = written.replace("={", ".").replace(": ", "=").partition("=")[0]
+@pytest.mark.parametrize(("written", "told"), ACCEPTED)
+def test_a_setting_without_effect_that_a_release_accepted_gets_a_warning(written: str, told: str) -> None:
+    name, _, value = written.replace("={", ".").replace(": ", "=").rstrip("}").partition("=")
+    config, said = warned([written])
+    assert said == [f"{name} has no effect with {told}, or leave {name} out"]
+    assert str(value_of(config, name)).removesuffix(".0") == value
+
+
+@pytest.mark.parametrize(
+    ("written", "told"),
+    [
+        ("algo.void_turns=mask", "environment.type=none: choose another environment.type"),
+        ("reward.memory.copy_overlap=0.5", "reward.memory.enabled=false: set reward.memory.enabled=true"),
+        ("sft.epochs=1 sft.steps=5", "sft.epochs=1.0: set sft.epochs=null"),
+    ],
+)
+def test_any_other_setting_without_effect_is_refused(written: str, told: str) -> None:
+    name = written.split()[-1].partition("=")[0]
     with pytest.raises(ConfigError) as refused:
-        load(TrainConfig, "train", [written])
+        load(TrainConfig, "train", written.split())
     assert str(refused.value) == f"{name} has no effect with {told}, or leave {name} out"
 
 
+def test_the_same_setting_is_refused_in_a_command_or_beside_a_value_that_no_release_accepted_it_with() -> None:
+    line = "data.root=/x output=o {} sampling.n=3"
+    _, (said,) = warned(line.format("predictions=p"), SpiderBenchmark, "benchmark_spider")
+    assert said.startswith("sampling.n has no effect with predictions=p")
+    with pytest.raises(ConfigError, match="sampling.n has no effect with audit=gold"):
+        warned(line.format("audit=gold"), SpiderBenchmark, "benchmark_spider")
+    with pytest.raises(ConfigError, match="sampling.n has no effect with predictions=p"):
+        warned("data.questions=q output=o predictions=p sampling.n=3", JsonlBenchmark, "benchmark_jsonl")
+
+
 def test_several_ways_to_give_a_setting_its_effect_are_all_named() -> None:
-    with pytest.raises(ConfigError) as refused:
-        load(TrainConfig, "train", ["evaluation=none", "evaluation.every=0", "evaluation.n=4"])
-    assert str(refused.value) == (
+    assert warned("evaluation=none evaluation.every=0 evaluation.n=4")[1] == [
         "evaluation.n has no effect with evaluation.before=false evaluation.after=false evaluation.every=0: set "
         "evaluation.before=true or set evaluation.after=true or set evaluation.every above 0, or leave evaluation.n out"
-    )
+    ]
 
 
 def test_defaults_and_what_the_command_line_switches_off_are_nobodys_mistake() -> None:
-    reasoning = ["experiment=quickstart_reasoning"]
-    assert load(TrainConfig, "train", reasoning).reward.memory.min_words == 8
-    load(TrainConfig, "train", [*reasoning, "reward.memory.enabled=false"])
-    load(TrainConfig, "train", ["sft=none", "model=pretrained", "model.path=x"])
+    assert warned("experiment=quickstart_reasoning")[0].reward.memory.min_words == 8
+    assert warned("experiment=quickstart_reasoning reward.memory.enabled=false")[1] == []
+    assert warned("sft=none model=pretrained model.path=x")[1] == []
 
 
 @pytest.mark.parametrize(
@@ -70,7 +94,7 @@ def test_defaults_and_what_the_command_line_switches_off_are_nobodys_mistake() -
     ],
 )
 def test_a_sweep_may_name_a_value_that_holds_anyway(written: str) -> None:
-    load(TrainConfig, "train", written.split())
+    assert warned(written)[1] == []
 
 
 @pytest.mark.parametrize(
@@ -81,16 +105,17 @@ def test_a_sweep_may_name_a_value_that_holds_anyway(written: str) -> None:
     ],
 )
 def test_a_switch_may_be_off_where_it_is_off_anyway_and_not_on(others: str, name: str, off: str, on: str) -> None:
-    load(TrainConfig, "train", [others, f"{name}={off}"])
-    with pytest.raises(ConfigError, match=f"{name} has no effect with"):
-        load(TrainConfig, "train", [others, f"{name}={on}"])
+    assert warned([others, f"{name}={off}"])[1] == []
+    config, (said,) = warned([others, f"{name}={on}"])
+    assert said.startswith(f"{name} has no effect with")
+    assert str(value_of(config, name)).lower() == on
 
 
 def test_a_later_setting_may_switch_off_what_those_before_it_have_tuned() -> None:
-    tuned, off = "reward.atomic.weight=0.5", "reward.atomic.enabled=false"
-    load(TrainConfig, "train", [tuned, off])
-    load(TrainConfig, "train", ["evaluation.n=4", "evaluation=none", "evaluation.every=0"])
-    with pytest.raises(ConfigError, match="reward.atomic.weight has no effect"):
+    tuned, off = "reward.atomic.needs_execution=false", "reward.atomic.enabled=false"
+    _, (said,) = warned([tuned, off])
+    assert said.startswith("reward.atomic.needs_execution has no effect")
+    with pytest.raises(ConfigError, match="reward.atomic.needs_execution has no effect"):
         load(TrainConfig, "train", [off, tuned])
 
 
@@ -102,7 +127,7 @@ def test_every_run_of_an_ablation_takes_settings_of_the_component_that_one_switc
 
 def test_a_setting_that_is_read_after_the_run_has_an_effect_without_evaluations() -> None:
     """`quorum ask` votes as it says."""
-    load(TrainConfig, "train", ["evaluation=none", "evaluation.every=0", "evaluation.selection=majority"])
+    assert warned("evaluation=none evaluation.every=0 evaluation.selection=majority")[1] == []
 
 
 def test_no_held_out_file_is_read_where_databases_are_held_out() -> None:
@@ -113,19 +138,20 @@ def test_no_held_out_file_is_read_where_databases_are_held_out() -> None:
 
 
 def test_an_empty_list_is_shown_as_one() -> None:
-    with pytest.raises(ConfigError, match=r"tolerance has no effect with check=\[\]: give check, or"):
-        load(SimulationConfig, "simulation", ["tolerance=0.1"])
+    config, (said,) = warned("tolerance=0.1", SimulationConfig, "simulation")
+    assert said.startswith("tolerance has no effect with check=[]: give check, or")
+    assert config.tolerance == 0.1
 
 
 def test_an_experiment_answers_for_its_own_lines(tmp_path, monkeypatch: pytest.MonkeyPatch) -> None:
     folder = shutil.copytree(FOLDER, tmp_path / "conf", ignore=shutil.ignore_patterns("*.py", "__pycache__"))
     written = (folder / "experiment" / "quickstart.yaml").read_text()
     (folder / "experiment" / "mine.yaml").write_text(f"{written}learner: {{lora: {{alpha: 8}}}}\n")
-    monkeypatch.setattr("conf.load.FOLDER", folder)
+    monkeypatch.setattr("conf.compose.FOLDER", folder)
     monkeypatch.setattr("conf.options.FOLDER", folder)
-    with pytest.raises(ConfigError, match="learner.lora.alpha has no effect with learner.lora.rank=0"):
-        load(TrainConfig, "train", ["experiment=mine"])
-    load(TrainConfig, "train", ["experiment=mine", "learner.lora.rank=4"])
+    _, (said,) = warned("experiment=mine")
+    assert said.startswith("learner.lora.alpha has no effect with learner.lora.rank=0")
+    assert warned("experiment=mine learner.lora.rank=4")[1] == []
 
 
 def commands() -> dict[str, tuple[type[BaseModel], str]]:
@@ -175,8 +201,11 @@ def documented() -> Iterator[tuple[str, str, list[str]]]:
                 arguments = shlex.split(command[3].partition("  ")[0], comments=True)
                 # data=spider|bird stands for two commands.
                 settings = [one.partition("|")[0] for one in arguments if re.match(r"[\w.+]+=|~\w", one)]
-                if not EXTENDED & set(settings) and "config=FILE" not in settings:  # test_contest.py reads files
-                    yield page.name, module, settings
+                # test_contest.py and test_own_files.py read files.
+                if not EXTENDED & set(settings) and not any(one.startswith("config=") for one in settings):
+                    sweep = {"--multirun", "-m"} & set(arguments)
+                    for each in [one.arguments for one in combinations(settings)] if sweep else [settings]:
+                        yield page.name, module, list(each)
 
 
 def test_every_command_of_the_documentation_parses() -> None:
@@ -191,7 +220,7 @@ def test_every_command_of_the_documentation_parses() -> None:
 
 def _refusal(page: str, schema: type[BaseModel], primary: str, settings: list[str]) -> list[Any]:
     try:
-        load(schema, primary, settings)
+        _, said = warned(settings, schema, primary)
     except ConfigError as error:
         lacking = re.findall(r"([\w.]+)=VALUE", str(error))  # pages leave out what every command needs
         return (
@@ -199,17 +228,12 @@ def _refusal(page: str, schema: type[BaseModel], primary: str, settings: list[st
             if lacking
             else [(page, settings, str(error))] * ("give exactly one of predictions" not in str(error))
         )
-    return []
+    return [(page, settings, line) for line in said]
 
 
 @pytest.mark.parametrize("name", groups()["experiment"])
 def test_every_experiment_parses(name: str) -> None:
     places = {"demo": [], **dict.fromkeys(("jsonl", "dialogs"), ["data.train=/data/train.jsonl"])}
     data = places.get(settings_of(name)[0]["data"], ["data.root=/data"])
-    assert load(TrainConfig, "train", [f"experiment={name}", *data]).run.name == name
-
-
-def test_a_setting_of_another_name_is_refused_with_its_name() -> None:
-    with pytest.raises(ConfigError) as refused:
-        load(ThroughputConfig, "throughput", ["against=trl", "job=short"])
-    assert str(refused.value) == "job is not a setting: write workload"
+    config, said = warned([f"experiment={name}", *data])
+    assert (config.run.name, said) == (name, [])

@@ -299,7 +299,6 @@ def test_the_command_prints_every_data_set_and_mode(data: Path, capsys: pytest.C
     [
         ("instances=/nowhere/at/all", "no such folder"),
         ("output=/nowhere/at/all.json", "a file in a folder that exists expected"),
-        ("measures=[]", "at least 1 item"),
     ],
 )
 def test_settings_that_cannot_serve_are_refused_at_once(

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from conf import PACKAGES
+from conf.moved import MODULES
 
 ROOT = Path(__file__).resolve().parents[2]
 PLACES = ("README.md", "CONTRIBUTING.md", "Makefile", "docs", "docker", "examples", "tests", *PACKAGES)
@@ -20,6 +21,8 @@ INVENTED = {
     "rollout/environments/look.py",
     "conf/environment/look.yaml",
     "conf/dump.py",
+    "conf/mine.yaml",
+    "conf/config.yaml",
 }
 """Files that the tutorial or a test makes."""
 OURS = "|".join(PACKAGES)
@@ -38,7 +41,8 @@ def missing(texts: list[tuple[str, str]]) -> list[str]:
     for name, text in texts:
         for module in re.findall(rf"-m\W{{1,5}}((?:{OURS})(?:\.[a-z_]\w*)*)", text):
             path = ROOT / module.replace(".", "/")
-            if not (path.with_suffix(".py").is_file() or (path / "__main__.py").is_file()):
+            tries_alias = name.startswith("tests/") and module in MODULES
+            if not (tries_alias or path.with_suffix(".py").is_file() or (path / "__main__.py").is_file()):
                 found.append(f"{name}: python -m {module}")
         for file in re.findall(rf"(?<![\w/.-])((?:{OURS})/[\w/.-]*\.(?:py|c|h|j2|css|js|yaml))\b", text):
             if file not in INVENTED and not (ROOT / file).is_file():

@@ -80,10 +80,16 @@ def test_the_refusal_says_how_a_key_is_given() -> None:
         load(schema, primary, [*settings, f"model.api={URL}"])
     with pytest.raises(ConfigError, match="model.key_variable: the name of an environment variable expected"):
         load(schema, primary, [*settings, "model.key_variable=sk-1"])
-    for name in ("AKIAIOSFODNN7EXAMPLE", "", "3X", "my_key"):
+    for name in ("AKIAIOSFODNN7EXAMPLE", "", "3X", "hf_abcdefghijklmnopqrstuvwxyz", "sk_a1b2c3"):
         with pytest.raises(ConfigError, match="model.key_variable: the name"):
             load(schema, primary, [*settings, f"model.key_variable='{name}'"])
     assert load(schema, primary, [*settings, "model.key_variable=_MY_KEY2"]).model.key_variable == "_MY_KEY2"
+
+
+def test_a_variable_may_have_small_letters_where_it_cannot_be_a_key(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("k3y", SECRET)
+    for name in ("my_key", "OPENAI_API_KEYx", "k3y"):
+        assert EndpointConfig(api="https://host/v1", name="m", key_variable=name).key_variable == name
 
 
 @pytest.mark.parametrize(
