@@ -122,7 +122,7 @@ def _runs(to: ArgumentParser) -> None:
     show = verbs.add_parser("show", help="one run in full")
     show.add_argument("run", help="id, folder or name")
     compare = verbs.add_parser(
-        "compare", aliases=["diff"], help="results, and what differs in settings, data and weights"
+        "compare", aliases=["diff"], help="a ranking, results, and what differs in settings, data and weights"
     )
     compare.add_argument("runs", nargs="+", help="ids, folders or names")
     gc = verbs.add_parser("gc", help="delete checkpoints that nothing refers to, and rows without a folder")
@@ -176,6 +176,10 @@ def _compare(to: ArgumentParser) -> None:
     to.add_argument("words", nargs="+", metavar="RUN", help="output folder of a benchmark; all on the same questions")
 
 
+def _doctor(to: ArgumentParser) -> None:
+    to.add_argument("--json", action="store_true", help="print the findings as JSON")
+
+
 def _completion(to: ArgumentParser) -> None:
     to.add_argument("shell", metavar="SHELL", choices=("bash", "zsh"), help="bash or zsh")
 
@@ -183,6 +187,7 @@ def _completion(to: ArgumentParser) -> None:
 ARGUMENTS: Mapping[str, Callable[[ArgumentParser], None]] = MappingProxyType(
     {
         "operate.ask": _ask,
+        "operate.doctor": _doctor,
         "operate.explain": _explain,
         "operate.export": _export,
         "operate.serve": _serve,

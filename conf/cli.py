@@ -7,24 +7,49 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from types import FrameType
-from typing import TypeVar
+from typing import Protocol, TypeVar
 
 from pydantic import BaseModel
 
 from conf.about import help_words, parts
 from conf.errors import ConfigError, QuorumError, Terminated
-from conf.load import load, needed, to_yaml
+from conf.load import needed, to_yaml
 from conf.options import summaries
+from conf.own_files import CommandLine, read_command_line
 from conf.paths import absolute
 from conf.terminal import tell
 
 FIRST = "quorum train experiment=quickstart"
+MULTIRUN = ("--multirun", "-m")
 
 Config = TypeVar("Config", bound=BaseModel)
+Made = TypeVar("Made", bound=BaseModel, covariant=True)
+
+
+class Training(Protocol[Made]):
+    """What `quorum train` and `quorum sft` do besides loading their settings.
+
+    >>> training: Training[TrainConfig] = TrainingCommand("trainer.sft")  # doctest: +SKIP
+    """
+
+    @property
+    def module(self) -> str:
+        """The module that runs the command."""
+
+    def configure(self, line: CommandLine, here: Path) -> Made:
+        """The configuration of one run, with absolute paths."""
+
+    def sweep(self, arguments: Sequence[str], here: Path, command: Callable[[Made], int] | None) -> int:
+        """Runs `command` for each combination of values; None prints their configurations. Returns the exit code."""
 
 
 def run_entrypoint(
-    schema: type[Config], primary: str, command: Callable[[Config], int], about: str, arguments: Sequence[str]
+    schema: type[Config],
+    primary: str,
+    command: Callable[[Config], int],
+    about: str,
+    arguments: Sequence[str],
+    training: Training[Config] | None = None,
 ) -> int:
     """Validates the configuration and runs `command` on it. Returns the exit code.
 
@@ -33,24 +58,33 @@ def run_entrypoint(
     Exit codes: 0: done. 1: an error that the user can fix. 2: the configuration is wrong or incomplete, and nothing was
     started. 130: interrupted by Ctrl-C. 143: ended by SIGTERM.
     """
-    overrides = list(arguments)
-    asked = help_words(overrides)
+    asked = help_words(arguments)
     if asked is not None:
         from conf.help import show_help  # what a command that starts does not need
 
-        return show_help(schema, primary, parts(about), asked)
+        return show_help(schema, primary, parts(about), asked, module=training.module if training else "")
+    overrides = [one for one in arguments if one not in MULTIRUN]
+    several = len(overrides) < len(arguments)
     try:
         show = _take_cfg(overrides)
         here = _here()
+        if several and training is None:
+            raise ConfigError(
+                "only quorum train and quorum sft take --multirun: start this command once for each value"
+            )
         if not overrides and not show:
             sys.stderr.write(what_to_choose(primary, about))
             return 2
-        config = load(schema, primary, overrides)
-        if show:
-            sys.stdout.write(to_yaml(config))
-            return 0
         with _terminable():
-            return command(absolute(config, here))
+            if several and training is not None:
+                return training.sweep(overrides, here, None if show else command)
+            line = read_command_line(overrides, primary)
+            if show:
+                sys.stdout.write(to_yaml(line.load(schema, primary)))
+                return 0
+            if training is not None:
+                return command(training.configure(line, here))
+            return command(absolute(line.load(schema, primary), here))
     except QuorumError as error:
         return tell(error)
     except Terminated as error:
@@ -108,6 +142,6 @@ def what_to_choose(primary: str, about: str) -> str:
         lines.extend(f"  {name:<{width}}  {summary}" for name, summary in experiments.items())
         lines.append(f"The first to try: {FIRST}")
     settings = " ".join(f"{name}=VALUE" for name in needed(primary))
-    more = "--help explains every setting; --cfg job prints the whole configuration."
+    more = "--help leads to the settings; --cfg job prints the whole configuration."
     lines.append(f"It needs {settings}; --help says more." if settings else more)
     return "\n".join(lines) + "\n"

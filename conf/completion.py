@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterator
 
 from conf.arguments import parser
-from conf.front import SETTINGS, VERBS, schema_of
+from conf.front import LEFT_OUT, SETTINGS, SWEEPS, VERBS, schema_of
 from conf.options import chosen_groups, groups, preset
 
 SCRIPTS = {
@@ -66,12 +66,14 @@ def _settings(module: str, last: str) -> list[str]:
     rows = describe(schema, preset(primary))
     values = {row.name: list(row.choices) for row in rows if row.takes}
     values |= {group: groups()[group] for group in chosen_groups(primary)}
+    values = {name: one for name, one in values.items() if name.partition(".")[0] not in LEFT_OUT.get(module, ())}
     name, equals, _ = last.partition("=")
     if equals:
         return [f"{name}={value} " for value in values.get(name, ())]
     end = last.count(".") + 1
     parts = [(one, one.split(".")) for one in values if one.startswith(last)]
-    return ["--help ", "--cfg "] + [f"{one}=" if len(p) == end else f"{'.'.join(p[:end])}." for one, p in parts]
+    flags = ["--help ", "--cfg ", "--config-dir ", "--config-name ", "config="] + ["--multirun "] * (module in SWEEPS)
+    return flags + [f"{one}=" if len(p) == end else f"{'.'.join(p[:end])}." for one, p in parts]
 
 
 def main() -> int:

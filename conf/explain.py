@@ -7,6 +7,19 @@ from typing import Any, get_args
 from pydantic import BaseModel, ValidationError
 from pydantic.fields import FieldInfo
 
+from conf.options import flat
+
+SYNONYMS: dict[str, tuple[str, ...]] = {
+    **dict.fromkeys(("lr", "learning_rate"), ("learner.learning_rate", "sft.learning_rate")),
+    **dict.fromkeys(("steps", "max_steps"), ("pipeline.steps", "sft.steps")),
+    **dict.fromkeys(("lora_rank", "lora_r", "lora.r"), ("learner.lora.rank",)),
+    "batch_size": ("pipeline.prompts_per_step", "sft.batch_size"),
+    "num_train_epochs": ("sft.epochs",),
+    "num_generations": ("rollout.group_size",),
+    "beta": ("algo.kl.coefficient",),
+    "output_dir": ("run.dir", "output"),
+}
+"""What other trainers call our settings. These words only get a suggestion."""
 SECTION_EXPECTED = ("model_type", "model_attributes_type", "dict_type")
 """pydantic's names for the error "a section was given a single value"."""
 
@@ -73,21 +86,7 @@ def _explain(
             if name in of_experiment:
                 return f"the experiment sets {name}, which this kind of {parent} lacks: add '~{name}' to remove it"
             return f"{name} is a setting of {choice}: choose that, or leave it out"
-        siblings = [key for key in dotted_keys(schema) if key.rpartition(".")[0] == ".".join(path[:-1])]
-        # A setting that has moved into a section of its old one.
-        deeper = [
-            key for key in dotted_keys(schema) if key.startswith(".".join(path[:-1]) + ".") and _leaf(key) == path[-1]
-        ]
-        if deeper and len(path) > 1:
-            return f"{name} is not a setting: write {deeper[0]}"
-        leaf = nearest(path[-1], [_leaf(key) for key in siblings])
-        if leaf:
-            return f"{name} is not a setting{leaf}"
-        if len(path) > 1 and siblings:
-            return f"{name} is not a setting; {'.'.join(path[:-1])} has {', '.join(map(_leaf, siblings))}"
-        elsewhere = [key for key in dotted_keys(schema) if key.rpartition(".")[2] == path[-1]]
-        hint = f" (did you mean {elsewhere[0]}?)" if elsewhere else nearest(name, dotted_keys(schema))
-        return f"{name} is not a setting{hint}"
+        return _unknown(schema, path, problem["input"])
     if problem["type"] == "union_tag_not_found":
         return f"{name} needs a type: add {name}.type={' or '.join(_variants(schema, [*path, 'type']))}"
     if problem["type"] == "missing":
@@ -108,6 +107,29 @@ def _explain(
     if problem["type"] in ("tuple_type", "list_type"):
         return f"{name}={problem['input']}: input should be a list, written [A,B]"
     return f"{name}={problem['input']}: {problem['msg'][0].lower()}{problem['msg'][1:]}"
+
+
+def _unknown(schema: type[BaseModel], path: Sequence[str], value: object) -> str:
+    """The sentence for a name that the schema lacks, with the setting that the user may mean."""
+    keys, section, name = dotted_keys(schema), ".".join(path[:-1]), ".".join(path)
+    siblings = [key for key in keys if key.rpartition(".")[0] == section]
+    inside = [key for key in keys if key.startswith(f"{section}.") or not section]
+    deeper = [key for key in inside if _leaf(key) == path[-1]]
+    if deeper and section:
+        return f"{name} is not a setting: write {deeper[0]}"
+    # The schema stops at the first name that it lacks: lora.rank=8 arrives as lora={rank: 8}.
+    rest = next((f".{inner}" for inner, _ in flat(value)), "") if isinstance(value, Mapping) else ""
+    meant = [key for key in SYNONYMS.get(path[-1] + rest, ()) if key in inside]
+    meant = meant or sorted((key for key in inside if key.endswith(f".{path[-1]}{rest}")), key=lambda k: k.count("."))
+    if meant:
+        return f"{name}{rest} is not a setting (did you mean {' or '.join(meant[:3])}?)"
+    leaf = nearest(path[-1], [_leaf(key) for key in siblings])
+    if leaf:
+        return f"{name} is not a setting{leaf}"
+    if section and siblings:
+        return f"{name} is not a setting; {section} has {', '.join(map(_leaf, siblings))}"
+    elsewhere = [key for key in keys if _leaf(key) == path[-1]]
+    return f"{name} is not a setting{f' (did you mean {elsewhere[0]}?)' if elsewhere else nearest(name, keys)}"
 
 
 def _leaf(key: str) -> str:

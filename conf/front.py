@@ -14,6 +14,8 @@ from contextlib import contextmanager
 from importlib import import_module
 from typing import TYPE_CHECKING, TextIO
 
+from conf.moved import VERB_MODULES, present_verb
+
 if TYPE_CHECKING:
     from pydantic import BaseModel
 
@@ -55,6 +57,7 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
     },
     "Make data": {
         ("data", "build"): ("curation.build", "make a data set of single-table questions"),
+        ("data", "spider"): ("curation.spider", "select the questions of Spider that the recipe uses"),
         ("data", "twins"): ("curation.twins", "make questions for agents, some without an answer"),
         ("data", "dialogs"): ("curation.dialogs", "make conversations from single questions"),
         ("data", "rows"): ("trainer.sft.rows", "write what SFT on conversations imitates"),
@@ -76,10 +79,33 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
         ("chaos",): ("measure.chaos", "break small training runs and count what they lose"),
     },
     "This command": {
+        ("doctor",): ("operate.doctor", "show what is installed, and what it allows"),
         ("completion",): ("conf.completion", "complete verbs and settings in your shell"),
     },
 }
 VERBS = {verb: entry for group in GROUPS.values() for verb, entry in group.items()}
+SPECIAL: frozenset[Verb] = frozenset(
+    (
+        *GROUPS["Measure Quorum itself"],
+        *(("data", name) for name in ("rows", "semantic", "instances")),
+        *((name,) for name in ("replay", "study", "reranker", "instances")),
+        ("bench", "demo"),
+        ("runs", "checkout"),
+    )
+)
+"""The verbs for studies and maintenance, which `quorum --help` leaves to `quorum --help all`."""
+ELSEWHERE = {
+    **dict.fromkeys(("eval", "evaluate", "test", "benchmark"), "bench"),
+    **dict.fromkeys(("finetune", "fine-tune", "fine_tune", "tune"), "sft"),
+    **dict.fromkeys(("fit", "run", "grpo", "resume"), "train"),
+    **dict.fromkeys(("predict", "infer", "generate", "query"), "ask"),
+    **dict.fromkeys(("check", "env", "info"), "doctor"),
+    **dict.fromkeys(("list", "ls"), "runs list"),
+    "deploy": "serve",
+    "help": "--help",
+    "version": "--version",
+}
+"""What other tools call our verbs. These words only get a suggestion."""
 SETTINGS = {
     "trainer": ("root.TrainConfig", "train"),
     "trainer.sft": ("root.TrainConfig", "train"),
@@ -94,6 +120,7 @@ SETTINGS = {
     "benchmarks.study": ("selection.StudyConfig", "selection_study"),
     "benchmarks.study.train_reranker": ("selection.RerankerTraining", "selection_train"),
     "curation.build": ("curation.BuildConfig", "data_build"),
+    "curation.spider": ("spider_files.SpiderFilesConfig", "data_spider"),
     "curation.dialogs": ("dialogs.DialogsConfig", "data_dialogs"),
     "trainer.sft.rows": ("dialogs.RowsConfig", "train"),
     "curation.semantic": ("dialogs.SemanticConfig", "data_semantic"),
@@ -112,6 +139,10 @@ SETTINGS = {
 }
 """The modules that take settings, each with its schema in conf/schema and its YAML file. The other modules take
 arguments (conf/arguments.py)."""
+LEFT_OUT = {"trainer.sft": ("algo", "pipeline", "checkpoint", "profile")}
+"""The sections of its schema that a module refuses, and that its help and its completion omit."""
+SWEEPS = ("trainer", "trainer.sft")
+"""The modules that take --multirun."""
 
 
 def main() -> None:
@@ -121,13 +152,15 @@ def main() -> None:
 
 
 def _run(arguments: list[str]) -> None:
+    earlier = VERB_MODULES.get(arguments[0]) if arguments else None
+    arguments = present_verb(arguments)
     for verb, (module, _) in VERBS.items():
         if tuple(arguments[: len(verb)]) == verb:
             rest = arguments[len(verb) :]
             if {"-h", "--help"} & set(rest[: rest.index("--")] if "--" in rest else rest):
                 sys.exit(_explain(module, rest))
             sys.argv = [f"quorum {' '.join(verb)}", *rest]
-            runpy.run_module(module, run_name="__main__", alter_sys=True)
+            runpy.run_module(earlier or module, run_name="__main__", alter_sys=True)
             return
     if arguments == ["--version"]:
         from importlib.metadata import version
@@ -136,10 +169,29 @@ def _run(arguments: list[str]) -> None:
         return
     family = tuple(arguments[:1]) if any(len(verb) > 1 and verb[:1] == tuple(arguments[:1]) for verb in VERBS) else ()
     rest = arguments[len(family) :]
-    out = sys.stdout if rest[:1] in (["-h"], ["--help"]) or not arguments else sys.stderr
-    out.writelines(f"{line}\n" for line in overview(family))
-    if out is sys.stderr:
-        sys.exit(2)
+    if rest[:1] in (["-h"], ["--help"]) or not arguments:
+        sys.stdout.writelines(f"{line}\n" for line in overview(family, everything=rest[1:] == ["all"]))
+        return
+    unknown = [_unknown_verb(family, rest[0])] if rest and "=" not in rest[0] else []
+    sys.stderr.writelines(f"{line}\n" for line in (*unknown, *(overview(family) if family or not unknown else ())))
+    sys.exit(2)
+
+
+def _unknown_verb(family: Verb, word: str) -> str:
+    """The error for a word that is not a verb, with the verb that the user may mean.
+
+    >>> _unknown_verb((), "trian")
+    "error: quorum has no verb 'trian': did you mean quorum train? (quorum --help lists the verbs)"
+    """
+    from difflib import get_close_matches
+
+    meant = {verb[len(family)]: verb[len(family)] for verb in VERBS if verb[: len(family)] == family}
+    if not family:
+        meant = {verb[-1]: " ".join(verb) for verb in reversed(VERBS)} | meant | ELSEWHERE
+    close = get_close_matches(word.lower(), meant, n=1, cutoff=0.6)
+    start = " ".join(("quorum", *family))
+    suggestion = f": did you mean {start} {meant[close[0]]}?" if close else ""
+    return f"error: {start} has no verb {word!r}{suggestion} ({start} --help lists the verbs)"
 
 
 def schema_of(module: str) -> tuple[type["BaseModel"], str]:
@@ -156,25 +208,30 @@ def _explain(module: str, arguments: list[str]) -> int:
     if module in SETTINGS:
         from conf.help import show_help
 
-        return show_help(*schema_of(module), about(module), help_words(arguments) or [])
+        return show_help(*schema_of(module), about(module), help_words(arguments) or [], module=module)
     from conf.arguments import parser
 
     parser(module).parse_args(arguments)
     return 0
 
 
-def overview(family: Verb = ()) -> list[str]:
-    """Every verb in its group, one a line. `family` limits the list to the verbs that begin with it.
+def overview(family: Verb = (), *, everything: bool = False) -> list[str]:
+    """The verbs in their groups, one a line: those for everyday use, or `everything`. `family` limits the list to the
+    verbs that begin with it.
 
     >>> overview(("data",))[2:4]
     ['Make data', '  data build         make a data set of single-table questions']
     """
-    lines = [f"quorum {' '.join((*family, 'VERB'))} [ARGUMENTS] (quorum VERB --help explains a verb)"]
+    start = " ".join(("quorum", *family))
+    lines = [f"{start} VERB [ARGUMENTS] ({start} VERB --help explains a verb)"]
+    known = {verb for verb in VERBS if verb[: len(family)] == family}
+    listed = known if everything else known - SPECIAL
     for title, verbs in GROUPS.items():
-        shown = {verb: entry for verb, entry in verbs.items() if verb[: len(family)] == family}
-        if shown:
+        if listed & verbs.keys():
             lines += ["", title]
-            lines += [f"  {' '.join(verb):<18} {about}" for verb, (_, about) in shown.items()]
+            lines += [f"  {' '.join(verb):<18} {about}" for verb, (_, about) in verbs.items() if verb in listed]
+    if listed != known:
+        lines += ["", f"{start} --help all adds the verbs for studies and maintenance."]
     return lines
 
 

@@ -1,9 +1,11 @@
-"""Prints the help of a command that takes settings: its purpose, the options of its groups, every setting, and
-examples.
+"""Prints the help of a command that takes settings: its purpose, the options of its groups, its settings, and examples.
+
+A command with many settings shows its sections first. `--help SECTION` shows one of them, and `--help all` everything.
 
 It imports neither Hydra nor the command's module, so a page takes less than a second.
 """
 
+import re
 import sys
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
@@ -16,28 +18,45 @@ from rich.text import Text
 from conf.about import About, wrapped
 from conf.describe import REQUIRED, Setting, describe, shown
 from conf.explain import nearest
+from conf.front import LEFT_OUT, SWEEPS
 from conf.options import chosen_groups, option_values, preset, summaries
 
 HOW = (
     "Settings are written name=value; below, each stands with its default. --cfg job prints the whole configuration, "
-    "and starts nothing."
+    "and starts nothing. config=FILE reads settings from a YAML file."
 )
+FLAGS = {
+    "--help SECTION": "the settings of a section; or any name or word; or all",
+    "--cfg job": "print the whole configuration, and start nothing",
+    "config=FILE": "read settings from YAML; also --config-dir, --config-name",
+}
+SWEEP = {"-m, --multirun": "a run for each combination of values, written name=A,B"}
+ALL = "all"
+MANY = 50
+"""A command with more settings than this shows its sections first."""
 fill = partial(textwrap.fill, break_on_hyphens=False)
 BELOW = " " * 6
 """Stands before the meaning of a setting."""
+_FIRST_CLAUSE = re.compile(r"\.(?: |$)|(?<=.{20})(?:: | \()")
 
 
-def show_help(schema: type[BaseModel], primary: str, about: About, words: Sequence[str]) -> int:
-    """Prints the whole page, or only what matches `words`. Returns the exit code: 2 when nothing matches.
+def show_help(schema: type[BaseModel], primary: str, about: About, words: Sequence[str], *, module: str = "") -> int:
+    """Prints the first page, or only what matches `words`. Returns the exit code: 2 when nothing matches.
 
-    A single word that is the name of a section or setting (`algo.loss`) selects it. Otherwise all settings and options
-    that contain every word are shown.
+    A single word that is the name of a section or setting (`algo.loss`) selects it, and `all` selects everything.
+    Otherwise all settings and options that contain every word are shown. `module` is the one that runs the command.
     """
     console = Console(highlight=False, markup=False, emoji=False)
-    settings = describe(schema, preset(primary))
-    offered = {group: summaries(group) for group in chosen_groups(primary)}
+    left_out = LEFT_OUT.get(module, ())
+    settings = [one for one in describe(schema, preset(primary)) if one.name.partition(".")[0] not in left_out]
+    offered = {group: summaries(group) for group in chosen_groups(primary) if group not in left_out}
     width = console.width
-    lines = list(_found(settings, offered, words, width) if words else _page(settings, offered, primary, about, width))
+    if not words and len(settings) > MANY:
+        lines = _sections(settings, offered, about, FLAGS | SWEEP if module in SWEEPS else FLAGS, width)
+    elif list(words) in ([], [ALL]):
+        lines = _page(settings, offered, primary, about, width)
+    else:
+        lines = list(_found(settings, offered, words, width))
     if not lines:
         names = [setting.name for setting in settings]
         sys.stderr.write(f"nothing is called {' '.join(words)} or mentions it{nearest(words[0], names)}\n")
@@ -48,6 +67,34 @@ def show_help(schema: type[BaseModel], primary: str, about: About, words: Sequen
         console.print(Text("\n").join(lines), soft_wrap=True)
     sys.stdout.write(written.get())
     return 0
+
+
+def _sections(
+    settings: Sequence[Setting],
+    offered: Mapping[str, Mapping[str, str]],
+    about: About,
+    flags: Mapping[str, str],
+    width: int,
+) -> list[Text]:
+    """The first page of a command with many settings: a line for each section, and for each setting outside them."""
+    top = [one for one in settings if "." not in one.name]
+    rows = {"experiment": "What to start from; other settings change it."} if "experiment" in offered else {}
+    rows |= {f"{one.name}={one.default}": one.meaning for one in top if one.takes}
+    rows |= {one.name: one.meaning for one in top if not one.takes}
+    page = [Text(f"{about.name} [SETTING=VALUE ...]", "bold"), Text(), Text(wrapped(about.body, width)), Text()]
+    page += [_title("Settings", "Those of a section are written section.name=value.", width), *_brief(rows, width)]
+    page += [Text(), _title("Options", "", width), *_brief(flags, width)]
+    return page + ([Text(), _title("Examples", "", width), Text(about.examples)] if about.examples else [])
+
+
+def _brief(rows: Mapping[str, str], width: int) -> Iterator[Text]:
+    """Names with the first clause of their meaning, in two columns."""
+    column = max(map(len, rows)) + 4
+    for name, meaning in rows.items():
+        start = f"  {name}".ljust(column)
+        text = Text(fill(_FIRST_CLAUSE.split(meaning)[0], width, initial_indent=start, subsequent_indent=" " * column))
+        text.stylize("cyan", 2, 2 + len(name))
+        yield text
 
 
 def _page(

@@ -10,7 +10,8 @@ run.name=20261130, model.revision=1e5, data.root=/tmp/a=b. Quotes, escapes and $
 
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from functools import lru_cache, reduce
 from types import NoneType
 from typing import Any, TypeVar, cast, get_args, get_origin
 
@@ -27,7 +28,7 @@ from conf.errors import ConfigError, first_line
 from conf.explain import dotted_keys, explain_validation, fields_at, nearest
 from conf.moved_settings import EARLIER_OPTIONS, present_overrides, present_values
 from conf.notice import warn_once
-from conf.options import chosen_groups, groups
+from conf.options import chosen_groups, groups, preset
 from conf.passwords import NO_PASSWORD, with_password, without_passwords, without_secrets
 from conf.paths import inner_types, kinds
 from conf.schema.base import Section
@@ -38,22 +39,25 @@ WRITE = "write settings as name=value, and values with special characters in quo
 Config = TypeVar("Config", bound=BaseModel)
 
 
-def load(schema: type[Config], primary: str, overrides: Sequence[str]) -> Config:
+def load(schema: type[Config], primary: str, overrides: Sequence[str], *, of_files: Collection[str] = ()) -> Config:
     """Composes `primary`.yaml with Hydra overrides and validates it.
 
     An earlier name gets a warning on stderr, once in a process. So does a setting without effect that a release
-    accepted (conf/moved.py).
+    accepted (conf/moved.py), and one that `of_files` names: a user's file serves several jobs, and may list every
+    default.
 
     Raises:
         ConfigError: an override cannot be parsed, names an unknown setting, or the schema refuses its value.
     """
-    config, warnings = _load(schema, primary, present_overrides(schema, overrides))
+    config, warnings = _load(schema, primary, present_overrides(schema, overrides), of_files)
     for sentence in warnings:
         warn_once(visible(sentence))
     return config.usable() if isinstance(config, Section) else config
 
 
-def _load(schema: type[Config], primary: str, overrides: Sequence[str]) -> tuple[Config, list[str]]:
+def _load(
+    schema: type[Config], primary: str, overrides: Sequence[str], of_files: Collection[str] = ()
+) -> tuple[Config, list[str]]:
     """The configuration, and the warnings about its values. Raises ConfigError."""
     # A text setting takes what was typed, commas included, before anything is taken for several values.
     texts = [_as_text(override, schema) for override in overrides]
@@ -66,7 +70,9 @@ def _load(schema: type[Config], primary: str, overrides: Sequence[str]) -> tuple
     refusals = [sentence for section in sections(config) for sentence in section.no_effect()]
     warnings = [sentence for section in sections(config) for sentence in section.doubts()]
     for one in without_effect(config, _written(primary, prepared)):
-        if one.switch or not _holds_anyway(config, primary, prepared, one.name):
+        if one.name in of_files:
+            warnings += [] if _has_default(config, primary, one.name) else [one.sentence]
+        elif one.switch or not _holds_anyway(config, primary, prepared, one.name):
             (warnings if one.was_accepted(primary) else refusals).append(one.sentence)
     if refusals:
         raise ConfigError("\n".join(refusals))
@@ -80,19 +86,25 @@ def _of_other_variants(primary: str, prepared: Sequence[str]) -> list[str]:
     one.
     """
     removed = []
-    for one in prepared:
+    choices = [one for one in prepared if _may_choose_a_type(_parse(one))]
+    for one in choices:
         parsed = _parse(one)
         section, _, name = parsed.key_or_group.rpartition(".")
         if name != "type" or not section or parsed.is_delete():
             continue
         try:
-            others = [other for other in prepared if other is not one]
+            others = [other for other in choices if other is not one]
             before = OmegaConf.select(compose_files(primary, others), section)
         except (HydraException, OmegaConfBaseException):  # reported where the whole is composed
             continue
         if isinstance(before, DictConfig) and before.get("type") not in (None, parsed.value()):
             removed.append(f"~{section}")
     return removed
+
+
+def _may_choose_a_type(parsed: Override) -> bool:
+    name = parsed.key_or_group
+    return "." not in name or name.endswith(".type") or parsed.is_delete() or isinstance(parsed.value(), dict)
 
 
 def _validated(schema: type[Config], primary: str, prepared: Sequence[str]) -> Config:
@@ -121,6 +133,14 @@ def _validated(schema: type[Config], primary: str, prepared: Sequence[str]) -> C
     except ValidationError as error:
         inherited = [name for name, when in _written(primary, prepared).settings.items() if when == EXPERIMENT]
         raise ConfigError(explain_validation(schema, values, error, of_experiment=inherited)) from error
+
+
+def _has_default(config: BaseModel, primary: str, name: str) -> bool:
+    """Whether a setting has the value that the schema or the command's YAML files give it."""
+    *above, last = name.split(".")
+    section = reduce(getattr, above, config)
+    default = type(section).model_fields[last].default
+    return getattr(section, last) in (default, preset(primary).get(name, default))
 
 
 def _holds_anyway(config: BaseModel, primary: str, prepared: Sequence[str], name: str) -> bool:
@@ -227,6 +247,7 @@ def _prepare(override: str) -> str:
     return f"++{override}"
 
 
+@lru_cache(maxsize=4096)  # each override is looked at several times, and Hydra's parser is slow
 def _parsed(override: str) -> Override | None:
     try:
         return OverridesParser.create().parse_override(override)

@@ -10,6 +10,8 @@ from typing import Any
 from conf.notice import warn
 
 VERBS = {"warmup": "sft"}
+VERB_MODULES = {"warmup": "trainer.sft.warmup"}
+"""The module that runs an earlier verb, where that did something else than its successor."""
 
 MODULES = {
     "benchmarks.ablation": "measure.ablation",
@@ -37,12 +39,12 @@ MODULES = {
     "trainer.serve": "operate.serve",
     "trainer.simulation": "measure.scaling",
     "trainer.submit": "operate.jobs.command",
-    "trainer.warmup": "trainer.sft",
+    "trainer.warmup": "trainer.sft.warmup",
     "trainer.watch": "operate.watch",
 }
 """Modules that moved as a whole, for `import` and for `python -m`."""
 
-SUCCESSORS = {"rewards.components.penalties": "COMPONENTS of rewards.components.list"}
+SUCCESSORS = {"rewards.components.penalties": "COMPONENTS of rewards.components.list", "trainer.warmup": "trainer.sft"}
 """What to use instead, where the module in MODULES exists only to serve the earlier name."""
 
 NAMES: dict[str, dict[str, tuple[str, ...]]] = {

@@ -61,7 +61,7 @@ def install() -> None:
 
 def run(name: str, run_name: str) -> None:
     """Runs the present module in place of an earlier one, with the same arguments."""
-    warn(f"`python -m {name.removesuffix('.__main__')}` is now `python -m {MODULES[name]}`")
+    warn(f"`python -m {name.removesuffix('.__main__')}` is now `python -m {SUCCESSORS.get(name, MODULES[name])}`")
     runpy.run_module(MODULES[name], run_name=run_name, alter_sys=True)
 
 

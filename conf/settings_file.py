@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+from hydra.core.override_parser.types import Quote, QuotedString
 from omegaconf import OmegaConf
 from omegaconf.errors import OmegaConfBaseException
 
@@ -23,7 +24,7 @@ def expanded(arguments: Sequence[str], *, lists: Collection[str]) -> list[str]:
     """
     found: list[str] = []
     for file in (one.removeprefix(NAME) for one in arguments if one.startswith(NAME)):
-        values = _read(file)
+        values = read_yaml(Path(file).expanduser(), resolve=True)
         values |= {name: [*settings(values[name])] for name in lists if isinstance(values.get(name), dict)}
         found += settings(values)
     found += (one for one in arguments if not one.startswith(NAME))
@@ -35,31 +36,34 @@ def expanded(arguments: Sequence[str], *, lists: Collection[str]) -> list[str]:
     return found
 
 
-def settings(values: Mapping[str, Any], prefix: str = "") -> Iterator[str]:
-    """Nested values as a command line has them.
+def settings(values: Mapping[str, Any], prefix: str = "", *, references: bool = False) -> Iterator[str]:
+    """Nested values as a command line has them. With `references`, ${...} in a text refers to another setting.
 
     >>> list(settings({"sft": {"steps": 3, "epochs": None}, "models": ["a", "b,c"]}))
     ['sft.steps=3', 'sft.epochs=null', "models=[a,'b,c']"]
     """
     for name, value in values.items():
         if isinstance(value, dict) and value:
-            yield from settings(value, f"{prefix}{name}.")
+            yield from settings(value, f"{prefix}{name}.", references=references)
         else:
-            yield f"{prefix}{name}={_written(value)}"
+            yield f"{prefix}{name}={_written(value, references)}"
 
 
-def _written(value: Any) -> str:
+def _written(value: Any, references: bool) -> str:
     if isinstance(value, list):
-        return f"[{','.join(map(_written, value))}]"
+        return f"[{','.join(_written(one, references) for one in value)}]"
     if isinstance(value, dict):
-        return "{" + ",".join(f"{name}:{_written(one)}" for name, one in value.items()) + "}"
+        return "{" + ",".join(f"{name}:{_written(one, references)}" for name, one in value.items()) + "}"
+    if references and isinstance(value, str) and "${" in value:
+        return QuotedString(value, Quote.single).with_quotes()
     return quoted(value) if isinstance(value, str) else json.dumps(value)
 
 
-def _read(file: str) -> dict[str, Any]:
+def read_yaml(file: Path, *, resolve: bool) -> dict[str, Any]:
+    """The content of a file of settings. `resolve` replaces ${...} by values of the same file. Raises ConfigError."""
     try:
         # OmegaConf reads 2e-4 as a number and a date as text, as the command line does.
-        values = OmegaConf.to_container(OmegaConf.load(Path(file).expanduser()), resolve=True)
+        values = OmegaConf.to_container(OmegaConf.load(file), resolve=resolve)
     except OSError as error:
         raise ConfigError(f"{NAME}{file} cannot be read: {error.strerror or error}") from error
     except (yaml.YAMLError, OmegaConfBaseException, UnicodeDecodeError) as error:

@@ -26,7 +26,6 @@ from conf.errors import ConfigError, QuorumError, Terminated
 from conf.events import Lines, listening
 from conf.explain import explain_validation, nearest
 from conf.front import VERBS, schema_of
-from conf.load import load
 from conf.own_files import CommandLine, read_command_line
 from conf.passwords import without_passwords
 from conf.paths import absolute
@@ -113,7 +112,7 @@ def bench(name: str, given: Given) -> BenchResult:
     if name not in BENCHMARKS:
         raise ConfigError(f"{name} is no benchmark{nearest(str(name), BENCHMARKS)}; choices: {', '.join(BENCHMARKS)}")
     schema, primary = schema_of(VERBS["bench", name][0])
-    config = absolute(load(schema, primary, command_line(given, primary).settings), Path.cwd())
+    config = absolute(command_line(given, primary).load(schema, primary), Path.cwd())
     values = config.model_dump()
     if values.get("plan"):
         raise ConfigError(f"plan=true makes no scores to return: run `quorum bench {name} plan=true` in a shell")

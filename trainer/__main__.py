@@ -1,19 +1,18 @@
 """quorum train: trains a policy to write SQL with reinforcement learning (GRPO).
 
-Each step samples several answers to a question, runs their SQL, and makes the better ones more probable. Start from an
-experiment and change what you need. Metrics, checkpoints and report.html are written to the run's folder, runs/NAME.
+Start from an experiment and change what you need. Metrics, checkpoints and report.html are written to runs/NAME.
 
 Examples:
   quorum train experiment=quickstart
-  quorum train experiment=quickstart run.name=slower learner.learning_rate=1e-4
-  quorum train experiment=quickstart resume=auto
-  quorum train data=jsonl data.train=train.jsonl model=pretrained model.path=FOLDER
+  quorum train run.name=slower learner.learning_rate=1e-4 pipeline.steps=80
+  quorum train data=jsonl data.train=train.jsonl model=smollm2_135m
 """
 
 import sys
 
 from conf.cli import run_entrypoint
 from conf.schema.root import TrainConfig
+from trainer.command import TrainingCommand
 
 
 def main() -> int:
@@ -24,7 +23,7 @@ def main() -> int:
 
         return run(config)
 
-    return run_entrypoint(TrainConfig, "train", train, __doc__ or "", sys.argv[1:])
+    return run_entrypoint(TrainConfig, "train", train, __doc__ or "", sys.argv[1:], TrainingCommand("trainer"))
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from conf.arguments import parser
 from conf.errors import ConfigError, QuorumError
+from conf.own_files import read_command_line
 from conf.terminal import coloured, tell, visible
 from operate.jobs.client import JobsClient
 from operate.jobs.head import running_head, start_head
@@ -46,7 +47,7 @@ def _run(arguments: argparse.Namespace) -> int:
     if kind is None:
         known = ", ".join(" ".join(verb) for verb in KINDS)
         raise ConfigError(f"{' '.join(words)} cannot be submitted: choose one of {known}")
-    address, overrides = take_address([word for word in arguments.words if _is_setting(word)])
+    address, overrides = take_address(read_command_line([*filter(_is_setting, arguments.words)], kind.primary).settings)
     base = arguments.base or (None if address else Path())
     settings = prepare(kind, overrides, base.resolve() if base else None)
     python = arguments.python or ("python" if address else sys.executable)

@@ -20,6 +20,7 @@ from conf.terminal import aligned, tell, visible
 from records.digests import WeightsUnreadable, digest_of, weights_digest
 from records.index.collect import checkpoints, collect, garbage
 from records.index.index import RunIndex, RunRow
+from records.index.ranking import ranking
 from records.run_folder import is_open
 
 LISTED = ("id", "name", "outcome", "steps", "greedy", "voting", "code", "started")
@@ -127,7 +128,9 @@ def _show(index: RunIndex, arguments: argparse.Namespace) -> str:
 
 
 def _compare(index: RunIndex, arguments: argparse.Namespace) -> str:
-    return comparison([index.find(run) for run in arguments.runs])
+    rows = [index.find(run) for run in arguments.runs]
+    ranked = ranking(rows)
+    return "".join(f"{line}\n" for line in (*ranked, "") if ranked) + comparison(rows)
 
 
 def _list(index: RunIndex, arguments: argparse.Namespace) -> str:

@@ -13,14 +13,17 @@ import pytest
 
 from conf.cli import run_entrypoint
 from conf.errors import ConfigError
-from conf.front import VERBS, main, overview
+from conf.front import ELSEWHERE, SPECIAL, VERBS, main, overview
 from conf.load import load
 from conf.options import groups
 from conf.schema.measure import RewardBenchmarkConfig
 from conf.schema.root import TrainConfig
 
+EVERYDAY = set(VERBS) - SPECIAL
+BENCHMARKS = {("bench", name) for name in ("spider", "bird", "jsonl", "dialog", "agent", "head_to_head")}
 
-@pytest.mark.parametrize("verb", VERBS, ids=" ".join)
+
+@pytest.mark.parametrize("verb", [verb for verb in VERBS if verb != ("doctor",)], ids=" ".join)
 def test_a_verb_alone_starts_nothing(
     verb: tuple[str, ...], monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str], tmp_path
 ) -> None:
@@ -43,17 +46,15 @@ def test_a_verb_alone_starts_nothing(
 @pytest.mark.parametrize(
     ("arguments", "code", "shown"),
     [
-        ([], None, set(VERBS)),
-        (["--help"], None, set(VERBS)),
-        (["bench", "--help"], None, {verb for verb in VERBS if verb[0] == "bench"}),
-        (
-            ["data", "-h"],
-            None,
-            {("data", name) for name in ("build", "twins", "dialogs", "rows", "semantic", "instances")},
-        ),
-        (["bench"], 2, {verb for verb in VERBS if verb[0] == "bench"}),
-        (["bench", "nosuch"], 2, {verb for verb in VERBS if verb[0] == "bench"}),
-        (["nosuch"], 2, set(VERBS)),
+        ([], None, EVERYDAY),
+        (["--help"], None, EVERYDAY),
+        (["--help", "all"], None, set(VERBS)),
+        (["bench", "--help"], None, BENCHMARKS),
+        (["bench", "--help", "all"], None, {verb for verb in VERBS if verb[0] == "bench"}),
+        (["data", "-h"], None, {("data", name) for name in ("build", "spider", "twins", "dialogs")}),
+        (["bench"], 2, BENCHMARKS),
+        (["bench", "nosuch"], 2, BENCHMARKS),
+        (["experiment=quickstart"], 2, EVERYDAY),
     ],
 )
 def test_help_has_a_line_for_each_verb(
@@ -74,6 +75,55 @@ def test_help_has_a_line_for_each_verb(
     assert all(len(line) <= 120 for line in overview())
 
 
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("trian", "quorum train"),
+        ("eval", "quorum bench"),
+        ("finetune", "quorum sft"),
+        ("Fine-Tune", "quorum sft"),
+        ("spider", "quorum bench spider"),
+        ("bench brid", "quorum bench bird"),
+        ("zzz", None),
+    ],
+)
+def test_a_wrong_verb_gets_an_error_and_a_suggestion(typed, meant, monkeypatch, capsys):
+    monkeypatch.setattr(sys, "argv", ["quorum", *typed.split(), "seed=1"])
+    with pytest.raises(SystemExit) as ended:
+        main()
+    told = capsys.readouterr()
+    first = told.err.splitlines()[0]
+    assert (ended.value.code, told.out) == (2, "")
+    assert first.startswith("error: ")
+    assert repr(typed.split()[-1]) in first
+    assert re.findall(r"did you mean (.*)\?", first) == ([meant] if meant else [])
+
+
+def test_the_words_of_other_tools_lead_to_verbs():
+    assert not set(ELSEWHERE) & {verb[0] for verb in VERBS}
+    assert {meant.split()[0] for meant in ELSEWHERE.values()} <= {"--help", "--version", *(verb[0] for verb in VERBS)}
+
+
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("lr=1e-4", "learner.learning_rate or sft.learning_rate"),
+        ("learner.lr=1e-4", "learner.learning_rate"),
+        ("steps=8", "pipeline.steps or sft.steps"),
+        ("lora.rank=8", "learner.lora.rank"),
+        ("num_generations=8", "rollout.group_size"),
+        ("kl.coefficient=1", "algo.kl.coefficient"),
+    ],
+)
+def test_a_setting_of_other_trainers_gets_a_suggestion_that_is_accepted(typed, meant):
+    name, _, value = typed.partition("=")
+    with pytest.raises(ConfigError) as told:
+        load(TrainConfig, "train", [typed])
+    assert str(told.value) == f"{name} is not a setting (did you mean {meant}?)"
+    for one in meant.split(" or "):
+        load(TrainConfig, "train", [f"{one}={value}"])
+
+
 def test_train_alone_names_the_experiments_and_the_first_command(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -91,9 +141,8 @@ def test_train_alone_names_the_experiments_and_the_first_command(
     ["seed=1,2", "+seed=range(1,3)", "seed=choice(1,2)", "seed=interval(1,2)", "experiment=glob(*)", "data=demo,bird"],
 )
 def test_several_values_are_refused_without_advice_that_is_refused(override: str) -> None:
-    with pytest.raises(ConfigError, match="names several values and a run takes one: start one run for each$") as told:
+    with pytest.raises(ConfigError, match="a run takes one: add --multirun to start one run for each$") as told:
         load(TrainConfig, "train", [override])
-    assert "multirun" not in str(told.value)
     assert "Sweep" not in str(told.value)
 
 

@@ -19,7 +19,7 @@ from conf.arguments import ARGUMENTS, parser
 from conf.completion import continuations
 from conf.describe import describe, shown
 from conf.explain import dotted_keys, fields_at
-from conf.front import SETTINGS, VERBS, main, schema_of
+from conf.front import LEFT_OUT, SETTINGS, VERBS, main, schema_of
 from conf.load import load
 from conf.options import groups, preset, summaries
 from conf.schema.base import Needs
@@ -56,17 +56,38 @@ def accepted(schema: type[BaseModel]) -> Iterator[str]:
 def test_a_verb_names_each_setting_once_with_its_meaning(
     verb: tuple[str, ...], columns: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    text = page(f"{' '.join(verb)} --help", monkeypatch, capsys, columns=columns)
+    text = page(f"{' '.join(verb)} --help all", monkeypatch, capsys, columns=columns)
     assert text.startswith(f"{about(VERBS[verb][0]).name} [SETTING=VALUE ...]\n")
     told = text.partition("\nSettings are written")[2].partition("\n\nExamples\n")[0]
     schema, primary = schema_of(VERBS[verb][0])
     named = [name for name in re.findall(r"^  ([\w.]+)=", told, re.MULTILINE) if name not in groups()]
-    assert sorted(named) == sorted(accepted(schema))
+    left_out = LEFT_OUT.get(VERBS[verb][0], ())
+    assert sorted(named) == sorted(name for name in accepted(schema) if name.partition(".")[0] not in left_out)
     letters = "".join(told.split())
-    for row in describe(schema, preset(primary)):
+    for row in (row for row in describe(schema, preset(primary)) if row.name.partition(".")[0] not in left_out):
         assert row.meaning, row.name
         assert "".join(row.meaning.split()) in letters, row.name
     assert max(map(len, text.partition("\n\nExamples\n")[0].splitlines())) <= columns
+
+
+@pytest.mark.parametrize("verb", ["train", "sft"])
+def test_the_first_page_fits_two_screens_and_leads_to_every_section(verb, monkeypatch, capsys):
+    lines = page(f"{verb} --help", monkeypatch, capsys, columns=80).splitlines()
+    assert len(lines) <= 2 * 24
+    assert max(map(len, lines)) <= 80
+    listed = "\n".join(lines).partition("section.name=value.")[2].partition("\nOptions")[0]
+    names = set(re.findall(r"^  (\w+)", listed, re.MULTILINE))
+    later = {"algo", "pipeline", "checkpoint", "profile"} if verb == "sft" else set()
+    assert names == {"experiment", *schema_of("trainer")[0].model_fields} - later
+    for name in names:
+        assert re.search(rf"^  {name}[.=]", page(f"{verb} --help {name}", monkeypatch, capsys, columns=80), re.M)
+
+
+def test_the_help_of_sft_does_not_find_what_sft_refuses(monkeypatch, capsys):
+    found = page("sft --help steps", monkeypatch, capsys, columns=100)
+    assert "sft.steps=" in found
+    assert "  pipeline.steps=" not in found
+    assert "  algo=" not in page("sft --help all", monkeypatch, capsys, columns=100)
 
 
 def parsers(made: ArgumentParser) -> Iterator[ArgumentParser]:
@@ -135,7 +156,7 @@ def test_the_defaults_shown_are_those_that_a_command_has(module: str, settings: 
     assert compared > 5
 
 
-@pytest.mark.parametrize("verb", [verb for verb in VERBS if verb != ("sft",)], ids=" ".join)
+@pytest.mark.parametrize("verb", VERBS, ids=" ".join)
 def test_every_example_is_accepted(verb: tuple[str, ...]) -> None:
     module = VERBS[verb][0]
     other_names = {("instances",): "data instances", ("runs", "checkout"): "export"}
@@ -204,11 +225,13 @@ def test_help_imports_no_command_and_no_slow_package() -> None:
     ("line", "expected"),
     [
         ("quorum be", ["bench "]),
-        ("quorum data ", ["build ", "twins ", "dialogs ", "rows ", "semantic ", "instances "]),
+        ("quorum data ", ["build ", "spider ", "twins ", "dialogs ", "rows ", "semantic ", "instances "]),
         ("quorum train pipeline.max", ["pipeline.max_staleness="]),
         ("quorum train seed=1 algo.loss.type=d", ["algo.loss.type=dr_grpo ", "algo.loss.type=dapo "]),
         ("quorum train experiment=sp", ["experiment=spider_smoke "]),
         ("quorum train algo.resample=", ["algo.resample=true ", "algo.resample=false "]),
+        ("quorum sft pi", []),
+        ("quorum sft --m", ["--multirun "]),
         ("quorum jobs re", ["resume "]),
         ("quorum ask runs/x --d", ["--db "]),
     ],

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from conf import moved
+from conf import front, moved
 from conf.errors import ConfigError
 from conf.explain import dotted_keys
 from conf.front import SETTINGS, VERBS, schema_of
@@ -70,6 +70,21 @@ def test_an_earlier_command_does_the_same_after_one_line(old, new, arguments):
     assert now.stdout + now.stderr
     assert (was.returncode, was.stdout) == (now.returncode, now.stdout)
     assert was.stderr == f"warning: `python -m {old}` is now `python -m {new}`\n{now.stderr}"
+
+
+def test_warmup_takes_the_settings_of_a_training_and_leaves_its_folder_free(tmp_path, monkeypatch, capsys):
+    seen = []
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("trainer.run.run", lambda config, sft_alone: seen.append((config, sft_alone)) or 0)
+    monkeypatch.setattr(sys, "argv", ["quorum", "warmup", "experiment=quickstart", "pipeline.steps=77"])
+    with pytest.raises(SystemExit, match="^0$"):
+        front.main()
+    ((config, sft_alone),) = seen
+    assert sft_alone
+    assert config.sft.cache == str(tmp_path / "runs/.cache/sft")
+    assert not Path(config.run.dir).is_relative_to(tmp_path)
+    assert not Path(config.run.dir).exists()
+    assert "pipeline.steps=77 has no effect on the SFT stage" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("old", moved.NAMES)

@@ -12,8 +12,10 @@ import sys
 from collections.abc import Sequence
 
 from conf.cli import run_entrypoint
+from conf.errors import ConfigError
 from conf.events import Lines, listening
 from conf.options import groups, settings_of
+from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
 from conf.terminal import say
 from records.model_folder import local_folder
@@ -53,7 +55,11 @@ def _unread(arguments: Sequence[str]) -> list[str]:
     >>> _unread(["experiment=single_table_0_6b"]), _unread(["experiment=finer_3b_bird", "data.root=bird"])
     (['++data.train=not-read'], [])
     """
-    given = dict(argument.lstrip("+").partition("=")[::2] for argument in arguments)
+    try:
+        settings = read_command_line(arguments, "train").settings
+    except ConfigError:  # reported where the command line is read for the plan
+        return []
+    given = dict(setting.lstrip("+").partition("=")[::2] for setting in settings)
     experiment = given.get("experiment")
     known = settings_of(experiment)[0] if experiment in groups()["experiment"] else {}
     source = given.get("data") or known.get("data")

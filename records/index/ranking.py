@@ -1,0 +1,69 @@
+"""Ranks runs by the greedy accuracy of their newest checkpoint on held-out questions."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from conf.terminal import aligned
+from records.checkpoint import step_of
+from records.files import read_rows
+from records.index.collect import BEST, checkpoints
+from records.index.index import RunRow
+from records.run_folder import METRICS
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Score:
+    run: RunRow
+    share: float
+    questions: int | None
+    """None if the run did not record their number."""
+
+
+def ranking(rows: Sequence[RunRow]) -> list[str]:
+    """The lines of a table, best run first. Equal scores share a rank. Runs that were measured on different questions
+    are not ranked against each other. Raises RecordsDamaged.
+    """
+    scores = [score for score in map(_score, rows) if score is not None]
+    if len(scores) < 2:
+        return ["not ranked: fewer than two of the runs were evaluated"] if len(rows) > 1 else []
+    if len({_questions_of(score.run) for score in scores}) > 1:
+        return ["not ranked: the runs were evaluated on different held-out questions"]
+    scores.sort(key=lambda score: -score.share)
+    table = [("rank", "run", "greedy EX", "95 % interval", "questions")]
+    for score in scores:
+        rank = 1 + sum(other.share > score.share for other in scores)
+        table.append((str(rank), score.run.name, f"{100 * score.share:.1f} %", *_interval(score)))
+    ranked = {score.run.id for score in scores}
+    table += [("-", row.name, "not evaluated", "", "") for row in rows if row.id not in ranked]
+    return aligned(table)
+
+
+def _score(row: RunRow) -> _Score | None:
+    """The evaluation of the newest checkpoint. That of an SFT stage is its best step, which need not be its last."""
+    folder = Path(row.folder)
+    steps = [step_of(checkpoint) for checkpoint in checkpoints(folder)]
+    if steps and (folder / METRICS).is_file():
+        for metrics in read_rows(folder / METRICS):
+            if metrics["step"] == steps[-1] and metrics.get(BEST) is not None:
+                scored = metrics.get("eval/scored")
+                return _Score(run=row, share=metrics[BEST], questions=int(scored) if scored else None)
+    share = row.scores.get("greedy_ex_after")
+    return None if share is None else _Score(run=row, share=share, questions=None)
+
+
+def _questions_of(row: RunRow) -> tuple[str | None, int]:
+    """What decides the questions of a run's evaluations: the held-out split, and how many of it are asked."""
+    heldout = row.data.get("heldout", {})
+    count = heldout.get("tasks", 0)
+    return heldout.get("sha256"), min(count, row.config.get("evaluation", {}).get("tasks") or count)
+
+
+def _interval(score: _Score) -> tuple[str, str]:
+    from records.statistics.intervals import share_interval  # `quorum runs list` does without numpy
+
+    count = score.questions or _questions_of(score.run)[1]
+    if not count:
+        return "-", "-"
+    _, low, high = share_interval(score.share, count)
+    return f"{100 * low:.1f} to {100 * high:.1f}", str(count)
