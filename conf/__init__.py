@@ -4,6 +4,8 @@ reads both (conf.load).
 
 import logging
 
+from conf.installation import hide_misfits
+
 PACKAGES = (
     "conf",
     "rewards",
@@ -23,3 +25,6 @@ SILENCE = logging.NullHandler()
 
 for _name in PACKAGES:
     logging.getLogger(_name).addHandler(SILENCE)
+
+# Here, because every process of ours imports this package before transformers.
+hide_misfits()

@@ -17,11 +17,11 @@ import sys
 import tempfile
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
-from importlib.util import find_spec
 from ipaddress import ip_address
 
 from conf.arguments import parser
 from conf.errors import QuorumError
+from conf.installation import check_engines, hiding_environment
 from conf.processes import new_short_folder, room_in
 from conf.terminal import tell
 from conf.web.access import Access, is_loopback, usable_token
@@ -115,7 +115,7 @@ def command(chosen: TrainedRun, *, host: str, port: int, more: Sequence[str] = (
 def environment(chosen: TrainedRun) -> dict[str, str]:
     """Environment variables in addition to the user's own. Raises NoShortFolder."""
     engine = chosen.config.engine
-    common = {"VLLM_NO_USAGE_STATS": "1"}
+    common = {"VLLM_NO_USAGE_STATS": "1"} | hiding_environment()
     if not room_in(tempfile.gettempdir(), SOCKET):
         common["VLLM_RPC_BASE_PATH"] = os.environ.get("VLLM_RPC_BASE_PATH") or new_short_folder()
     if chosen.config.accelerator == "gpu":
@@ -166,8 +166,7 @@ def main() -> int:
         guard = access(arguments.host, arguments.port, more, os.environ)
         chosen = trained_run(arguments.run, arguments.checkpoint)
         check_port(arguments.host, arguments.port, host_setting="--host", port_setting="--port")
-        if find_spec("vllm") is None:
-            raise ServeRefused("vLLM is not installed: install the cpu or the gpu extra")
+        check_engines(chosen.config.accelerator)
         line = command(chosen, host=arguments.host, port=arguments.port, more=more)
         variables = os.environ | environment(chosen)
     except QuorumError as error:

@@ -5,6 +5,7 @@ import socket
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from conf.installation import check_engines
 from conf.schema.stages import ClusterConfig
 from rewards.ray_start import RayUnavailable, connect_ray, start_private_ray
 
@@ -14,8 +15,12 @@ CONNECT_S = 10.0
 
 @contextmanager
 def local_ray(cluster: ClusterConfig) -> Iterator[None]:
-    """A private Ray that ends with the run, or a connection to `cluster.address`. Raises RayUnavailable."""
-    if cluster.address is not None:
+    """A private Ray that ends with the run, or a connection to `cluster.address`. Raises RayUnavailable and
+    InstallationBroken.
+    """
+    if cluster.address is None:
+        check_engines(cluster.accelerator)
+    else:
         check_answers(cluster.address)
     import ray
 

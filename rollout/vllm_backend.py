@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from conf.errors import first_line
+from conf.installation import hiding_environment
 from conf.processes import room_in, short_folder
 from conf.schema.rollout import EngineConfig
 from rollout.collector import Collector
@@ -65,6 +66,7 @@ def build_engine(spec: EngineSpec, collector: Collector) -> Any:
         check_memory(Path(spec.model), spec.engine)
     if not room_in(tempfile.gettempdir(), SOCKET):
         os.environ.setdefault("VLLM_RPC_BASE_PATH", short_folder())
+    os.environ.update(hiding_environment())  # vLLM inspects a model class in a process of its own
     from vllm import EngineArgs
     from vllm.v1.engine.llm_engine import LLMEngine
 

@@ -5,17 +5,16 @@ Raises QuorumError for everything that rewards, engines and learner would refuse
 
 import logging
 from dataclasses import dataclass, replace
-from importlib.util import find_spec
 from pathlib import Path
 
 from conf.events import report
+from conf.installation import check_engines
 from conf.schema.root import TrainConfig
 from records.identity import SFT_FACTS, Identity, identity_of, sft_facts
 from records.model_folder import model_folder
 from records.sinks.console import RunConsole
 from rewards.builder import check_rewards
 from rollout.cluster import check_answers
-from rollout.errors import EngineStartFailed
 from rollout.preflight import check_context, check_memory, check_model_folder, stop_tokens
 from rollout.prompt import PromptRenderer
 from rollout.prompt.thoughts import drops_thoughts, thoughts_of
@@ -74,8 +73,6 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole) -> No
             "sft.evaluate=true measures the policy on held-out questions and there are none: name a held-out file, set "
             "data.heldout_databases=N, or set sft.evaluate=false"
         )
-    if config.cluster.address is None and find_spec("vllm") is None:
-        raise EngineStartFailed("the package vllm, which samples, is not installed: `make setup` installs it")
     if config.cluster.address is not None:
         check_answers(config.cluster.address)
     # A read-only cache is enough when it holds the SFT stage, and on a cluster another machine and perhaps another user
@@ -86,6 +83,8 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole) -> No
     if inputs.policy is not None:
         _check_folder(config, inputs.policy)
     check_plan(config, inputs.policy)
+    if config.cluster.address is None:
+        check_engines(config.cluster.accelerator)
     if config.cluster.address is None and config.cluster.accelerator == "cpu":
         check_memory(inputs.policy, config.rollout.engine)
         cpu_environment(local=True)  # needs a C compiler on some processors

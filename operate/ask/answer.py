@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from conf.errors import QuorumError
+from conf.installation import check_engines
 from conf.schema.reward import PRESENT, RewardConfig
 from operate.trained_run import TrainedRun
 from rewards.acts import act_of
@@ -41,8 +42,9 @@ def sample(chosen: TrainedRun, prompt: Prompt, *, n: int, seed: int, log: Path |
 
 
 def started_engine(chosen: TrainedRun, *, n: int, seed: int, log: Path | None) -> "RolloutEngine":
-    """An engine in this process for at most `n` completions at a time. Raises RolloutError."""
+    """An engine in this process for at most `n` completions at a time. Raises RolloutError, InstallationBroken."""
     config = chosen.config
+    check_engines(config.accelerator)
     engine = config.engine.model_copy(update={"max_num_seqs": max(n, 1)})
     # Both must be known before torch and vLLM are imported.
     os.environ.update(environment(engine, config.accelerator))
