@@ -72,8 +72,16 @@ def test_the_gpu_list_pins_what_python_3_11_can_have():
 
 
 def test_no_document_calls_a_command_that_is_not_on_the_path():
+    """`make setup` keeps its uv in .venv. Only the lines for people who install Quorum with their own uv name it."""
     documents = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *(ROOT / "docs").glob("*.md")]
-    assert [file.name for file in documents if re.search(r"(?<![\w/])uv pip", file.read_text())] == []
+    other_uses = re.compile(r'(?<![\w/])uv pip(?! install [^`]*"\.\[[cg]pu\]"`)')
+    assert [file.name for file in documents if other_uses.search(file.read_text())] == []
+
+
+def test_the_gpu_environment_gets_the_torchvision_that_vllm_imports():
+    (line,) = [line for line in (ROOT / "Makefile").read_text().splitlines() if "-r requirements/gpu.txt" in line]
+    assert "--no-config" in line
+    assert "torchvision" in pins("gpu.txt")
 
 
 def test_the_ray_jobs_entrypoint_is_a_valid_training():

@@ -46,5 +46,5 @@ def test_the_readme_is_short() -> None:
 
 def test_links_lead_to_files_and_headings() -> None:
     assert {page.name: links for page in PAGES if (links := [*broken(page, page.read_text(encoding="utf-8"))])} == {}
-    text = "[a](missing.md) [b](#no-such-heading) [c](#extend-it) [d](docs/data.md#jsonl)"
+    text = "[a](missing.md) [b](#no-such-heading) [c](#limits) [d](docs/data.md#jsonl)"
     assert [*broken(ROOT / "README.md", text)] == ["missing.md", "#no-such-heading"]

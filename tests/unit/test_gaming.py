@@ -127,6 +127,7 @@ def test_which_queries_read_a_table(queries: list[str], reads: bool) -> None:
     assert [sql for sql in queries if reads_table(sql, SQLITE) is not reads] == []
 
 
+@pytest.mark.skipif(not PUBLIC.is_dir(), reason="needs the public data sets")
 def test_every_public_gold_reads_a_table() -> None:
     files = {"spider/dev.json": "query", "bird/dev.json": "SQL", "spider_full/train_spider.json": "query"}
     golds = [entry[key] for file, key in files.items() for entry in json.loads((PUBLIC / file).read_text())]

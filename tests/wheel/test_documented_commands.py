@@ -1,11 +1,10 @@
-"""The commands of README and of the tutorial's first and last page, run as printed, in their order.
+"""The commands of README and of the tutorial's first and last page, run as printed, in their order, from the wheel.
 
 Training gets more settings, which make it small. The names in capitals are replaced. Tutorials 2 to 4 are followed by
 tests/unit/test_tutorial.py, and the commands for jobs by test_jobs_on_ray.py.
 """
 
 import json
-import os
 import re
 import shlex
 import signal
@@ -21,10 +20,9 @@ from urllib.request import urlopen
 import pytest
 
 from conf.web.address import reserve_port
-from rewards.http import HEALTH
 from tests.unit.test_tutorial import follow
 
-pytestmark = [pytest.mark.integration, pytest.mark.slow]
+pytestmark = [pytest.mark.integration, pytest.mark.timeout(1200)]
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = ("README.md", "docs/tutorial-1-database.md", "docs/tutorial-5-cluster.md")
 ELSEWHERE = re.compile(r"quorum (jobs|submit) |quorum train .*cluster=nodes| --help$")
@@ -36,17 +34,20 @@ SHORT = (
     *("rollout.sampling.max_tokens=8", "evaluation.before=false", "evaluation.every=0", "evaluation.tasks=2"),
     "evaluation.n=0",
 )
+TINY = (
+    *("data.sft_size=1500", "data.train_size=64", "data.heldout_size=16", "sft.steps=150", "sft.batch_size=16"),
+    *("sft.learning_rate=6e-3", "pipeline.steps=2", "pipeline.prompts_per_step=4", "rollout.group_size=4"),
+    *("rollout.workers=1", "evaluation.n=4", "evaluation.every=0"),
+)
 MORE = {
     "quorum sft": SHORT[:4],
+    "quorum train experiment=quickstart": TINY,
     "quorum train experiment=smollm2_spider": (*SHORT, "data.heldout_databases=2", "sft.databases=2"),
     "quorum train": SHORT,
     "quorum ask": ("--n", "2"),
-    "quorum bench spider data.root=SPIDER predictions": (),
     "quorum bench": ("workers=1", "sampling.n=2", "sampling.max_tokens=8"),
 }
 """More settings by the beginning of a command."""
-SERVERS = {"quorum serve": ("--port {}", "health"), "quorum reward-server": ("port={}", HEALTH.removeprefix("/"))}
-"""For each server, how it gets a port, and a page that it answers."""
 NO_ANSWER = re.compile(r"error: none of \d+ candidates")
 """A model that has hardly been trained may write no query that runs."""
 
@@ -55,7 +56,7 @@ def documented() -> Iterator[tuple[str, str]]:
     """(page, command) in their order."""
     for page in PAGES:
         text = (ROOT / page).read_text(encoding="utf-8")
-        for block, inline in re.findall(r"^    (quorum [^#\n]+)|`(quorum [a-z-]+ [^`\n]+)`", text, re.MULTILINE):
+        for block, inline in re.findall(r"^ {4,}(quorum [^#\n]+)|`(quorum [a-z-]+ [^`\n]+)`", text, re.MULTILINE):
             command = (block or inline).strip()
             if not ELSEWHERE.search(command) and (block or "/" in inline):
                 yield page, command
@@ -91,59 +92,46 @@ def places(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     ]
     for name, content in (("train_spider", entries), ("dev", entries[:4]), ("tables", tables)):
         (readme / f"spider/{name}.json").write_text(json.dumps(content))
-    (readme / "answers.sql").write_text("\n".join(entry["query"] for entry in entries[:4]))
     return dict(zip(PAGES, (readme, first, last), strict=True))
 
 
-NAMES = (
-    ("data.root=SPIDER", "data.root=spider"),
-    ("model.path=MODEL", "model.path=runs/mine"),
-    ("predictions=FILE", "predictions=answers.sql"),
-    ("--db FILE --gold SQL --sql SQL", '--db dogs.sqlite --gold "SELECT name FROM dog" --sql "SELECT age FROM dog"'),
-    ("--to FOLDER", "--to exported"),
-    ("databases=ROOT", "databases=spider/database"),
-)
-
-
-def started(command: str, place: Path, *more: str) -> subprocess.Popen[str]:
-    """The process of a command. Its output goes to a file."""
-    for name, value in NAMES:
-        command = command.replace(name, value)
+def started(command: str, place: Path, variables: dict[str, str], *more: str) -> subprocess.Popen[str]:
+    """The process of a command, which a shell reads. Its output goes to a file."""
+    command = command.replace("data.root=SPIDER", "data.root=spider")
     assert re.search(r"[= ][A-Z]{3,}\b(?!\()", re.sub(r'"[^"]*"', "", command)) is None, (
         f"a name without a value: {command}"
     )
-    words = [sys.executable, "-m", "conf.front", *shlex.split(command)[1:], *more]
     with (place / "output.txt").open("w") as output:
-        return subprocess.Popen(
-            words,
-            cwd=place,
-            env={**os.environ, "PYTHONPATH": str(ROOT), "COLUMNS": "200"},
-            stdout=output,
-            stderr=subprocess.STDOUT,
-            text=True,
-        )
+        line = f"exec {command} {shlex.join(more)}"
+        return subprocess.Popen(["sh", "-c", line], cwd=place, env=variables, stdout=output, stderr=output, text=True)
 
 
-@pytest.mark.parametrize(("page", "command"), [*documented()], ids=str)
-def test_a_documented_command_runs(page: str, command: str, places: dict[str, Path]) -> None:
+@pytest.mark.parametrize(
+    ("page", "command"),
+    [
+        pytest.param(page, command, marks=() if page == "README.md" else pytest.mark.slow)
+        for page, command in documented()
+    ],
+    ids=str,
+)
+def test_a_documented_command_runs(page: str, command: str, places: dict[str, Path], installed: dict[str, str]) -> None:
     place = places[page]
-    server = next((how for start, how in SERVERS.items() if command.startswith(start)), None)
-    if server is not None:
-        serves(command, place, *server)
+    if command.startswith("quorum serve"):
+        serves(command, place, installed)
         return
     more = next((settings for start, settings in MORE.items() if command.startswith(start)), ())
-    ended = started(command, place, *more).wait(580)
+    ended = started(command, place, installed, *more).wait(1180)
     output = (place / "output.txt").read_text()
     assert ended == 0 or (command.startswith("quorum ask") and NO_ANSWER.search(output)), output[-4000:]
 
 
-def serves(command: str, place: Path, port_is: str, page: str) -> None:
+def serves(command: str, place: Path, variables: dict[str, str]) -> None:
     """The server answers, and Ctrl-C ends it."""
     port = reserve_port()
-    process = started(command, place, *port_is.format(port).split())
+    process = started(command, place, variables, "--port", str(port))
     try:
         limit = time.monotonic() + 400
-        while not answers(f"http://127.0.0.1:{port}/{page}"):
+        while not answers(f"http://127.0.0.1:{port}/health"):
             assert process.poll() is None, (place / "output.txt").read_text()[-4000:]
             assert time.monotonic() < limit, (place / "output.txt").read_text()[-4000:]
             time.sleep(1)
@@ -166,4 +154,4 @@ def answers(address: str) -> bool:
 def test_the_pages_name_commands() -> None:
     found = [command for _, command in documented()]
     assert len(found) >= 17
-    assert {"quorum plan", "quorum watch", "quorum serve", "quorum export"} <= {" ".join(c.split()[:2]) for c in found}
+    assert {"quorum doctor", "quorum plan", "quorum serve", "quorum export"} <= {" ".join(c.split()[:2]) for c in found}

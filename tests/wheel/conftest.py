@@ -1,0 +1,60 @@
+"""An environment outside the checkout, made as README says from a wheel of this checkout."""
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).resolve().parents[2]
+UV = Path(sys.executable).with_name("uv")
+
+
+def run(*command, cwd):
+    ended = subprocess.run([str(word) for word in command], cwd=cwd, capture_output=True, text=True, check=False)
+    assert ended.returncode == 0, ended.stderr[-4000:]
+    return ended.stdout
+
+
+@pytest.fixture(scope="session")
+def sources():
+    """The files that a clone would have, with the changes that are not committed yet."""
+    names = run("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", cwd=ROOT).split("\0")
+    return [name for name in names if (ROOT / name).is_file()]
+
+
+@pytest.fixture(scope="session")
+def wheel(sources, tmp_path_factory):
+    """Built from a copy, because setuptools would also pack what an earlier build has left in the checkout."""
+    folder = tmp_path_factory.mktemp("build")
+    for name in sources:
+        (folder / "source" / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, folder / "source" / name)
+    run(UV, "build", "--wheel", "source", "--out-dir", ".", cwd=folder)
+    shutil.rmtree(folder / "source")
+    (built,) = folder.glob("*.whl")
+    return built
+
+
+@pytest.fixture(scope="session")
+def installed(wheel, tmp_path_factory):
+    """The environment variables of a user who has installed the wheel by README's line for uv and a CPU."""
+    folder = tmp_path_factory.mktemp("installed")
+    (line,) = re.findall(r'`uv (pip install [^`]*)"\.\[cpu\]"`', (ROOT / "README.md").read_text(encoding="utf-8"))
+    # As in the Makefile, a folder with torch's wheel stands in for PyTorch's index.
+    for links in os.environ.get("PIP_FIND_LINKS", "").split():
+        if any(Path(links).glob("torch-*.whl")):
+            line = line.replace("--torch-backend cpu", f"--find-links {shlex.quote(links)}")
+    run(UV, "venv", "--python", sys.executable, "env", cwd=folder)
+    tested = ("-c", ROOT / "requirements/cpu-dev.txt", "--compile-bytecode", "--python", "env/bin/python")
+    run(UV, *shlex.split(line), f"{wheel}[cpu]", *tested, cwd=folder)
+    inherited = {name: value for name, value in os.environ.items() if name not in ("PYTHONPATH", "VIRTUAL_ENV")}
+    paths = [one for one in os.environ["PATH"].split(os.pathsep) if not Path(one).is_relative_to(ROOT)]
+    # What vLLM has cached about a model's class would spare it the process in which it imports that class.
+    own = {"PATH": os.pathsep.join([str(folder / "env/bin"), *paths]), "VLLM_CACHE_ROOT": str(folder / "vllm")}
+    yield inherited | own | {"COLUMNS": "200"}
+    shutil.rmtree(folder)
