@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from conf import PACKAGES
 from conf.installation import InstallationBroken, check_engines, hiding_environment, misfits
 from operate import doctor
 
@@ -66,7 +67,7 @@ def python(program, variables):
     ).stdout.strip()
 
 
-@pytest.mark.parametrize(("first", "found"), [("os", True), ("trainer", False), ("rollout", False), ("quorum", False)])
+@pytest.mark.parametrize(("first", "found"), [("os", True), *((package, False) for package in PACKAGES)])
 def test_a_process_that_imports_our_code_does_not_find_the_misfit(first, found, tmp_path):
     put(tmp_path, {"torchvision": "0.28.0+cu130", "torch": CPU["torch"]})
     assert python(f"import {first}; {FOUND}", {"PYTHONPATH": str(tmp_path)}) == f"{found} []"
