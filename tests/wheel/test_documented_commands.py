@@ -72,7 +72,7 @@ def places(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     questions = [
         (f"How many dogs are older than {age}?", f"SELECT count(*) FROM dog WHERE age > {age}") for age in range(8)
     ]
-    names = [f"dogs_{number}" for number in range(4)]
+    names = [*(f"dogs_{number}" for number in range(4)), "wta_1", "baseball_1", "soccer_1"]
     files = [readme / "dogs.sqlite", *(readme / "spider/database" / name / f"{name}.sqlite" for name in names)]
     for file in files:
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -154,4 +154,6 @@ def answers(address: str) -> bool:
 def test_the_pages_name_commands() -> None:
     found = [command for _, command in documented()]
     assert len(found) >= 17
-    assert {"quorum doctor", "quorum plan", "quorum serve", "quorum export"} <= {" ".join(c.split()[:2]) for c in found}
+    assert {"quorum doctor", "quorum plan", "quorum watch", "quorum serve", "quorum export"} <= {
+        " ".join(c.split()[:2]) for c in found
+    }
