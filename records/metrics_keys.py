@@ -311,7 +311,7 @@ _PERF = _keys(
             "packing_ratio",
             "share",
             "mean",
-            "Trained over forwarded tokens; above 1 where equal completions are forwarded once.",
+            "Trained over forwarded tokens; above 1 where shared beginnings are forwarded once.",
         ),
         ("rss_gib", "GiB", "max", "Memory of the driver and its descendants; pages that they share count once."),
         ("gpu_memory_gib", "GiB", "max", "Peak device memory of a learner rank."),

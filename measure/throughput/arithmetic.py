@@ -1,10 +1,10 @@
-"""Counts the floating-point operations that one optimizer step needs at least. Pure.
+"""Counts the floating-point operations of one optimizer step. Pure.
 
 A multiplication and an addition are two operations. Only matrix products are counted: linear layers, attention scores
-and values, and output logits. Norms, activations and the optimizer are left out (well below a hundredth). Only
-necessary tokens count: a prompt once for its group, equal completions of a group once in training, no padding, and
-logits only where a token is sampled or trained. A backward pass costs twice its forward pass (Kaplan et al. 2020,
-section 2.1).
+and values, and output logits. Norms, activations and the optimizer are left out (well below a hundredth). A prompt
+counts once for its group, equal completions of a group once in training, and logits only where a token is sampled or
+trained. Padding does not count. What prefix trees save beyond that is not deducted. A backward pass costs twice its
+forward pass (Kaplan et al. 2020, section 2.1).
 """
 
 from collections.abc import Sequence

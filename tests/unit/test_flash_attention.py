@@ -22,11 +22,11 @@ def test_a_policy_on_flash_attention_has_the_log_probabilities_of_full_attention
         mask = torch.zeros(visible.shape).masked_fill(~visible, -torch.inf)[None, None]
         logits = model(input_ids=batch.input_ids, position_ids=batch.position_ids, attention_mask=mask).logits[0]
     expected = logits[batch.predict].log_softmax(-1).gather(1, batch.targets[:, None])[:, 0]
-    torch.testing.assert_close(found, expected, rtol=1e-4, atol=1e-5)
+    torch.testing.assert_close(found, expected[batch.source], rtol=1e-4, atol=1e-5)
 
 
 @pytest.mark.parametrize("queries", [5, 2048])
-@pytest.mark.parametrize("lengths", [[(7, [3, 5, 4])], [(4, [6, 2]), (9, [1]), (2, [5, 5, 3])]])
+@pytest.mark.parametrize("lengths", [[(5, [3])], [(7, [3, 5, 4])], [(4, [6, 2]), (9, [1]), (2, [5, 5, 3])]])
 def test_values_and_gradients_are_those_of_one_softmax(monkeypatch, lengths: Lengths, queries: int) -> None:
     monkeypatch.setattr(flash, "_FORWARD", dense_forward)
     monkeypatch.setattr(flash, "_BACKWARD", dense_backward)

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 import torch
+from torch.utils.flop_counter import FlopCounterMode
 
 from conf.schema.algo import (
     AlgoConfig,
@@ -91,25 +92,60 @@ def test_every_sequence_is_packed_once_within_the_budget(pack, budget):
         assert batch.input_ids.flatten()[place] == sequences[batch.members[0]].prompt_ids[-1]
 
 
-def test_shared_rows_forward_a_prompt_and_equal_completions_once():
-    sequences = make_sequences(3, 8)
+def beginnings(sequences: list[TrainingSequence]) -> set[tuple[int, ...]]:
+    texts = [(*s.prompt_ids, *s.completion_ids) for s in sequences]
+    return {text[:end] for text in texts for end in range(1, len(text))}
+
+
+def branching(groups: int, size: int, seed: int = 0) -> list[TrainingSequence]:
+    """Groups about two schemas, with completions of few different tokens and advantages that add up to 0."""
+    rng = random.Random(seed)
+    sequences = []
+    for group in range(groups):
+        prompt = (*(group % 2 + n for n in range(14)), *(rng.randrange(VOCABULARY) for _ in range(4)))
+        advantages = [rng.uniform(-1, 1) for _ in range(size)]
+        for advantage in advantages:
+            completion = (7, 8, *(rng.randrange(2) for _ in range(rng.randrange(6))))
+            sequences.append(
+                TrainingSequence(
+                    group_index=group,
+                    prompt_ids=prompt,
+                    completion_ids=completion,
+                    logprobs=(-3.9,) * len(completion),
+                    advantage=advantage - sum(advantages) / size,
+                )
+            )
+    return sequences
+
+
+@pytest.mark.parametrize("sequences", [make_sequences(3, 8), branching(6, 8)], ids=["different", "alike"])
+def test_each_beginning_is_forwarded_once(sequences):
     (batch,) = pack_shared_prefix(sequences, budget=10_000)
-    once = {(s.group_index, part) for s in sequences for part in (s.prompt_ids, s.completion_ids)}
-    assert batch.forwarded == sum(len(tokens) for _, tokens in once)
-    assert len(batch.targets) == batch.forwarded - sum(len(p) for p in {s.prompt_ids for s in sequences})
+    assert batch.forwarded == len(beginnings(sequences))
+    predicted = {(s.prompt_ids, s.completion_ids[: end + 1]) for s in sequences for end in range(len(s.completion_ids))}
+    assert len(batch.targets) == len(predicted)
     assert len(batch.engine_logp) == sum(len(s.completion_ids) for s in sequences)
 
 
-def test_equal_completions_of_different_groups_are_forwarded_each():
-    first, *_ = make_sequences(1, 2)
-    (batch,) = pack_shared_prefix([first, replace(first, group_index=1)], budget=1000)
-    assert batch.forwarded == 2 * (len(first.prompt_ids) + len(first.completion_ids))
+def test_a_tree_that_is_too_large_is_cut_between_its_schemas():
+    sequences = branching(6, 8)
+    halves = [[s for s in sequences if s.group_index % 2 == schema] for schema in range(2)]
+    sizes = sorted((len(beginnings(half)) for half in halves), reverse=True)
+    assert [batch.forwarded for batch in pack_shared_prefix(sequences, budget=sizes[0] + 30)] == sizes
+
+
+def test_the_groups_of_a_schema_stay_on_one_rank():
+    sequences = branching(8, 4)
+    places = divide(sequences, updates=1, ranks=2)
+    assert [{sequences[i].group_index % 2 for i in updates[0]} for updates in places] == [{0}, {1}]
 
 
 def test_ranks_get_the_same_share_of_what_is_forwarded():
     def group(index: int, completions: list[tuple[int, ...]]) -> list[TrainingSequence]:
         return [
-            TrainingSequence(group_index=index, prompt_ids=(1,), completion_ids=c, logprobs=(0.0,) * 9, advantage=0.0)
+            TrainingSequence(
+                group_index=index, prompt_ids=(index,), completion_ids=c, logprobs=(0.0,) * 9, advantage=0.0
+            )
             for c in completions
         ]
 
@@ -121,12 +157,12 @@ def test_ranks_get_the_same_share_of_what_is_forwarded():
 
 def test_large_groups_are_packed_first():
     sequences = [
-        TrainingSequence(group_index=g, prompt_ids=(1,) * 10, completion_ids=(c,) * n, logprobs=(0.0,) * n, advantage=0)
+        TrainingSequence(group_index=g, prompt_ids=(g,) * 10, completion_ids=(c,) * n, logprobs=(0.0,) * n, advantage=0)
         for g, n in enumerate((20, 2, 20, 2))
         for c in range(2)
     ]
     batches = pack_shared_prefix(sequences, budget=100)
-    assert [batch.layout.lengths for batch in batches] == [((10, 20, 20),) * 2, ((10, 2, 2),) * 2]
+    assert [{sequences[i].group_index for i in batch.members} for batch in batches] == [{0, 2}, {1, 3}]
 
 
 def test_a_long_prompt_is_forwarded_once_for_its_thirty_two_completions():
@@ -137,7 +173,7 @@ def test_a_long_prompt_is_forwarded_once_for_its_thirty_two_completions():
         )
         for c in range(32)
     ]
-    assert [batch.forwarded for batch in pack_shared_prefix(sequences, budget=16384)] == [11_100]
+    assert [batch.forwarded for batch in pack_shared_prefix(sequences, budget=16384)] == [11_068]
     assert sum(batch.forwarded for batch in pack_padded(sequences, budget=16384)) == 57_600
 
 
@@ -185,12 +221,13 @@ def loss_and_gradients(policy: Policy, batches: list[PackedBatch], algo: AlgoCon
 
 @pytest.mark.parametrize("loss", LOSSES, ids=lambda v: v.type)
 @pytest.mark.parametrize("run", [1, 10_000], ids=["short_runs", "one_run"])
-def test_shared_prefix_loss_and_gradients_equal_padded(monkeypatch, loss, run):
+@pytest.mark.parametrize("make", [make_sequences, branching])
+def test_shared_prefix_loss_and_gradients_equal_padded(monkeypatch, loss, run, make):
     monkeypatch.setattr(prefix, "RUN", run)
     algo = AlgoConfig(loss=loss)
-    sequences = make_sequences(4, 5, seed=1)
+    sequences = make(4, 5, seed=1)
     expected, expected_gradients = loss_and_gradients(tiny_policy("sdpa"), pack_padded(sequences, budget=80), algo)
-    shared = pack_shared_prefix(sequences, budget=90)
+    shared = pack_shared_prefix(sequences, budget=70)
     assert len(shared) > 1
     found, gradients = loss_and_gradients(tiny_policy(prefix.NAME), shared, algo)
     assert found == pytest.approx(expected, rel=1e-5, abs=1e-7)
@@ -230,6 +267,25 @@ def test_chunked_logprobs_spare_what_is_frozen(frozen):
     trained = "weight" if frozen == "hidden" else "hidden"
     both = dict(zip(("hidden", "weight"), gradient("hidden", "weight"), strict=True))
     torch.testing.assert_close(gradient(trained), [both[trained]])
+
+
+def test_tokens_whose_weights_cancel_cost_no_products_and_a_broken_weight_is_kept():
+    generator = torch.Generator().manual_seed(0)
+    hidden = torch.randn(4, 6, generator=generator, requires_grad=True)
+    weight, targets = torch.randn(9, 6, generator=generator), torch.tensor([0, 1, 2, 3])
+
+    def backward(upstream: list[float]) -> tuple[torch.Tensor, int]:
+        logp, _ = token_logprobs(hidden, weight, targets, temperature=1.0, chunk=4)
+        with FlopCounterMode(display=False) as counter:
+            (gradient,) = torch.autograd.grad(logp, hidden, torch.tensor(upstream))
+        return gradient, counter.get_total_flops()
+
+    whole, all_products = backward([1.0, 1.0, 1.0, 1.0])
+    some, products = backward([1.0, 1e-9, 0.0, 1e-5])
+    assert products == all_products // 2
+    torch.testing.assert_close(some, whole * torch.tensor([[1.0], [0.0], [0.0], [1e-5]]), atol=0, rtol=1e-5)
+    for broken in (torch.nan, torch.inf):
+        assert not backward([1.0, broken, 0.0, 1.0])[0].isfinite().all()
 
 
 def test_chunked_logprobs_and_entropy_have_exact_gradients():

@@ -73,14 +73,13 @@ def test_a_plain_answer_is_a_trajectory_of_one_turn(pack) -> None:
         assert torch.equal(getattr(one, name), getattr(other, name)), name
 
 
-def test_equal_tokens_are_forwarded_once_where_the_same_of_them_were_sampled() -> None:
+def test_equal_tokens_are_forwarded_once_whichever_of_them_were_sampled() -> None:
     sequences = episodes()
-    (batch,) = pack_shared_prefix(sequences, budget=1000)
     first, again, fewer = sequences[0], *sequences[-2:]
     assert first.completion_ids == again.completion_ids == fewer.completion_ids
-    once = [s for s in sequences if s is not again]
-    assert batch.forwarded == 9 + 14 + sum(len(s.completion_ids) for s in once)
-    assert len(batch.targets) == sum(s.sampled_tokens for s in once)
+    (batch,), (without,) = (pack_shared_prefix(some, budget=1000) for some in (sequences, sequences[:-2]))
+    assert (batch.forwarded, len(batch.targets)) == (without.forwarded, len(without.targets))
+    assert len(batch.engine_logp) == sum(s.sampled_tokens for s in sequences)
 
 
 @pytest.fixture

@@ -4,10 +4,14 @@ Whole groups are divided among optimizer updates and ranks, then sequences among
 deterministic. Every sequence is in exactly one place, a group stays on one rank, and a sequence is never cut.
 """
 
+from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 
 from conf.errors import QuorumError
+from rollout.prefixes import common_length
+from trainer.batch.tree import subtrees, tree_size
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -70,6 +74,11 @@ class TrainingSequence:
         return [self.completion_ids[start:end] for start, end in self.sampled_spans]
 
     @property
+    def read_ids(self) -> tuple[int, ...]:
+        """The tokens from which something is predicted: all but the last of the completion."""
+        return self.prompt_ids + self.completion_ids[:-1]
+
+    @property
     def advantages(self) -> tuple[float, ...]:
         """The advantage of each turn."""
         return self.turn_advantages or (self.advantage,) * len(self.sampled_spans)
@@ -112,8 +121,8 @@ def by_group(sequences: Sequence[TrainingSequence]) -> list[list[int]]:
 
 
 def divide(sequences: Sequence[TrainingSequence], *, updates: int, ranks: int) -> list[list[list[int]]]:
-    """[rank][update] -> indices. Updates take consecutive groups. In an update, each group goes to the rank with the
-    fewest tokens.
+    """[rank][update] -> indices. Updates take consecutive groups. In an update, the ranks get about the same number of
+    tokens to compute. Groups whose prompts begin alike stay on one rank, if that spares the busiest rank tokens.
 
     If there are too few groups, an update or a rank may get none.
     """
@@ -121,35 +130,60 @@ def divide(sequences: Sequence[TrainingSequence], *, updates: int, ranks: int) -
     places: list[list[list[int]]] = [[[] for _ in range(updates)] for _ in range(ranks)]
     for update in range(updates):
         chosen = groups[update * len(groups) // updates : (update + 1) * len(groups) // updates]
-        load = [0] * ranks
-        for members in sorted(chosen, key=lambda m: (-shared_tokens(sequences, m), m[0])):
-            rank = load.index(min(load))
-            load[rank] += shared_tokens(sequences, members)
-            places[rank][update] += members
+        for rank, members in enumerate(_shares(sequences, chosen, ranks)):
+            places[rank][update] = members
     return places
 
 
-def equal_completions(sequences: Sequence[TrainingSequence]) -> list[list[int]]:
-    """The indices of a group with equal completions together, in the order of their first appearance. Equal means: the
-    same tokens, and the same of them sampled.
+def _shares(sequences: Sequence[TrainingSequence], groups: Sequence[list[int]], ranks: int) -> list[list[int]]:
+    """The indices of each rank, by the better of two ways to divide the groups."""
+    if ranks == 1:
+        return [[index for members in groups for index in members]]
+    ordered = sorted(groups, key=lambda members: sequences[members[0]].prompt_ids)
+    sizes = [shared_tokens(sequences, members) for members in ordered]
+    prompts = [sequences[members[0]].prompt_ids for members in ordered]
+    shared = [0, *(common_length(*pair) for pair in pairwise(prompts))]
+    ways = [
+        [[index for group in share for index in ordered[group]] for share in way]
+        for way in (_largest_first(sizes, ranks), _neighbours(sizes, shared, ranks))
+    ]
+    return min(ways, key=lambda way: max(shared_tokens(sequences, members) for members in way))
+
+
+def _largest_first(sizes: Sequence[int], ranks: int) -> list[list[int]]:
+    """Each group goes to the rank with the fewest tokens."""
+    shares: list[list[int]] = [[] for _ in range(ranks)]
+    load = [0] * ranks
+    for group in sorted(range(len(sizes)), key=lambda group: -sizes[group]):
+        rank = load.index(min(load))
+        load[rank] += sizes[group]
+        shares[rank].append(group)
+    return shares
+
+
+def _neighbours(sizes: Sequence[int], shared: Sequence[int], ranks: int) -> list[list[int]]:
+    """Each rank gets neighbouring groups, and the busiest as few tokens as possible. `shared`: the tokens that a group
+    has in common with the one before it.
     """
-    copies: dict[tuple[int, _Completion], list[int]] = {}
-    for index, sequence in enumerate(sequences):
-        copies.setdefault((sequence.group_index, _completion(sequence)), []).append(index)
-    return list(copies.values())
 
+    def filled(limit: int) -> list[list[int]]:
+        shares: list[list[int]] = []
+        load = 0
+        for group, size in enumerate(sizes):
+            load += size - shared[group]
+            if not shares or load > limit:
+                shares.append([])
+                load = size
+            shares[-1].append(group)
+        return shares
 
-_Completion = tuple[tuple[int, ...], tuple[tuple[int, int], ...]]
-
-
-def _completion(sequence: TrainingSequence) -> _Completion:
-    return sequence.completion_ids, sequence.turns
+    shares = filled(bisect_left(range(sum(sizes)), True, key=lambda limit: len(filled(limit)) <= ranks))
+    return shares + [[] for _ in range(ranks - len(shares))]
 
 
 def shared_tokens(sequences: Sequence[TrainingSequence], members: Sequence[int]) -> int:
-    """Tokens of one group when the prompt and each distinct completion are computed once."""
-    distinct = {_completion(sequences[i]) for i in members}
-    return len(sequences[members[0]].prompt_ids) + sum(len(ids) for ids, _ in distinct)
+    """Tokens of some sequences when each beginning that they share is computed once."""
+    return tree_size([sequences[index].read_ids for index in members])
 
 
 def padded_rows(sequences: Sequence[TrainingSequence], *, budget: int) -> list[list[int]]:
@@ -171,39 +205,11 @@ def padded_rows(sequences: Sequence[TrainingSequence], *, budget: int) -> list[l
     return batches
 
 
-def shared_rows(sequences: Sequence[TrainingSequence], *, budget: int) -> list[list[list[int]]]:
-    """Forward passes over several groups each: [pass][group] -> indices. The completions must be distinct within their
-    group.
-
-    The largest groups come first, so that small ones fill the last passes. A group that exceeds the budget is cut into
-    parts that repeat the prompt. Raises SequenceTooLong.
-    """
-    parts = [part for members in by_group(sequences) for part in _parts(sequences, members, budget)]
-    passes: list[list[list[int]]] = []
-    room = 0
-    for part in sorted(parts, key=lambda p: (-shared_tokens(sequences, p), p[0])):
-        cost = shared_tokens(sequences, part)
-        if not passes or cost > room:
-            passes.append([])
-            room = budget
-        passes[-1].append(part)
-        room -= cost
-    return passes
-
-
-def _parts(sequences: Sequence[TrainingSequence], members: Sequence[int], budget: int) -> list[list[int]]:
-    prompt = len(sequences[members[0]].prompt_ids)
-    parts: list[list[int]] = []
-    room = 0
-    for index in members:
-        length = len(sequences[index].completion_ids)
-        _check_budget(prompt + length, budget)
-        if not parts or length > room:
-            parts.append([])
-            room = budget - prompt
-        parts[-1].append(index)
-        room -= length
-    return parts
+def shared_rows(sequences: Sequence[TrainingSequence], *, budget: int) -> list[list[int]]:
+    """Forward passes over prefix trees of at most `budget` tokens: [pass] -> indices. Raises SequenceTooLong."""
+    for sequence in sequences:
+        _check_budget(len(sequence.prompt_ids) + len(sequence.completion_ids), budget)
+    return subtrees([sequence.read_ids for sequence in sequences], budget=budget)
 
 
 def _check_budget(length: int, budget: int) -> None:

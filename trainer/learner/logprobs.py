@@ -5,7 +5,7 @@ is computed in float32. The products have the dtype of autocast, or without it t
 logit of each row is subtracted before anything is summed, so that a common offset costs no precision.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -135,7 +135,7 @@ class _ChunkedLogprobs(torch.autograd.Function):
         upstream = torch.zeros_like(log_total) if grad_logp is None else grad_logp * slope
         of_entropy = None if grad_entropy is None else grad_entropy * slope
         gradient = compiled(_gradient) if hidden.is_cuda else _gradient
-        for part in _chunks(len(targets), ctx.chunk):
+        for part in _weighted(upstream, of_entropy, ctx.chunk):
             products = hidden[part] @ cast.T
             of_part = None if of_entropy is None else (of_entropy[part], entropy[part])
             normaliser = (highest[part], log_total[part])
@@ -144,6 +144,19 @@ class _ChunkedLogprobs(torch.autograd.Function):
             if trained:
                 grad_weight += grad.T @ hidden[part]
         return grad_hidden, grad_weight.to(weight.dtype) if trained else None, None, None, None
+
+
+def _weighted(upstream: torch.Tensor, of_entropy: torch.Tensor | None, size: int) -> Iterable[slice | torch.Tensor]:
+    """Chunks of the tokens that have a gradient. In the tokens that all completions of a group share, their advantages
+    cancel. A GPU takes all tokens, because it would have to wait for the count.
+    """
+    if upstream.is_cuda or not len(upstream):
+        return _chunks(len(upstream), size)
+    weights = upstream.abs() if of_entropy is None else upstream.abs() + of_entropy.abs()
+    rounding = torch.finfo(weights.dtype).eps * weights.max()
+    # Written so that a weight that is not finite keeps every token, and is noticed.
+    chunks: Iterable[torch.Tensor] = (~((weights <= rounding) & rounding.isfinite())).nonzero()[:, 0].split(size)
+    return chunks
 
 
 def _chunks(count: int, size: int) -> Iterator[slice]:

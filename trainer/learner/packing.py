@@ -2,9 +2,10 @@
 input for each sampled token.
 
 `pack_padded` makes one row for each sequence, padded on the right. Causal attention never sees the padding, so no mask
-is needed. `pack_shared_prefix` makes one row for several groups, each as [prompt][c1]...[cG]. A prompt is computed once
-for all its completions, and equal completions are computed once. With a prompt of 1,500 tokens and 32 completions of
-300 tokens, this is 11,100 tokens instead of 57,600.
+is needed. `pack_shared_prefix` makes one row of the sequences' prefix tree (trainer/batch/tree.py). A schema is
+computed once for all its questions, a prompt once for all its completions, and so is each beginning of these. With
+a prompt of 1,500 tokens and 32 different completions of 300 tokens, this is 11,068 tokens instead of 57,600. Each
+sequence keeps its own terms in the loss, whose gradients add up in the shared tokens. So it serves every loss.
 
 Both give the same log-probabilities, because positions and attention are the same for each token
 (trainer/learner/attention). Observations are computed as context and are in no tensor of the loss.
@@ -16,26 +17,35 @@ from types import MappingProxyType
 
 import torch
 
-from trainer.batch.sequences import TrainingSequence, equal_completions, padded_rows, shared_rows
+from trainer.batch.sequences import TrainingSequence, padded_rows, shared_rows
+from trainer.batch.tree import prefix_tree
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class Branch:
+    """The tokens [start, end) of a row, which follow each other without a fork."""
+
+    start: int
+    end: int
+    parent: int | None
+    """The number of the branch whose last token comes before them; None for a root."""
+    subtree_end: int
+    """The tokens [end, subtree_end) lie below it."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True, eq=False)
 class PrefixLayout:
-    """How a shared-prefix row of B groups is divided."""
+    """The shape of a prefix tree, whose tokens lie in a row in depth-first order."""
 
-    lengths: tuple[tuple[int, ...], ...]
-    """[B]: the tokens of (prompt, first completion, second, ...), in the order of the row."""
-
-    @property
-    def longest(self) -> int:
-        """Tokens of the longest prompt with one of its completions."""
-        return max(prompt + max(completions) for prompt, *completions in self.lengths)
+    branches: tuple[Branch, ...]
+    longest: int
+    """Tokens of the longest sequence."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PackedBatch:
-    """R rows of L positions, with T sampled tokens of S sequences. U of the tokens are computed, because equal
-    completions of a group share theirs.
+    """R rows of L positions, with T sampled tokens of S sequences. U of the tokens are computed, because sequences
+    with the same beginning share theirs.
     """
 
     input_ids: torch.Tensor
@@ -103,61 +113,47 @@ def _padded(sequences: Sequence[TrainingSequence], members: Sequence[int]) -> Pa
 
 def pack_shared_prefix(sequences: Sequence[TrainingSequence], *, budget: int) -> list[PackedBatch]:
     """Forward passes over all of `sequences`, each of at most `budget` tokens. Raises SequenceTooLong."""
-    copies = {indices[0]: indices for indices in equal_completions(sequences)}
-    firsts = list(copies)
-    rows = shared_rows([sequences[i] for i in firsts], budget=budget)
-    return [_shared(sequences, [[firsts[i] for i in part] for part in groups], copies) for groups in rows]
+    return [_tree(sequences, members) for members in shared_rows(sequences, budget=budget)]
 
 
-def _shared(
-    sequences: Sequence[TrainingSequence], groups: Sequence[Sequence[int]], copies: Mapping[int, Sequence[int]]
-) -> PackedBatch:
-    """One pass over groups with distinct completions.
-
-    `groups` has the indices of distinct completions, and `copies` those that are equal to each, including itself. Equal
-    completions have equal log-probabilities. Each keeps its own terms in the loss, so the sum is the same as without
-    sharing.
-    """
-    tokens: list[int] = []
-    positions: list[int] = []
-    predict: list[int] = []
-    source: list[int] = []
-    for distinct in groups:
-        prompt = sequences[distinct[0]].prompt_ids
-        tokens += prompt
-        positions += range(len(prompt))
-        last = len(tokens) - 1
-        for index in distinct:
-            sequence = sequences[index]
-            length = len(sequence.completion_ids)
-            source += [*range(len(predict), len(predict) + sequence.sampled_tokens)] * len(copies[index])
-            before = [last, *range(len(tokens), len(tokens) + length - 1)]
-            for start, end in sequence.sampled_spans:
-                predict += before[start:end]
-            tokens += sequence.completion_ids
-            positions += range(len(prompt), len(prompt) + length)
-    forwarded = [index for distinct in groups for index in distinct]
-    members = tuple(copy for index in forwarded for copy in copies[index])
-    return PackedBatch(
-        input_ids=torch.tensor([tokens], dtype=torch.int64),
-        position_ids=torch.tensor([positions], dtype=torch.int64),
-        predict=torch.tensor(predict, dtype=torch.int64),
-        targets=_sampled_ids(sequences, forwarded),
-        source=torch.tensor(source, dtype=torch.int64) if len(members) > len(forwarded) else None,
-        members=members,
-        lengths=tuple(sequences[i].sampled_tokens for i in members),
-        layout=_layout(sequences, groups),
-        **_loss_inputs([sequences[i] for i in members]),
-    )
-
-
-def _layout(sequences: Sequence[TrainingSequence], groups: Sequence[Sequence[int]]) -> PrefixLayout:
-    return PrefixLayout(
-        lengths=tuple(
-            (len(sequences[members[0]].prompt_ids), *(len(sequences[i].completion_ids) for i in members))
-            for members in groups
+def _tree(sequences: Sequence[TrainingSequence], members: Sequence[int]) -> PackedBatch:
+    own = [sequences[i] for i in members]
+    tree = prefix_tree([sequence.read_ids for sequence in own])
+    computed: dict[tuple[int, int], int] = {}
+    source = [
+        computed.setdefault(prediction, len(computed))
+        for sequence, path in zip(own, tree.paths, strict=True)
+        for start, end in sequence.sampled_spans
+        for prediction in zip(
+            path[len(sequence.prompt_ids) - 1 :][start:end], sequence.completion_ids[start:end], strict=True
         )
+    ]
+    return PackedBatch(
+        input_ids=torch.tensor([tree.tokens], dtype=torch.int64),
+        position_ids=torch.tensor([tree.positions], dtype=torch.int64),
+        predict=torch.tensor([place for place, _ in computed], dtype=torch.int64),
+        targets=torch.tensor([target for _, target in computed], dtype=torch.int64),
+        source=torch.tensor(source, dtype=torch.int64) if len(source) > len(computed) else None,
+        members=tuple(members),
+        lengths=tuple(sequence.sampled_tokens for sequence in own),
+        layout=PrefixLayout(branches=_branches(tree.parents), longest=max(tree.positions) + 1),
+        **_loss_inputs(own),
     )
+
+
+def _branches(parents: Sequence[int]) -> tuple[Branch, ...]:
+    """The branches of a tree. `parents` [N]: the place of the token before each, or -1."""
+    jumps = [place for place, parent in enumerate(parents) if parent != place - 1]
+    starts = sorted({0, *jumps, *(parents[place] + 1 for place in jumps)})
+    ends = [*starts[1:], len(parents)]
+    ending_at = {end - 1: number for number, end in enumerate(ends)}
+    above = [ending_at.get(parents[start]) for start in starts]
+    subtree_ends = list(ends)
+    for number in reversed(range(len(starts))):
+        if (parent := above[number]) is not None:
+            subtree_ends[parent] = max(subtree_ends[parent], subtree_ends[number])
+    each = zip(starts, ends, above, subtree_ends, strict=True)
+    return tuple(Branch(start=a, end=b, parent=parent, subtree_end=c) for a, b, parent, c in each)
 
 
 def _sampled_ids(sequences: Sequence[TrainingSequence], members: Sequence[int]) -> torch.Tensor:

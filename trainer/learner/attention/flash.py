@@ -1,8 +1,7 @@
-"""Attention over shared-prefix rows on a GPU: two flash attentions over sequences of different lengths, merged by
-log-sum-exp.
+"""Attention over a prefix tree on a GPU: two flash attentions for variable lengths, merged by log-sum-exp.
 
-In the first, every prompt and every completion sees itself. In the second, completions see their prompt. Only for
-bfloat16 and float16.
+In the first, every branch sees itself. In the second, the branches below a fork see the tokens above it, as the
+completions of a group see their prompt. Only for bfloat16 and float16.
 
 The merge: with lse = log(exp(lse_p) + exp(lse_c)), the joint output is exp(lse_p - lse) out_p + exp(lse_c - lse) out_c.
 The backward pass needs no gradient through the merge. A flash backward pass computes its weights again as exp(score -
@@ -78,38 +77,39 @@ class Row:
 
     layout: PrefixLayout
     own: Sequences
-    """Every prompt and completion over itself."""
-    shared: Sequences
-    """Completions over their prompts."""
-    completions: torch.Tensor | slice
-    """Places of the queries of `shared` in the row: [C] int64. It is a slice, which needs no copy, if the row has only
-    one group."""
+    """Every branch over itself."""
+    shared: Sequences | None
+    """Branches over the tokens above them; None if the tree has no fork."""
+    completions: torch.Tensor
+    """[C] int64: places of the queries of `shared` in the row."""
     prompts: torch.Tensor
-    """[K] int64: places of the keys of `shared`. Those of a prompt are repeated for each of its sequences."""
+    """[K] int64: places of the keys of `shared`. Those above a fork are repeated for each of its sequences."""
 
 
 def row_of(layout: PrefixLayout, device: torch.device) -> Row:
     """The layout of a row for `flash_attention`, made once for all layers."""
-    lengths: list[int] = []
-    queries: list[int] = []
-    keys: list[int] = []
-    completions: list[torch.Tensor] = []
-    prompts: list[torch.Tensor] = []
-    for prompt, *members in layout.lengths:
-        start, tokens = sum(lengths), sum(members)
-        pieces = -(-tokens // QUERIES)
-        queries += [tokens * (i + 1) // pieces - tokens * i // pieces for i in range(pieces)]
-        keys += [prompt] * pieces
-        prompts += [torch.arange(start, start + prompt)] * pieces
-        completions.append(torch.arange(start + prompt, start + prompt + tokens))
-        lengths += [prompt, *members]
-    alone = len(layout.lengths) == 1
+    lengths = [branch.end - branch.start for branch in layout.branches]
+    paths: list[torch.Tensor] = []
+    below: dict[int, list[torch.Tensor]] = {}
+    for branch in layout.branches:
+        own = torch.arange(branch.start, branch.end)
+        paths.append(own if branch.parent is None else torch.cat([paths[branch.parent], own]))
+        if branch.parent is not None:
+            below.setdefault(branch.parent, []).append(own)
+    queries: list[torch.Tensor] = []
+    keys: list[torch.Tensor] = []
+    for fork, children in below.items():
+        places = torch.cat(children)
+        pieces = places.tensor_split(-(-len(places) // QUERIES))
+        queries += pieces
+        keys += [paths[fork]] * len(pieces)
+    nothing = torch.arange(0)
     return Row(
         layout=layout,
         own=_sequences(lengths, lengths, causal=True, device=device),
-        shared=_sequences(queries, keys, causal=False, device=device),
-        completions=slice(lengths[0], None) if alone else torch.cat(completions).to(device, non_blocking=True),
-        prompts=torch.cat(prompts).to(device, non_blocking=True),
+        shared=_sequences([*map(len, queries)], [*map(len, keys)], causal=False, device=device) if below else None,
+        completions=torch.cat([nothing, *queries]).to(device, non_blocking=True),
+        prompts=torch.cat([nothing, *keys]).to(device, non_blocking=True),
     )
 
 
@@ -128,10 +128,11 @@ class _FlashAttention(torch.autograd.Function):
         ctx: Any, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor, row: Row, scaling: float
     ) -> torch.Tensor:
         out, lse = row.own.attend(query, key, value, scaling)
-        places = row.completions
-        shared = row.shared.attend(query[places], key[row.prompts], value[row.prompts], scaling)
-        merge = compiled(_merge) if out.is_cuda else _merge
-        out[places], lse[:, places] = merge(out[places], lse[:, places], *shared)
+        if row.shared is not None:
+            places = row.completions
+            shared = row.shared.attend(query[places], key[row.prompts], value[row.prompts], scaling)
+            merge = compiled(_merge) if out.is_cuda else _merge
+            out[places], lse[:, places] = merge(out[places], lse[:, places], *shared)
         ctx.save_for_backward(query, key, value, out, lse)
         ctx.row, ctx.scaling = row, scaling
         return out
@@ -141,6 +142,8 @@ class _FlashAttention(torch.autograd.Function):
         query, key, value, out, lse = ctx.saved_tensors
         row: Row = ctx.row
         of_query, of_key, of_value = row.own.gradients(upstream, (query, key, value), out, lse, ctx.scaling)
+        if row.shared is None:
+            return of_query, of_key, of_value, None, None
         places, seen = row.completions, row.prompts
         inputs = (query[places], key[seen], value[seen])
         shared = row.shared.gradients(upstream[places], inputs, out[places], lse[:, places].contiguous(), ctx.scaling)

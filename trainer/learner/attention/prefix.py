@@ -1,19 +1,19 @@
-"""Attention over shared-prefix rows on the CPU, without padding.
+"""Attention over a prefix tree on the CPU, without padding: a token sees itself and the tokens above it.
 
-A prompt token sees its prompt up to itself. A completion token sees its prompt, and its own completion up to itself.
-Neighbouring completions form a run. A run attends to its prompt and to itself in one call of torch's flash attention,
-and a mask hides its completions from each other.
+The tree's row is cut into runs. In depth-first order, whatever a run's tokens see outside of the run lies above its
+first token. So a run attends to that path and to itself in one call of torch's flash attention, and a mask hides the
+rest. The backward pass gathers the path's keys and values again, so that no copy of them is kept.
 
 The function is registered with transformers under `NAME`. The row's `PrefixLayout` is passed as the keyword argument
 `prefix_layout` of the model's forward.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
-from functools import lru_cache, partial
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any
 
 import torch
-from torch.nn import functional
 from transformers import AttentionInterface
 
 from trainer.learner.packing import PrefixLayout
@@ -22,8 +22,11 @@ from trainer.learner.spec import LearnerError
 NAME = "quorum_shared_prefix"
 
 RUN = 96
-"""A run ends when it has this many tokens, or a third of its prompt's if that is more. Longer runs compute more scores
-that are masked. Shorter ones need more calls, and more copies of the prompt's keys and values."""
+"""A run has this many tokens, or a third of those above it if that is more. Longer runs compute more scores that are
+masked. Shorter ones need more calls, and more copies of keys and values."""
+
+_FORWARD = torch.ops.aten._scaled_dot_product_flash_attention_for_cpu
+_BACKWARD = torch.ops.aten._scaled_dot_product_flash_attention_for_cpu_backward
 
 _UNSERVED = {
     "softcap": "a cap on its scores",
@@ -52,43 +55,88 @@ def prefix_attention(
     """
     refuse_unserved(key, value, attention_mask, prefix_layout, keywords)
     assert prefix_layout is not None
-    pieces = [(prompt, run) for prompt, *rest in prefix_layout.lengths for run in ((), *_runs(rest, prompt))]
-    sizes = [sum(run) if run else prompt for prompt, run in pieces]
-    parts = (tensor.to(value.dtype).split(sizes, dim=2) for tensor in (query, key, value))
-    attend = partial(functional.scaled_dot_product_attention, scale=scaling, enable_gqa=True)
-    outputs = []
-    for (prompt, run), q, k, v in zip(pieces, *parts, strict=True):
-        if not run:  # a prompt, which comes before its runs
-            prompt_keys, prompt_values = k, v
-            outputs.append(attend(q, k, v, is_causal=True))
-        else:
-            keys, values = torch.cat([prompt_keys, k], dim=2), torch.cat([prompt_values, v], dim=2)
-            outputs.append(attend(q, keys, values, _mask(prompt, run, value.dtype)))
-    return torch.cat([out.transpose(1, 2) for out in outputs], dim=1), None
+    inputs = (tensor.to(value.dtype) for tensor in (query, key, value))
+    out: torch.Tensor = _TreeAttention.apply(*inputs, _runs(prefix_layout, RUN, value.dtype), scaling)
+    return out, None
 
 
-def _runs(completions: Sequence[int], prompt: int) -> Iterator[tuple[int, ...]]:
-    """The lengths of a prompt's completions, divided into runs.
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Run:
+    """T neighbouring tokens, with the A tokens above the first one."""
 
-    >>> list(_runs([50, 50, 300, 5], prompt=100))
-    [(50, 50), (300,), (5,)]
-    """
-    run: list[int] = []
-    for length in completions:
-        run.append(length)
-        if sum(run) >= max(RUN, prompt // 3):
-            yield tuple(run)
-            run = []
-    if run:
-        yield tuple(run)
+    own: slice
+    seen: torch.Tensor | slice
+    """[A + T] int64: the places of their keys. A slice, which needs no copy, if these follow each other."""
+    mask: torch.Tensor | None
+    """[T, A + T]: 0 where a token may look, and -inf elsewhere. None: a root without branches, which is causal."""
+
+    def inputs(self, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor) -> tuple[torch.Tensor, ...]:
+        """From [1, N, heads, D] each to [1, heads, T or A + T, D]."""
+        seen = self.seen
+        both = (part[:, seen] if isinstance(seen, slice) else part.index_select(1, seen) for part in (key, value))
+        return tuple(part.transpose(1, 2) for part in (query[:, self.own], *both))
 
 
-@lru_cache(maxsize=128)  # every layer of a forward pass needs the same masks
-def _mask(prompt: int, run: tuple[int, ...], dtype: torch.dtype) -> torch.Tensor:
-    """[T, prompt + T] for the T tokens of a run: 0 where a token may look, and -inf elsewhere."""
-    owner = torch.arange(len(run)).repeat_interleave(torch.tensor(run))
-    hidden = ~(owner[:, None] == owner).tril()
-    return functional.pad(torch.zeros(hidden.shape, dtype=dtype).masked_fill_(hidden, -torch.inf), (prompt, 0))
+@lru_cache(maxsize=2)  # every layer of a forward pass needs the same ones
+def _runs(layout: PrefixLayout, least: int, dtype: torch.dtype) -> tuple[_Run, ...]:
+    branches = layout.branches
+    ends = torch.tensor([one.subtree_end for one in branches]).repeat_interleave(
+        torch.tensor([one.end - one.start for one in branches])
+    )
+    roots = {one.start: one.end for one in branches if one.parent is None and one.end - one.start >= least}
+    runs, start, places = [], 0, torch.arange(len(ends))
+    while start < len(ends):
+        if start in roots:
+            runs.append(_Run(own=slice(start, roots[start]), seen=slice(start, roots[start]), mask=None))
+            start = roots[start]
+            continue
+        above = places[:start][ends[:start] > start]
+        end = min(start + max(least, len(above) // 3), len(ends), *(root for root in roots if root > start))
+        own, keys = places[start:end, None], torch.cat([above, places[start:end]])
+        mask = torch.zeros(len(own), len(keys), dtype=dtype).masked_fill_(
+            (keys > own) | (ends[keys] <= own), -torch.inf
+        )
+        whole = int(keys[0]) + len(keys) == end
+        runs.append(_Run(own=slice(start, end), seen=slice(int(keys[0]), end) if whole else keys, mask=mask))
+        start = end
+    return tuple(runs)
+
+
+class _TreeAttention(torch.autograd.Function):
+    """`query` [1, Hq, N, D], `key` and `value` [1, Hkv, N, D] -> [1, N, Hq, D]."""
+
+    @staticmethod
+    def forward(
+        ctx: Any, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor, runs: tuple[_Run, ...], scaling: float
+    ) -> torch.Tensor:
+        rows = [part.transpose(1, 2).contiguous() for part in (query, key, value)]
+        out, sums = torch.empty_like(rows[0]), []
+        for run in runs:
+            part, log_sum = _FORWARD(*run.inputs(*rows), 0.0, run.mask is None, attn_mask=run.mask, scale=scaling)
+            out[:, run.own] = part.transpose(1, 2)
+            sums.append(log_sum)
+        ctx.save_for_backward(*rows, out, *sums)
+        ctx.runs, ctx.scaling = runs, scaling
+        return out
+
+    @staticmethod
+    def backward(ctx: Any, upstream: torch.Tensor) -> tuple[torch.Tensor | None, ...]:
+        query, key, value, out, *sums = ctx.saved_tensors
+        of_query = torch.empty_like(query)
+        # A key has gradients from several runs: their sum is rounded once.
+        exact = torch.promote_types(key.dtype, torch.float32)
+        totals = torch.zeros_like(key, dtype=exact), torch.zeros_like(value, dtype=exact)
+        for run, log_sum in zip(ctx.runs, sums, strict=True):
+            given = (upstream[:, run.own].transpose(1, 2), *run.inputs(query, key, value))
+            result = (out[:, run.own].transpose(1, 2), log_sum)
+            own, *seen = _BACKWARD(*given, *result, 0.0, run.mask is None, attn_mask=run.mask, scale=ctx.scaling)
+            of_query[:, run.own] = own.transpose(1, 2)
+            for total, part in zip(totals, seen, strict=True):
+                if isinstance(run.seen, slice):
+                    total[:, run.seen] += part.transpose(1, 2)
+                else:
+                    total[0].index_add_(0, run.seen, part[0].transpose(0, 1).to(exact))
+        return *(part.to(key.dtype).transpose(1, 2) for part in (of_query, *totals)), None, None
 
 
 def refuse_unserved(
