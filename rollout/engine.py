@@ -27,7 +27,7 @@ from rollout.environments.calls import BEGIN, END
 from rollout.errors import GenerationFailed, RolloutError, WeightUpdateFailed
 from rollout.port import EngineSpec, GenerationRequest, SampledGroup, check_length
 from rollout.preflight import check_context, check_model_folder, stop_tokens
-from rollout.vllm_backend import build_engine
+from rollout.vllm_backend import build_engine, weights_changed
 from rollout.weights.handle import NcclHandle, SharedMemoryHandle, SyncReport, WeightHandle
 from rollout.weights.shared_memory import SegmentReader
 
@@ -126,6 +126,7 @@ class RolloutEngine:
             self._call("start_weight_update")
             self._call("update_weights", update_payload(handle))
             self._call("finish_weight_update")
+            weights_changed(self._engine, self._spec, [tensor.name for tensor in handle.tensors])
         except WeightUpdateFailed as error:
             self._broken = True
             raise WeightUpdateFailed(

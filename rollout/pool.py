@@ -21,6 +21,7 @@ from rewards.sql.results import BoundedCache
 from rollout.carriers import Completion
 from rollout.errors import PoolExhausted, RolloutError, TokensDiffer, WeightUpdateFailed
 from rollout.port import GenerationRequest, PortFactory, State, check_length
+from rollout.prefixes import common_length
 from rollout.replica import PendingGroup, Replica
 from rollout.weights.handle import Incarnation, NcclHandle, SyncReport, WeightHandle
 
@@ -28,6 +29,11 @@ _ATTEMPTS = 3
 """A caller gets an error when its group was lost with this many workers."""
 _REMEMBERED = 65_536
 """Groups whose worker is remembered for their later turns."""
+_PROMPTS = 8
+"""Prompts that are remembered for each worker."""
+_BUDGET_SHARE = 16
+"""A completion is taken to cost a worker as much as reading sampling.max_tokens / this many tokens of a prompt: most
+end early, and share their beginning."""
 
 
 class RolloutPool:
@@ -62,6 +68,8 @@ class RolloutPool:
         self._waiting: deque[PendingGroup] = deque()
         self._ids: set[str] = set()
         self._cached_on: BoundedCache[str, Replica] = BoundedCache(_REMEMBERED)
+        self._read: dict[Replica, deque[tuple[int, ...]]] = {one: deque(maxlen=_PROMPTS) for one in self._replicas}
+        """The last prompts of each worker, whose beginnings are in its prefix cache."""
         self.token_mismatches = 0
         """Number of workers that were lost because of TokensDiffer."""
         self._dispatching = False
@@ -155,6 +163,7 @@ class RolloutPool:
             self._newest = (handle.version, handle)
             for replica in self._replicas:
                 replica.health.published(handle.version)
+                self._read[replica].clear()
             engines = handle.engines if isinstance(handle, NcclHandle) else self.engines
             live = {replica.incarnation: replica for replica in self._replicas if replica.health.alive}
             ranks = self._config.engine.tensor_parallel_size
@@ -237,24 +246,33 @@ class RolloutPool:
                 continue
             if group.expiry is not None:
                 group.expiry.cancel()
-            replica = self._choose(group.request.id, load)
+            replica = self._choose(group.request, load)
+            self._read[replica].append(group.request.prompt_ids)
             load[replica] += group.request.n
             shares[replica].append(group)
         for replica, groups in shares.items():
             if groups:
                 replica.assign(groups)
 
-    def _choose(self, id: str, load: Mapping[Replica, int]) -> Replica:
-        """The worker with the fewest outstanding completions. A later turn goes to the worker that has its beginning in
-        the prefix cache, unless it would have to queue there and not elsewhere.
+    def _choose(self, request: GenerationRequest, load: Mapping[Replica, int]) -> Replica:
+        """The worker with the least work: its outstanding completions, and the part of the prompt that it has not read
+        yet. So questions about one database meet on a worker, which reads the schema once. A later turn goes to the
+        worker that has its beginning in the prefix cache, unless it would have to queue there and not elsewhere.
         """
-        group, continues, _ = id.partition("/")
-        least = min(load, key=lambda each: (load[each], each.index))
+        group, continues, _ = request.id.partition("/")
         cached = self._cached_on.get(group) if continues else None
         if cached is not None and cached in load:
+            least = min(load, key=lambda each: (load[each], each.index))
             return least if load[least] < self._config.engine.max_num_seqs <= load[cached] else cached
-        self._cached_on.put(group, least)
-        return least
+
+        def work(replica: Replica) -> tuple[float, int]:
+            read = self._read[replica] if self._config.engine.prefix_caching and len(load) > 1 else ()
+            saved = max((common_length(request.prompt_ids, prompt) for prompt in read), default=0)
+            return load[replica] * request.sampling.max_tokens / _BUDGET_SHARE - saved, replica.index
+
+        chosen = min(load, key=work)
+        self._cached_on.put(group, chosen)
+        return chosen
 
     def _forget(self, group: PendingGroup) -> None:
         """Removes a group whose caller has its result, got an error, or was cancelled."""

@@ -8,6 +8,7 @@ interpreter. With tensor parallelism vLLM starts its own worker processes.
 import logging
 import os
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -95,6 +96,14 @@ def _speed_up(engine: Any, config: EngineConfig) -> None:
     cache.install(engine.engine_core.engine_core.scheduler.kv_cache_manager)
     if _fuses(config):
         engine.collective_rpc(decoder.install)
+
+
+def weights_changed(engine: Any, spec: EngineSpec, names: Sequence[str]) -> None:
+    """Must be called after an update of these weights."""
+    if spec.accelerator == "cpu" and _fuses(spec.engine):
+        from rollout.cpu import decoder
+
+        engine.collective_rpc(decoder.reload, args=(names,))
 
 
 def _fuses(config: EngineConfig) -> bool:

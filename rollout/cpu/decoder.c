@@ -1,13 +1,20 @@
-/* The forward pass of a Qwen2 or a Llama for one new token of each row of a batch, in float32 on one thread, over
+/* The forward pass of a Qwen2 or a Llama for the new tokens of a batch, a row each, in float32 on one thread, over
    vLLM's weights and its paged cache. The batch is held in panels of TILE of its rows, [features, TILE]: norms,
    rotations and products run over rows of the batch, weights are used as they lie, and what a panel needs stays in the
    cache. */
 
 #include "attention.h"
+#include "halves.h"
+
+struct matrix {
+    const float *plain;     /* [out, in] */
+    const uint32_t *strips; /* the same in half the bytes (halves.h), or NULL */
+};
 
 struct layer {
-    const float *input_norm, *qkv, *qkv_bias, *out, *post_norm, *gate_up, *down; /* weights [out, in] */
-    float *cache;                                                               /* [blocks, key heads, (keys, values)] */
+    const float *input_norm, *qkv_bias, *post_norm;
+    float *cache; /* [blocks, key heads, (keys, values)] */
+    struct matrix qkv, out, gate_up, down;
 };
 
 struct model {
@@ -21,9 +28,10 @@ struct model {
 
 struct step {
     struct rows rows;
-    long count;             /* of rows */
+    long count, writes;     /* of rows, and of tokens that are stored */
     const long *positions;  /* [count] */
-    const long *slots;      /* [count]: where in the cache the new tokens belong, in tokens */
+    const long *slots;      /* [writes]: where in the cache the new tokens belong, in tokens */
+    const long *sources;    /* [writes]: the row that computes each */
     float *hidden;          /* [count, hidden]: embeddings, and then the result */
 };
 
@@ -43,18 +51,20 @@ static void rms_norm(const float *x, const float *w, long features, float epsilo
     }
 }
 
-/* y = w x + bias, of panels x [depth, TILE] and y [features, TILE]; without a bias y += w x. Only in the first half of
-   the columns where no more hold a row. */
-static void linear(const float *w, const float *bias, long features, long depth, long held, const float *x, float *y)
+/* y = w x + bias, of panels x [depth, TILE] and y [features, TILE]; without a bias y += w x. Only in the vectors of
+   the `held` columns that hold a row. */
+static void linear(struct matrix w, const float *bias, long features, long depth, long held, const float *x, float *y)
 {
     if (bias)
         for (long f = 0; f < features; f++)
             for (long r = 0; r < TILE; r++)
                 y[f * TILE + r] = bias[f];
-    if (held > TILE / 2)
-        products(features, VECS, w, depth, x, TILE, depth, y, TILE, 1);
-    else
-        products(features, VECS / 2, w, depth, x, TILE, depth, y, TILE, 1);
+    if (w.strips && held < TILE / 2) /* with more rows, arithmetic takes longer than memory */
+        return halved_products(w.strips, features, depth, held, x, y);
+#pragma GCC unroll 4
+    for (int vecs = 1; vecs <= VECS; vecs++) /* each with code of its own */
+        if (vecs == (held + LANES - 1) / LANES)
+            products(features, vecs, w.plain, depth, x, TILE, depth, y, TILE, 1);
 }
 
 /* Turns each of `heads` heads of a panel [heads * width, TILE] by its columns' angles [width, TILE]. */
@@ -79,19 +89,19 @@ static void silu_and_mul(float *gate, const float *up, long count)
     }
 }
 
-/* Puts `count` columns of new keys and values [2 * key heads * width, TILE] into the cache. */
-static void write_cache(const struct model *m, const float *keys, const long *slots, long count, float *cache)
+/* Puts new keys and values into the cache. `keys` are those of the first panel [features, TILE]; values follow them. */
+static void write_cache(const struct model *m, const struct step *s, const float *keys, long features, float *cache)
 {
     const long width = m->heads.width, size = m->size;
-    const float *values = keys + m->heads.keys * width * TILE;
-    for (long r = 0; r < count; r++) {
-        float *block = cache + slots[r] / size * m->block_stride;
-        const long token = slots[r] % size;
-        for (long f = 0; f < m->heads.keys * width; f++) {
-            float *head = block + f / width * 2 * size * width;
-            head[f % width * size + token] = keys[f * TILE + r];
-            head[(size + token) * width + f % width] = values[f * TILE + r];
-        }
+    for (long w = 0; w < s->writes; w++) {
+        const float *key = keys + place(s->sources[w], features), *value = key + m->heads.keys * width * TILE;
+        const long token = s->slots[w] % size;
+        float *head = cache + s->slots[w] / size * m->block_stride;
+        for (long h = 0; h < m->heads.keys; h++, head += 2 * size * width)
+            for (long f = 0; f < width; f++, key += TILE, value += TILE) {
+                head[f * size + token] = *key;
+                head[(size + token) * width + f] = *value;
+            }
     }
 }
 
@@ -123,13 +133,13 @@ int decode(const struct model *m, const struct step *s)
     for (const struct layer *layer = m->layers; layer < m->layers + m->count; layer++) {
         for (long p = 0; p < panels; p++) {
             const float *x = xs + p * hidden * TILE;
-            float *query = qkv + p * projected * TILE, *key = query + of_query * TILE;
+            float *query = qkv + p * projected * TILE;
             const long held = held_by(s, p);
             rms_norm(x, layer->input_norm, hidden, m->epsilon, normed);
             linear(layer->qkv, layer->qkv_bias, projected, hidden, held, normed, query);
             rope(query, m->heads.queries + m->heads.keys, width, angles + p * width * TILE);
-            write_cache(m, key, s->slots + p * TILE, held, layer->cache);
         }
+        write_cache(m, s, qkv + of_query * TILE, projected, layer->cache);
         const struct cache cache = {layer->cache, m->block_stride, m->size, width};
         attend(m->heads, &s->rows, qkv, projected, cache, scratch);
         for (long p = 0; p < panels; p++) {
@@ -152,15 +162,20 @@ int decode(const struct model *m, const struct step *s)
     return 0;
 }
 
-/* The output layer: y [count, features] = (w x)^T, for the first `count` columns of a panel x [depth, TILE]. */
-void project(const float *w, long features, long depth, long count, const float *x, float *y)
+/* The output layer: y [count, features] = (w x)^T, for the first `count` columns of panels x [depth, TILE]. */
+void project(const struct matrix *w, long features, long depth, long count, const float *x, float *y)
 {
-    for (long first = 0; first < features; first += TILE) {
-        const long taken = features - first < TILE ? features - first : TILE;
-        float part[TILE * TILE] = {0};
-        linear(w + first * depth, NULL, taken, depth, count, x, part);
-        for (long r = 0; r < count; r++)
-            for (long f = 0; f < taken; f++)
-                y[r * features + first + f] = part[f * TILE + r];
+    enum { ROWS = 96 }; /* of w, which stay in the cache for all panels */
+    for (long first = 0; first < features; first += ROWS) {
+        const long taken = features - first < ROWS ? features - first : ROWS;
+        const struct matrix rows = {w->plain + first * depth, w->strips ? w->strips + first * depth / 2 : NULL};
+        for (long column = 0; column < count; column += TILE) {
+            const long held = count - column < TILE ? count - column : TILE;
+            float part[ROWS * TILE] = {0};
+            linear(rows, NULL, taken, depth, held, x + column * depth, part);
+            for (long r = 0; r < held; r++)
+                for (long f = 0; f < taken; f++)
+                    y[(column + r) * features + first + f] = part[f * TILE + r];
+        }
     }
 }

@@ -1,18 +1,21 @@
-"""Runs the decoding steps of a Qwen2 or a Llama on a CPU as one call of decoder.c.
+"""Runs the forward passes of a Qwen2 or a Llama on a CPU as one call of decoder.c.
 
 For a small policy, most of a step is overhead: forty calls for each layer through Python, vLLM's modules and torch's
 dispatcher. In addition, vLLM's attention for CPUs handles one row at a time, so it reads a prompt's keys and values
-once for each completion. Here all completions of a prompt attend to it together.
+once for each completion. Here all completions of a prompt attend to it together. Completions that have been equal so
+far are computed once. Each still gets its own keys and values, and draws its own next token.
 
-vLLM still does everything else: batches in which a row has more than one new token, other architectures and dtypes,
-attention with windows or sinks, biases outside the projections of queries, keys and values, and cache layouts other
-than "vec" (x86).
+vLLM still does everything else: batches that consist mostly of prompts, other architectures and dtypes, attention with
+windows or sinks, biases outside the projections of queries, keys and values, and cache layouts other than "vec" (x86).
 """
 
 import ctypes
-from functools import partial
+import re
+from collections.abc import Hashable, Sequence
 from typing import Any
+from weakref import WeakKeyDictionary
 
+import numpy as np
 import torch
 from vllm import _custom_ops
 from vllm.forward_context import get_forward_context
@@ -24,11 +27,16 @@ from vllm.model_executor.models.qwen2 import Qwen2DecoderLayer, Qwen2Model
 from vllm.v1.attention.backend import AttentionType
 from vllm.v1.attention.backends.cpu_attn import CPUAttentionBackendImpl
 
-from rollout.cpu.kernel import CHUNK, TILE, Kernel, Layer, Model, Rows, compile_kernel, project
+from rollout.cpu.kernel import CHUNK, TILE, Kernel, Layer, Matrix, Model, Rows, compile_kernel, distinct, project
 
 SERVED: dict[type, type] = {Qwen2Model: Qwen2DecoderLayer, LlamaModel: LlamaDecoderLayer}
 """The type of the layers in each supported model. Both types have the same parts. Subclasses are not supported, because
 they may compute something else."""
+PROMPT_TOKENS = 8
+"""A batch with more than this many new tokens for each sequence is left to vLLM, whose products suit long prompts."""
+_PARTS = {"self_attn": ("qkv", "out"), "mlp": ("gate_up", "down")}
+"""The kernel's matrices in each part of a layer."""
+_DECODERS: "WeakKeyDictionary[Any, Decoder]" = WeakKeyDictionary()
 
 
 def keep_weights() -> None:
@@ -45,9 +53,13 @@ def install(worker: Any) -> None:
     """
     model: Any = getattr(worker.model_runner.model, "model", None)
     if _serves(model):
-        library = compile_kernel()
-        model.forward = Decoder(library, model).forward
-        worker.model_runner.model.lm_head.cpu_linear = partial(project, library)
+        _DECODERS[worker] = Decoder(compile_kernel(), worker.model_runner)
+
+
+def reload(worker: Any, names: Sequence[str]) -> None:
+    """Tells a worker's kernel, if it has one, that these weights have changed. An argument of `collective_rpc`."""
+    if worker in _DECODERS:
+        _DECODERS[worker].reload(names)
 
 
 def _serves(model: Any) -> bool:
@@ -80,11 +92,29 @@ def _serves_layer(layer: Any) -> bool:
 class Decoder:
     """Runs one model through the kernel."""
 
-    def __init__(self, library: ctypes.CDLL, model: Any) -> None:
+    def __init__(self, library: ctypes.CDLL, runner: Any) -> None:
+        """Takes the place of the forward pass and of the output layer of the runner's model."""
+        self._runner, self._library, model = runner, library, runner.model.model
         self._embed, self._otherwise = model.embed_input_ids, model.forward
         self._layer = model.layers[0].self_attn.attn.layer_name
         # A weight update copies into the tensors that there are: vLLM keeps their addresses, as CUDA graphs hold them.
         self._kernel = Kernel(library, _model(model))
+        self._head = Matrix(library, runner.model.lm_head.weight)
+        model.forward, runner.model.lm_head.cpu_linear = self.forward, self._project
+
+    def reload(self, names: Sequence[str]) -> None:
+        """Follows an update of these weights, by their names in a checkpoint."""
+        found = [re.match(r"model\.layers\.(\d+)\.(\w+)", name) for name in names]
+        for layer, part in {(int(one[1]), one[2]) for one in found if one}:
+            for name in _PARTS.get(part, ()):
+                self._kernel.matrices[layer][name].reload()
+        if any("embed_tokens" in name or "lm_head" in name for name in names):
+            self._head.reload()
+        self._runner.model.lm_head.cpu_linear = self._project  # an update gives the layer torch's product again
+
+    def _project(self, hidden: torch.Tensor, weight: torch.Tensor, bias: torch.Tensor | None) -> torch.Tensor:
+        assert weight.data_ptr() == self._head.weight.data_ptr()
+        return project(self._library, hidden, self._head, bias)
 
     def forward(
         self,
@@ -99,18 +129,31 @@ class Decoder:
         context = get_forward_context()
         metadata = context.attn_metadata[self._layer] if isinstance(context.attn_metadata, dict) else None
         whole = intermediate_tensors is None and inputs_embeds is None
-        if not whole or metadata is None or metadata.max_query_len > 1 or not metadata.causal:
+        served = whole and metadata is not None and metadata.causal
+        if metadata is None or not served or metadata.num_actual_tokens > PROMPT_TOKENS * len(metadata.seq_lens):
             return self._otherwise(input_ids, positions, intermediate_tensors, inputs_embeds)
         count = metadata.num_actual_tokens
-        hidden = self._embed(input_ids)
+        new = np.diff(metadata.query_start_loc.numpy())
+        owners = np.repeat(np.arange(len(new)), new)
+        firsts, sources = distinct(self._keys(owners, new, positions[:count].tolist()))
         rows = Rows(
-            positions=positions[:count],
+            positions=positions[firsts],
             slots=context.slot_mapping[self._layer][:count],
-            table=metadata.block_table[:count],
-            lengths=metadata.seq_lens[:count],
+            sources=sources,
+            table=metadata.block_table[torch.from_numpy(owners)[firsts]],
+            lengths=(positions[firsts] + 1).int(),
         )
-        self._kernel.decode(rows, hidden[:count])
-        return hidden
+        hidden = self._embed(input_ids[firsts])
+        self._kernel.decode(rows, hidden)
+        return hidden if len(firsts) == count else hidden.index_select(0, sources)
+
+    def _keys(self, owners: np.ndarray, new: np.ndarray, positions: list[int]) -> list[Hashable]:
+        """For each new token a key, which is equal for tokens with equal results: the text up to it. Tokens of prompts
+        are not compared. `owners`: the sequence of each token. `new`: the number of new tokens of each sequence.
+        """
+        texts, single = self._runner.input_batch.token_ids_cpu, (new == 1).tolist()
+        each = zip(owners.tolist(), positions, strict=True)
+        return [texts[row, : place + 1].tobytes() if single[row] else (row, place) for row, place in each]
 
 
 def _model(model: Any) -> Model:

@@ -2,7 +2,7 @@
 
 import ctypes
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -24,8 +24,16 @@ def _fields(**types: str) -> list[tuple[str, type]]:
     return [(name, kinds[kind]) for kind, names in types.items() for name in names.split()]
 
 
+class _Matrix(ctypes.Structure):
+    _fields_ = _fields(pointers="plain strips")
+
+
+_VECTORS = ("input_norm", "qkv_bias", "post_norm", "cache")
+_MATRICES = ("qkv", "out", "gate_up", "down")
+
+
 class _Layer(ctypes.Structure):
-    _fields_ = _fields(pointers="input_norm qkv qkv_bias out post_norm gate_up down cache")
+    _fields_ = [*_fields(pointers=" ".join(_VECTORS)), *((name, _Matrix) for name in _MATRICES)]
 
 
 class _Heads(ctypes.Structure):
@@ -45,7 +53,7 @@ class _Rows(ctypes.Structure):
 
 
 class _Step(ctypes.Structure):
-    _fields_ = [("rows", _Rows), *_fields(longs="count"), *_fields(pointers="positions slots hidden")]
+    _fields_ = [("rows", _Rows), *_fields(longs="count writes"), *_fields(pointers="positions slots sources hidden")]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -91,16 +99,18 @@ class Model:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Rows:
-    """One new token for each of N sequences."""
+    """N new tokens that are computed, for W that are stored. Several may belong to one sequence."""
 
     positions: torch.Tensor
     """[N] int64."""
     slots: torch.Tensor
-    """[N] int64: where the token's keys and values are stored, as block times S plus the place in the block."""
+    """[W] int64: where keys and values are stored, as block times S plus the place in the block."""
+    sources: torch.Tensor | None = None
+    """[W] int64: the row whose keys and values each slot gets. None: W = N, and each gets its own."""
     table: torch.Tensor
-    """[N, B] int32: the blocks of each sequence."""
+    """[N, B] int32: the blocks of each token's sequence."""
     lengths: torch.Tensor
-    """[N] int32: the length of each sequence with its new token."""
+    """[N] int32: the length of that sequence up to the token."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,6 +170,32 @@ def _no_kernel(compiler: str, reason: str) -> EngineStartFailed:
     )
 
 
+class Matrix:
+    """Weights [out, in] for the kernel, with a copy in half the bytes where that loses nothing (halves.h)."""
+
+    def __init__(self, library: ctypes.CDLL, weight: torch.Tensor, place: _Matrix | None = None) -> None:
+        """`place`: where the kernel looks for them."""
+        assert weight.is_contiguous()
+        assert weight.dtype == torch.float32
+        self._library, self.weight = library, weight
+        self.place = _Matrix() if place is None else place
+        self.place.plain = weight.data_ptr()
+        self._strips: torch.Tensor | None = None
+        self.reload()
+
+    @property
+    def halved(self) -> bool:
+        return self._strips is not None
+
+    def reload(self) -> None:
+        """Must be called after the weights have changed."""
+        strips = torch.empty(self.weight.numel() // 2, dtype=torch.int32) if self._strips is None else self._strips
+        w, to = (ctypes.c_void_p(tensor.data_ptr()) for tensor in (self.weight, strips))
+        exact = self._library.halve(w, *map(ctypes.c_long, self.weight.shape), to)
+        self._strips = strips if exact else None
+        self.place.strips = strips.data_ptr() if exact else None
+
+
 class Kernel:
     """The forward pass of one model. It uses the tensors at their addresses at the time of construction."""
 
@@ -167,6 +203,11 @@ class Kernel:
         self._decode = library.decode
         self._model = model
         self._layers = (_Layer * len(model.layers))(*map(_layer, model.layers))
+        self.matrices = [
+            {name: Matrix(library, getattr(layer, name), getattr(place, name)) for name in _MATRICES}
+            for layer, place in zip(model.layers, self._layers, strict=True)
+        ]
+        """Of each layer, by their names in `Layer`."""
         cache = model.layers[0].cache
         _, key_heads, self._size, kept = cache.shape
         width = model.angles.shape[1]
@@ -194,13 +235,15 @@ class Kernel:
 
         Raises MemoryError.
         """
-        assert len(rows.table) == len(rows.lengths) == len(rows.positions) == len(rows.slots) == len(hidden)
-        assert all(tensor.is_contiguous() for tensor in (rows.positions, rows.slots, rows.lengths, hidden))
+        sources = torch.arange(len(hidden)) if rows.sources is None else rows.sources
+        assert len(rows.table) == len(rows.lengths) == len(rows.positions) == len(hidden)
+        assert len(rows.slots) == len(sources)
+        assert all(tensor.is_contiguous() for tensor in (rows.positions, rows.slots, sources, rows.lengths, hidden))
         assert rows.table.stride(1) == 1
         assert hidden.dtype == torch.float32
         assert hidden.shape[1] == len(self._model.norm)
         assert rows.table.dtype == rows.lengths.dtype == torch.int32
-        assert rows.positions.dtype == rows.slots.dtype == torch.int64
+        assert rows.positions.dtype == rows.slots.dtype == sources.dtype == torch.int64
         found = siblings(rows.table.numpy(), rows.lengths.numpy(), self._size)
         step = _Step(
             rows=_Rows(
@@ -214,6 +257,8 @@ class Kernel:
                 longest=found.longest,
             ),
             count=len(hidden),
+            writes=len(sources),
+            sources=sources.data_ptr(),
             positions=rows.positions.data_ptr(),
             slots=rows.slots.data_ptr(),
             hidden=hidden.data_ptr(),
@@ -222,24 +267,36 @@ class Kernel:
             raise MemoryError("no memory for the forward pass of sampled tokens")
 
 
-def project(
-    library: ctypes.CDLL, hidden: torch.Tensor, weight: torch.Tensor, bias: torch.Tensor | None
-) -> torch.Tensor:
-    """The output layer: `hidden` [N, H], `weight` [V, H] -> [N, V]. torch is slow for a few rows and a large
-    vocabulary, and computes the other cases.
-    """
-    if bias is not None or len(hidden) > TILE:
+def project(library: ctypes.CDLL, hidden: torch.Tensor, matrix: Matrix, bias: torch.Tensor | None) -> torch.Tensor:
+    """The output layer: `hidden` [N, H], `matrix` [V, H] -> [N, V]. Equal rows are computed once."""
+    weight = matrix.weight
+    if bias is not None:
         return torch.nn.functional.linear(hidden, weight, bias)
-    assert weight.is_contiguous()
-    assert weight.dtype == hidden.dtype == torch.float32
-    panel, logits = hidden.new_zeros(weight.shape[1], TILE), hidden.new_empty(len(hidden), len(weight))
-    panel[:, : len(hidden)] = hidden.T
-    w, x, y = (ctypes.c_void_p(tensor.data_ptr()) for tensor in (weight, panel, logits))
-    library.project(w, *map(ctypes.c_long, (*weight.shape, len(hidden))), x, y)
-    return logits
+    assert hidden.dtype == torch.float32
+    firsts, sources = distinct([row.tobytes() for row in hidden.numpy()])
+    count = len(firsts)
+    rows = hidden.new_zeros(-(-count // TILE) * TILE, weight.shape[1])
+    rows[:count] = hidden[firsts]
+    panels = rows.view(-1, TILE, weight.shape[1]).transpose(1, 2).contiguous()
+    logits = hidden.new_empty(count, len(weight))
+    x, y = (ctypes.c_void_p(tensor.data_ptr()) for tensor in (panels, logits))
+    library.project(ctypes.byref(matrix.place), *map(ctypes.c_long, (*weight.shape, count)), x, y)
+    return logits if count == len(hidden) else logits.index_select(0, sources)
+
+
+def distinct(keys: Sequence[Hashable]) -> tuple[torch.Tensor, torch.Tensor]:
+    """The places at which each of U different keys comes first, [U] int64, and for each key which of these it is.
+
+    >>> [part.tolist() for part in distinct("abac")]
+    [[0, 1, 3], [0, 1, 0, 2]]
+    """
+    first: dict[Hashable, int] = {}
+    places = np.array([first.setdefault(key, place) for place, key in enumerate(keys)], dtype=np.int64)
+    firsts, sources = np.unique(places, return_inverse=True)
+    return torch.from_numpy(firsts), torch.from_numpy(sources)
 
 
 def _layer(layer: Layer) -> _Layer:
-    tensors = [getattr(layer, name) for name, _ in _Layer._fields_]
+    tensors = [getattr(layer, name) for name in _VECTORS]
     assert all(tensor.is_contiguous() and tensor.dtype == torch.float32 for tensor in tensors)
     return _Layer(*(tensor.data_ptr() for tensor in tensors))

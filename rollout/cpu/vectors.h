@@ -8,15 +8,16 @@
 #ifdef __AVX512F__
 enum { BYTES = 64, BLOCK = 8 };
 #else
-enum { BYTES = 32, BLOCK = 2 };
+enum { BYTES = 32, BLOCK = 6 };
 #endif
 typedef float vec __attribute__((vector_size(BYTES), aligned(4), may_alias));
 typedef int ivec __attribute__((vector_size(BYTES), aligned(4), may_alias));
 
 enum {
     LANES = BYTES / 4,
-    TILE = 32,            /* columns of a product that are computed at a time; of its rows BLOCK: the registers hold them */
+    TILE = 32,            /* columns of a product that are computed at a time */
     VECS = TILE / LANES,
+    WIDE = 2,             /* the registers hold the sums of BLOCK rows and this many vectors */
     LINE = 16,            /* floats in a line of the cache */
 };
 static const float LOWEST = -3.0e38f;
@@ -69,13 +70,13 @@ INLINE void product(const int rows, const int vecs, const float *a, long a_strid
         for (int v = 0; v < vecs; v++)
             sums[r][v] = add ? load(c + r * c_stride + v * LANES) : (vec){0};
     long d = 0;
-    for (; rows == BLOCK && d + 8 <= depth; d += 8)
+    for (; rows == BLOCK && d + 8 <= depth; d += 8) {
+        for (int line = 0; line < 8 * rows; line += LINE) /* the next rows, where they follow each other */
+            __builtin_prefetch(a + rows * a_stride + d * rows + line, 0, 2);
 #pragma GCC unroll 8
-        for (int i = 0; i < 8; i++) {
-            if (i * rows % LINE == 0) /* the next rows, where they follow each other */
-                __builtin_prefetch(a + rows * a_stride + (d + i) * rows, 0, 2);
+        for (int i = 0; i < 8; i++)
             add_products(rows, vecs, a + d + i, a_stride, b + (d + i) * b_stride, sums);
-        }
+    }
     for (; d < depth; d++)
         add_products(rows, vecs, a + d, a_stride, b + d * b_stride, sums);
     for (int r = 0; r < rows; r++)
@@ -87,8 +88,13 @@ INLINE void product(const int rows, const int vecs, const float *a, long a_strid
 INLINE void products(long rows, const int vecs, const float *a, long a_stride, const float *b, long b_stride, long depth,
                      float *c, long c_stride, const int add)
 {
-    for (; rows >= BLOCK; rows -= BLOCK, a += BLOCK * a_stride, c += BLOCK * c_stride)
-        product(BLOCK, vecs, a, a_stride, b, b_stride, depth, c, c_stride, add);
+    for (; rows >= BLOCK; rows -= BLOCK, a += BLOCK * a_stride, c += BLOCK * c_stride) {
+        int v = 0;
+        for (; v + WIDE <= vecs; v += WIDE)
+            product(BLOCK, WIDE, a, a_stride, b + v * LANES, b_stride, depth, c + v * LANES, c_stride, add);
+        if (v < vecs)
+            product(BLOCK, 1, a, a_stride, b + v * LANES, b_stride, depth, c + v * LANES, c_stride, add);
+    }
     for (; rows >= 2; rows -= 2, a += 2 * a_stride, c += 2 * c_stride)
         product(2, vecs, a, a_stride, b, b_stride, depth, c, c_stride, add);
     if (rows)

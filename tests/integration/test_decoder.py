@@ -12,7 +12,7 @@ from transformers import DynamicCache, LlamaConfig, LlamaModel, Qwen2Config, Qwe
 
 from conf.schema.rollout import EngineConfig
 from rollout.cpu.decoder import install
-from rollout.cpu.kernel import Kernel, Layer, Model, Rows, compile_kernel, project, siblings
+from rollout.cpu.kernel import Kernel, Layer, Matrix, Model, Rows, compile_kernel, project, siblings
 from rollout.errors import EngineStartFailed
 from rollout.vllm_backend import _speed_up
 
@@ -161,8 +161,42 @@ def test_what_is_no_number_is_not_hidden(library: ctypes.CDLL, place: str) -> No
 def test_the_output_layer_is_a_linear_map(library: ctypes.CDLL, rows: int, biased: bool) -> None:
     torch.manual_seed(0)
     hidden, weight, bias = torch.randn(rows, HIDDEN), torch.randn(75, HIDDEN), torch.randn(75) * biased
-    found = project(library, hidden, weight, bias if biased else None)
+    found = project(library, hidden, Matrix(library, weight), bias if biased else None)
     torch.testing.assert_close(found.double(), hidden.double() @ weight.double().T + bias, rtol=0, atol=2e-5)
+
+
+@pytest.mark.parametrize("rows", [1, 5, 7, 11, 15, 16, 33, 47])
+def test_weights_in_half_the_bytes_give_the_same_products(library: ctypes.CDLL, rows: int) -> None:
+    torch.manual_seed(0)
+    hidden, weight = torch.randn(rows, HIDDEN), torch.randn(224, HIDDEN).bfloat16().float()
+    hidden = torch.cat([hidden, hidden[:1]])
+    matrix = Matrix(library, weight)
+    for last, halved in ((1.0, True), (-2.5, True), (1.0 + 2**-20, False), (0.5, True)):
+        weight[-1, -1] = last
+        matrix.reload()
+        assert matrix.halved is halved
+        found = project(library, hidden, matrix, None)
+        torch.testing.assert_close(found.double(), hidden.double() @ weight.double().T, rtol=0, atol=2e-5)
+    assert not Matrix(library, weight[:-1]).halved
+
+
+@torch.no_grad()
+def test_a_prompt_is_a_row_for_each_token_and_a_copy_gets_its_keys_and_values(library: ctypes.CDLL) -> None:
+    model, text = policy(9, 3, "llama"), torch.arange(40) * 7 % VOCABULARY
+    caches = [torch.full((4, 3, 32, 2 * WIDTH), torch.nan) for _ in model.layers]
+    places = torch.arange(40)
+    rows = Rows(
+        positions=places,
+        slots=torch.cat([places, 64 + places]),
+        sources=places.repeat(2),
+        table=torch.tensor([[0, 1]] * 40, dtype=torch.int32),
+        lengths=(places + 1).int(),
+    )
+    hidden = model.embed_tokens(text)
+    Kernel(library, kernels_model(model, caches, 40)).decode(rows, hidden)
+    torch.testing.assert_close(hidden, model(text[None]).last_hidden_state[0], rtol=0, atol=5e-5)
+    for cache in caches:
+        torch.testing.assert_close(cache[2:], cache[:2], rtol=0, atol=0, equal_nan=True)
 
 
 def fill(cache: torch.Tensor, blocks: np.ndarray, keys: torch.Tensor, values: torch.Tensor) -> None:

@@ -194,6 +194,8 @@ def test_log_probabilities_equal_the_learners_before_and_after_every_update(
             await an_update_in_flight_marks_its_tokens(pool, model, sender)
             (worker,) = pools.processes("float32")
             await a_killed_worker_comes_back_with_the_newest_weights(pool, model, worker)
+            await halved_weights_follow_whole_and_partial_updates(pool, model, sender)
+            await equal_beginnings_and_late_prompts_share_a_step(pool, model)
         finally:
             await pool.close()
             sender.close()
@@ -215,6 +217,39 @@ async def sampling_is_right(pool: RolloutPool, model: PreTrainedModel) -> None:
     with torch.no_grad():
         best = int(model(torch.tensor([ids])).logits[0, -1].argmax())
     assert greedy[0].completions[0].token_ids[0] == best
+
+
+async def halved_weights_follow_whole_and_partial_updates(
+    pool: RolloutPool, model: PreTrainedModel, sender: SharedMemorySender
+) -> None:
+    """Weights that bfloat16 holds exactly get a copy in the kernel, which must never be an old one."""
+    for seed, (part, exact) in enumerate(
+        [("", True), ("mlp", True), ("self_attn", False), ("embed", True), ("", False)]
+    ):
+        torch.manual_seed(seed)
+        changed = [(name, weight) for name, weight in gathered_weights(model, sharded=False) if part in name]
+        for _, weight in changed:
+            weight.add_(torch.randn_like(weight) * 0.02)
+            if exact:
+                weight.copy_(weight.bfloat16())
+        await pool.update_weights(sender.publish(changed, pool.version + 1))
+        assert differences(model, await ask(pool, f"after {seed}")).max() <= 1e-4, (part, exact)
+
+
+async def equal_beginnings_and_late_prompts_share_a_step(pool: RolloutPool, model: PreTrainedModel) -> None:
+    """With two tokens to choose from, many completions begin alike and part later. Each must keep its own past."""
+    early = asyncio.create_task(ask(pool, "forks", n=32, top_k=2, max_tokens=100))
+    await ask(pool, "wait", n=1, max_tokens=2)
+    assert differences(model, await ask(pool, "comes later", length=70)).max() <= 1e-4
+    group = await early
+    assert len({one.token_ids[:1] for one in group.completions}) <= 2 < len({c.token_ids for c in group.completions})
+    start = len(group.prompt.token_ids)
+    for completion in group.completions:
+        ids = torch.tensor([group.prompt.token_ids + completion.token_ids])
+        with torch.no_grad():
+            logits = model(ids).logits[0, start - 1 : -1]
+        expected = logits.gather(1, ids[0, start:, None])[:, 0] - logits.topk(2).values.logsumexp(-1)
+        torch.testing.assert_close(torch.tensor(completion.logprobs), expected, rtol=0, atol=1e-3)
 
 
 class Lookup:

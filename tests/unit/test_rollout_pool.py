@@ -70,7 +70,7 @@ def test_later_turns_go_where_their_beginning_is_cached() -> None:
     async def run() -> None:
         fleet = Fleet()
         async with started(fleet, 2, engine={"max_num_seqs": 3}) as pool:
-            await asyncio.gather(ask(pool, "a"), ask(pool, "b"))
+            await asyncio.gather(ask(pool, "a", 8), ask(pool, "b"))
             await asyncio.gather(*(ask(pool, f"b/{episode}.1", 1) for episode in range(4)))
             workers = {name: incarnation for incarnation, name, _ in fleet.begun}
             # The fourth would have to queue, and the other worker is idle.
@@ -80,6 +80,20 @@ def test_later_turns_go_where_their_beginning_is_cached() -> None:
             assert (pool.restarts, pool.token_mismatches) == (1, 0)
 
     asyncio.run(run())
+
+
+def test_questions_about_a_schema_meet_on_a_worker_until_it_has_too_much_to_do() -> None:
+    async def workers(schemas: str) -> list[int]:
+        fleet = Fleet()
+        async with started(fleet, 2) as pool:
+            prompts = [(*[ord(schema)] * 50, number) for number, schema in enumerate(schemas)]
+            sampling = SamplingConfig(max_tokens=32)
+            await asyncio.gather(*(pool.sample(p, id=str(p[-1]), n=8, sampling=sampling) for p in prompts))
+        return [incarnation for incarnation, _, _ in sorted(fleet.begun, key=lambda one: int(one[1]))]
+
+    assert asyncio.run(workers("aaaabbbb")) == [0, 0, 0, 0, 1, 1, 1, 1]
+    assert asyncio.run(workers("aaaaaaaa")) == [0, 0, 0, 0, 1, 1, 1, 1]
+    assert asyncio.run(workers("abcd")) == [0, 1, 0, 1]
 
 
 def test_a_worker_that_reads_other_tokens_is_counted() -> None:
