@@ -29,11 +29,11 @@ from conf.cli import run_entrypoint
 from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from rewards.sql.executor import ExecutorPool
+from rollout.processor import cpu_environment
 from rollout.tasks.records import evenly_spaced
 from trainer.data import check_heldout, checked, plain_answers
 from trainer.inputs import load_inputs, located
 from trainer.learner.policy import Policy, quiet_transformers
-from trainer.learner.processor import cpu_environment
 from trainer.sft.base_model import base_folder
 from trainer.sft.corpus import Example
 from trainer.sft.packing import by_database, packed

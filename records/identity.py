@@ -98,6 +98,10 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
     fixed["learner.lora.rank"] = config.learner.lora.rank
     if config.learner.lora.rank:
         fixed["learner.lora.alpha"] = config.learner.lora.alpha
+    fixed["learner.frozen"] = f"[{','.join(sorted(config.learner.kept[0]))}]"
+    fixed["learner.frozen_layers"] = config.learner.kept[1]
+    if config.algo.sampler.type == "by_database":
+        fixed["algo.sampler.questions"] = config.algo.sampler.questions
     fixed["sft.enabled"] = config.sft.enabled
     if config.sft.enabled:
         fixed |= _section("sft", config.sft.model_dump(exclude={*SFT_IRRELEVANT}))

@@ -6,12 +6,14 @@ Environment variables must be set before torch and vLLM are imported. So they ar
 
 import dataclasses
 import itertools
+import shutil
 import zlib
 from typing import Any
 
 from conf.schema.rollout import EngineConfig, RolloutConfig
 from conf.schema.stages import ClusterConfig
 from rollout.port import EngineSpec, PortFactory
+from rollout.processor import cpu_environment
 from rollout.vllm_backend import environment
 from rollout.worker import RayWorkerPort
 
@@ -23,10 +25,14 @@ def worker_options(engine: EngineConfig, cluster: ClusterConfig) -> dict[str, An
     threads, and learner and reward actors share the few cores. On a cluster it reserves as many cores as it has
     threads, so that Ray distributes the workers. On GPUs, tensor parallelism needs whole devices.
     """
+    variables = environment(engine, cluster.accelerator)
+    if cluster.accelerator == "cpu":
+        # An engine without the kernel needs no compiler, and then keeps MKL's own choice.
+        variables |= cpu_environment(local=cluster.address is None and shutil.which("cc") is not None)
     options: dict[str, Any] = {
         "max_concurrency": 8,
         "max_restarts": 0,
-        "runtime_env": {"env_vars": environment(engine, cluster.accelerator)},
+        "runtime_env": {"env_vars": variables},
     }
     if cluster.accelerator == "cpu":
         return options | {"num_cpus": 0 if cluster.address is None else engine.threads}

@@ -1,7 +1,7 @@
 """The shape of a model without its weights: from its config.json, from the settings, or by its published name."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -40,6 +40,13 @@ class ModelShape:
         layer = attention + 3 * self.hidden * self.intermediate + 2 * self.hidden
         embeddings = self.vocabulary * self.hidden * (1 if self.tied else 2)
         return embeddings + self.layers * layer + self.hidden
+
+    def frozen_parameters(self, parts: Collection[str], layers: int) -> int:
+        """Number of parameters in these parts (embeddings, mlp) and in the first `layers` layers."""
+        embeddings = self.vocabulary * self.hidden * (1 if self.tied else 2)
+        layer = (self.parameters - embeddings - self.hidden) // self.layers
+        mlps = 3 * self.hidden * self.intermediate * (self.layers - layers)
+        return layers * layer + embeddings * ("embeddings" in parts) + mlps * ("mlp" in parts)
 
     def adapter_parameters(self, rank: int) -> int:
         """Number of parameters in LoRA adapters on every linear layer: rank x (inputs + outputs) each."""

@@ -16,13 +16,13 @@ from records.sinks.console import RunConsole
 from rewards.builder import check_rewards
 from rollout.cluster import check_answers
 from rollout.preflight import check_context, check_memory, check_model_folder, stop_tokens
+from rollout.processor import cpu_environment
 from rollout.prompt import PromptRenderer
 from rollout.prompt.thoughts import drops_thoughts, thoughts_of
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
 from trainer.data import check_heldout
-from trainer.learner.processor import cpu_environment
 from trainer.model_check import check_policy
 from trainer.plan.machine import check_plan
 from trainer.resume import Saved

@@ -32,8 +32,8 @@ rollout:
   engine: {dtype: "${by_device:float32,bfloat16}"}
 learner:
   dtype: ${by_device:float32,bfloat16}
-  ranks: ${by_device:2,1}
-  threads: 1
+  # One process with two threads is as fast as two processes, and has one copy of the weights and the optimizer.
+  threads: 2
   micro_batch_tokens: 2048
   # With 2e-5 the policy stops writing joins.
   learning_rate: 4.0e-6

@@ -181,7 +181,16 @@ class DifficultySampler(Section):
     """How much earlier results count: their weight is multiplied by this each time the question is sampled again."""
 
 
-SamplerConfig = Annotated[UniformSampler | DifficultySampler, Field(discriminator="type")]
+class ByDatabaseSampler(Section):
+    """Every question once in each epoch, several about one database in a row: its schema is computed once for them."""
+
+    type: Literal["by_database"] = "by_database"
+    questions: PositiveInt = 4
+    """Questions about one database that follow each other. A step mixes pipeline.prompts_per_step / this many
+    databases."""
+
+
+SamplerConfig = Annotated[UniformSampler | DifficultySampler | ByDatabaseSampler, Field(discriminator="type")]
 
 
 class AlgoConfig(Section):

@@ -98,9 +98,15 @@ class LearnerConfig(Section):
     gradient_checkpointing: bool = False
     """Save memory by computing activations a second time in the backward pass."""
     lora: LoraConfig = LoraConfig()
+    frozen: Annotated[tuple[Literal["embeddings", "mlp"], ...], Needs("learner.lora.rank=0")] = ()
+    """Parts of the model that keep their weights in GRPO, as sft.frozen in SFT. They have no gradients and no optimizer
+    state, and are not sent to the engines."""
+    frozen_layers: Annotated[NonNegativeInt, Needs(".frozen=embeddings")] = 0
+    """Number of layers after the input that keep their weights in GRPO. The backward pass ends before them, except with
+    gradient_checkpointing."""
     packing: Literal["shared_prefix", "padded"] = "padded"
-    """How completions are arranged for a forward pass. shared_prefix: the prompt is computed once for its whole group;
-    on a GPU this needs bfloat16. padded: one row for each completion."""
+    """How completions are arranged for a forward pass. shared_prefix: each beginning that prompts or completions share
+    is computed once; on a GPU this needs bfloat16. padded: one row for each completion."""
     micro_batch_tokens: PositiveInt = 16384
     """Most tokens in one forward pass."""
     logprob_chunk_tokens: PositiveInt = 512
@@ -118,3 +124,9 @@ class LearnerConfig(Section):
     """Longest wait for all processes to start, seconds."""
     step_timeout_s: PositiveFloat = 1800.0
     """Longest wait for one optimizer step, seconds. After that the processes count as hung."""
+
+    @property
+    def kept(self) -> tuple[tuple[str, ...], int]:
+        """frozen and frozen_layers as far as they have an effect. An override may switch off those of an experiment."""
+        parts = () if self.lora.rank else self.frozen
+        return parts, self.frozen_layers if "embeddings" in parts else 0

@@ -22,9 +22,9 @@ from conf.processes import module_command
 from conf.schema.measure import ThroughputConfig
 from conf.schema.root import TrainConfig
 from measure.throughput.workloads import MICRO_BATCH, policy_settings, pretrained, spider_settings
+from rollout.processor import cpu_environment
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import load_tasks
-from trainer.learner.processor import cpu_environment
 from trainer.sft.corpus import Example, build_corpus
 from trainer.sft.order import steps_of
 

@@ -8,9 +8,10 @@ from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any
 
-from conf.schema.algo import DifficultySampler, SamplerConfig, UniformSampler
+from conf.schema.algo import ByDatabaseSampler, DifficultySampler, SamplerConfig, UniformSampler
 from conf.schema.data import DataConfig, MixData
 from rewards.carriers import SqlTask
+from rollout.tasks.by_database import ByDatabaseStream
 from rollout.tasks.carriers import DataError, TaskSet
 from rollout.tasks.demo import load_demo
 from rollout.tasks.dialogs import load_made, load_own, load_published
@@ -56,9 +57,14 @@ def _difficulty(config: DifficultySampler, tasks: Sequence[SqlTask], seed: int, 
     return DifficultyStream(tasks, seed, config=config, group_size=group_size)
 
 
+def _by_database(config: ByDatabaseSampler, tasks: Sequence[SqlTask], seed: int, group_size: int) -> Stream:
+    return ByDatabaseStream(tasks, seed, questions=config.questions)
+
+
 SAMPLERS: dict[str, Callable[[Any, Sequence[SqlTask], int, int], Stream]] = {
     "uniform": _uniform,
     "difficulty": _difficulty,
+    "by_database": _by_database,
 }
 
 

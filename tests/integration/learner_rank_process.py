@@ -46,6 +46,15 @@ def sequences() -> list[TrainingSequence]:
     return made
 
 
+class Names:
+    """A sender whose handle is the names of what it was given."""
+
+    def publish(self, weights, version, *, engines=()):
+        return [name for name, _ in weights]
+
+    def close(self): ...
+
+
 def run_case(case: dict, rank: int, world_size: int, port: int, folder: Path) -> dict:
     algo = AlgoConfig.model_validate(case["algo"])
     # This policy's parameters are small; every one of them is divided where the case asks for it.
@@ -59,6 +68,7 @@ def run_case(case: dict, rank: int, world_size: int, port: int, folder: Path) ->
         total_updates=10,
         temperature=0.8,
         seed=1,
+        sender=Names,
     )
     learner = LearnerRank(
         spec, Rendezvous(rank=rank, world_size=world_size, address="127.0.0.1", port=port, timeout_s=60.0)
@@ -89,8 +99,10 @@ def run_case(case: dict, rank: int, world_size: int, port: int, folder: Path) ->
     untouched = all(torch.equal(weights[name], tensor) for name, tensor in _weights(learner, spec).items())
     learner_kl = [learner.reference_kl(update) for update in shares] if algo.kl.place == "reward" else []
     trained = [[s for s in update if not s.masked] for update in shares]
+    sent = learner.publish(1)
     learner.close()
     return {
+        "sent": sent,
         "metrics": [first, second, again, skipped],
         "weights": weights,
         "logprobs": logprobs,

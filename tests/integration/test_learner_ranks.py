@@ -32,6 +32,7 @@ OPTIONS = {
 }
 IN_REWARD = {"kl": {"coefficient": 0.1, "place": "reward", "estimator": "k1"}, "loss": {"type": "gspo"}}
 LORA = {"lora": {"rank": 4}, "packing": "shared_prefix"}
+FROZEN = {"frozen": ["embeddings", "mlp"], "frozen_layers": 1, "packing": "shared_prefix"}
 CASES = [
     case("padded"),
     case("shared", {"packing": "shared_prefix"}),
@@ -47,6 +48,9 @@ CASES = [
     case("lora_zero2", LORA | {"zero_stage": 2}),
     case("lora_zero3", LORA | {"zero_stage": 3}),
     case("lora_zero3_divided", LORA | {"zero_stage": 3}),
+    case("frozen", FROZEN),
+    case("frozen_zero2", FROZEN | {"zero_stage": 2}),
+    case("frozen_zero3_divided", FROZEN | {"zero_stage": 3}),
     case("zero1", {"zero_stage": 1}),
     case("zero2", {"zero_stage": 2, "packing": "shared_prefix"}),
     case("zero3", {"zero_stage": 3, "packing": "shared_prefix"}),
@@ -155,6 +159,8 @@ def test_packing_checkpointing_and_sharding_change_nothing(results, name):
         ("options_shared", "options"),
         ("options_zero3_divided", "options"),
         ("lora_checkpointing", "lora"),
+        ("frozen_zero2", "frozen"),
+        ("frozen_zero3_divided", "frozen"),
         ("lora_zero2", "lora"),
         ("lora_zero3", "lora"),
         ("lora_zero3_divided", "lora"),
@@ -175,6 +181,16 @@ def test_adapters_train_the_weights_that_they_sit_on_and_nothing_else(results):
     start = one["start"]["weights"]
     moved = {name for name, weight in lora.items() if not torch.equal(weight, start[name])}
     assert moved == {name for name in lora if name.endswith("_proj.weight")}
+
+
+@pytest.mark.parametrize("name", ["frozen", "frozen_zero2", "frozen_zero3_divided"])
+def test_frozen_parts_keep_their_weights_and_are_not_sent(results, name):
+    start, found = results[1][0]["start"]["weights"], results[2][0][name]
+    moved = {key for key, weight in found["weights"].items() if not torch.equal(weight, start[key])}
+    trained = {key for key in start if not any(part in key for part in ("embed", "lm_head", "mlp", "layers.0."))}
+    assert len(trained) > 5
+    assert moved == set(found["sent"]) == trained
+    assert set(results[2][0]["shared"]["sent"]) == set(start)
 
 
 def test_options_choose_tokens_by_weight_age_and_entropy(results):

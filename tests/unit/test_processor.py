@@ -8,8 +8,8 @@ import sys
 import pytest
 
 from conf.errors import ConfigError
-from trainer.learner import processor
-from trainer.learner.processor import answer, cpu_environment, slowed_down
+from rollout import processor
+from rollout.processor import answer, cpu_environment, slowed_down
 
 AMD = "processor\t: 0\nvendor_id\t: AuthenticAMD\nflags\t\t: fpu sse2 fma avx2\n\nprocessor\t: 1\n"
 PRODUCT = """

@@ -2,10 +2,11 @@
 them."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
-from conf.schema.algo import DifficultySampler, UniformSampler
+from conf.schema.algo import ByDatabaseSampler, DifficultySampler, UniformSampler
 from rewards.carriers import SqlTask
 from rollout.tasks import DataError, StreamMismatch, TaskStream, build_stream
 from rollout.tasks.difficulty import DifficultyStream, chance_to_teach
@@ -41,7 +42,7 @@ def test_resume_continues_exactly_even_across_epochs():
     assert take(resumed, 11, 19) == whole[11:]
 
 
-@pytest.mark.parametrize("sampler", [UniformSampler(), DifficultySampler()])
+@pytest.mark.parametrize("sampler", [UniformSampler(), DifficultySampler(), ByDatabaseSampler()])
 def test_a_foreign_checkpoint_is_refused(sampler):
     def stream(count, seed):
         return build_stream(sampler, tasks(count), seed=seed, group_size=4)
@@ -55,10 +56,29 @@ def test_a_foreign_checkpoint_is_refused(sampler):
         stream(7, 5).load_state_dict(state | {"sampler": "other"})
 
 
-@pytest.mark.parametrize("sampler", [UniformSampler(), DifficultySampler()])
+@pytest.mark.parametrize("sampler", [UniformSampler(), DifficultySampler(), ByDatabaseSampler()])
 def test_an_empty_stream_is_refused(sampler):
     with pytest.raises(DataError, match="no task remains"):
         build_stream(sampler, [], seed=0, group_size=4)
+
+
+def test_questions_about_a_database_come_in_portions_and_a_step_mixes_databases():
+    names = [name for name, count in zip("abcde", (41, 40, 38, 37, 1), strict=True) for _ in range(count)]
+    own = [replace(task, databases=(name,)) for task, name in zip(tasks(len(names)), names, strict=True)]
+
+    def stream(seed):
+        return build_stream(ByDatabaseSampler(questions=4), own, seed=seed, group_size=8)
+
+    first, size = stream(0), len(own)
+    drawn = [first.task_at(position) for position in range(3 * size)]
+    epochs = [[task.id for task in drawn[start : start + size]] for start in (0, size, 2 * size)]
+    assert all(sorted(epoch) == sorted(task.id for task in own) for epoch in epochs)
+    assert epochs[0] != epochs[1] != take(stream(1), size, size)
+    assert take(stream(0), 200, 150) == [task.id for task in drawn[200:350]]
+    portions = [{task.databases for task in drawn[start : start + 4]} for start in range(0, len(drawn), 4)]
+    assert sum(len(one) == 1 for one in portions) >= 3 * (10 + 10 + 9 + 9)
+    steps = [first | second for first, second in zip(portions[::2], portions[1::2], strict=True)]
+    assert sum(len(step) > 1 for step in steps) >= 0.95 * len(steps)
 
 
 def test_the_chance_to_teach_on_known_numbers():

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Any
 from conf.schema.learner import LearnerConfig
 from conf.schema.stages import ClusterConfig
 from rewards.same_code import check_same_code
+from rollout.processor import cpu_environment
 from rollout.weights.handle import Incarnation
 from trainer.batch.sequences import TrainingSequence
-from trainer.learner.processor import cpu_environment
 from trainer.learner.spec import LearnerSpec, Rendezvous, UpdateOutcome
 from trainer.weights.sender import reserve_address
 

@@ -148,16 +148,16 @@ def quiet_transformers() -> None:
     logging.disable_progress_bar()
 
 
-def gathered_weights(model: nn.Module, *, sharded: bool) -> Iterator[tuple[str, torch.Tensor]]:
+def gathered_weights(model: nn.Module, *, sharded: bool, frozen: bool = True) -> Iterator[tuple[str, torch.Tensor]]:
     """Every weight once, with its Hugging Face name. A weight with several names gets the first one, and adapters are
-    merged. Buffers that belong to a checkpoint come last.
+    merged. Buffers that belong to a checkpoint come last. Without `frozen`, only the weights with a gradient.
 
     With `sharded` this is collective, so every rank must iterate to the end. A layer's parameters are only complete
     until the next layer is requested, so no rank ever needs memory for the whole model. Callers that collect the
     tensors do: senders keep a copy on rank 0 for the engines, and `save_state` keeps one in rank 0's host memory.
     """
     for named in _whole_layers(model, sharded=sharded):
-        yield from merged(model, named)
+        yield from merged(model, [(name, p) for name, p in named if frozen or p.requires_grad])
     yield from persistent_buffers(model)
 
 

@@ -20,6 +20,7 @@ from trainer.batch.sequences import TrainingSequence
 from trainer.learner.agreement import check_weights
 from trainer.learner.backend import start_engine
 from trainer.learner.exactness import check_model
+from trainer.learner.frozen import freeze
 from trainer.learner.fused import fuse
 from trainer.learner.packing import PackedBatch
 from trainer.learner.policy import Policy, add_adapters, gathered_weights, load_model, quiet_transformers
@@ -61,6 +62,7 @@ class LearnerRank:
         policy = self._load(spec.policy)
         if config.lora.rank:
             add_adapters(policy.language_model, config.lora, seed=spec.seed)
+        freeze(policy.language_model, *config.kept, section="learner")
         if config.gradient_checkpointing:
             policy.language_model.gradient_checkpointing_enable({"use_reentrant": False})
         self._objective = Objective(spec.algo)
@@ -203,7 +205,9 @@ class LearnerRank:
         """Offers the current weights to the engines. Returns a handle on rank 0, and None on the others. Raises
         LearnerError.
         """
-        weights = gathered_weights(self._engine.module.language_model, sharded=self._spec.learner.zero_stage == 3)
+        config, model = self._spec.learner, self._engine.module.language_model
+        # Every engine starts with the frozen weights, from the same folder as the learner.
+        weights = gathered_weights(model, sharded=config.zero_stage == 3, frozen=not config.kept[0])
         if self._rank != 0:
             for _ in weights:
                 pass

@@ -100,6 +100,8 @@ def load_state(folder: Path, engine: Any, spec: LearnerSpec, *, rank: int, world
         reason = first_line(error, otherwise="it cannot be read")
         raise LearnerError(f"the learner state at {folder} is incomplete: {reason}") from error
     state, leaves = _optimizer_state(engine, spec)
+    if len(leaves) != len(payload["moments"]):
+        raise LearnerError(f"the checkpoint at {folder} was written with other learner.frozen or learner.frozen_layers")
     for leaf, moments in zip(leaves, payload["moments"], strict=True):
         state[leaf] = {name: tensor.to(leaf.device) for name, tensor in moments.items()}
     with torch.no_grad():

@@ -50,8 +50,11 @@ def build_or_advise(config: TrainConfig, shape: ModelShape, machine_of: MachineO
             "from one completion to the next in a shared row: choose learner.packing=padded, "
             "and sft.packing=padded for SFT"
         )
-    if (frozen := config.sft_frozen[1]) >= shape.layers:
-        raise PlanImpossible(f"sft.frozen_layers={frozen} leaves none of the model's {shape.layers} layers to train")
+    for section, (_, frozen) in (("sft", config.sft_frozen), ("learner", config.learner.kept)):
+        if frozen >= shape.layers:
+            raise PlanImpossible(
+                f"{section}.frozen_layers={frozen} leaves none of the model's {shape.layers} layers to train"
+            )
     machine = machine_of(config)
     try:
         return build(config, shape, machine)

@@ -57,6 +57,7 @@ def learner_of(config: TrainConfig) -> Learner:
         shared_prefix=learner.packing == "shared_prefix",
         adapter_rank=learner.lora.rank,
         reference=config.algo.kl.coefficient > 0,
+        frozen=learner.kept,
     )
 
 
@@ -143,7 +144,7 @@ def engine_bytes(config: TrainConfig, shape: ModelShape, machine: Machine) -> fl
 def checkpoint_bytes(config: TrainConfig, shape: ModelShape) -> float:
     """Size of one checkpoint on the disk: the policy's weights, and Adam's state for each trained parameter."""
     learner = learner_of(config)
-    trained = shape.adapter_parameters(learner.adapter_rank) or shape.parameters
+    trained = learner.trained(shape)
     if learner.zero_stage == 0:
         return 4.0 * shape.parameters + 8.0 * trained
     return float(learner.weight_bytes * shape.parameters + MASTER_AND_MOMENTS * trained)
@@ -157,7 +158,8 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     process = ("process", config.plan.process_gib * GIB)
     # Rank 0 gathers the policy in host memory to write it, and where its device or shared memory offers it to engines.
     gathered = ("policy to write", float(shape.parameters * learner.weight_bytes))
-    offered = ("weights to send", float(shape.parameters * BYTES[config.rollout.engine.dtype]))
+    sent = shape.parameters - shape.frozen_parameters(*learner.frozen)
+    offered = ("weights to send", float(sent * BYTES[config.rollout.engine.dtype]))
     device = (*tensors, ("context", config.plan.device_overhead_gib * GIB))
     on_host = (gathered,) if gpu else (gathered, offered)
     remedy = (
@@ -180,10 +182,9 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
 
 
 def sft_demand(config: TrainConfig, shape: ModelShape) -> Demand:
-    """The SFT stage is one process with float32 weights, however the learner is divided. Frozen parts count as
-    trained.
-    """
-    memory = learner_memory(shape, replace(learner_of(config), ranks=1, zero_stage=0, reference=False))
+    """The SFT stage is one process with float32 weights, however the learner is divided."""
+    alone = replace(learner_of(config), ranks=1, zero_stage=0, reference=False, frozen=config.sft_frozen)
+    memory = learner_memory(shape, alone)
     tensors = tuple(asdict(memory).items())
     gpu = config.cluster.accelerator == "gpu"
     process = ("process", config.plan.process_gib * GIB)

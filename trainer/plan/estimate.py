@@ -39,6 +39,12 @@ class Learner:
     """Rank of LoRA adapters; 0: every parameter is trained."""
     reference: bool
     """Whether there is also a reference policy (for a KL penalty)."""
+    frozen: tuple[tuple[str, ...], int] = ((), 0)
+    """The parts, and the number of first layers, that are not trained."""
+
+    def trained(self, shape: ModelShape) -> int:
+        """Number of parameters with a gradient."""
+        return shape.adapter_parameters(self.adapter_rank) or shape.parameters - shape.frozen_parameters(*self.frozen)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -101,7 +107,7 @@ def learner_memory(shape: ModelShape, learner: Learner) -> LearnerMemory:
     """
     ranks, stage, adapters = learner.ranks, learner.zero_stage, shape.adapter_parameters(learner.adapter_rank)
     count = shape.parameters + adapters
-    trained = adapters or count
+    trained = learner.trained(shape)
     chunk = min(learner.logit_tokens, learner.micro_batch_tokens)
     weights, gradients, optimizer = 4.0 * count, 4.0 * trained, 8.0 * trained
     if stage > 0:
@@ -123,11 +129,12 @@ def activation_bytes(shape: ModelShape, learner: Learner) -> float:
 
     Each layer keeps 6 hidden vectors (two residuals, two norms' inputs and outputs), the query and the attention
     output, key and value, and 4 vectors of the MLP. With checkpointing, each layer keeps only its input, and one layer
-    at a time is complete.
+    at a time is complete. Frozen first layers keep nothing.
     """
     attention = 2 * shape.heads * shape.head_dim + 2 * shape.kv_heads * shape.head_dim
     layer = 6 * shape.hidden + attention + 4 * shape.intermediate
-    numbers = shape.layers * shape.hidden + layer if learner.gradient_checkpointing else shape.layers * layer
+    kept = shape.layers - learner.frozen[1]
+    numbers = shape.layers * shape.hidden + layer if learner.gradient_checkpointing else kept * layer
     return float(learner.micro_batch_tokens * numbers * learner.weight_bytes)
 
 

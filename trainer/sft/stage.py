@@ -21,6 +21,7 @@ from conf.schema.root import TrainConfig
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import mix_weights
 from rollout.tasks.carriers import Dropped, TaskSet
+from trainer.learner.frozen import freeze
 from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, add_adapters, gathered_weights, load_model
 from trainer.learner.state import save_policy
@@ -37,7 +38,6 @@ from trainer.sft.cache import (
     working,
 )
 from trainer.sft.corpus import Corpus, Example, build_corpus
-from trainer.sft.frozen import freeze
 from trainer.sft.order import portion_size, steps_of
 from trainer.sft.packing import check_sharing
 from trainer.sft.trainer import Report, SftProgress, fine_tune

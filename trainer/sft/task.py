@@ -28,6 +28,7 @@ from conf.schema.root import TrainConfig
 from rewards.ray_calls import CallErrors, answer
 from rewards.same_code import check_same_code
 from rollout.episodes import Episodes
+from rollout.processor import cpu_environment
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import TaskSet
@@ -35,7 +36,6 @@ from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from rollout.weights.handle import Incarnation
 from trainer.evaluate import evaluate, nothing_scored
-from trainer.learner.processor import cpu_environment
 from trainer.services import Measured, open_measured, weight_sender
 from trainer.weights.sender import WeightSender
 

@@ -1,4 +1,4 @@
-"""Keeps parts of a model unchanged during SFT (sft.frozen, sft.frozen_layers).
+"""Keeps parts of a model unchanged (frozen and frozen_layers, of the sections sft and learner).
 
 A frozen matrix needs no gradient of its own, which is a third of its arithmetic in a step. A frozen layer with only
 frozen parts before it needs no backward pass at all, which is two thirds.
@@ -27,21 +27,23 @@ def _mlps(model: PreTrainedModel) -> list[nn.Module]:
 
 
 PARTS: dict[str, Callable[[PreTrainedModel], list[nn.Module]]] = {"embeddings": _embeddings, "mlp": _mlps}
-"""The modules of each value of sft.frozen."""
+"""The modules of each value of `frozen`."""
 
 
-def freeze(model: PreTrainedModel, parts: Collection[str], layers: int) -> None:
-    """Switches off the gradients of `parts` and of the first `layers` layers, in place.
+def freeze(model: PreTrainedModel, parts: Collection[str], layers: int, *, section: str = "sft") -> None:
+    """Switches off the gradients of `parts` and of the first `layers` layers, in place. `section` has the settings.
 
     Raises QuorumError when the model lacks such a part, or when no layer would be trained.
     """
     kind, all_layers = type(model).__name__, _layers(model)
     if layers and layers >= len(all_layers):
-        raise QuorumError(f"sft.frozen_layers={layers} leaves nothing to train: a {kind} has {len(all_layers)} layers")
+        raise QuorumError(
+            f"{section}.frozen_layers={layers} leaves nothing to train: a {kind} has {len(all_layers)} layers"
+        )
     modules = all_layers[:layers]
     for part in parts:
         if not (found := PARTS[part](model)):
-            raise QuorumError(f"a {kind} has no modules named {part}: leave {part} out of sft.frozen")
+            raise QuorumError(f"a {kind} has no modules named {part}: leave {part} out of {section}.frozen")
         modules += found
     for module in modules:
         module.requires_grad_(False)

@@ -1,4 +1,4 @@
-"""The environment of a process that trains on a CPU, for faster memory and matrix products.
+"""The environment of a process that samples or trains on a CPU, for faster memory and matrix products.
 
 torch multiplies on x86 processors with Intel's MKL. MKL asks a function of its own, `mkl_serv_intel_cpu_true`, whether
 Intel made the processor, and takes slower code for other makers. A library that is loaded before MKL can answer
