@@ -1,0 +1,176 @@
+"""Compares the speed of this code with that of another checkout: `python -m measure.checkouts OTHER`.
+
+Both run their own `experiment=smollm2_spider` from the same model, in turn and with this Python. For `by_database` and
+`frozen`, only this code adds the settings of that name. The first step of a training is not counted, because it pays
+for what is done once. Memory is the peak of all processes of a run.
+"""
+
+import argparse
+import json
+import os
+import statistics
+import sys
+from collections.abc import Callable, Sequence
+from dataclasses import asdict, dataclass
+from functools import partial
+from pathlib import Path
+
+from conf.errors import QuorumError
+from conf.load import quoted
+from conf.logged_process import RunFailed, run_process
+from conf.output import new_file, replace_text
+from conf.processes import ROOT
+from conf.terminal import aligned, tell
+from records.files import read_rows
+from records.run_folder import METRICS
+
+TIMEOUT_S = 7200.0
+_BY_DATABASE = "algo.sampler.type=by_database"
+VARIANTS = {
+    "by_database": (_BY_DATABASE,),
+    "frozen": (_BY_DATABASE, "learner.frozen=[embeddings,mlp]", "learner.frozen_layers=8"),
+}
+"""Further settings of GRPO. Each is compared with the other checkout's plain recipe."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Speed:
+    per_second: float
+    """Completions of GRPO, examples of SFT, or candidates of the benchmark."""
+    peak_gib: float | None = None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Side:
+    """One checkout, and the new folder of one of its measurements."""
+
+    checkout: Path
+    folder: Path
+    given: argparse.Namespace
+
+    def run(self, module: str, *settings: str) -> None:
+        """Raises RunFailed."""
+        common = (f"data.root={quoted(str(self.given.data))}", f"model.path={quoted(str(self.given.model))}")
+        log, variables = self.folder.with_suffix(".log"), os.environ | {"PYTHONPATH": str(self.checkout)}
+        command = [sys.executable, "-P", "-m", module, *common, *settings]
+        if run_process(command, name=self.folder.name, log=log, timeout_s=TIMEOUT_S, environment=variables):
+            raise RunFailed(f"{self.folder.name} failed: see {log}")
+
+    def train(self, module: str, *settings: str) -> list[dict[str, float]]:
+        """The rows of metrics of a run of the recipe."""
+        place = (f"run.dir={quoted(str(self.folder.parent))}", f"run.name={self.folder.name}")
+        self.run(module, "experiment=smollm2_spider", "data.train_file=train_rows.json", *place, *settings)
+        return list(read_rows(self.folder / METRICS))
+
+
+def grpo(side: Side, more: Sequence[str] = ()) -> Speed:
+    alone = ("sft.enabled=false", "evaluation.before=false", "evaluation.after=false", "checkpoint.every=0")
+    rows = side.train("trainer", *alone, f"pipeline.steps={side.given.steps + 1}", *more)
+    counted = [row for row in rows if row["step"] > 1 and "perf/step_s" in row]
+    completions, seconds = (sum(row[f"perf/{name}"] for row in counted) for name in ("completions", "step_s"))
+    return Speed(per_second=completions / seconds, peak_gib=_peak(rows))
+
+
+def sft(side: Side) -> Speed:
+    size, cache = 24, quoted(str(side.folder.with_suffix(".cache")))
+    length = ("sft.epochs=null", f"sft.steps={side.given.steps + 1}", f"sft.batch_size={size}")
+    rows = side.train("trainer.sft", *length, "sft.every=0", "sft.evaluate=false", f"sft.cache={cache}")
+    first, *_, last = (row for row in rows if "sft/loss" in row)
+    seconds = last["perf/elapsed_s"] - first["perf/elapsed_s"]
+    return Speed(per_second=size * (last["step"] - first["step"]) / seconds, peak_gib=_peak(rows))
+
+
+def candidates(side: Side) -> Speed:
+    count, n = side.given.questions, 30
+    entries = json.loads((side.given.data / "dev_with_database.json").read_text(encoding="utf-8"))
+    # Runs of neighbours from the whole file: it is sorted by database, and neighbours share their schema.
+    starts = range(0, len(entries), len(entries) // max(1, count // 8) + 1)
+    chosen = [entry for start in starts for entry in entries[start : start + 8]]
+    file = side.folder.with_suffix(".json")
+    file.write_text(json.dumps(chosen), encoding="utf-8")
+    side.run(
+        "benchmarks.spider",
+        *(f"data.questions={quoted(str(file))}", f"output={quoted(str(side.folder))}", "prompt=qualified"),
+        *(f"sampling.n={n}", "sampling.max_tokens=128", "engine.dtype=float32", "engine.block_size=32", "workers=2"),
+    )
+    scores = json.loads((side.folder / "scores.json").read_text(encoding="utf-8"))
+    return Speed(per_second=n * len(chosen) / scores["seconds"]["generate"])
+
+
+def _peak(rows: Sequence[dict[str, float]]) -> float:
+    return max(row.get("perf/rss_gib", 0.0) for row in rows)
+
+
+MEASURES: dict[str, Callable[[Side], Speed]] = {
+    "grpo": grpo,
+    **{name: partial(grpo, more=settings) for name, settings in VARIANTS.items()},
+    "sft": sft,
+    "candidates": candidates,
+}
+
+
+def compare(given: argparse.Namespace) -> dict[str, dict[str, list[Speed]]]:
+    """For each measure and side, the result of each round. Raises RunFailed."""
+    found: dict[str, dict[str, list[Speed]]] = {name: {"other": [], "this": []} for name in given.measures}
+    for number in range(given.rounds):
+        others: dict[str, Speed] = {}
+        for name, sides in found.items():
+            plain = "grpo" if name in VARIANTS else name
+            if plain not in others:
+                folder = given.output / f"{plain}-other-{number}"
+                others[plain] = MEASURES[plain](Side(checkout=given.other, folder=folder, given=given))
+            sides["other"].append(others[plain])
+            folder = given.output / f"{name}-this-{number}"
+            sides["this"].append(MEASURES[name](Side(checkout=ROOT, folder=folder, given=given)))
+    return found
+
+
+def table(found: dict[str, dict[str, list[Speed]]]) -> list[str]:
+    """The medians, and their ratio."""
+    rows: list[tuple[str, ...]] = [("measure", "other, a second", "this", "ratio", "other, GiB", "this")]
+    for name, sides in found.items():
+        other, this = (statistics.median(one.per_second for one in sides[label]) for label in ("other", "this"))
+        peaks = (max((one.peak_gib or 0.0 for one in sides[label]), default=0.0) for label in ("other", "this"))
+        shown = (f"{peak:.1f}" if peak else "-" for peak in peaks)
+        rows.append((name, f"{other:.2f}", f"{this:.2f}", f"{this / other:.2f}", *shown))
+    return aligned(rows)
+
+
+def _arguments() -> argparse.Namespace:
+    def folder(text: str) -> Path:
+        return Path(text).expanduser().resolve()
+
+    parser = argparse.ArgumentParser(prog="python -m measure.checkouts", description=__doc__)
+    parser.add_argument("other", metavar="OTHER", type=folder, help="the other checkout")
+    parser.add_argument("--model", type=folder, required=True, help="the folder of a model after the recipe's SFT")
+    parser.add_argument("--data", type=folder, required=True, help="Spider, with the files of `quorum data spider`")
+    parser.add_argument("--output", type=folder, required=True, help="a new folder for the runs and speeds.json")
+    parser.add_argument("--measures", nargs="+", choices=MEASURES, default=list(MEASURES))
+    parser.add_argument("--steps", type=int, default=8, help="counted steps of a training (default: 8)")
+    parser.add_argument("--questions", type=int, default=48, help="questions of the benchmark (default: 48)")
+    parser.add_argument("--rounds", type=int, default=1)
+    given = parser.parse_args()
+    given.measures = [name for name in MEASURES if name in given.measures]
+    needed = (given.other / "trainer/__main__.py", given.model / "config.json", given.data / "train_rows.json")
+    for file in needed:
+        if not file.is_file():
+            parser.error(f"{file} does not exist")
+    if min(given.steps, given.questions, given.rounds) < 1:
+        parser.error("--steps, --questions and --rounds must be at least 1")
+    return given
+
+
+def main() -> int:
+    given = _arguments()
+    try:
+        new_file("--output", given.output / "speeds.json")
+        found = compare(given)
+    except QuorumError as error:
+        return tell(error)
+    replace_text(given.output / "speeds.json", json.dumps(found, default=asdict, indent=1) + "\n")
+    sys.stdout.writelines(f"{line}\n" for line in table(found))
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

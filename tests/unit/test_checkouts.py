@@ -1,0 +1,37 @@
+"""The comparison of two checkouts: what it counts, and in which order it runs."""
+
+import json
+from argparse import Namespace
+
+import pytest
+
+from conf.processes import ROOT
+from measure import checkouts
+
+
+def test_the_sides_take_turns_and_the_first_step_is_not_counted(tmp_path, monkeypatch):
+    started = []
+
+    def run_process(command, *, name, log, timeout_s, environment):
+        started.append((name, "learner.frozen_layers=8" in command))
+        seconds = 2.0 if environment["PYTHONPATH"] == str(ROOT) else 8.0
+        rows = [{"step": 1, "perf/completions": 64, "perf/step_s": 99.0, "perf/rss_gib": seconds}]
+        rows += [{"step": step, "perf/completions": 64, "perf/step_s": seconds} for step in (2, 3)]
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "metrics.jsonl").write_text("".join(json.dumps(row) + "\n" for row in rows))
+        return 0
+
+    monkeypatch.setattr(checkouts, "run_process", run_process)
+    given = Namespace(other=tmp_path / "old", output=tmp_path, model="m", data="d", steps=2, rounds=1)
+    given.measures = ["grpo", "frozen"]
+    lines = checkouts.table(checkouts.compare(given))
+    assert started == [("grpo-other-0", False), ("grpo-this-0", False), ("frozen-this-0", True)]
+    assert lines[1].split() == ["grpo", "8.00", "32.00", "4.00", "8.0", "2.0"]
+
+
+def test_a_missing_input_is_named_before_anything_runs(tmp_path, monkeypatch, capsys):
+    folders = (f"--{name}={tmp_path}" for name in ("model", "data", "output"))
+    monkeypatch.setattr("sys.argv", ["checkouts", str(ROOT), *folders])
+    with pytest.raises(SystemExit):
+        checkouts.main()
+    assert "config.json does not exist" in capsys.readouterr().err
