@@ -12,8 +12,8 @@ import sys
 from collections.abc import Iterator
 
 from conf.arguments import parser
-from conf.front import LEFT_OUT, SETTINGS, SWEEPS, VERBS, schema_of
 from conf.options import chosen_groups, groups, preset
+from conf.verbs import LEFT_OUT, SETTINGS, SWEEPS, VERBS, schema_of
 
 SCRIPTS = {
     "bash": """\

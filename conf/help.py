@@ -18,8 +18,8 @@ from rich.text import Text
 from conf.about import About, wrapped
 from conf.describe import REQUIRED, Setting, describe, shown
 from conf.explain import nearest
-from conf.front import LEFT_OUT, SWEEPS
 from conf.options import chosen_groups, option_values, preset, summaries
+from conf.verbs import LEFT_OUT, SWEEPS
 
 HOW = (
     "Settings are written name=value; below, each stands with its default. --cfg job prints the whole configuration, "

@@ -25,13 +25,13 @@ from pydantic import ValidationError
 from conf.errors import ConfigError, QuorumError, Terminated
 from conf.events import Lines, listening
 from conf.explain import explain_validation, nearest
-from conf.front import VERBS, schema_of
 from conf.own_files import CommandLine, read_command_line
 from conf.passwords import without_passwords
 from conf.paths import absolute
 from conf.schema.root import TrainConfig
 from conf.settings_file import NAME, settings
 from conf.terminal import say
+from conf.verbs import VERBS, schema_of
 from quorum._settings import Given
 from quorum.results import BenchResult, Run, Score
 from trainer.command import TrainingCommand, check_sft_alone

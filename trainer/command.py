@@ -6,10 +6,10 @@ from pathlib import Path
 from typing import Literal
 
 from conf.errors import ConfigError
-from conf.front import LEFT_OUT
 from conf.own_files import CommandLine
 from conf.paths import absolute
 from conf.schema.root import TrainConfig
+from conf.verbs import LEFT_OUT
 from trainer.saved_settings import with_saved_settings
 
 

@@ -13,11 +13,12 @@ import pytest
 
 from conf.cli import run_entrypoint
 from conf.errors import ConfigError
-from conf.front import ELSEWHERE, SPECIAL, VERBS, main, overview
+from conf.front import main, overview
 from conf.load import load
 from conf.options import groups
 from conf.schema.measure import RewardBenchmarkConfig
 from conf.schema.root import TrainConfig
+from conf.verbs import ELSEWHERE, SPECIAL, VERBS
 
 EVERYDAY = set(VERBS) - SPECIAL
 BENCHMARKS = {("bench", name) for name in ("spider", "bird", "jsonl", "dialog", "agent", "head_to_head")}

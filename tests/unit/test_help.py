@@ -19,10 +19,11 @@ from conf.arguments import ARGUMENTS, parser
 from conf.completion import continuations
 from conf.describe import describe, shown
 from conf.explain import dotted_keys, fields_at
-from conf.front import LEFT_OUT, SETTINGS, VERBS, main, schema_of
+from conf.front import main
 from conf.load import load
 from conf.options import groups, preset, summaries
 from conf.schema.base import Needs
+from conf.verbs import LEFT_OUT, SETTINGS, VERBS, schema_of
 from tests.unit.test_effects import commands
 from tests.unit.test_imports import SLOW
 

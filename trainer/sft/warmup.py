@@ -10,10 +10,10 @@ import sys
 from tempfile import TemporaryDirectory
 
 from conf.cli import run_entrypoint
-from conf.front import LEFT_OUT
 from conf.notice import warn_once
 from conf.schema.root import TrainConfig
 from conf.terminal import visible
+from conf.verbs import LEFT_OUT
 from trainer.command import check_sft_alone
 
 
