@@ -27,6 +27,8 @@ from operate.jobs.client import ARGUMENTS, CODE, FOLDER, JobsClient, JobsUnavail
 from records.index.register import CODE_VERSION, JOB_ID, code_version
 
 SUFFIXES = (".py", ".c", ".h", ".yaml", ".j2", ".css", ".js")
+NOT_SENT = ("measure", "quorum")
+"""Packages of the top layers, which no job imports."""
 MAX_BYTES = 20 * 2**20
 
 
@@ -37,7 +39,7 @@ class PackageTooLarge(QuorumError):
 def source_files(root: Path) -> list[Path]:
     """The files to send, relative to `root`, in order."""
     found = []
-    for package in PACKAGES:
+    for package in (package for package in PACKAGES if package not in NOT_SENT):
         for folder, folders, names in os.walk(root / package):
             folders[:] = sorted(name for name in folders if name != "__pycache__" and not name.startswith("."))
             found += [Path(folder, name).relative_to(root) for name in sorted(names) if name.endswith(SUFFIXES)]

@@ -265,8 +265,8 @@ def test_a_running_job_is_not_resumed():
         resubmit(JobsClient("http://head"), job)
 
 
-def test_settings_of_an_earlier_version_are_refused_before_a_job_is_sent():
-    arguments = json.dumps(["python", "trainer", "experiment=quickstart", "reward=strict"])
+def test_wrong_settings_are_refused_before_a_job_is_sent():
+    arguments = json.dumps(["python", "trainer", "experiment=quickstart", "reward=rankd"])
     job = JobInfo(
         id="x",
         status="FAILED",
@@ -276,7 +276,7 @@ def test_settings_of_an_earlier_version_are_refused_before_a_job_is_sent():
         started_s=None,
         ended_s=None,
     )
-    with pytest.raises(ConfigError, match="write reward=ranked"):
+    with pytest.raises(ConfigError, match="did you mean ranked"):
         resubmit(JobsClient("http://127.0.0.1:9"), job)
 
 

@@ -26,7 +26,12 @@ from rewards.same_code import PACKAGES as COMPARED
 from rewards.same_code import VARIABLE, OtherCode, check_same_code, digest, variables
 
 PROXIES = ("http_proxy", "https_proxy", "all_proxy", "no_proxy")
-FOREIGN = {"operate/serve.py": "vLLM's", "operate/jobs/submit.py": "the cluster's interpreter, in the package's folder"}
+FOREIGN = {
+    "operate/serve.py": "vLLM's",
+    "operate/jobs/submit.py": "the cluster's interpreter, in the package's folder",
+    "measure/checkouts.py": "another checkout's, with -P",
+    "conf/cli.py": "the short form of --multirun, which starts nothing",
+}
 """Where python -m is meant: modules that are not ours, or another machine's."""
 
 
