@@ -13,9 +13,11 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from types import NoneType
+from typing import Any, get_args
 
 from conf.errors import ConfigError
+from conf.explain import fields_at
 from conf.load import Config, load
 from conf.options import FOLDER, groups
 from conf.settings_file import NAME, read_yaml, settings
@@ -44,6 +46,11 @@ class CommandLine:
 
     def load(self, schema: type[Config], primary: str) -> Config:
         """The configuration, as `conf.load.load` makes it. Raises ConfigError."""
+        # On a command line, null is a text where the setting cannot be unset. In a file, it is a forgotten value.
+        for name in (one.removesuffix("=null") for one in self.from_files if one.endswith("=null")):
+            fields = fields_at(schema, name.split("."))
+            if fields and not any(NoneType in get_args(field.annotation) for field in fields):
+                raise ConfigError(f"{name} has no value in your file: write one, or leave the line out")
         in_files, typed = (
             {one.lstrip("+").partition("=")[0] for one in part} for part in (self.from_files, self.typed)
         )

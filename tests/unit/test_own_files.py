@@ -107,6 +107,7 @@ def test_a_printed_configuration_is_read_again(experiment, write, capsys):
         ("--config-dir nowhere", "", "--config-dir nowhere: no such folder"),
         ("--config-name", "", "--config-name needs a value"),
         ("config=a.yaml", "seed: [", "is no YAML"),
+        ("config=a.yaml", "run:\n  name:\n", "run.name has no value in your file"),
         ("config=a.yaml", "defaults: [a]", "extends itself"),
         ("config=a.yaml", "defaults: quickstart", "`defaults` must be a list"),
         ("config=a.yaml", "defaults: [{model: [a, b]}]", "`defaults` takes lines such as"),
