@@ -1,0 +1,106 @@
+"""What a trained model carries: the settings with which it is asked, so that its prompt is the one of its training.
+
+A model folder holds them in quorum.json. A run of any release, and a checkpoint inside one, has them in the run's
+config.yaml. Nothing about a machine is carried: no engine, no path, no database.
+"""
+
+from pathlib import Path
+from typing import Literal
+
+from pydantic import NonNegativeInt, ValidationError
+
+from conf.errors import first_line
+from conf.schema.base import Section
+from conf.schema.data import Denotation
+from conf.schema.environment import EnvironmentConfig, PlainAnswer
+from conf.schema.reward import BudgetConfig, FormatReward
+from conf.schema.rollout import PromptConfig, SamplingConfig
+from conf.schema.stages import EvaluationConfig
+from records.files import RecordsDamaged, write_atomically
+from records.run_folder import CHECKPOINTS, CONFIG
+from records.run_settings import RunSettings, read_settings
+
+CARRIED = "quorum.json"
+
+
+class Carried(Section):
+    """The content of quorum.json. A setting that the file lacks has its default.
+
+    >>> Carried.model_validate({"prompt": {"schema_format": "qualified"}}).prompt.schema_format
+    'qualified'
+    """
+
+    prompt: PromptConfig = PromptConfig()
+    sampling: SamplingConfig = SamplingConfig()
+    """How candidates are sampled. A greedy answer uses only `max_tokens`."""
+    repair: bool = True
+    """Whether a query that fails is repaired."""
+    candidates: NonNegativeInt = EvaluationConfig().n
+    """Sampled candidates for each question of the run's evaluations; 0: they were greedy."""
+    voter: Literal["value_aware", "majority", "first", "log_probability"] = "value_aware"
+    """The voter that chooses among the candidates."""
+    denotation: Denotation = "value"
+    """When two results are equal."""
+    format: FormatReward = FormatReward()
+    """How the query is found in a completion."""
+    budget: BudgetConfig = BudgetConfig()
+    """The limits of one query."""
+    environment: EnvironmentConfig = PlainAnswer()
+
+
+def read_carried(place: Path) -> Carried | None:
+    """What a model carries; None for a plain model. Raises RecordsDamaged.
+
+    `place` is a run, one of its checkpoints, a checkpoint's policy, or a model folder, such as the one that
+    `model_folder` returns for an export or a name on the hub.
+    """
+    for file in (place / CARRIED, place / "policy" / CARRIED):
+        if file.is_file():
+            return _read_file(file)
+    run = find_run(place)
+    return None if run is None else carried_by_run(read_settings(run))
+
+
+def write_carried(folder: Path, carried: Carried) -> None:
+    """Writes quorum.json into a model folder. Every setting is written, so no later default changes it. Raises
+    OSError.
+    """
+    write_atomically(folder / CARRIED, carried.model_dump_json(indent=1) + "\n")
+
+
+def carried_by_run(settings: RunSettings) -> Carried:
+    """What the policies of a run carry. Raises RecordsDamaged."""
+    values = {
+        "prompt": settings.prompt,
+        "sampling": settings.sampling,
+        "candidates": settings.candidates,
+        "voter": settings.voter,
+        "denotation": settings.denotation,
+        "format": settings.format,
+        "budget": settings.budget,
+        "environment": settings.environment,
+    }
+    return Carried.model_validate(values)
+
+
+def find_run(place: Path) -> Path | None:
+    """The run that `place` is, or whose checkpoint or policy it is; None for anything else."""
+    # As it is written first: a run's checkpoint may be a link to another disk.
+    for folder in (place.absolute(), place.resolve()):
+        checkpoint = folder.parent if folder.name == "policy" else folder
+        inside = [checkpoint.parent.parent] if checkpoint.parent.name == CHECKPOINTS else []
+        for run in (folder, *inside):
+            if (run / CONFIG).is_file() and (run / CHECKPOINTS).is_dir():
+                return run
+    return None
+
+
+def _read_file(file: Path) -> Carried:
+    try:
+        return Carried.model_validate_json(file.read_text(encoding="utf-8-sig"))
+    except ValidationError as error:
+        first = error.errors()[0]
+        reason = ": ".join(filter(None, (".".join(map(str, first["loc"])), first["msg"])))
+    except (OSError, UnicodeError) as error:
+        reason = first_line(error, otherwise=type(error).__name__)
+    raise RecordsDamaged(f"{file} is damaged, or was written by a newer version ({reason}): export the run again")
