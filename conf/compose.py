@@ -1,6 +1,7 @@
 """Lets Hydra combine the YAML files of a command."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from hydra import compose, initialize_config_dir
@@ -8,6 +9,9 @@ from omegaconf import DictConfig, OmegaConf
 
 from conf.effects import EXPERIMENT, Written
 from conf.options import FOLDER
+from conf.processor import choose_dtype
+
+_DTYPES = ("learner.dtype", "rollout.engine.dtype", "engine.dtype")
 
 
 def _by_model(tiny: float, pretrained: float, *, _root_: DictConfig) -> float:
@@ -26,7 +30,21 @@ OmegaConf.register_new_resolver("by_device", _by_device, replace=True)
 
 def compose_files(primary: str, prepared: Sequence[str]) -> Any:
     with initialize_config_dir(config_dir=str(FOLDER), version_base="1.3"):
-        return compose(config_name=primary, overrides=list(prepared))
+        composed = compose(config_name=primary, overrides=list(prepared))
+    _resolve_dtypes(composed)
+    return composed
+
+
+def _resolve_dtypes(composed: DictConfig) -> None:
+    """Replaces dtype=auto before the schema sees it. So every process of a run, and its saved settings, have the same
+    real format.
+    """
+    # What cannot be resolved is reported when the whole configuration is.
+    read = partial(OmegaConf.select, composed, throw_on_resolution_failure=False)
+    for name in _DTYPES:
+        if read(name) == "auto":
+            chosen = choose_dtype(read("cluster.accelerator") or "cpu", local=read("cluster.address") is None)
+            OmegaConf.update(composed, name, chosen)
 
 
 def add_experiment(written: Written, name: str) -> None:

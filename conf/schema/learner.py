@@ -80,7 +80,7 @@ class LearnerConfig(Section):
     """What DeepSpeed's ZeRO divides among the processes. 0: nothing. 1: the optimizer state. 2: gradients too. 3:
     weights too."""
     dtype: Literal["bfloat16", "float32"] = "bfloat16"
-    """Number format of the weights during training."""
+    """Number format of the weights during training. auto: chosen by the device, as for rollout.engine.dtype."""
     learning_rate: PositiveFloat = 8e-6
     """Learning rate of AdamW after the warm-up."""
     schedule: Literal["constant", "linear", "cosine"] = "constant"

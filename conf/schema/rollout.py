@@ -24,7 +24,8 @@ class EngineConfig(Section):
     """Settings of one vLLM engine. vLLM's EngineArgs has the same names."""
 
     dtype: Literal["bfloat16", "float32"] = "bfloat16"
-    """Number format of weights and activations."""
+    """Number format of weights and activations. auto: bfloat16 on a GPU and on a processor with AVX512-BF16 or AMX,
+    float32 on other processors and on a cluster of CPUs (cluster.address)."""
     max_model_len: PositiveInt | None = None
     """Longest prompt with its completion, tokens (null: prompt.max_tokens + rollout.sampling.max_tokens)."""
     max_num_seqs: PositiveInt = 256
