@@ -7,6 +7,7 @@ The first asks which meaning the user has in mind. The second names what the dat
 when they are right.
 """
 
+import json
 import re
 from dataclasses import replace
 
@@ -14,6 +15,9 @@ from rewards.carriers import Answer, Outcome, SqlTask
 from rewards.sql.completion import END_THINK, unfenced
 
 _ACT = re.compile(r"(CLARIFY|UNANSWERABLE):\s*\S")
+ANSWER_NOTE = "-- answer: "
+"""Begins the comment that stands for the gold query of a question that has only an answer."""
+NOTE_CHARS = 300
 
 
 def act_of(reply: str) -> Outcome:
@@ -40,7 +44,10 @@ def with_act(answer: Answer, task: SqlTask) -> Answer:
 
 
 def gold_reply(task: SqlTask) -> str:
-    """The right reply as text: the first gold query, or an act."""
+    """The right reply as text: the first gold query, an act, or a comment with the known answer."""
+    if task.answer is not None and not task.has_gold:
+        text = json.dumps(task.answer.written, ensure_ascii=False)
+        return ANSWER_NOTE + (text if len(text) <= NOTE_CHARS else f"{text[:NOTE_CHARS]} ...")
     expected = task.expected
     if expected is None or expected.outcome == "sql":
         return task.gold_sqls[0]
@@ -50,4 +57,5 @@ def gold_reply(task: SqlTask) -> str:
 
 def query_before(task: SqlTask) -> str | None:
     """The last of the earlier replies that is a query."""
-    return next((reply for _, reply in reversed(task.earlier) if act_of(reply) == "sql"), None)
+    replies = (reply for _, reply in reversed(task.earlier) if not reply.startswith(ANSWER_NOTE))
+    return next((reply for reply in replies if act_of(reply) == "sql"), None)

@@ -44,9 +44,33 @@ class Expected:
     """Id of the task with the same question and another outcome, on another database."""
 
 
+Cell = str | int | float | None
+"""One value of a known answer, as JSON has it. A bool is an int."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class KnownAnswer:
+    """The result that a question should have, as a person wrote it. rewards/answers/ compares queries with it.
+
+    >>> KnownAnswer(rows=(("rex",), ("ace",)), flat=True).written
+    ['rex', 'ace']
+    """
+
+    rows: tuple[tuple[Cell, ...], ...]
+    """All are equally long."""
+    flat: bool = False
+    """It was written as one value or a list of values, each of which is a row here. A result may also have them side by
+    side in one row."""
+
+    @property
+    def written(self) -> list[Cell] | list[list[Cell]]:
+        """The JSON value of the field `answer`."""
+        return [row[0] for row in self.rows] if self.flat else [list(row) for row in self.rows]
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SqlTask:
-    """One question with its gold queries, and the databases on which answers are tested.
+    """One question with its gold queries or its known answer, and the databases on which queries are tested.
 
     >>> task = SqlTask(
     ...     id="dogs:1",
@@ -67,6 +91,8 @@ class SqlTask:
     """For a turn of a conversation: the earlier questions, each with the SQL that answered it, the oldest first."""
     gold_sqls: tuple[str, ...]
     """Accepted gold queries. An answer is right if its result equals that of any of them."""
+    answer: KnownAnswer | None = None
+    """The expected result on the primary instance. It decides where there is no gold query."""
     databases: tuple[str, ...]
     """The databases, as the engine names them (mostly paths of files). The first is the primary instance; the others
     have the same schema."""
@@ -86,6 +112,16 @@ class SqlTask:
     """False: the prompt asks for no particular form, so the format component and the format gate do not apply."""
     expected: Expected | None = None
     """For agents. None: a query is the only right response."""
+
+    @property
+    def has_gold(self) -> bool:
+        """Whether there is a gold query."""
+        return bool(self.gold_sqls)
+
+    @property
+    def answer_only(self) -> bool:
+        """Whether a query is judged by `answer`, for lack of a gold query."""
+        return self.answer is not None and not self.gold_sqls
 
     @property
     def needs_query(self) -> bool:

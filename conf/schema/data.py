@@ -12,6 +12,7 @@ Denotation = Literal["bird", "spider", "value", "relaxed"]
 TRAINS = Needs("sft", "altered_columns", "turns")
 """Marks settings that only commands with all splits read: those that train, and those that make data."""
 NO_FILE = Needs(".heldout_databases=null")
+NO_SHARE = Needs(".heldout_share=null")
 
 
 DemoEngine = Literal["sqlite", "duckdb", "postgres"]
@@ -108,17 +109,23 @@ class JsonlData(Section):
     type: Literal["jsonl"] = "jsonl"
     train: PathText
     """File of the training questions."""
-    heldout: Annotated[PathText | None, NO_FILE] = None
+    heldout: Annotated[PathText | None, NO_FILE, NO_SHARE] = None
     """File of the held-out questions, for evaluation (null: none)."""
     heldout_databases: PositiveInt | None = None
     """Hold out this many databases of `train`, instead of using `heldout`. None of their questions is trained on."""
-    sft: Annotated[PathText | None, Needs("sft.enabled=true"), NO_FILE] = None
-    """File of the questions for supervised fine-tuning (null: the training questions)."""
+    heldout_share: Annotated[float | None, Field(gt=0.0, lt=1.0), NO_FILE] = None
+    """Hold out this share of the questions of `train`, such as 0.1, instead of using `heldout` (null: none)."""
+    sft: Annotated[PathText | None, Needs("sft.enabled=true"), NO_FILE, NO_SHARE] = None
+    """File of the questions for supervised fine-tuning (null: the training questions that have SQL)."""
+    database: PathText | None = None
+    """The database file of all lines that name none (null: each line names its own)."""
     databases: PathText | None = None
     """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
     train_size: PositiveInt | None = None
     """Training questions, evenly spaced over their file (null: all)."""
-    heldout_size: Annotated[PositiveInt | None, Needs(".heldout!=null", ".heldout_databases!=null")] = None
+    heldout_size: Annotated[
+        PositiveInt | None, Needs(".heldout!=null", ".heldout_databases!=null", ".heldout_share!=null")
+    ] = None
     """Held-out questions, evenly spaced over their file (null: all)."""
     denotation: Denotation = "value"
     """When two results are equal. value: the same rows equally often, in the same order if the gold query sorts; floats

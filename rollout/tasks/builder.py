@@ -5,6 +5,7 @@ here.
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from types import MappingProxyType
 from typing import Any
 
@@ -40,13 +41,13 @@ LOADERS: dict[str, Callable[[Any], TaskSet]] = {
 
 
 def load_tasks(config: DataConfig) -> TaskSet:
-    """The tasks of all splits, before golds and prompts are checked. Raises DataError, also when there is no training
-    task.
+    """The tasks of all splits, before golds and prompts are checked. SFT gets only those with something to imitate.
+    Raises DataError, also when there is no training task.
     """
     tasks = LOADERS[config.type](config)
     if not tasks.train:
         raise DataError(f"data={config.type}: the training file holds no question")
-    return tasks
+    return replace(tasks, sft=tuple(task for task in tasks.sft if not task.answer_only or task.id in tasks.traces))
 
 
 def _uniform(config: UniformSampler, tasks: Sequence[SqlTask], seed: int, group_size: int) -> Stream:

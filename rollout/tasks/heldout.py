@@ -1,15 +1,16 @@
-"""Holds out whole databases of a training file.
+"""Holds out whole databases of a training file, or a share of its questions.
 
-Checkpoints and settings are then chosen on databases that the policy has not seen, and the benchmark's own questions
-stay unseen until the end. The choice depends only on the names of the databases, so every run, seed and stage holds out
-the same ones.
+Checkpoints and settings are then chosen on what the policy has not seen, and the benchmark's own questions stay unseen
+until the end. The choice depends only on the names of the databases, or on the words of the questions, so every run,
+seed and stage holds out the same ones.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from hashlib import sha256
 
 from conf.schema.data import BirdData, JsonlData, SpiderData
+from rewards.carriers import SqlTask
 from rollout.tasks.carriers import DataError, TaskSet, Trace
 from rollout.tasks.records import Loaded, evenly_spaced
 
@@ -28,13 +29,40 @@ def hold_out(
     chosen = set(names[: config.heldout_databases])
     files = {file for task in found.tasks if task.db_id in chosen for file in task.databases}
     heldout = [task for task in found.tasks if task.db_id in chosen or not files.isdisjoint(task.databases)]
-    ids = {task.id for task in heldout}
-    train = tuple(evenly_spaced([task for task in found.tasks if task.id not in ids], config.train_size))
-    if found.tasks and not train:
+    if found.tasks and len(heldout) == len(found.tasks):
         raise DataError(
             f"data.heldout_databases={config.heldout_databases} leaves nothing to train on: the training file asks "
             f"about {len(names)} databases that are there, so hold out fewer"
         )
+    return _split(found, heldout, config, traces)
+
+
+def hold_out_share(found: Loaded, config: JsonlData, traces: Mapping[str, Trace]) -> TaskSet:
+    """Holds out `config.heldout_share` of the questions, at least one, and keeps the others for training.
+
+    Questions are taken in the order of a hash of their words, so most stay the same when the file grows. Lines with the
+    same words stay together. Raises DataError when no question remains for training.
+    """
+    assert config.heldout_share is not None
+    keys = [sha256(" ".join(task.question.casefold().split()).encode()).digest() for task in found.tasks]
+    chosen = set(sorted(keys)[: max(1, round(config.heldout_share * len(keys)))])
+    heldout = [task for task, key in zip(found.tasks, keys, strict=True) if key in chosen]
+    if found.tasks and len(heldout) == len(found.tasks):
+        raise DataError(
+            f"data.heldout_share={config.heldout_share} leaves nothing to train on: the training file has "
+            f"{len(set(keys))} different questions"
+        )
+    return _split(found, heldout, config, traces)
+
+
+def _split(
+    found: Loaded,
+    heldout: Sequence[SqlTask],
+    config: SpiderData | BirdData | JsonlData,
+    traces: Mapping[str, Trace] | None,
+) -> TaskSet:
+    ids = {task.id for task in heldout}
+    train = tuple(evenly_spaced([task for task in found.tasks if task.id not in ids], config.train_size))
     return TaskSet(
         sft=train,
         train=train,

@@ -9,15 +9,16 @@ from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
 from conf.schema.data import JsonlData
-from rewards.carriers import Expected, SqlTask
+from rewards.answers.reader import AnswerInvalid, read_known_answer
+from rewards.carriers import Expected, KnownAnswer, SqlTask
 from rewards.sql.files import SERVER, SUFFIXES, engine_of, instance_files, on_server
 from rollout.tasks.carriers import DataError, Dropped, TaskSet, Trace
-from rollout.tasks.heldout import hold_out
+from rollout.tasks.heldout import hold_out, hold_out_share
 from rollout.tasks.records import Loaded, Record, evenly_spaced, read_questions, with_databases
 
 _FIELDS = frozenset(
     {"id", "question", "database", "databases", "db_id", "sql", "ordered", "evidence", "difficulty", "trace"}
-    | {"expected", "language", "schema", "source"}
+    | {"answer", "expected", "language", "schema", "source"}
 )
 """The last two are for readers: a prompt shows the schema of the database itself."""
 
@@ -33,6 +34,9 @@ def load_jsonl(config: JsonlData) -> TaskSet:
     if config.heldout_databases is not None:
         found, traces = read_split(config, Path(config.train), "train", None)
         return hold_out(with_databases(found, _MISSING), config, traces)
+    if config.heldout_share is not None:
+        found, traces = read_split(config, Path(config.train), "train", None)
+        return hold_out_share(with_databases(found, _MISSING), config, traces)
     train, traces = read_split(config, Path(config.train), "train", config.train_size)
     heldout = Loaded()
     if config.heldout is not None:
@@ -62,6 +66,8 @@ def read_split(
     """The tasks of one file, and its traces by task id. `also`: further keys that the caller reads. Raises
     DataError.
     """
+    if config.database is not None and not os.path.isfile(config.database):
+        raise DataError(f"data.database={config.database}: there is no such file")
     tasks: dict[str, SqlTask] = {}
     dropped: list[Dropped] = []
     traces: dict[str, Trace] = {}
@@ -71,7 +77,7 @@ def read_split(
         if task_id in tasks:
             raise DataError(f"{record.where}: id '{task_id}' is used twice")
         expected = _expected(record)
-        golds = _strings(record, "sql") if expected is None or expected.outcome == "sql" else ()
+        golds, answer = _golds_and_answer(record) if expected is None or expected.outcome == "sql" else ((), None)
         db_id, databases = _databases(config, file, record)
         missing = [path for path in databases if not on_server(path) and not os.path.isfile(path)]
         if missing or not databases:
@@ -87,7 +93,8 @@ def read_split(
             question=record.text("question"),
             evidence=record.optional_text("evidence"),
             gold_sqls=golds,
-            databases=databases,
+            answer=answer,
+            databases=databases if golds or answer is None else databases[:1],  # an answer is that of one instance
             denotation=config.denotation,
             ordered=record.flag("ordered"),
             split=split,
@@ -114,6 +121,21 @@ def _strings(record: Record, key: str) -> tuple[str, ...]:
     if not value:
         raise DataError(f"{record.where}: '{key}' must be a string or a list of non-empty strings")
     return tuple(replace(record, fields={key: item}).text(key) for item in value)
+
+
+def _golds_and_answer(record: Record) -> tuple[tuple[str, ...], KnownAnswer | None]:
+    """The gold queries and the known answer, of which a line needs one. Raises DataError."""
+    if record.fields.get("answer") is None:
+        if "sql" not in record.fields:
+            found = ", ".join(sorted(record.fields)) or "none"
+            raise DataError(f"{record.where}: key 'sql' is missing (found: {found}): give 'sql', 'answer' or both")
+        return _strings(record, "sql"), None
+    try:
+        answer = read_known_answer(record.fields["answer"])
+    except AnswerInvalid as error:
+        raise DataError(f"{record.where}: 'answer' {error}") from error
+    # A table with both columns has a blank where nobody wrote the query.
+    return () if record.fields.get("sql") in (None, "", []) else _strings(record, "sql"), answer
 
 
 def _expected(record: Record) -> Expected | None:
@@ -146,8 +168,13 @@ def _databases(config: JsonlData, file: Path, record: Record) -> tuple[str, tupl
         places = _strings(record, named[0]) if not isinstance(value, dict) else (_path(_place(record)),)
         paths = tuple(path if on_server(path) else str(file.parent / path) for path in places)
         return record.optional_text("db_id") or Path(paths[0].removeprefix(SERVER)).stem, paths
+    if config.database is not None and ("db_id" not in record.fields or config.databases is None):
+        return record.optional_text("db_id") or Path(config.database).stem, (config.database,)
     if "db_id" not in record.fields:
-        raise DataError(f"{record.where}: a question needs 'database' (a path) or 'db_id' (with data.databases set)")
+        raise DataError(
+            f"{record.where}: a question needs 'database' (a path) or 'db_id' (with data.databases set), unless "
+            "data.database names one for all"
+        )
     db_id = record.text("db_id")
     if config.databases is None:
         raise DataError(f"{record.where}: names db_id '{db_id}', so data.databases must name the folder of databases")
