@@ -35,7 +35,7 @@ def pretend(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Pretend
         (["avx2 avx512f"], [], "float32"),
         (["avx512_bf16", "avx2"], [], "float32"),
         ([], [], "float32"),
-        (["avx2"], ["cluster=single_gpu"], "bfloat16"),
+        (["avx2"], ["cluster=single_gpu", "rollout.workers=1"], "bfloat16"),
         (["avx512_bf16"], ["cluster.address=auto"], "float32"),
     ],
 )
