@@ -1,8 +1,8 @@
 """Settings of prompts, sampling and vLLM's engines."""
 
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
-from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt
+from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, SerializerFunctionWrapHandler, model_serializer
 
 from conf.schema.base import ON_CPU, ON_GPU, Needs, PathText, Section
 
@@ -115,6 +115,9 @@ class PromptConfig(Section):
     an agent should do, and its tools. dialog: as finer, and a turn of a conversation may ask back or decline."""
     example_values: NonNegativeInt = 3
     """Example values for each column (0: none)."""
+    rows: Annotated[NonNegativeInt, Needs(".schema_format!=names")] = 0
+    """Rows of each table after the schema: those that share most words with the question (0: none). A prompt that is
+    too long shows fewer."""
     aggregate_rule: Annotated[bool, Needs(".template=finer", ".template=dialog", off=False)] = False
     """Add a rule for Spider to the system message: with GROUP BY, list aggregates before the grouping columns."""
     thinking: bool = True
@@ -122,3 +125,8 @@ class PromptConfig(Section):
     max_tokens: PositiveInt = 1500
     """Longest prompt, tokens. A longer one loses its least relevant columns. If it is still too long, the question is
     left out."""
+
+    @model_serializer(mode="wrap")
+    def _omit_unused_rows(self, dump: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        """The dump names SFT caches and unfinished benchmarks, which a setting that is off must not rename."""
+        return {name: value for name, value in dump(self).items() if name != "rows" or value}

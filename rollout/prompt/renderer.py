@@ -1,9 +1,9 @@
 """Turns a task into the policy's prompt, within a token budget.
 
-Guarantees: the text comes from the tokenizer's own chat template. Names of control tokens in the data are text. Only
-whole columns are left out: plain columns before primary and foreign keys, less relevant ones first. The Prompt reports
-what was left out, and a <think> that the template opens. The question and the evidence are never shortened: if they
-alone exceed the budget, PromptTooLong is raised.
+Guarantees: the text comes from the tokenizer's own chat template. Names of control tokens in the data are text. Rows
+are left out first, then whole columns: plain columns before primary and foreign keys, less relevant ones first. The
+Prompt reports these columns, and a <think> that the template opens. The question and the evidence are never shortened:
+if they alone exceed the budget, PromptTooLong is raised.
 """
 
 from collections.abc import Sequence
@@ -20,6 +20,7 @@ from rollout.prompt.chat import Chat, ChatTokenizer, check_calls, shows_tools
 from rollout.prompt.cut import least_relevant_first, least_relevant_tables_first
 from rollout.prompt.messages import TEMPLATES, TemplateUnfit
 from rollout.prompt.parsers import VllmParser
+from rollout.prompt.rows import RowReader
 from rollout.prompt.schema import SERIALISERS, Described, DescribedColumn, SchemaReader, Schemas, by_table
 from rollout.prompt.tokens import ControlTokenInData, TextEncoder
 
@@ -41,6 +42,7 @@ class PromptRenderer:
         self._chat = Chat(tokenizer, thinking=config.thinking, tools=self._tools)
         self._encoder = TextEncoder(tokenizer)
         self._schemas = schemas or SchemaReader(config.example_values)
+        self._rows = RowReader()
         self._serialise = SERIALISERS[config.schema_format]
         self._messages = TEMPLATES[config.template]
 
@@ -72,7 +74,10 @@ class PromptRenderer:
             raise type(error)(f"task {task.id}: {error}") from error
 
     def _within_budget(self, task: SqlTask, columns: Described) -> Prompt:
-        prompt = self._prompt(task, columns)
+        for count in range(self._config.rows, -1, -1):
+            prompt = self._prompt(task, columns, self._rows.text(task, columns, count))
+            if len(prompt.token_ids) <= self._config.max_tokens:
+                break
         whole = len(prompt.token_ids)
         if whole > self._config.max_tokens:
             prompt = self._shortened(task, columns)

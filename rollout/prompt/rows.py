@@ -1,0 +1,109 @@
+"""Shows rows of each table after the schema (prompt.rows), so that a policy sees how cells are written.
+
+The rows are those that share the rarest words with the question, among the first SEARCHED_ROWS of a table. Cells are
+SQL literals in one line, so that a query can copy them, and no cell can add a line to the prompt.
+"""
+
+import atexit
+import re
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cache
+
+from conf.schema.reward import BudgetConfig
+from rewards.carriers import SqlTask, Value
+from rewards.sql.dialect import dialect_of
+from rewards.sql.examples import MAX_VALUE_CHARS, literal
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.query import Query
+from rewards.sql.schema import DatabaseUnreadable
+from rollout.prompt.cut import words
+from rollout.prompt.schema import Described, by_table, lower_case
+
+SEARCHED_ROWS = 200
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Row:
+    text: str
+    words: frozenset[str]
+
+
+class RowReader:
+    """Reads the first rows of each table, and keeps them."""
+
+    def __init__(self) -> None:
+        self._known: dict[tuple[str, str], dict[str, list[_Row]]] = {}
+
+    def text(self, task: SqlTask, columns: Described, count: int) -> str:
+        """Up to `count` rows of each table, each as a line break and `table: cell, cell, ...`. `columns` describes the
+        whole database. Raises DatabaseUnreadable.
+        """
+        if not count:
+            return ""
+        key = (task.dialect, task.databases[0])
+        if key not in self._known:
+            self._known[key] = _read_rows(task, columns)
+        asked, written = _words(task.question), lower_case(dialect_of(task).quoted)
+        return "".join(
+            f"\n{written(table)}: {row.text}"
+            for table, rows in self._known[key].items()
+            for row in _choose_rows(rows, asked, count)
+        )
+
+
+def _choose_rows(rows: Sequence[_Row], asked: frozenset[str], count: int) -> list[_Row]:
+    """In the order of the table. Of rows that match equally well, the first ones."""
+    frequency = Counter(word for row in rows for word in row.words & asked)
+    # Sorted words, because the order of a set would change the last bits of the sum from one process to the next.
+    scores = [sum(1 / frequency[word] for word in sorted(row.words & asked)) for row in rows]
+    return [rows[place] for place in sorted(sorted(range(len(rows)), key=lambda place: -scores[place])[:count])]
+
+
+def _read_rows(task: SqlTask, columns: Described) -> dict[str, list[_Row]]:
+    """Views have no rows here, as they have no example values. Nor has a table whose rows exceed the default budget."""
+    quoted, database = dialect_of(task).quoted, task.databases[0]
+    statements = {
+        table: f"SELECT {', '.join(quoted(column.name) for column in own)} FROM {quoted(table)} LIMIT {SEARCHED_ROWS}"
+        for table, own in by_table(columns).items()
+        if not own[0].view
+    }
+    runs = _pool().run(
+        [Query(database=database, sql=sql, budget=BudgetConfig(), dialect=task.dialect) for sql in statements.values()]
+    )
+    if lost := next((run for run in runs if run.lost), None):
+        raise DatabaseUnreadable(f"rows of {database} cannot be read: {lost.error}")
+    texts = ([", ".join(map(write_cell, row)) for row in run.rows] for run in runs)
+    return {
+        table: [_Row(text=text, words=_words(text)) for text in own]
+        for table, own in zip(statements, texts, strict=True)
+    }
+
+
+def _words(text: str) -> frozenset[str]:
+    """`words` knows only ASCII letters."""
+    return words(text) | {word for word in re.findall(r"\w+", text.casefold()) if not word.isascii()}
+
+
+def write_cell(cell: Value) -> str:
+    """A cell as a literal. Dots after it say that it is shortened; dots alone stand for a value without a literal.
+
+    >>> [write_cell(cell) for cell in (3, "O'Hare", None, "two\\nlines", b"\\0")]
+    ['3', "'O''Hare'", 'NULL', "'two'...", '...']
+    """
+    if cell is None or cell == "":
+        return "NULL" if cell is None else "''"
+    if not isinstance(cell, str):
+        return literal(cell) or "..."
+    start = cell[:MAX_VALUE_CHARS]
+    start = start[: next((place for place, letter in enumerate(start) if not letter.isprintable()), len(start))]
+    return (literal(start) or "") + ("" if start == cell else "...")
+
+
+@cache
+def _pool() -> ExecutorPool:
+    """One executor for all prompts of a process: starting one costs more than reading a small table."""
+    pool = ExecutorPool(1)
+    atexit.register(pool.close)
+    return pool
