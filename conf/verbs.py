@@ -45,6 +45,8 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
     "Make data": {
         ("data", "build"): ("curation.build", "make a data set of single-table questions"),
         ("data", "spider"): ("curation.spider", "select the questions of Spider that the recipe uses"),
+        ("data", "geoquery"): ("curation.geoquery", "prepare GeoQuery, with answers in place of gold queries"),
+        ("data", "wtq"): ("curation.wtq", "prepare WikiTableQuestions, which has only answers"),
         ("data", "twins"): ("curation.twins", "make questions for agents, some without an answer"),
         ("data", "dialogs"): ("curation.dialogs", "make conversations from single questions"),
         ("data", "rows"): ("trainer.sft.rows", "write what SFT on conversations imitates"),
@@ -108,6 +110,8 @@ SETTINGS = {
     "benchmarks.study.train_reranker": ("selection.RerankerTraining", "selection_train"),
     "curation.build": ("curation.BuildConfig", "data_build"),
     "curation.spider": ("spider_files.SpiderFilesConfig", "data_spider"),
+    "curation.geoquery": ("questions.GeoQueryConfig", "data_geoquery"),
+    "curation.wtq": ("questions.WtqConfig", "data_wtq"),
     "curation.dialogs": ("dialogs.DialogsConfig", "data_dialogs"),
     "trainer.sft.rows": ("dialogs.RowsConfig", "train"),
     "curation.semantic": ("dialogs.SemanticConfig", "data_semantic"),

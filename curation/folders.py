@@ -1,7 +1,9 @@
 """Output folders that are either complete or absent."""
 
+import json
+import shutil
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -28,3 +30,23 @@ def new_folder(target: Path) -> None:
         raise QuorumError(f"output={target} cannot be a folder: {error.strerror}") from error
     if filled:
         raise QuorumError(f"output={target} is not empty: choose a new folder")
+
+
+@contextmanager
+def fill_folder(target: Path) -> Iterator[Path]:
+    """Like `new_folder`. After an error in the block the folder is empty again, so that the command can be repeated."""
+    new_folder(target)
+    complete = False
+    try:
+        yield target
+        complete = True
+    except OSError as error:
+        raise QuorumError(f"cannot write to output={target}: {error.strerror}") from error
+    finally:
+        for part in () if complete else tuple(target.iterdir()):
+            shutil.rmtree(part) if part.is_dir() else part.unlink()
+
+
+def write_lines(file: Path, lines: Iterable[Mapping[str, object]]) -> None:
+    """Writes one JSON object a line. Raises OSError."""
+    file.write_text("".join(f"{json.dumps(line, ensure_ascii=False)}\n" for line in lines), encoding="utf-8")

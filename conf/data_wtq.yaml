@@ -1,0 +1,4 @@
+# quorum data wtq. Defaults of single settings: conf/schema/questions.py.
+data:
+  root: ???
+output: ???
