@@ -1,0 +1,122 @@
+"""Infers keys that a database does not declare, from the names and the contents of its columns.
+
+A column refers to another if the other's values are unique and include nearly all of its own. Small numbers are found
+in any column of ids, so numbers also need names that fit. Texts need none.
+"""
+
+import threading
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import permutations
+
+from rewards.carriers import Execution
+from rewards.sql.repair.keys import Key
+from rewards.sql.repair.probe import Probe
+from rewards.sql.repair.scopes import stem
+from rewards.sql.results import BoundedCache
+from rewards.sql.schema import Column, DatabaseSchema, Table, fold
+
+SAMPLED_ROWS = 1000
+"""Rows of a table that suggest keys, and of a child that are looked up in the parent."""
+CONTAINED = 0.8
+"""Least share of a child's values that the parent has. Data without constraints is seldom clean."""
+MIN_TEXTS = 3
+"""Fewest shared texts that suggest a key without a fitting name."""
+MAX_CHECKS = 300
+"""Most pairs of columns that are checked in one database."""
+_ID_ENDINGS = ("id", "code", "key", "no", "number")
+
+_known = BoundedCache[tuple[str, str], tuple[Key, ...]](256)
+_lock = threading.Lock()
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Sampled:
+    table: Table
+    column: Column
+    texts: frozenset[str]
+    unique: bool
+    """Whether no value repeats in the sample."""
+
+
+def infer_keys(schema: DatabaseSchema, probe: Probe) -> tuple[Key, ...]:
+    """Keys for columns without a declared one, found once for each content. Raises DatabaseUnreadable."""
+    content = probe.query.dialect, probe.dialect.content_key(probe.query.database)
+    with _lock:
+        keys = _known.get(content)
+    if keys is None:
+        keys = _infer(schema, probe)
+        with _lock:
+            _known.put(content, keys)
+    return keys
+
+
+def _infer(schema: DatabaseSchema, probe: Probe) -> tuple[Key, ...]:
+    tables = [table for table in schema.tables if table.kind != "virtual"]
+    pairs = list(_suggest([list(_sample(table, probe)) for table in tables]))
+    pairs = sorted(pairs, key=lambda pair: -_name_fit(*pair))[:MAX_CHECKS]
+    checks = probe.run([_check(child, parent, probe) for child, parent in pairs])
+    keys: dict[frozenset[tuple[str, str]], Key] = {}
+    best: dict[tuple[str, str], int] = {}
+    for (child, parent), check in zip(pairs, checks, strict=True):
+        own, other = (fold(child.table.name), child.column.name), (fold(parent.table.name), parent.column.name)
+        fit = _name_fit(child, parent)
+        if _confirms(check) and fit >= best.setdefault(own, fit):
+            key = Key(child=own[0], parent=other[0], columns=((own[1], other[1]),), inferred=True)
+            keys.setdefault(frozenset((own, other)), key)
+    return tuple(keys.values())
+
+
+def _sample(table: Table, probe: Probe) -> Iterator[_Sampled]:
+    quoted = probe.dialect.quoted
+    names = ", ".join(quoted(column.name) for column in table.columns)
+    limit = min(SAMPLED_ROWS, probe.query.budget.rows)
+    [sample] = probe.run([f"SELECT {names} FROM {quoted(table.name)} LIMIT {limit}"])
+    # A table that is too large to sample has no rows here, so only its names suggest keys.
+    for index, column in enumerate(table.columns):
+        values = [row[index] for row in sample.rows if row[index] is not None]
+        texts = frozenset(value for value in values if isinstance(value, str) and not value.isdigit())
+        yield _Sampled(table=table, column=column, texts=texts, unique=len(set(values)) == len(values))
+
+
+def _suggest(tables: Sequence[Sequence[_Sampled]]) -> Iterator[tuple[_Sampled, _Sampled]]:
+    for children, parents in permutations(tables, 2):
+        for child in children:
+            if any(fold(key.column) == fold(child.column.name) for key in child.table.foreign_keys):
+                continue
+            for parent in parents:
+                if parent.unique and (_name_fit(child, parent) or len(child.texts & parent.texts) >= MIN_TEXTS):
+                    yield child, parent
+
+
+def _name_fit(child: _Sampled, parent: _Sampled) -> int:
+    """2: the child's name points to the parent's table, as owner_id does to owners.id. 1: both have the same name,
+    which is that of an identifier. 0: neither.
+    """
+    own, other, table = stem(child.column.name), stem(parent.column.name), stem(parent.table.name)
+    identifies = parent.column.primary_key or other.endswith(_ID_ENDINGS)
+    if own.endswith(table + other.removeprefix(table)) and (identifies or other.removeprefix(table) == "name"):
+        return 2
+    if own == table and identifies:
+        return 2
+    return int(own == other and identifies and own not in (*_ID_ENDINGS, "name"))
+
+
+def _check(child: _Sampled, parent: _Sampled, probe: Probe) -> str:
+    """A query for the number of the child's sampled values, of those in the parent, and of the parent's repeats."""
+    quoted = probe.dialect.quoted
+    own, other, table = quoted(child.column.name), quoted(parent.column.name), quoted(parent.table.name)
+    values = f"SELECT {own} AS v FROM {quoted(child.table.name)} WHERE {own} IS NOT NULL LIMIT {SAMPLED_ROWS}"
+    found = f"count(CASE WHEN v IN (SELECT {other} FROM {table}) THEN 1 END)"
+    repeats = f"(SELECT count({other}) - count(DISTINCT {other}) FROM {table})"
+    return f"SELECT count(*), {found}, {repeats} FROM ({values}) AS sampled"
+
+
+def _confirms(check: Execution) -> bool:
+    """A check fails if the engine cannot compare the two types, or within the budget. A join would fail as well."""
+    if check.status != "ok":
+        return False
+    [(values, found, repeats)] = check.rows
+    assert isinstance(values, int)
+    assert isinstance(found, int)
+    return repeats == 0 and found >= CONTAINED * values

@@ -1,0 +1,30 @@
+"""Runs a repair's own queries, on the database and under the limits of the query that is being repaired."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from rewards.carriers import Execution
+from rewards.sql.dialect import Dialect, dialect_named
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.query import Query
+from rewards.sql.schema import DatabaseUnreadable
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Probe:
+    query: Query
+    executors: ExecutorPool
+
+    @property
+    def dialect(self) -> Dialect:
+        return dialect_named(self.query.dialect)
+
+    def run(self, sqls: Sequence[str]) -> list[Execution]:
+        """One execution for each text. Raises DatabaseUnreadable if one is lost, since a repair that was not found for
+        this reason would look like a wrong answer.
+        """
+        executions = self.executors.run([replace(self.query, sql=sql) for sql in sqls])
+        for execution in executions:
+            if execution.lost:
+                raise DatabaseUnreadable(f"{self.query.database}: a query of the repair was lost: {execution.error}")
+        return executions
