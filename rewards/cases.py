@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import Any, get_args
 
 from conf.schema.data import Denotation
-from rewards.carriers import SqlTask
+from rewards.answers.reader import AnswerInvalid, read_known_answer
+from rewards.carriers import KnownAnswer, SqlTask
 from rewards.sql.completion import THINK
 from rewards.sql.files import SUFFIXES, engine_of, expected_files
 
@@ -73,23 +74,28 @@ def parse_case(value: object, root: Path) -> Case:
     """Checks the fields. Raises CaseInvalid."""
     if not isinstance(value, dict):
         raise CaseInvalid("not a JSON object")
-    missing = [name for name in ("id", "db_id", "gold_sqls", "completion", "denotation") if name not in value]
+    answer = _answer(value)
+    needed = ("id", "db_id", "gold_sqls", "completion", "denotation")
+    # An answer has its own rule of comparison, so it needs no denotation either.
+    spared = ("gold_sqls", "denotation") if answer is not None and not value.get("gold_sqls") else ()
+    missing = [name for name in needed if name not in value and name not in spared]
     if missing:
         raise CaseInvalid(f"lacks the field {missing[0]!r}")
-    golds = value["gold_sqls"]
-    if not isinstance(golds, list) or not golds or not all(isinstance(gold, str) for gold in golds):
+    golds = [] if spared else value["gold_sqls"]
+    if not isinstance(golds, list) or not (golds or spared) or not all(isinstance(gold, str) for gold in golds):
         raise CaseInvalid("gold_sqls is not a list of one or more queries")
     db_id = _database_name(_text(value, "db_id"))
     question = _text(value, "question", default="")
     databases = expected_files(root, db_id, SUFFIXES)
     task = SqlTask(
-        id=_task_id(db_id, question, golds),
+        id=_task_id(db_id, question, golds, answer),
         db_id=db_id,
         question=question,
         gold_sqls=tuple(golds),
+        answer=answer,
         databases=databases,
         dialect=engine_of(databases[0]),
-        denotation=_denotation(value["denotation"]),
+        denotation=_denotation(value.get("denotation", "value")),
         ordered=_flag(value, "ordered", default=False),
         format_required=_flag(value, "thinking", default=True),
     )
@@ -101,9 +107,16 @@ def _with_defaults(value: object, defaults: dict[str, Any]) -> object:
     return {**defaults, **value} if isinstance(value, dict) else value
 
 
-def _task_id(db_id: str, question: str, golds: list[str]) -> str:
+def _answer(value: dict[str, Any]) -> KnownAnswer | None:
+    try:
+        return None if value.get("answer") is None else read_known_answer(value["answer"])
+    except AnswerInvalid as error:
+        raise CaseInvalid(f"answer {error}") from error
+
+
+def _task_id(db_id: str, question: str, golds: list[str], answer: KnownAnswer | None) -> str:
     """An id that all completions of a question share, whatever the ids of their lines are."""
-    content = json.dumps([db_id, question, golds]).encode()
+    content = json.dumps([db_id, question, golds, *([] if answer is None else [answer.written])]).encode()
     return blake2b(content, digest_size=12).hexdigest()
 
 

@@ -27,11 +27,12 @@ from conf.schema.reward import NO_RANKS, RewardConfig
 from rewards.carriers import Answer, RewardResult, ScoreRequest, SqlTask
 from rewards.components.component import Facts, RemoteComponent
 from rewards.components.format import read_answer
-from rewards.components.list import AnyComponent, components
+from rewards.components.list import NEED_GOLD, AnyComponent, components
 
 RANK_GAP = 0.95
 RIGHT = 2
 OUTAGES = 3
+CONSTANT_FLAG = "constant_answer"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -46,6 +47,15 @@ class AnswerValues:
     values: Mapping[str, float | None]
     """The values of the components by name. None: the component returned no value. A component that is missing here is
     not computed by this process."""
+    off: tuple[str, ...] = ()
+    """Components that do not apply to the question. They have no value, and that is no gap."""
+    void: bool = False
+    """It earns nothing: it writes its result as a constant, and the question has only a known answer."""
+
+
+def components_off(task: SqlTask) -> tuple[str, ...]:
+    """The names of the components that do not apply to a task."""
+    return NEED_GOLD if task.answer_only else ()
 
 
 class Combiner:
@@ -77,12 +87,16 @@ class Combiner:
         """The components that gave the answer no value. The format gate may return None without a gap: then the prompt
         asks for no particular form.
         """
-        parts = (part.name for part in (*self._earned, *self._deducted) if part.role != "gate")
+        parts = (
+            part.name
+            for part in (*self._earned, *self._deducted)
+            if part.role != "gate" and part.name not in answer.off
+        )
         return tuple(name for name in parts if name in answer.values and answer.values[name] is None)
 
     def total(self, answer: AnswerValues) -> float:
         """The reward of one answer."""
-        if self.gated(answer):
+        if answer.void or self.gated(answer):
             return 0.0
         penalty = sum(part.weight * (answer.values.get(part.name) or 0.0) for part in self._deducted)
         total = max(0.0, self._sum(answer) - penalty)
@@ -134,7 +148,7 @@ def _mean(part: AnyComponent, answers: Sequence[AnswerValues]) -> float:
 
 def _filled(answer: AnswerValues, means: Mapping[str, float]) -> AnswerValues:
     gaps = {name: mean for name, mean in means.items() if name in answer.values and answer.values[name] is None}
-    return AnswerValues(level=answer.level, values={**answer.values, **gaps}) if gaps else answer
+    return replace(answer, values={**answer.values, **gaps}) if gaps else answer
 
 
 class RemoteComponents:
@@ -153,13 +167,18 @@ class RemoteComponents:
     ) -> tuple[RewardResult, ...]:
         """Adds the remote values to the components and totals of the results. Raises the errors of components."""
         scored = [place for place, result in enumerate(results) if result.status == "scored"]
-        if self._remote and scored:
+        off = components_off(task)
+        remote = [component for component in self._remote if component.name not in off]
+        if remote and scored:
             facts = [self._facts(task, answers[place], results[place]) for place in scored]
-            columns = await asyncio.gather(*(component.fetch(facts) for component in self._remote))
-            names = [component.name for component in self._remote]
+            columns = await asyncio.gather(*(component.fetch(facts) for component in remote))
+            names = [component.name for component in remote]
             valued = [
                 AnswerValues(
-                    level=results[place].level, values=results[place].components | dict(zip(names, row, strict=True))
+                    level=results[place].level,
+                    values=results[place].components | dict(zip(names, row, strict=True)),
+                    off=off,
+                    void=task.answer_only and CONSTANT_FLAG in results[place].flags,
                 )
                 for place, row in zip(scored, zip(*columns, strict=True), strict=True)
             ]
@@ -167,7 +186,7 @@ class RemoteComponents:
             for place, one, total in zip(scored, valued, self._combiner.group(valued), strict=True):
                 joined[place] = self._joined(results[place], one, total)
             results = tuple(joined)
-        self._count_outages(results)
+        self._count_outages(results, off)
         return results
 
     async def join_all(
@@ -195,12 +214,14 @@ class RemoteComponents:
             gaps=gaps,
         )
 
-    def _count_outages(self, results: Sequence[RewardResult]) -> None:
+    def _count_outages(self, results: Sequence[RewardResult], off: Sequence[str]) -> None:
         gaps = [set(result.gaps) for result in results if result.status == "scored" or result.gaps]
         if not gaps:
             return  # nothing was asked of any component
         away = set.intersection(*gaps)
         for name, before in self._outages.items():
+            if name in off:
+                continue
             self._outages[name] = before + 1 if name in away else 0
             if self._outages[name] == OUTAGES:
                 why = f"the reward's component {name} has given {OUTAGES} groups in a row no value"

@@ -7,15 +7,18 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from rewards.carriers import ErrorKind
+from rewards.answers.equality import is_answer
+from rewards.carriers import ErrorKind, SqlTask
 from rewards.sql.gold_answer import Gold
 
-FaultKind = Literal["fails", "over budget", "order-dependent", "unscorable"]
+FaultKind = Literal["fails", "over budget", "order-dependent", "unscorable", "disagrees"]
 """Why a gold query cannot be used. unscorable: the infrastructure prevented it from running, or a query that shows
-whether its rows depend on the scan order. The other three are the gold query's own fault."""
+whether its rows depend on the scan order. disagrees: its result is not the known answer of its task. The other three
+are the gold query's own fault."""
 OrderDependent = Literal["score", "unscorable"]
 """The values of ExecutionReward.order_dependent_gold."""
 _OVER_BUDGET: frozenset[ErrorKind | None] = frozenset(("timeout", "too_large"))
+SHOWN_ROWS = 5
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -39,6 +42,26 @@ class GoldCheck:
     """No gold can be used, but that is not their fault: another try may succeed."""
     faults: tuple[GoldFault | None, ...] = ()
     """One for each gold, None for usable ones. Empty when no gold could be executed."""
+
+
+def checked_task(task: SqlTask, golds: Sequence[Gold], order_dependent: OrderDependent) -> tuple[GoldCheck, list[Gold]]:
+    """Like `checked`, for a task that may have a known answer. Alone, the answer needs no gold. Beside golds, one of
+    them must find it.
+    """
+    if task.answer_only:
+        return GoldCheck(usable=True), []
+    check, counting = checked(golds, order_dependent)
+    ran = [gold.executions[0].rows for gold in golds if gold.usable]
+    if (
+        task.answer is None
+        or not check.usable
+        or any(is_answer(task.answer, rows, ordered=task.ordered) for rows in ran)
+    ):
+        return check, counting
+    found = [list(row) for row in ran[0][:SHOWN_ROWS]]
+    detail = f"it gives {found!r:.200} ({len(ran[0])} rows), and the answer is {task.answer.written!r:.200}"
+    faults = (GoldFault(kind="disagrees", detail=detail),) * len(golds)
+    return GoldCheck(usable=False, reason=f"gold: {detail}", faults=faults), []
 
 
 def checked(golds: Sequence[Gold], order_dependent: OrderDependent) -> tuple[GoldCheck, list[Gold]]:

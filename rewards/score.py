@@ -4,6 +4,9 @@ Each input line has "id", "db_id", "gold_sqls": [..], "completion" and "denotati
 "spider"). Add "thinking_opened": true if the prompt ended in an open <think>, and "thinking": false if it asks for no
 <think>; otherwise plain SQL earns 0. "ordered": true says that the question asks for an order.
 
+"answer" (one value, a list of values, or a list of rows) may stand in place of "gold_sqls" and "denotation". Give the
+"question" with it: a query that names its own result earns 0, unless the value stands in the question.
+
 Each output line, in the same order, has "id", "status", "components", "total", "sql", "error" and "error_kind". "flags"
 has notes. "form" is the format error, if a wrong form makes the total 0. "cause" (data, policy or infrastructure) says
 why a completion is unscorable.

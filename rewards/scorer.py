@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 
 from conf.schema.reward import RewardConfig
 from rewards.carriers import Answer, Cause, RewardResult, ScoreRequest, SqlTask
-from rewards.combine import RIGHT, AnswerValues, Combiner, no_value
+from rewards.combine import CONSTANT_FLAG, RIGHT, AnswerValues, Combiner, components_off, no_value
 from rewards.components.component import Facts, RemoteComponent
 from rewards.components.execution import ExecutionVerdict, agreed_digests
 from rewards.components.format import format_fault, format_reward, read_answer
@@ -29,7 +29,6 @@ ORDER_FLAG = "gold_order_dependent"
 UNKNOWN_FLAG = "gold_order_unknown"
 TOKEN_FLAG = "atomic_token_fallback"
 FAILED_GOLD_FLAG = "gold_failed"
-CONSTANT_FLAG = "constant_answer"
 FORMAT_FLAG = "format_gate"
 """Flag of a completion that has SQL but earns 0 because of its form."""
 NO_ANSWER = ExecutionVerdict(level=0, error_kind="not_a_query", error="the completion holds no SQL")
@@ -150,9 +149,15 @@ class Scorer:
         digests = agreed_digests([verdict.executed for verdict in verdicts], request.task.denotation)
         facts = self._facts(request, extractions, verdicts)
         scored = [place for place, verdict in enumerate(verdicts) if not verdict.executed.unscorable]
-        columns = {part.name: part.values([facts[place] for place in scored]) for part in self._components}
+        off = components_off(request.task)
+        parts = (part for part in self._components if part.name not in off)
+        columns = {part.name: part.values([facts[place] for place in scored]) for part in parts}
         valued = {
-            place: AnswerValues(level=verdicts[place].level, values={name: columns[name][row] for name in columns})
+            place: AnswerValues(
+                level=verdicts[place].level,
+                values={name: columns[name][row] for name in columns},
+                void=verdicts[place].executed.constant,
+            )
             for row, place in enumerate(scored)
         }
         totals = dict(zip(scored, self._combiner.group(list(valued.values())), strict=True))

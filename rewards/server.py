@@ -1,7 +1,7 @@
 """quorum reward-server: serves rewards over HTTP, for other trainers.
 
   POST /score    {"cases": [{"id", "db_id", "gold_sqls", "completion", "denotation"}, ..]} -> {"results": [..]},
-                 each as `quorum score` reads and writes it
+                 each as `quorum score` reads and writes it; "answer" and "question" may stand in place of "gold_sqls"
   GET /healthz   200 while completions can be scored; before that it waits for the reward actors
   GET /metrics   queue, restarts and counters for Prometheus
 

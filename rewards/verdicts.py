@@ -14,10 +14,11 @@ from dataclasses import dataclass, field
 from hashlib import blake2b
 
 from conf.schema.reward import RewardConfig
+from rewards.answers.written import said_in
 from rewards.carriers import SqlTask
 from rewards.components.atomic.comparer import AtomicComparer, AtomicScore
 from rewards.components.execution import Candidate, ExecutionComparer, ExecutionVerdict
-from rewards.gold_check import GoldCheck, checked
+from rewards.gold_check import GoldCheck, checked_task
 from rewards.sql.constants import is_constant
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
@@ -47,12 +48,12 @@ class Verdict:
     """The similarity compares tokens, because a query could not be parsed."""
     constant: bool = False
     """It has a gold's result but counts as wrong, because it does not use the database
-    (reward.execution.constant_answer)."""
+    (reward.execution.constant_answer). Or it was refused as a constant, where only the answer is known."""
 
     @property
     def level(self) -> int:
         """The execution level that is rewarded: 2, 1 or 0."""
-        return 1 if self.constant else self.executed.level
+        return min(1, self.executed.level) if self.constant else self.executed.level
 
 
 @dataclass(kw_only=True, slots=True)
@@ -153,7 +154,9 @@ class Verdicts:
             return Comparison(task=task, check=GoldCheck(usable=False, reason=str(error), infrastructure=True))
         self.compared += 1
         order = ("ordered",) * task.ordered
-        parts = "\0".join((task.dialect, *contents, task.denotation, *order, *task.gold_sqls))
+        # The answer also counts beside golds: a task whose golds disagree with it has no verdicts to share.
+        known = () if task.answer is None else (ascii((task.answer, said_in(task))),)
+        parts = "\0".join((task.dialect, *contents, task.denotation, *order, *task.gold_sqls, *known))
         stem = blake2b(parts.encode("utf-8", "surrogatepass"), digest_size=32).digest()
         keys = {
             sql: blake2b(stem + dialect.canonical(sql).encode("utf-8", "surrogatepass"), digest_size=20).digest()
@@ -189,6 +192,7 @@ class Verdicts:
                     databases=self._databases(comparison.task),
                     denotation=comparison.task.denotation,
                     dialect=comparison.task.dialect,
+                    answered=comparison.task if comparison.task.answer_only else None,
                 )
                 for comparison, golds in part
                 if comparison.usable
@@ -214,7 +218,7 @@ class Verdicts:
             part.clear()
 
     def _checked(self, comparison: Comparison, golds: Sequence[Gold]) -> tuple[Comparison, list[Gold]]:
-        comparison.check, valid = checked(golds, self._config.execution.order_dependent_gold)
+        comparison.check, valid = checked_task(comparison.task, golds, self._config.execution.order_dependent_gold)
         comparison.valid_golds = [gold.sql for gold in valid]
         comparison.transient = any(gold.infrastructure or gold.order_lost for gold in golds)
         return comparison, valid
@@ -244,7 +248,9 @@ class Verdicts:
             executed = ExecutionVerdict(
                 level=0, unscorable=True, error=f"the schema of {comparison.task.db_id} cannot be read"
             )
-        constant = executed.level == 2 and self._config.execution.constant_answer == "wrong"
+        constant = (
+            executed.level == 2 and self._config.execution.constant_answer == "wrong" and comparison.task.has_gold
+        )
         constant = constant and is_constant(sql, comparison.valid_golds, dialect_of(comparison.task))
         scores = [similarities[gold] for gold in comparison.valid_golds] if similarities else []
         best = max(scores, key=lambda score: score.similarity, default=None)
@@ -252,7 +258,7 @@ class Verdicts:
             executed=executed,
             atomic=best.similarity if best else None,
             token_fallback=best is not None and best.token_fallback,
-            constant=constant,
+            constant=constant or executed.constant,
         )
         comparison.verdicts[key] = verdict
         if not (executed.unscorable or comparison.transient):
@@ -275,7 +281,7 @@ class Verdicts:
 
     def _databases(self, task: SqlTask) -> tuple[str, ...]:
         """The instances that decide."""
-        return task.databases if self._needs_instances else task.databases[:1]
+        return task.databases if self._needs_instances and not task.answer_only else task.databases[:1]
 
 
 @contextmanager

@@ -13,7 +13,9 @@ from conf.schema.root import TrainConfig
 from records.identity import SFT_FACTS, Identity, identity_of, sft_facts
 from records.model_folder import model_folder
 from records.sinks.console import RunConsole
+from rewards.answers.floor import answer_floor
 from rewards.builder import check_rewards
+from rewards.components.list import NEED_GOLD, components
 from rollout.cluster import check_answers
 from rollout.preflight import check_context, check_memory, check_model_folder, stop_tokens
 from rollout.processor import cpu_environment
@@ -22,6 +24,7 @@ from rollout.prompt.thoughts import drops_thoughts, thoughts_of
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
+from rollout.tasks.check import check_agreement
 from trainer.data import check_heldout
 from trainer.model_check import check_policy
 from trainer.plan.machine import check_plan
@@ -73,6 +76,7 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole) -> No
             "sft.evaluate=true measures the policy on held-out questions and there are none: name a held-out file, set "
             "data.heldout_databases=N, or set sft.evaluate=false"
         )
+    check_known_answers(config, inputs.tasks)
     if config.cluster.address is not None:
         check_answers(config.cluster.address)
     # A read-only cache is enough when it holds the SFT stage, and on a cluster another machine and perhaps another user
@@ -91,6 +95,18 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole) -> No
     if inputs.policy is not None:
         with console.stage("checking the model"):
             check_policy(config, inputs.policy)
+
+
+def check_known_answers(config: TrainConfig, tasks: TaskSet) -> None:
+    """Checks the questions that have an answer, and says what answers alone can prove. Raises DataError."""
+    check_agreement((*tasks.sft, *tasks.train, *tasks.heldout), config.reward.execution.budget)
+    floors = {"training": answer_floor(tasks.train), "held-out": answer_floor(tasks.heldout)}
+    for name, floor in floors.items():
+        if floor is not None:
+            logger.info(f"of the {name} questions, {floor.sentence}")
+    off = [one.name for one in components(config.reward) if one.name in NEED_GOLD]
+    if floors["training"] is not None and off:
+        logger.info(f"off for questions without a gold query: {', '.join(f'reward.{name}' for name in off)}")
 
 
 def located(config: TrainConfig, inputs: Inputs) -> TrainConfig:

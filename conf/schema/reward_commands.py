@@ -19,7 +19,8 @@ class ScoreConfig(Section):
 
     input: PathText
     """JSON lines: {"id", "db_id", "gold_sqls": [..], "completion", "denotation"}, and "question" if you like. Add
-    "thinking_opened": true if the prompt ended in an open <think>, and "thinking": false if it asks for no <think>."""
+    "thinking_opened": true if the prompt ended in an open <think>, and "thinking": false if it asks for no <think>.
+    "answer", the expected result, may stand in place of "gold_sqls" and "denotation"."""
     databases: PathText
     """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql. Other such files in its folder are further instances."""
     output: PathText

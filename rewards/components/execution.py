@@ -3,6 +3,9 @@
 `instances=all`: an answer that is right on the primary instance, but fails or differs on another one, gets 1.
 `empty_needs_empty_everywhere`: if a gold's result is empty on the primary instance but not on another, the answer is
 compared on all of them, because an empty result alone proves nothing.
+
+A question without a gold query is judged by its known answer (rewards/answers/). There, a query that writes its result
+as a constant gets 0.
 """
 
 from collections.abc import Sequence
@@ -11,7 +14,9 @@ from decimal import Decimal
 
 from conf.schema.data import Denotation
 from conf.schema.reward import ExecutionReward
-from rewards.carriers import ErrorKind, Execution
+from rewards.answers.equality import is_answer
+from rewards.answers.written import CONSTANT, refuse_constant
+from rewards.carriers import ErrorKind, Execution, SqlTask
 from rewards.sql.agreement import Result, agreed
 from rewards.sql.dialect import dialect_named
 from rewards.sql.equality import TOLERANT, digest, is_trivial
@@ -46,6 +51,8 @@ class ExecutionVerdict:
     """The result is unknown, and the level means nothing."""
     own_doing: bool = False
     """For an unscorable answer: the query is the cause, not the infrastructure."""
+    constant: bool = False
+    """It was refused, because it writes its result and the question has only a known answer."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -58,6 +65,8 @@ class Candidate:
     databases: Sequence[str]
     denotation: Denotation
     dialect: str
+    answered: SqlTask | None = None
+    """The task, if its known answer decides instead of golds."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -118,13 +127,19 @@ class ExecutionComparer:
 
 
 def _on_primary(candidate: Candidate, execution: Execution) -> _Primary:
+    task = candidate.answered
+    if task is not None:
+        execution = refuse_constant(task, candidate.sql, execution)
     if execution.status != "ok":
         return _Primary(verdict=_failed(execution), matching=())
     matching = [gold for gold in candidate.golds if gold.accepts(0, execution, denotation=candidate.denotation)]
+    known = (
+        task is not None and task.answer is not None and is_answer(task.answer, execution.rows, ordered=task.ordered)
+    )
     # The candidate's own ORDER BY, as in benchmarks and ask: the gold's would tell voters about the gold.
     ordered = candidate.denotation != "bird" and dialect_named(candidate.dialect).is_sorted(candidate.sql)
     verdict = ExecutionVerdict(
-        level=2 if matching else 1,
+        level=2 if matching or known else 1,
         digest=digest(execution, denotation=candidate.denotation, ordered=ordered),
         reals=_reals(candidate, execution, ordered),
         trivial=is_trivial(execution),
@@ -140,6 +155,7 @@ def _failed(execution: Execution) -> ExecutionVerdict:
         error=error,
         unscorable=execution.status == "unscorable",
         own_doing=execution.own_doing,
+        constant=execution is CONSTANT,
     )
 
 

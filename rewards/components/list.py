@@ -86,6 +86,8 @@ COMPONENTS: Mapping[str, Build] = {
 
 PUBLISHED = ("format", "execution", "atomic", "memory")
 """FINER-SQL's components. Every result names them, even if they are off."""
+NEED_GOLD = ("atomic", "judge")
+"""Components that compare with a gold query. They are off for a question that has only an answer."""
 
 
 def components(config: RewardConfig) -> tuple[AnyComponent, ...]:

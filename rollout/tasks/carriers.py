@@ -14,6 +14,7 @@ DropReason = Literal[
     "database missing",
     "database unreadable",
     "episode fails",
+    "gold disagrees",
     "gold fails",
     "gold order-dependent",
     "gold over budget",
@@ -26,7 +27,7 @@ DropReason = Literal[
 episode of an agent ends without an answer. gold order-dependent: the rows
 of the gold depend on the scan order, or the budget was too small to find out, and the reward does not score such golds.
 gold unscorable: the gold could not be executed because another instance is unreadable or the executor was lost twice.
-The query itself is never the cause."""
+The query itself is never the cause. gold disagrees: its result is not the known answer of its task."""
 
 
 class DataError(QuorumError):

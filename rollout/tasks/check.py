@@ -8,7 +8,7 @@ infrastructure lost a gold query, its task is dropped as "gold unscorable", neve
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from conf.schema.reward import RewardConfig
+from conf.schema.reward import BudgetConfig, ExecutionReward, RewardConfig
 from rewards.carriers import SqlTask
 from rewards.gold_check import FaultKind, GoldCheck
 from rewards.sql.executor import ExecutorPool
@@ -16,13 +16,14 @@ from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
 from rollout.carriers import Prompt
 from rollout.prompt.renderer import PromptTooLong
-from rollout.tasks.carriers import Dropped, DropReason
+from rollout.tasks.carriers import DataError, Dropped, DropReason
 
 _REASONS: dict[FaultKind, DropReason] = {
     "fails": "gold fails",
     "over budget": "gold over budget",
     "order-dependent": "gold order-dependent",
     "unscorable": "gold unscorable",
+    "disagrees": "gold disagrees",
 }
 
 
@@ -46,6 +47,24 @@ def check_golds(tasks: Sequence[SqlTask], *, pool: ExecutorPool, reward: RewardC
         counting = (sql for sql, fault in zip(task.gold_sqls, check.faults, strict=True) if fault is None)
         kept.append(replace(task, gold_sqls=tuple(counting)))
     return Checked(tasks=tuple(kept), dropped=tuple(dropped))
+
+
+def check_agreement(tasks: Sequence[SqlTask], budget: BudgetConfig) -> None:
+    """Raises DataError if the gold queries of a task run and do not find its known answer. One of the two is wrong, and
+    only the user knows which.
+    """
+    both = list({task.id: task for task in tasks if task.has_gold and task.answer is not None}.values())
+    if not both:
+        return
+    with ExecutorPool(1) as pool:
+        dropped = check_golds(both, pool=pool, reward=RewardConfig(execution=ExecutionReward(budget=budget))).dropped
+    if wrong := [one for one in dropped if one.reason == "gold disagrees"]:
+        asked = next(task.question for task in both if task.id == wrong[0].id)
+        others = f"; also {', '.join(one.id for one in wrong[1:6])}{', ...' * (len(wrong) > 6)}" if wrong[1:] else ""
+        raise DataError(
+            f"'sql' and 'answer' disagree in {len(wrong)} questions: correct or remove one of the two. The query of "
+            f"{wrong[0].id} ({asked!r:.120}): {wrong[0].detail}{others}"
+        )
 
 
 def check_databases(tasks: Sequence[SqlTask], read: Callable[[SqlTask], object]) -> Checked:
