@@ -2,7 +2,7 @@
 
 The answers are a file of predictions, or come from a policy or a hosted model:
 
-  data.questions=FILE  JSON lines or .parquet with question, database and sql (docs/data.md, "jsonl")
+  data.questions=FILE  JSON lines or .parquet with question, database, and sql or answer (docs/data.md, "jsonl")
   data.databases=DIR   the databases of lines that give a db_id
   predictions=FILE     one SQL a line, or JSON lines {"index" or "question_id", "candidates": [..]}
   model.path=FOLDER    a policy, which vLLM samples
@@ -11,7 +11,8 @@ The answers are a file of predictions, or come from a policy or a hosted model:
 
 `exec`: the query has the same result as an accepted gold query on every instance of the database, as in training.
 Verdicts name the gold queries that fail, and their questions count as wrong. `exec_relaxed` also counts answers
-that are wrong only in their form. `agreement` in verdicts.jsonl tells how closely each answer agrees.
+that are wrong only in their form. `agreement` in verdicts.jsonl tells how closely each answer agrees. A line
+with `answer` and no `sql` is compared with that answer, and scores.json says how many of them a constant guess hits.
 
 Examples:
   quorum bench jsonl data.questions=FILE model.path=FOLDER output=RUN
@@ -23,24 +24,27 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from typing import Any
 
-from benchmarks.carriers import Prediction, Question, QuestionSet, ScoredQuestion
+from benchmarks.answers import floor_figures
+from benchmarks.carriers import BenchmarkError, Prediction, Question, QuestionSet, ScoredQuestion
 from benchmarks.questions import load_jsonl
 from benchmarks.run import Benchmark, run
 from benchmarks.scoring.runner import Known, Runner, accepted, exhibit
 from benchmarks.scoring.voting import Voting
 from conf.cli import run_entrypoint
 from conf.schema.benchmark import JsonlBenchmark
-from rewards.carriers import SqlTask
+from rewards.answers.equality import is_answer
+from rewards.answers.written import refuse_constant
+from rewards.carriers import Execution, SqlTask
 from rewards.gold_check import checked
 from rewards.sql.gold_answer import Gold
 from rewards.sql.levels import CLOSE, agrees
 
 
 class JsonlScorer:
-    """Scores blocks of questions with their gold queries."""
+    """Scores blocks of questions with their gold queries or their known answers."""
 
     def __init__(self, runner: Runner, voting: Voting) -> None:
         self._runner = runner
@@ -59,6 +63,8 @@ class JsonlScorer:
         self, question: Question, prediction: Prediction, golds: Sequence[Gold], known: Known
     ) -> ScoredQuestion:
         task = question.task
+        if task.answer_only:
+            return self._scored_by_answer(question, prediction, known)
         check, counting = checked(golds, "score")
         right = {
             sql: None if check.infrastructure else accepted(task, counting, sql, known) for sql in prediction.texts
@@ -78,6 +84,28 @@ class JsonlScorer:
             level=task.difficulty or "unknown",
             gold_error=None if check.usable or check.infrastructure else check.reason,
             exhibit={} if right[sql] else self._exhibit(question, golds, sql, known),
+        )
+
+    def _scored_by_answer(self, question: Question, prediction: Prediction, known: Known) -> ScoredQuestion:
+        """As in training, a query that writes its result counts as one that fails, also for voters."""
+        task, answer = question.task, question.task.answer
+        assert answer is not None
+        runs = {sql: refuse_constant(task, sql, known[task.databases[0], sql]) for sql in prediction.texts}
+        right = {
+            sql: None if run.lost else run.status == "ok" and is_answer(answer, run.rows, ordered=task.ordered)
+            for sql, run in runs.items()
+        }
+        poll = self._voting.poll(question, prediction, runs, right)
+        sql = prediction.text(poll.chosen)
+        verdict = self._verdict(question, sql, right[sql], (), known)
+        verdict |= {"error": runs[sql].error, "chosen": poll.chosen, "sql": sql, "question": task.question}
+        expected = Execution(status="ok", columns=("answer",) * max(map(len, answer.rows), default=1), rows=answer.rows)
+        return poll.scored(
+            *(prediction, right),
+            verdict=verdict,
+            level=task.difficulty or "unknown",
+            gold_error=None,
+            exhibit={} if right[sql] else exhibit(question, expected, runs[sql]),
         )
 
     def _verdict(
@@ -106,11 +134,11 @@ class JsonlScorer:
             for level in CLOSE
             if any(agrees(gold, sql, execution, level=level, dialect=task.dialect) for gold in golds)
         )
-        return next(closer, task.denotation)
+        return next(closer, "answer" if task.answer_only else task.denotation)
 
     def _relaxed(self, task: SqlTask, sql: str, known: Known) -> str | None:
         """Whether a wrong answer is right in all but its form. Its golds are executed once more."""
-        if task.denotation == "relaxed":
+        if task.denotation == "relaxed" or task.answer_only:
             return None
         other = replace(task, denotation="relaxed")
         (golds,) = self._runner.golds([other])
@@ -134,13 +162,27 @@ def scorer(config: JsonlBenchmark, questions: QuestionSet) -> Iterator[JsonlScor
         yield JsonlScorer(runner, Voting.configured(config, questions.questions))
 
 
+def load(config: JsonlBenchmark) -> QuestionSet:
+    """The questions; for an audit, those with a gold query. Raises BenchmarkError and DataError."""
+    found = load_jsonl(config.data, config.limit, budget=config.execution.budget)
+    if config.audit != "gold":
+        return found
+    audited = tuple(question for question in found.questions if question.task.has_gold)
+    if not audited:
+        raise BenchmarkError(f"audit=gold checks gold queries, and no question of {found.name} has 'sql'")
+    name = found.name if len(audited) == len(found.questions) else f"{found.name}, lines with SQL"
+    return replace(found, name=name, questions=audited)
+
+
 def measure(config: JsonlBenchmark) -> int:
     """Runs one configuration. Raises BenchmarkError and DataError."""
+    questions = cache(lambda: load(config))
     jsonl = Benchmark(
         name="jsonl",
         metrics=("exec", "exec_relaxed"),
-        load=partial(load_jsonl, config.data, config.limit),
+        load=questions,
         scorer=partial(scorer, config),
+        analyse=lambda scored: floor_figures(questions()),
     )
     return run(config, jsonl)
 

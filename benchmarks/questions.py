@@ -14,8 +14,10 @@ from typing import Any, Literal
 from benchmarks.carriers import BenchmarkError, Key, Question, QuestionSet
 from conf.schema.benchmark import BirdQuestions, JsonlQuestions, SpiderQuestions
 from conf.schema.data import DemoData, Denotation, JsonlData
+from conf.schema.reward import BudgetConfig
 from rewards.carriers import SqlTask
 from rewards.sql.files import instance_files
+from rollout.tasks.check import check_agreement
 from rollout.tasks.demo import load_demo
 from rollout.tasks.jsonl import read_split
 from rollout.tasks.published import GOLD_KEYS, ambiguous_keys, read_entries
@@ -72,9 +74,12 @@ def load_bird(data: BirdQuestions, limit: int | None) -> QuestionSet:
     return read_published(file, folder, "bird", name=f"BIRD {data.split}", limit=limit, instances="primary")
 
 
-def load_jsonl(data: JsonlQuestions, limit: int | None, *, agents: bool = False) -> QuestionSet:
+def load_jsonl(
+    data: JsonlQuestions, limit: int | None, *, agents: bool = False, budget: BudgetConfig | None = None
+) -> QuestionSet:
     """Your own questions (docs/data.md, jsonl). Their names are their ids if any has one, otherwise their positions.
-    Only for `agents` may the right response be something else than a query. Raises BenchmarkError, DataError.
+    Only for `agents` may the right response be something else than a query. Gold queries that stand beside an answer
+    are executed within `budget`, and must find it. Raises BenchmarkError, DataError.
     """
     file = Path(data.questions)
     source = JsonlData(train=data.questions, databases=data.databases, denotation=data.denotation)
@@ -87,6 +92,7 @@ def load_jsonl(data: JsonlQuestions, limit: int | None, *, agents: bool = False)
     if other is not None and not agents:
         raise BenchmarkError(f"{file}: question {other} has no gold query: measure it with `quorum bench agent`")
     _check_databases(loaded.tasks, file)
+    check_agreement(loaded.tasks[:limit], budget or BudgetConfig())
     names = [task.id for task in loaded.tasks]
     places = range(len(names))
     named = any(name != f"jsonl-heldout-{place}" for place, name in zip(places, names, strict=True))

@@ -21,6 +21,7 @@ from typing import Any
 from benchmarks.agent.metrics import KINDS, NONE, Played, Question, Record, summary
 from benchmarks.agent.page import page
 from benchmarks.agent.play import play
+from benchmarks.answers import floor_figures
 from benchmarks.carriers import BenchmarkError
 from benchmarks.folder import SCORES, held, refuse_results, write_whole
 from benchmarks.questions import load_jsonl
@@ -33,6 +34,7 @@ from records.report.page import interval, share
 from records.run_folder import CONFIG
 from records.run_settings import read_settings
 from records.statistics.floors import floors
+from rewards.answers.floor import AnswerFloor
 from rewards.carriers import Answer, RewardResult, ScoreRequest, SqlTask
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
@@ -47,7 +49,7 @@ def measure(config: AgentBenchmark) -> int:
             "another: leave constrained out"
         )
     refuse_results(config.output, generates=True)
-    questions = load_jsonl(config.data, config.limit, agents=True)
+    questions = load_jsonl(config.data, config.limit, agents=True, budget=config.execution.budget)
     if not config.environment.interactive and any(one.task.meant for one in questions.questions):
         raise BenchmarkError(
             "these questions need a user who answers: measure an agent with environment.interactive=true"
@@ -58,6 +60,7 @@ def measure(config: AgentBenchmark) -> int:
         scored = _scored(config, tasks, records)
         found = summary(scored, floors(tasks))
         found["episodes_per_s"] = per_second
+        found |= floor_figures(questions)[0]
         about = {"benchmark": "agent", "data": questions.name, "source": config.model.path}
         found["constrained"] = config.constrained
         title = f"{config.model.path} as an agent{', with constrained calls' if config.constrained else ''}"
@@ -152,6 +155,8 @@ def _show(found: Mapping[str, Any], output: Path) -> None:
     sys.stdout.write(f"floor of the published rule, reached without looking: {share(floor)} ({policy})\n")
     if found["above_floor"] is False:
         sys.stdout.write("THIS AGENT IS NOT CERTAINLY ABOVE THE FLOOR\n")
+    if "answers" in found:
+        sys.stdout.write(f"of the questions, {visible(AnswerFloor(**found['answers']).sentence)}\n")
     if found["without_twin"]:
         sys.stdout.write(f"{found['without_twin']} questions lack their twin, and do not count for both twins\n")
     if found["lost"]:

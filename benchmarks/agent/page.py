@@ -6,6 +6,7 @@ from typing import Any
 from benchmarks.agent.metrics import KINDS, NONE, Question, Record
 from benchmarks.report.page import PACKAGE
 from records.report.page import Tile, interval, render, share
+from rewards.acts import gold_reply
 from rewards.carriers import Expected
 
 MOST_SHOWN = 200
@@ -125,7 +126,7 @@ def _number(name: str, value: float | None) -> str:
 def _episode(question: Question, record: Record) -> dict[str, Any]:
     task, shown = question.task, record["greedy"] or record["episodes"][0]
     expected, answer = task.expected or Expected(outcome="sql"), shown["answer"]
-    golds = " or ".join(task.gold_sqls)
+    golds = gold_reply(task) if task.answer_only else " or ".join(task.gold_sqls)
     return {
         "question": task.question,
         "database": task.db_id,

@@ -22,11 +22,14 @@ Examples:
 """
 
 import sys
+from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
+from typing import Any
 
-from benchmarks.carriers import BenchmarkError, QuestionSet
+from benchmarks.answers import floor_figures
+from benchmarks.carriers import BenchmarkError, QuestionSet, ScoredQuestion, Table
 from benchmarks.dialog.analysis import analyse
 from benchmarks.dialog.questions import LEVELS, load_dialogs
 from benchmarks.dialog.scorer import OF_NOTES, OFFICIAL, OWN, scorer
@@ -37,6 +40,7 @@ from conf.cli import run_entrypoint
 from conf.schema.benchmark import DialogBenchmark
 from records.run_folder import CONFIG, read_config
 from rollout.linking.hints import hinted
+from rollout.tasks.check import check_agreement
 
 
 def load(config: DialogBenchmark) -> QuestionSet:
@@ -48,6 +52,9 @@ def load(config: DialogBenchmark) -> QuestionSet:
         raise BenchmarkError(
             f"turn {act.id} needs a reply without SQL, which the prompt forbids: set prompt.template=dialog"
         )
+    check_agreement([one.task for one in questions.questions], config.execution.budget)
+    if config.audit == "gold" and (bare := next((one for one in questions.questions if one.task.answer_only), None)):
+        raise BenchmarkError(f"audit=gold checks gold queries, and turn {bare.task.id} has only an answer")
     if config.data.arm == "hints":
         told = tuple(replace(one, task=hinted(one.task)) for one in questions.questions)
         questions = replace(questions, name=f"{questions.name}, told what the gold queries read", questions=told)
@@ -67,18 +74,23 @@ def _check_held_out(config: DialogBenchmark) -> None:
 
 def measure(config: DialogBenchmark) -> int:
     """Runs one configuration. Raises BenchmarkError and DataError."""
-    published = config.official
+    published, questions = config.official, cache(lambda: load(config))
+
+    def figures(scored: Sequence[ScoredQuestion]) -> tuple[dict[str, Any], list[Table]]:
+        model = config.model.path or config.model.name
+        own, tables = analyse(scored, history=config.history, taught=config.data, model=model)
+        floor, floor_tables = floor_figures(questions())
+        return own | floor, tables + floor_tables
+
     dialog = Benchmark(
         name="dialog",
         metrics=(*OWN, *OFFICIAL * published, *(OF_NOTES[config.data.arm] if config.notes else ())),
         levels=LEVELS,
-        load=partial(load, config),
+        load=questions,
         scorer=partial(scorer, config),
         write_official=write_dialogs if published else None,
         cluster="dialog",
-        analyse=partial(
-            analyse, history=config.history, taught=config.data, model=config.model.path or config.model.name
-        ),
+        analyse=figures,
     )
     return run(config, dialog)
 

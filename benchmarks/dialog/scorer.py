@@ -80,7 +80,7 @@ class DialogScorer(JsonlScorer):
         return replace(scored, error_kinds=())
 
     def _notes(self, question: Question, said: Prediction, chosen: int) -> Mapping[str, float | None]:
-        if not question.task.needs_query:
+        if not question.task.has_gold:
             return dict.fromkeys(OF_NOTES[self._arm])
         # The right carry is what the user asked to change, whatever the model answered before.
         task = replace(question.task, earlier=tuple((turn.task.question, turn.gold) for turn in question.earlier))
@@ -93,7 +93,10 @@ class DialogScorer(JsonlScorer):
     ) -> dict[str, Any]:
         task, before = question.task, question.earlier[-1:]
         runs = [known[database, sql] for database in task.databases]
-        levels = {name: right and _agree(golds, sql, runs, name, task.dialect) for name in NAMES}
+        # An answer has no names of columns.
+        levels = {
+            name: None if task.answer_only else right and _agree(golds, sql, runs, name, task.dialect) for name in NAMES
+        }
         return {
             "index": question.key,
             "dialog": question.dialog,

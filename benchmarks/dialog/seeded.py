@@ -42,7 +42,7 @@ def with_mistakes(questions: QuestionSet, kind: str, execution: BenchmarkExecuti
 
 def _mutants(question: Question, kind: str) -> Sequence[str]:
     task = question.task
-    if not task.needs_query:
+    if not task.has_gold:
         return ()
     engine = dialect_of(task)
     try:

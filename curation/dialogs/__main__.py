@@ -79,7 +79,7 @@ def _of_tasks(tasks: TaskSet, config: DialogsConfig, pool: ExecutorPool) -> dict
         "heldout": evenly_spaced(tasks.heldout, config.heldout),
         "train": evenly_spaced(tasks.train, config.train),
     }
-    return {name: [continued(task) for task in own if task.needs_query] for name, own in splits.items()}
+    return {name: [continued(task) for task in own if task.has_gold] for name, own in splits.items()}
 
 
 def _lines(dialog: Sequence[SqlTask], name: str, folder: Path) -> Iterator[str]:

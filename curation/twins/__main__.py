@@ -53,6 +53,8 @@ def build(config: TwinsConfig) -> int:
     other = next((task for task in every if task.dialect != "sqlite"), None)
     if other is not None:
         raise QuorumError(f"task {other.id} is about a {other.dialect} database: only those of SQLite can be altered")
+    if bare := next((task for task in every if task.answer_only), None):
+        raise QuorumError(f"task {bare.id} has only an answer: twins are made from the columns that a gold query reads")
     output = Path(config.output)
     new_folder(output)
     try:

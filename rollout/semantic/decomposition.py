@@ -33,7 +33,7 @@ def decomposition(task: SqlTask) -> str:
     """The JSON that fits the first gold query, after the answer that the task shows to the turn before. Raises
     DatabaseUnreadable.
     """
-    if not task.needs_query:
+    if not task.has_gold:
         return "{}"
     now, before = parts_of(task.gold_sqls[0], task), parts_of(sql, task) if (sql := query_before(task)) else {}
     found = {}

@@ -57,7 +57,7 @@ def notes_of(task: SqlTask) -> Notes:
     """The notes that fit the first gold query, and the answer that the task shows to the turn before. Those of a query
     that cannot be parsed are empty. Raises DatabaseUnreadable.
     """
-    if not task.needs_query:
+    if not task.has_gold:
         return Notes()
     dialect, gold, before = dialect_of(task), task.gold_sqls[0], query_before(task)
     try:
