@@ -48,5 +48,6 @@ def fill_folder(target: Path) -> Iterator[Path]:
 
 
 def write_lines(file: Path, lines: Iterable[Mapping[str, object]]) -> None:
-    """Writes one JSON object a line. Raises OSError."""
-    file.write_text("".join(f"{json.dumps(line, ensure_ascii=False)}\n" for line in lines), encoding="utf-8")
+    """Writes one JSON object a line. Dates and decimals from a Parquet file become texts. Raises OSError."""
+    texts = (json.dumps(line, ensure_ascii=False, default=str) for line in lines)
+    file.write_text("".join(f"{text}\n" for text in texts), encoding="utf-8")

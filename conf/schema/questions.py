@@ -1,10 +1,11 @@
 """Settings of `quorum data geoquery`, `quorum data wtq` and `quorum data grow`."""
 
-from typing import Literal
+from typing import Annotated, Literal, Self
 
-from pydantic import NonNegativeInt, PositiveInt
+from pydantic import NonNegativeInt, PositiveInt, model_validator
 
-from conf.schema.base import PathText, Section
+from conf.schema.base import Needs, PathText, Section
+from conf.schema.endpoint import EndpointConfig
 from conf.schema.reward import BudgetConfig
 
 
@@ -46,3 +47,33 @@ class WtqConfig(Section):
     """Tables with more columns are left out."""
     max_bytes: PositiveInt = 2000
     """Tables with more text are left out, bytes."""
+
+
+class GrowConfig(Section):
+    """Settings of `quorum data grow`."""
+
+    database: PathText
+    """The database file to ask about."""
+    output: PathText
+    """New folder for train.jsonl."""
+    count: NonNegativeInt = 1000
+    """Questions from templates. A small database may give fewer."""
+    questions: PathText | None = None
+    """File of your own training questions about this database (null: none). They are copied, and varied."""
+    variants: Annotated[NonNegativeInt, Needs(".questions!=null")] = 8
+    """Most variants of each of your questions, with other stored values."""
+    heldout: tuple[PathText, ...] = ()
+    """Files of held-out and test questions, whose near-duplicates are dropped."""
+    model: EndpointConfig = EndpointConfig()
+    """A hosted model that rewords the questions from templates. It is off without an address in `api`."""
+    seed: NonNegativeInt = 0
+    """Seed of the choice of queries, values and wordings."""
+    executors: PositiveInt = 2
+    """Processes that run SQL."""
+    budget: BudgetConfig = BudgetConfig()
+
+    @model_validator(mode="after")
+    def _model_is_named(self) -> Self:
+        if self.model.api is not None and self.model.name is None:
+            raise ValueError("the server may have several models: give model.name=NAME")
+        return self

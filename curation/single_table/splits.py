@@ -117,7 +117,12 @@ def skeleton(sql: str) -> str:
 
 
 def near_copies(texts: Sequence[str], known: Iterable[str]) -> int:
-    """How many texts share at least NEAR of their pieces with one of the known texts.
+    """How many texts are near copies of one of the known texts."""
+    return sum(find_near_copies(texts, known))
+
+
+def find_near_copies(texts: Sequence[str], known: Iterable[str]) -> list[bool]:
+    """For each text, whether it shares at least NEAR of its pieces with one of the known texts.
 
     Two such texts also share one of their rarest pieces, so only these are looked up: a text with n pieces needs
     (1 - NEAR) * n + 1 of them.
@@ -134,10 +139,10 @@ def near_copies(texts: Sequence[str], known: Iterable[str]) -> int:
     for place, pieces in enumerate(others):
         for piece in rarest(pieces):
             places.setdefault(piece, []).append(place)
-    found = 0
+    found = []
     for pieces in own:
         candidates = {place for piece in rarest(pieces) for place in places.get(piece, ())}
-        found += any(len(pieces & others[at]) >= NEAR * len(pieces | others[at]) for at in candidates)
+        found.append(any(len(pieces & others[at]) >= NEAR * len(pieces | others[at]) for at in candidates))
     return found
 
 

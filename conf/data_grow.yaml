@@ -1,0 +1,3 @@
+# quorum data grow. Defaults of single settings: conf/schema/questions.py.
+database: ???
+output: ???

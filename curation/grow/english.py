@@ -1,0 +1,158 @@
+"""English words for the names of tables and columns. The rules know no data set, and no other language."""
+
+import re
+from collections.abc import Collection
+from dataclasses import dataclass
+
+from rollout.semantic.model import spoken
+
+_SHORT = dict(
+    pair.split("=")
+    for pair in (
+        "addr=address amt=amount avg=average cust=customer dept=department desc=description dob=date_of_birth "
+        "emp=employee fname=first_name firstname=first_name lname=last_name lastname=last_name max=maximum "
+        "min=minimum num=number pct=percentage qty=quantity"
+    ).split()
+)
+_IRREGULAR = {"person": "people", "child": "children", "man": "men", "woman": "women", "movie": "movies"}
+_UNCOUNTED = frozenset("staff data info information equipment aircraft series species news personnel software".split())
+_PLACES = frozenset(
+    "area building category city class continent country county department district division group league location "
+    "neighborhood province region room section state store team town warehouse zone".split()
+)
+_KINDS = frozenset("brand breed color genre job kind level method position role size status type".split())
+_PREPOSITIONS = {
+    **dict.fromkeys(_PLACES, "in"),
+    **dict.fromkeys("artist author composer creator director manufacturer publisher writer".split(), "by"),
+    **dict.fromkeys("origin source supplier vendor".split(), "from"),
+    "destination": "to",
+}
+_PEOPLE = frozenset(
+    "actor artist author client customer director doctor driver employee manager member owner patient person player "
+    "singer student teacher user".split()
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Scale:
+    """How people speak of a measure without its name. Each pair has the word for more, then the word for less."""
+
+    comparatives: tuple[str, str]
+    superlatives: tuple[str, str]
+    asking: str = ""
+    """A question for the measure of `{}`."""
+
+    @property
+    def takes_number(self) -> bool:
+        """People say "older than 30", but not "more populous than 30"."""
+        return not self.comparatives[1].startswith("less ")
+
+
+def _scale(words: str, asking: str = "") -> Scale:
+    more, less, most, least = words.split(", ")
+    return Scale(comparatives=(more, less), superlatives=(most, least), asking=asking)
+
+
+_LARGE = _scale("larger, smaller, largest, smallest", "how large is {}")
+_BIG = _scale("bigger, smaller, biggest, smallest", "how big is {}")
+SCALES: dict[str, tuple[Scale, ...]] = {
+    "age": (_scale("older, younger, oldest, youngest", "how old is {}"),),
+    "price cost": (_scale("more expensive, cheaper, most expensive, cheapest", "how much does {} cost"),),
+    "salary wage": (_scale("paid more, paid less, best-paid, lowest-paid", "how much does {} earn"),),
+    "weight": (_scale("heavier, lighter, heaviest, lightest", "how much does {} weigh"),),
+    "height": (_scale("taller, shorter, tallest, shortest", "how tall is {}"),),
+    "altitude elevation": (_scale("higher, lower, highest, lowest", "how high is {}"),),
+    "length duration": (_scale("longer, shorter, longest, shortest", "how long is {}"),),
+    "depth": (_scale("deeper, shallower, deepest, shallowest", "how deep is {}"),),
+    "width": (_scale("wider, narrower, widest, narrowest", "how wide is {}"),),
+    "speed": (_scale("faster, slower, fastest, slowest", "how fast is {}"),),
+    "rating stars": (_scale("rated higher, rated lower, best-rated, worst-rated", "how is {} rated"),),
+    "size area capacity volume": (_LARGE, _BIG),
+    "population": (
+        _scale("more populous, less populous, most populous, least populous", "how many people live in {}"),
+        _LARGE,
+        _BIG,
+    ),
+}
+"""By the last word of a column's name. Within a table, a scale belongs to the first entry that has a column."""
+
+
+def say_name(name: str) -> str:
+    """The words of a name, with common abbreviations written out.
+
+    >>> say_name("Dept_Name"), say_name("unitQty"), say_name("tbl_orders")
+    ('department name', 'unit quantity', 'orders')
+    """
+    words = re.findall(r"[^\W_]+", spoken(name))
+    if len(words) > 1 and words[0] in ("tbl", "ref", "dim", "fact"):
+        del words[0]
+    return " ".join(_SHORT.get(word, word) for word in words).replace("_", " ") or name
+
+
+def split_compound(words: str, known: Collection[str]) -> str:
+    """Divides a word that is two known words without a space.
+
+    >>> split_compound("orderitem", {"order", "item"})
+    'order item'
+    """
+    cuts = (at for at in range(4, len(words) - 3) if words[:at] in known and words[at:] in known)
+    return next((f"{words[:at]} {words[at:]}" for at in cuts), words)
+
+
+def _split_head(words: str) -> tuple[str, str, str]:
+    """The noun that takes the plural, with the text before and after it."""
+    phrase, *rest = re.split(r"(?= (?:of|in|per|for|to) )", words, maxsplit=1)
+    before, space, head = phrase.rpartition(" ")
+    return before + space, head, "".join(rest)
+
+
+def make_singular(words: str) -> str:
+    """The singular of a noun phrase, which may be singular already.
+
+    >>> [make_singular(words) for words in ("countries", "order statuses", "address", "people", "courses")]
+    ['country', 'order status', 'address', 'person', 'course']
+    """
+    before, head, after = _split_head(words)
+    irregular = next((one for one, many in _IRREGULAR.items() if many == head), None)
+    if irregular is None and head not in _UNCOUNTED:
+        head = re.sub(r"(?<=..)ies$", "y", head)
+        head = re.sub(r"(?:(?<=ss|ch|sh)|(?<=x)|(?<=[^aeiou]us))es$|(?<=.[^sui])s$", "", head)
+    return before + (irregular or head) + after
+
+
+def make_plural(words: str) -> str:
+    """The plural of a noun phrase, which may be plural already.
+
+    >>> [make_plural(words) for words in ("city", "date of birth", "address", "notes", "staff")]
+    ['cities', 'dates of birth', 'addresses', 'notes', 'staff']
+    """
+    before, head, after = _split_head(make_singular(words))
+    if head in _IRREGULAR or head in _UNCOUNTED or head.endswith("ed") or not head.isalpha():
+        return before + _IRREGULAR.get(head, head) + after
+    if re.search("[^aeiou]y$", head):
+        return f"{before}{head[:-1]}ies{after}"
+    return before + head + ("es" if head.endswith(("s", "x", "ch", "sh")) else "s") + after
+
+
+def add_article(words: str) -> str:
+    """The noun phrase after a or an.
+
+    >>> add_article("age"), add_article("unit price")
+    ('an age', 'a unit price')
+    """
+    return f"{'an' if re.match('[aeio]|u(?!ni|s[ae])|hour', words) else 'a'} {words}"
+
+
+def find_preposition(noun: str) -> str | None:
+    """The word that leads to a thing of this kind: in a country, by an author. None if it has none of its own."""
+    return _PREPOSITIONS.get(_split_head(noun)[1])
+
+
+def find_pronoun(noun: str) -> str:
+    """The word that asks for such a thing: who or what."""
+    return "who" if _split_head(noun)[1] in _PEOPLE else "what"
+
+
+def is_kind(noun: str) -> bool:
+    """Whether things have such a thing, and do not belong to it: a type, a status."""
+    return _split_head(noun)[1] in _KINDS

@@ -1,0 +1,179 @@
+"""What a database can be asked about: its tables as nouns, the role of each column, and a sample of the rows.
+
+Roles come from names, declared types and the first SAMPLED_ROWS of each table. Views are not read.
+"""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from difflib import get_close_matches
+from math import isfinite
+from typing import Literal, TypeGuard
+
+from curation.grow.english import SCALES, Scale, make_plural, make_singular, say_name, split_compound
+from curation.personal_data import personal_data
+from rewards.carriers import Value
+from rewards.sql.examples import literal
+from rewards.sql.reader import Reader
+from rewards.sql.schema import Column, Table, fold
+
+SAMPLED_ROWS = 5000
+
+Role = Literal["key", "measure", "year", "date", "flag", "category", "text", "fact"]
+"""key: identifies rows. category: a text that several rows share. text: one that they seldom share. fact: a value that
+is asked for, but not searched by, such as a phone number or a number that is stored as text."""
+Row = tuple[Value, ...]
+
+_KEY = re.compile(r"(^| )(id|key|no|uuid)$|^id |^[a-z]{1,3}(?<!pa)(?<!gr)(?<!b)(?<!ac)id$")
+_FACT = re.compile(
+    r"(^| )(number|code|zip|phone|fax|email|url|address|street|password|latitude|longitude|lat|lon)\d*\b"
+)
+_QUANTITY = re.compile(r"number (of )?(?=.*s$)")
+_PLACEHOLDERS = frozenset(("-", "?", "n/a", "nan", "none", "null", "unknown"))
+_UNNAMED = ("highest", "lowest", "average", "maximum", "minimum")
+"""Columns that do not say what they measure."""
+_TRUE, _FALSE = ("1", "t", "y", "true", "yes"), ("0", "f", "n", "false", "no")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True, eq=False)
+class Field:
+    """A column with at least one value."""
+
+    column: Column
+    sql: str
+    """Its name after that of its table, as a query needs them."""
+    place: int
+    """Its position in a sampled row."""
+    words: str
+    role: Role
+    values: tuple[str | float, ...]
+    """The different values in the sample that a question can name."""
+    unique: bool
+    nullable: bool
+    scales: tuple[Scale, ...] = ()
+
+    @property
+    def true(self) -> Value:
+        """For a flag, the value that means yes."""
+        return next((value for value in self.values if str(value).lower() in _TRUE), None)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True, eq=False)
+class Subject:
+    """A table with at least one row."""
+
+    table: Table
+    sql: str
+    noun: str
+    fields: tuple[Field, ...]
+    label: Field | None
+    """The column by which people call a row."""
+    rows: tuple[Row, ...]
+
+    @property
+    def plural(self) -> str:
+        return make_plural(self.noun)
+
+    def having(self, *roles: Role) -> list[Field]:
+        """The columns with these roles, without the label."""
+        return [field for field in self.fields if field.role in roles and field is not self.label]
+
+
+def read_subjects(reader: Reader) -> list[Subject]:
+    """The tables that have rows. Raises DatabaseUnreadable."""
+    quoted, subjects = reader.dialect.quoted, []
+    tables = reader.dialect.schema(reader.database).tables
+    names = (name for table in tables for name in (table.name, *(column.name for column in table.columns)))
+    known = {make_singular(word) for name in names for word in say_name(name).split()}
+    for table in tables:
+        columns = [column for column in table.columns if column.type not in ("BLOB", "BYTEA")]
+        if table.kind != "table" or not columns:
+            continue
+        source, noun = quoted(table.name), split_compound(make_singular(say_name(table.name)), known)
+        rows = reader.rows(f"SELECT {', '.join(quoted(c.name) for c in columns)} FROM {source} LIMIT {SAMPLED_ROWS}")
+        fields = _give_scales(
+            [
+                _describe(table, noun, column, f"{source}.{quoted(column.name)}", place, rows)
+                for place, column in enumerate(columns)
+                if any(row[place] not in (None, "") for row in rows)
+            ]
+        )
+        if fields:
+            label = _find_label(noun, fields)
+            subjects.append(Subject(table=table, sql=source, noun=noun, fields=fields, label=label, rows=rows))
+    return subjects
+
+
+def can_name(value: Value) -> TypeGuard[str | float]:
+    """Whether a question can hold a value: a number, or a short text that `personal_data` does not find."""
+    if not isinstance(value, str):
+        return isinstance(value, int | float) and isfinite(value)
+    if value.lower() in _PLACEHOLDERS:
+        return False
+    return literal(value) is not None and value == value.strip() and "\\" not in value and not personal_data(value)
+
+
+def _describe(table: Table, noun: str, column: Column, sql: str, place: int, rows: Sequence[Row]) -> Field:
+    cells = [row[place] for row in rows if row[place] is not None]
+    distinct = tuple(dict.fromkeys(cells))
+    words = say_name(column.name)
+    role = _find_role(words, column, distinct, shared=len(distinct) <= 0.8 * len(cells))
+    if any(fold(key.column) == fold(column.name) for key in table.foreign_keys):
+        role = "key"
+    elif column.primary_key and role in ("measure", "fact") and sum(c.primary_key for c in table.columns) == 1:
+        role = "key"
+    words = words.removeprefix(f"{noun} ").removesuffix(f" of {noun}") if role != "key" else words
+    if role == "measure" and (_QUANTITY.match(words) or make_singular(words) != words) and " of " not in words:
+        words = f"number of {words.removeprefix('number ')}"
+    return Field(
+        column=column,
+        sql=sql,
+        place=place,
+        words=words,
+        role=role,
+        values=tuple(filter(can_name, distinct)),
+        unique=len(distinct) == len(cells),
+        nullable=len(cells) < len(rows) or len(rows) == SAMPLED_ROWS,
+    )
+
+
+def _find_role(words: str, column: Column, values: Sequence[Value], *, shared: bool) -> Role:
+    texts = [str(value) for value in values]
+    if _KEY.search(words):
+        return "key"
+    if all(text.lower() in _TRUE + _FALSE for text in texts):
+        return "flag"
+    if "year" in words.split() and all(re.fullmatch(r"-?\d{1,4}", text) for text in texts):
+        numbers = all(isinstance(value, int) for value in values)
+        return "year" if numbers or {len(text) for text in texts} == {4} else "fact"
+    if all(re.match(r"\d{4}-\d\d-\d\d", text) for text in texts):
+        return "date"
+    if _FACT.search(words) and not _QUANTITY.match(words):
+        return "category" if shared and words.endswith("code") and all(map(str.isalpha, texts)) else "fact"
+    if all(isinstance(value, int | float) for value in values):
+        return "measure" if len(values) > 1 and words not in _UNNAMED else "fact"
+    # Texts of digits sort as texts, so "the highest" would get a wrong query.
+    if len(values) == 1 or "DATE" in column.type or sum(any(map(str.isalpha, text)) for text in texts) < len(texts) / 2:
+        return "fact"
+    return "category" if shared else "text"
+
+
+def _give_scales(fields: Sequence[Field]) -> tuple[Field, ...]:
+    """A word such as "largest" is given to one column only, so that a question has one meaning."""
+    given: dict[Field, tuple[Scale, ...]] = {}
+    for names, scales in SCALES.items():
+        named = [one for one in fields if one.role == "measure" and one.words.split()[-1] in names.split()]
+        if len(named) == 1:
+            given[named[0]] = tuple(scale for scale in scales if all(scale not in own for own in given.values()))
+    return tuple(replace(field, scales=given.get(field, ())) for field in fields)
+
+
+def _find_label(noun: str, fields: Sequence[Field]) -> Field | None:
+    texts = {field.words: field for field in reversed(fields) if field.role in ("category", "text")}
+    head = noun.split()[-1]
+    names: tuple[str, ...] = ("name", "full name", f"{head} name", "last name", "title", f"{head} title", "username")
+    names += tuple(get_close_matches(noun, texts, n=1, cutoff=0.9))  # the table's own name, also misspelt
+    if found := next((texts[name] for name in names if name in texts), None):
+        return found
+    # A table of codes, such as sizes, has only their descriptions.
+    return texts.get("description") if len(fields) == 2 else None
