@@ -29,6 +29,7 @@ from conf.explain import dotted_keys, explain_validation, fields_at, nearest
 from conf.moved_settings import EARLIER_OPTIONS, present_overrides, present_values
 from conf.notice import warn_once
 from conf.options import chosen_groups, groups, preset
+from conf.own_data import with_implied
 from conf.passwords import NO_PASSWORD, with_password, without_passwords, without_secrets
 from conf.paths import inner_types, kinds
 from conf.schema.base import Section
@@ -49,7 +50,8 @@ def load(schema: type[Config], primary: str, overrides: Sequence[str], *, of_fil
     Raises:
         ConfigError: an override cannot be parsed, names an unknown setting, or the schema refuses its value.
     """
-    config, warnings = _load(schema, primary, present_overrides(schema, overrides), of_files)
+    present = present_overrides(schema, overrides)
+    config, warnings = _load(schema, primary, with_implied(present) if primary == "train" else present, of_files)
     for sentence in warnings:
         warn_once(visible(sentence))
     return config.usable() if isinstance(config, Section) else config

@@ -104,12 +104,13 @@ class Checkpoint:
 
 
 class CheckpointStore:
-    """The checkpoints of one run, `folder`/step-000N. It keeps the newest `keep`, and the one that `latest` returned
-    last.
+    """The checkpoints of one run, `folder`/step-000N. It keeps the newest `keep`, the one that `latest` returned
+    last, and the one that `best` returns.
     """
 
-    def __init__(self, folder: Path, *, keep: int) -> None:
+    def __init__(self, folder: Path, *, keep: int, best: Callable[[], Path | None] | None = None) -> None:
         self._folder = folder
+        self._best = best
         self._keep = keep
         self._in_use: Path | None = None
 
@@ -155,19 +156,20 @@ class CheckpointStore:
     def latest(self) -> Checkpoint | None:
         """The newest checkpoint; None when there is none. Raises CheckpointInvalid when its files are damaged.
 
-        It is kept until `latest` is called again, because replaced engines start from it too.
+        It is kept until `latest` is called again, because replaced engines start from it too. A checkpoint of step
+        0 only offers its policy: a run that has no other begins again.
         """
         check_newest(self._folder)
-        for folder in reversed(finished_checkpoints(self._folder)):
+        for folder in filter(step_of, reversed(finished_checkpoints(self._folder))):
             self._in_use = folder
             return load(folder)
         return None
 
     def _prune(self) -> None:
+        spared = (self._in_use, self._best() if self._best else None)
         for folder in finished_checkpoints(self._folder)[: -self._keep]:
-            if folder == self._in_use:
-                continue
-            remove(folder)
+            if folder not in spared:
+                remove(folder)
 
 
 def _failed(final: Path, reason: str) -> CheckpointFailed:

@@ -115,7 +115,7 @@ def _variance(groups: Sequence[ScoredGroup]) -> dict[str, float]:
         "reward/group_std": fmean(pstdev(_totals(scored)) for scored in scored_groups),
         "reward/zero_variance_share": len(flat) / count,
         "reward/all_right_share": sum(all(r.correct for r in scored) for scored in flat) / count,
-        "reward/all_wrong_share": sum(not any(r.correct for r in scored) for scored in flat) / count,
+        "reward/all_wrong_share": sum(not any(r.correct for r in scored) for scored in scored_groups) / count,
     }
 
 

@@ -99,6 +99,7 @@ _POLICY = _keys(
         ("learning_rate", "rate", "last", "Learning rate used by the step's last update."),
         ("masked_share", "share", "mean", "Completion tokens left out of the loss."),
         ("advantage_abs_mean", "advantage", "mean", "Mean absolute advantage over trained tokens."),
+        ("gold_groups", "groups", "sum", "Groups whose gold query was imitated (algo.unsolved=gold)."),
         ("skipped_updates", "count", "sum", "Updates skipped because a gradient was not finite."),
     ],
 )
@@ -164,7 +165,7 @@ _REWARD = _keys(
             "Groups whose combined rewards are all equal.",
         ),
         ("all_right_share", "share", "mean", "Groups of zero variance in which every completion is right."),
-        ("all_wrong_share", "share", "mean", "Groups of zero variance in which every completion is wrong."),
+        ("all_wrong_share", "share", "mean", "Groups without a right completion, whatever their rewards are."),
         ("recovery", "share", "mean", "For conversations: right turns directly after a wrong one."),
         ("interaction", "share", "mean", "For conversations: follow-ups that are right, with all turns before them."),
         ("unscorable", "count", "sum", "Completions the infrastructure could not score; masked out of the loss."),

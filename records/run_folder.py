@@ -33,6 +33,7 @@ from rollout.prompt.cut import CUT, CutPrompt, cut_lines
 from rollout.tasks.carriers import Dropped
 
 METRICS = "metrics.jsonl"
+SFT_METRICS = "sft_metrics.jsonl"
 LEDGER = "ledger.jsonl"
 SAMPLES = "samples.jsonl"
 DROPPED = "dropped.jsonl"
@@ -63,9 +64,12 @@ class LedgerRow:
     """(group id, question id, oldest policy version among its tokens)."""
     dropped: tuple[tuple[str, str, str], ...] = ()
     """(group id, question id, reason)."""
+    gold: tuple[str, ...] = ()
+    """Ids of the trained groups whose gold query took the place of their completions."""
 
     def as_json(self) -> Json:
-        return {"step": self.step, "version": self.version, "trained": self.trained, "dropped": self.dropped}
+        row = {"step": self.step, "version": self.version, "trained": self.trained, "dropped": self.dropped}
+        return row | {"gold": self.gold} if self.gold else row
 
 
 def sample_row(scored: ScoredGroup, *, step: int, version: int) -> Json:
@@ -119,6 +123,7 @@ class RunFolder:
                 _refuse_earlier_run(path)
                 (path / SUMMARY).unlink(missing_ok=True)
                 (path / EVENTS).unlink(missing_ok=True)
+                (path / SFT_METRICS).unlink(missing_ok=True)
             self.events = EventFile(path / EVENTS, held=resume)
             """A handler for the product's loggers (conf.events.listening)."""
             # Of a driver that was killed.

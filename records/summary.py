@@ -62,6 +62,8 @@ class RunSummary:
     seed: int
     versions: dict[str, str]
     """Versions of the engines, of Python and of SQLite."""
+    conclusion: str | None = None
+    """With checkpoint.best: one sentence on what GRPO added."""
 
     def as_json(self) -> dict[str, Any]:
         return asdict(self)

@@ -1,14 +1,16 @@
 """From the command line of `quorum train` or `quorum sft` to the configuration of a run, or of each run of a sweep."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal
 
 from conf.errors import ConfigError
+from conf.own_data import OWN_DATA, defaults_to_own_data, typed_values
 from conf.own_files import CommandLine
 from conf.paths import absolute
 from conf.schema.root import TrainConfig
+from conf.schema.stages import RunConfig
 from conf.verbs import LEFT_OUT
 from trainer.saved_settings import with_saved_settings
 
@@ -21,6 +23,8 @@ class TrainingCommand:
 
     def configure(self, line: CommandLine, here: Path) -> TrainConfig:
         """The configuration of one run, with absolute paths. A resumed run keeps what `line` does not name."""
+        if _continues_another_experiment(line.settings, here):
+            line = replace(line, from_files=("experiment=quickstart", *line.from_files))
         config = with_saved_settings(absolute(line.load(TrainConfig, "train"), here), line.settings)
         if self.module == "trainer.sft":
             check_sft_alone(config, line.typed)
@@ -32,6 +36,22 @@ class TrainingCommand:
 
         runs = planned_sweep(arguments, lambda line: self.configure(line, here))
         return show_sweep(runs) if command is None else run_sweep(runs, command)
+
+
+def _continues_another_experiment(settings: Sequence[str], here: Path) -> bool:
+    """Whether a command that gets experiment=own_data by default resumes a run that began without it, as runs of
+    earlier releases did. Such a run keeps its name, and what it accepted. Raises RecordsDamaged.
+    """
+    typed, default = typed_values(settings), RunConfig()
+    if typed.get("resume") != "auto" or not defaults_to_own_data(settings):
+        return False
+    from records.run_folder import CONFIG, read_config  # slow to import, and a new run does not need it
+
+    runs = here / Path(typed.get("run.dir", default.dir)).expanduser()
+    names = [typed["run.name"]] if "run.name" in typed else [OWN_DATA, default.name]
+    saved = next((read_config(runs / name) for name in names if (runs / name / CONFIG).is_file()), {})
+    pretrained = saved.get("data", {}).get("type") == "jsonl" and saved.get("model", {}).get("type") == "pretrained"
+    return pretrained and not saved.get("checkpoint", {}).get("best")
 
 
 def check_sft_alone(config: TrainConfig, typed: Sequence[str]) -> None:

@@ -21,7 +21,7 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.verdicts import CHECKED_TOGETHER, Verdicts
 from rollout.carriers import Prompt
-from rollout.prompt import PromptRenderer
+from rollout.prompt import ChatTokenizer, PromptRenderer
 from rollout.prompt.cut import CutPrompt, cut_prompts, cut_sentence
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.schema import SchemaReader
@@ -31,6 +31,7 @@ from rollout.tasks.carriers import Trace
 from rollout.tasks.check import Checked, check_databases, check_golds, check_prompts
 from trainer.evaluate import evaluation_reward
 from trainer.sft.arms import taught
+from trainer.sft.corpus import build_corpus
 from trainer.sft.episodes import check_responses, worked_episodes
 from trainer.sft.plain import plain
 
@@ -53,6 +54,8 @@ class PreparedData:
     """Prompts that lack columns of their schema, for "training" and "held-out" tasks."""
     floors: Floors | None = None
     """What agents earn on the training tasks without looking. None if every task needs a query."""
+    golds: Mapping[str, tuple[int, ...]] = field(default_factory=dict)
+    """With algo.unsolved=gold: the tokens of the answer to imitate, by task id."""
 
     def cut_sentences(self, limit: int, file: Path) -> Iterator[str]:
         """One sentence for each split about the columns that prompt.max_tokens=`limit` leaves out. `file` lists them
@@ -127,7 +130,8 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
     """The stream and the prompts of checked tasks. Raises DataError when nothing remains for training or evaluation,
     and QuorumError for an unusable tokenizer.
     """
-    renderer = DialogRenderer(config.prompt, load_tokenizer(policy))
+    tokenizer = load_tokenizer(policy)
+    renderer = DialogRenderer(config.prompt, tokenizer)
     train, too_long = check_prompts(tasks.train, renderer.render)
     heldout, heldout_too_long = check_prompts(tasks.heldout, renderer.render)
     dropped = (*tasks.dropped, *too_long, *heldout_too_long)
@@ -150,7 +154,36 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
         dropped=dropped,
         renderer=renderer,
         cut={"training": cut_prompts(train), "held-out": cut_prompts(heldout)},
+        golds=gold_tokens(config, replace(tasks, sft=tuple(trained)), tokenizer, tokenizer.eos_token_id),
     )
+
+
+def gold_tokens(
+    config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer, end_token: int
+) -> dict[str, tuple[int, ...]]:
+    """With algo.unsolved=gold: the answers to `tasks.sft` as SFT writes them, by task id. A task has none without a
+    gold query, or if sampling would not let the policy write one so long.
+    """
+    if config.algo.unsolved != "gold":
+        return {}
+    budget, shown = config.rollout.sampling.max_tokens, tuple(task for task in tasks.sft if task.has_gold)
+    corpus = build_corpus(
+        replace(tasks, sft=shown),
+        prompt=config.prompt,
+        tokenizer=tokenizer,
+        end_token=end_token,
+        max_tokens=config.prompt.max_tokens + budget,
+    )
+    unwritten = {entry.id for entry in corpus.dropped}
+    each = zip((task for task in shown if task.id not in unwritten), corpus.examples, strict=True)
+    answers = {task.id: example.input_ids[example.prompt_tokens :] for task, example in each}
+    golds = {name: answer for name, answer in answers.items() if len(answer) <= budget}
+    if len(golds) < len(shown):
+        logger.info(
+            f"GRPO will not imitate {len(shown) - len(golds)} of {len(shown)} gold queries: they are longer than "
+            f"rollout.sampling.max_tokens={budget}, or the tokenizer cannot write them"
+        )
+    return golds
 
 
 def restore(stream: Stream, checkpoint: Checkpoint) -> None:
@@ -185,7 +218,7 @@ def plain_answers(tasks: Sequence[SqlTask], config: TrainConfig, pool: ExecutorP
         return {}
     written = []
     for task in tasks:
-        if not task.needs_query:
+        if not task.has_gold:
             continue
         dialect = dialect_of(task)
         schema = dialect.schema(task.databases[0])

@@ -73,11 +73,13 @@ async def evaluate(
     scoring: Scoring,
     config: EvaluationConfig,
     sampling: SamplingConfig,
+    verdicts: dict[str, bool] | None = None,
 ) -> dict[str, float]:
     """Metrics by registered key (eval/...). The token budget comes from `sampling`, the temperature of the candidates
     from `config`.
 
     With config.n=0 only greedy answers are sampled, and only their metrics are returned. Agents have no vote.
+    `verdicts` gets, by task id, whether the greedy answer to each scored question is right.
     """
     slots = asyncio.Semaphore(CONCURRENT_TASKS)
     greedy_sampling = sampling.model_copy(update={"temperature": 0.0, "top_p": 1.0, "top_k": 0})
@@ -103,6 +105,9 @@ async def evaluate(
         )
 
     outcomes = await asyncio.gather(*(one(number, prompt) for number, prompt in enumerate(prompts)))
+    if verdicts is not None:
+        each = zip(prompts, outcomes, strict=True)
+        verdicts |= {prompt.task.id: outcome.greedy for prompt, outcome in each if outcome.scored}
     found = _summarise(outcomes, config.n) | _by_source(prompts, outcomes) | _by_response(prompts, outcomes)
     if any(prompt.task.expected is not None for prompt in prompts):
         # Whether responses agree is judged otherwise where a query is right, so the vote would know what is right.

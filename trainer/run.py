@@ -32,6 +32,7 @@ from conf.events import Lines, listening, report
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint, CheckpointStore
 from records.identity import SFT_WEIGHTS, Identity, setting_facts
+from records.index.collect import best_checkpoint
 from records.metrics import Sink, Sinks
 from records.run_folder import CHECKPOINTS, RunFolder
 from records.sinks.console import RunConsole, open_console
@@ -39,8 +40,9 @@ from records.sinks.prometheus_sink import PrometheusSink
 from records.sinks.wandb_sink import open_wandb
 from records.summary import Status
 from rollout.cluster import local_ray
-from rollout.tasks import TaskSet
+from rollout.tasks import DataError, TaskSet
 from trainer.data import PreparedData, check_heldout, checked, rendered, restore
+from trainer.ending import has_ended
 from trainer.guard import Recovery, last_checkpoint
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_sft
 from trainer.preemption import Preempted, Preemption
@@ -48,13 +50,15 @@ from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders
 from trainer.sft.begun import BegunStage, stage_name, stage_with
 from trainer.sft.cache import left_out
-from trainer.sft.record import SftRecord, keep_policy
+from trainer.sft.record import SftRecord, StageRows, keep_policy
 from trainer.sft.task import fine_tuned
 from trainer.step_metrics import MemoryWatch
 from trainer.timing import StageClock
 from trainer.training import Training
 
 logger = logging.getLogger(__name__)
+
+IN_SFT = "in its SFT stage"
 
 
 def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
@@ -66,13 +70,18 @@ def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
     missing = missing_folders(path)
     resume = config.resume == "auto"
     with RunFolder(path, resume=resume) as folder:
-        checkpoints = CheckpointStore(path / CHECKPOINTS, keep=config.checkpoint.keep)
+        best = partial(best_checkpoint, path) if config.checkpoint.best else None
+        checkpoints = CheckpointStore(path / CHECKPOINTS, keep=config.checkpoint.keep, best=best)
         resumed = checkpoints.latest() if resume else None
         if resumed and (sft_alone or resumed.state.step >= config.pipeline.steps):
             more = "choose another run.name for another stage" if sft_alone else "raise pipeline.steps to go on"
             sys.stderr.write(f"{path} has done its {resumed.state.step} steps: {more}\n")
             if sft_alone:
                 sys.stdout.write(f"{resumed.policy}\n")
+            return 0
+        if resumed and has_ended(config, path):
+            more = "raise pipeline.minutes or evaluation.patience to go on"
+            sys.stderr.write(f"{path} has ended after {resumed.state.step} steps: {more}\n")
             return 0
         before = saved(path, resumed) if resume else None
         if before is not None:
@@ -129,14 +138,16 @@ class _Session:
         """From the check of the inputs to the summary."""
         status: Status = "failed"
         cause: str | None = None
-        console = open_console(self._config.logging.progress, steps=self._config.pipeline.steps)
+        pipeline = self._config.pipeline
+        console = open_console(self._config.logging.progress, steps=pipeline.steps, minutes=pipeline.minutes)
         memory = MemoryWatch()
         with listening(Lines(console.note), self._folder.events):
             try:
                 self._prepare_and_train(console, memory)
                 status = "finished"
             except KeyboardInterrupt as error:
-                status, cause = "stopped", "interrupted"
+                in_sft = self._preemption.phase == IN_SFT
+                status, cause = "stopped", f"interrupted {IN_SFT}" if in_sft else "interrupted"
                 if not self._preemption.terminated and not isinstance(error, Terminated):
                     raise
                 cause = f"stopped by SIGTERM {self._preemption.phase}"
@@ -151,7 +162,10 @@ class _Session:
                 memory.close()
                 wall_s = time.monotonic() - self._started
                 has_rows = self._record.end(status, cause, wall_s=wall_s, pending=self._clock.take_step())
-                if status != "finished" and has_rows:
+                if status == "stopped" and self._preemption.phase == IN_SFT:
+                    start = "the stage's last checkpoint, if it has one"
+                    logger.info(f"stopped {IN_SFT}; to go on from {start}: the same command with resume=auto")
+                elif status != "finished" and has_rows:
                     start = "the stage's last checkpoint" if self._sft_alone else last_checkpoint(self._checkpoints)
                     logger.info(f"to go on from {start}: the same command with resume=auto")
                 console.close()
@@ -160,6 +174,8 @@ class _Session:
         inputs = load_inputs(self._config, self._before)
         check_inputs(self._config, inputs, console)
         config = self._config = located(self._config, inputs)
+        if config.pipeline.minutes is not None and not self._sft_alone:
+            logger.info(f"the run ends within pipeline.minutes={config.pipeline.minutes:g}")
         with ExitStack() as opened:
             sinks = self._open_sinks(console, opened)
             if self._before is None:  # there is nothing to go on from, and so nothing to lose
@@ -167,6 +183,8 @@ class _Session:
             self._record.leave_out(inputs.tasks.dropped)
             opened.enter_context(self._preemption.listening())
             tasks = self._checked(inputs.tasks, console)
+            if config.sft.enabled and not tasks.sft:
+                self._skip_sft()
             with self._clock.stage("start"):
                 opened.enter_context(local_ray(config.cluster))
             if self._sft_alone:
@@ -234,12 +252,23 @@ class _Session:
         check_heldout(self._config.evaluation, good.heldout)
         return good
 
+    def _skip_sft(self) -> None:
+        """Says that there is nothing to imitate. Raises DataError if the run cannot do without."""
+        if self._sft_alone:
+            raise DataError("no question has SQL to imitate: `quorum train` learns from answers alone")
+        model = self._config.model
+        if model.type == "tiny" or model.random_weights:
+            raise DataError(
+                "no question has SQL to imitate, and this model has random weights: choose a pretrained one"
+            )
+        logger.info("no question has SQL to imitate, so there is no SFT stage")
+
     def _prepared(self, tasks: TaskSet, inputs: Inputs, console: RunConsole) -> tuple[PreparedData, Path | None]:
         """The rendered prompts, and the policy from which GRPO starts: None if it is gone and not needed."""
         # A pretrained policy keeps its tokenizer in the SFT stage: what does not fit is known before.
         data = self._rendered(tasks, inputs.policy, console) if inputs.policy is not None else None
         policy = inputs.policy
-        if self._config.sft.enabled:
+        if self._config.sft.enabled and tasks.sft:
             with console.stage("SFT"), self._clock.stage("sft"):
                 policy = self._stage(tasks, inputs)
             if policy is None:
@@ -264,14 +293,27 @@ class _Session:
         if before is not None and (weights or not own) and before.without_stage(config, self._resumed):
             return None
         self._record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
-        return asyncio.run(fine_tuned(config, tasks, name=name))
+        rows = StageRows(self._folder.path)
+        with self._in_sft_stage():
+            policy = asyncio.run(fine_tuned(config, tasks, rows, name=name))
+        rows.end(policy)
+        if rows.sentence:
+            logger.info(rows.sentence)
+        return policy
+
+    @contextmanager
+    def _in_sft_stage(self) -> Iterator[None]:
+        """If the block raises, the phase stays, so the end of the run can name it."""
+        before, self._preemption.phase = self._preemption.phase, IN_SFT
+        yield
+        self._preemption.phase = before
 
     def _fine_tune(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> None:
         """Runs the SFT stage, and makes a checkpoint of the run with its policy."""
         name, _ = stage_name(self._config, tasks, self._folder.path, inputs.identity.facts)
         self._record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         try:
-            with console.stage("SFT"), self._clock.stage("sft"):
+            with console.stage("SFT"), self._clock.stage("sft"), self._in_sft_stage():
                 policy = asyncio.run(fine_tuned(self._config, tasks, record, name=name, whole=True))
         finally:
             if self._before is not None:  # only the stage knows how long its earlier parts took

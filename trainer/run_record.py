@@ -3,14 +3,17 @@
 import logging
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.events import report
 from conf.load import to_yaml
 from conf.schema.root import TrainConfig
-from records.checkpoint import Checkpoint
+from records.checkpoint import Checkpoint, step_of
+from records.heldout import HeldoutHistory
 from records.identity import Identity
+from records.index.collect import best_checkpoint
 from records.index.register import Registration
 from records.report.run_page import write_report
 from records.run_folder import DROPPED, RunFolder
@@ -35,6 +38,7 @@ class RunRecord:
         self._entry: Registration | None = None
         self._dropped: list[Dropped] = []
         self._stage: BegunStage | None = None
+        self._databases: dict[str, str] = {}
 
     @property
     def begun(self) -> bool:
@@ -78,6 +82,7 @@ class RunRecord:
     def write_identity(self, identity: Identity, data: PreparedData) -> None:
         """Writes the run's identity, and which prompts lack columns. Called when the data is ready."""
         cut: list[CutPrompt] = [one for prompts in data.cut.values() for one in prompts]
+        self._databases = {prompt.task.id: prompt.task.db_id for prompt in data.heldout}
         self._folder.write_cut(cut)
         self._folder.write_identity(identity)
 
@@ -100,13 +105,22 @@ class RunRecord:
             pending=pending,
         )
         try:
+            if status == "finished":
+                summary = replace(summary, conclusion=self._conclusion())
             self._folder.finish(summary)
             logger.info(f"report: {write_report(self._folder.path)}")
             self._entry.end(summary)
         except (OSError, QuorumError) as error:
             # On a full disk what ended the run is the error to raise, and a finished run stays finished.
             report("outcome_not_recorded", "summary", f"the run's outcome could not be recorded: {error}")
+        if summary.conclusion:
+            logger.info(summary.conclusion)
         return bool(rows)
+
+    def _conclusion(self) -> str | None:
+        """What GRPO added, for the checkpoint that the run's folder stands for. Raises RecordsDamaged."""
+        best = best_checkpoint(self._folder.path) if self._config.checkpoint.best else None
+        return None if best is None else HeldoutHistory(self._folder.path).conclusion(step_of(best), self._databases)
 
 
 def missing_folders(path: Path) -> list[Path]:

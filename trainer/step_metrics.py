@@ -27,6 +27,7 @@ def outcome_metrics(outcome: StepOutcome) -> dict[str, float]:
         **staleness_metrics(groups, version=outcome.trained_version),
         **outcome.learner,
         **outcome.sync,
+        **({"policy/gold_groups": float(len(outcome.imitated))} if outcome.imitated else {}),
         "perf/completions": float(sum(len(group.group.trajectories) for group in groups)),
         "perf/generated_tokens": float(sum(group.group.sampled_tokens for group in groups)),
         "async/queue_s": outcome.queue_s,
@@ -75,6 +76,9 @@ def ledger_row(outcome: StepOutcome) -> LedgerRow:
         version=outcome.version,
         trained=tuple((group.id, group.prompt.task.id, group.oldest_version) for group in kept),
         dropped=tuple(dropped + stale),
+        gold=tuple(
+            outcome.filtered.kept[place].group.id for place in sorted(outcome.imitated - outcome.skipped.groups)
+        ),
     )
 
 

@@ -5,7 +5,9 @@ records, but no tensor.
 """
 
 import json
+import logging
 import time
+from contextlib import aclosing
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -16,6 +18,7 @@ from conf.schema.root import TrainConfig
 from conf.schema.stages import CheckpointConfig
 from records.checkpoint import STREAM, Checkpoint, CheckpointFailed, CheckpointStore, RunState
 from records.files import write_atomically
+from records.heldout import HeldoutHistory
 from records.identity import Identity
 from records.metrics import Sinks, StepMetrics
 from records.run_folder import RunFolder
@@ -29,6 +32,7 @@ from rollout.tasks.records import evenly_spaced
 from trainer.batch.advantage import component_weights
 from trainer.batch.batcher import Batcher
 from trainer.data import PreparedData, restore
+from trainer.ending import Ending
 from trainer.evaluate import evaluate, nothing_scored
 from trainer.learner.agreement import difference_limit
 from trainer.pipeline.buffer import GroupBuffer
@@ -37,11 +41,14 @@ from trainer.pipeline.fresh import FreshCheck
 from trainer.pipeline.loop import StepOutcome, TrainingLoop
 from trainer.pipeline.producer import Produced, Producer, score
 from trainer.preemption import Preempted, Preemption
+from trainer.probe import probe
 from trainer.responses import ResponseWatch
 from trainer.services import Services
 from trainer.skipped import SkippedSteps
 from trainer.step_metrics import MemoryWatch, ledger_row, outcome_metrics, reward_server_metrics
 from trainer.timing import StageClock, StepProfiler
+
+logger = logging.getLogger(__name__)
 
 
 @dataclass(kw_only=True)
@@ -70,6 +77,9 @@ class Training:
         state = self.resumed.state if self.resumed else None
         self.skipped_steps = SkippedSteps(self.config, self.folder.path, self.services.learner)
         self.done = self.saved = state.step if state else 0
+        self.heldout = HeldoutHistory(self.folder.path)
+        self.heldout.rewind(state.step if state else None)
+        self.ending = Ending(self.config.pipeline, self.config.evaluation.patience)
         pipeline, algo = self.config.pipeline, self.config.algo
         self.buffer: GroupBuffer[Produced] = GroupBuffer(
             batch_size=pipeline.prompts_per_step,
@@ -80,7 +90,7 @@ class Training:
         )
 
     async def run(self) -> None:
-        """Trains until pipeline.steps. Raises the QuorumError that ends the run early."""
+        """Trains until its steps, time or patience are used up. Raises the QuorumError that ends the run early."""
         # Their processes start only if a conversation shows the results of earlier queries.
         with self.preemption.deferred(), ExecutorPool(self.config.reward.server.executors) as self._executors:
             async with shown(self.folder.path, self._states):
@@ -92,30 +102,56 @@ class Training:
                     raise
 
     async def _run(self) -> None:
-        steps = self.config.pipeline.steps
-        evaluation, checkpoint = self.config.evaluation, self.config.checkpoint
-        if evaluation.before and self.done == 0:
-            await self._evaluate(0)
+        if self.done == 0:
+            await self._before_the_first_step()
         outcome_reward = self.config.reward.outcome
         floors = None if self.done else self.data.floors
         responses = ResponseWatch(outcome_reward.max_share, floors, outcome_reward.floor_margin)
         profiler = StepProfiler(self.config.profile, self.folder.path, self.clock, self.services.learner)
         await profiler.before(self.done + 1)
         step_began = time.monotonic()
-        async for outcome in self._loop().steps(self.done, steps):
-            await profiler.after(outcome.step)
-            self._record(outcome, time.monotonic() - step_began)
-            if outcome.skipped.updates:
-                await self.skipped_steps.add(outcome)
-            if outcome_reward.enabled:
-                responses.after(outcome.step, outcome.groups)
-            last = outcome.step == steps
-            if last and evaluation.after or evaluation.every and outcome.step % evaluation.every == 0:
-                await self._evaluate(outcome.step)
-            if checkpoint_due(checkpoint, outcome.step, last=last):
-                await self._checkpoint(outcome.step)
-            await profiler.before(outcome.step + 1)
-            step_began = time.monotonic()
+        async with aclosing(self._loop().steps(self.done, self.config.pipeline.steps)) as outcomes:
+            async for outcome in outcomes:
+                await profiler.after(outcome.step)
+                step_s = time.monotonic() - step_began
+                self._record(outcome, step_s)
+                if outcome.skipped.updates:
+                    await self.skipped_steps.add(outcome)
+                if outcome_reward.enabled:
+                    responses.after(outcome.step, outcome.groups)
+                if await self._close_step(outcome.step, step_s):
+                    break
+                await profiler.before(outcome.step + 1)
+                step_began = time.monotonic()
+
+    async def _before_the_first_step(self) -> None:
+        if self.config.pipeline.probe:
+            with self.console.stage("trying the policy"), self.clock.stage("start"):
+                episodes = Episodes(self.services.pool, self.services.multi_turn)
+                prompts = list(self.data.prompts.values())
+                await self.preemption.interruptible(probe(prompts, episodes, self.services.rewards, self.config))
+        if self.config.evaluation.before:
+            await self._evaluate(0)
+            if self._is_best(0):
+                await self._checkpoint(0)
+
+    async def _close_step(self, step: int, step_s: float) -> bool:
+        """Evaluates and saves what is due after a step. Returns whether that was the last one."""
+        evaluation = self.config.evaluation
+        why = self.ending.out_of_time(time.monotonic() - self.started, step_s)
+        last = why is not None or step == self.config.pipeline.steps
+        if last and evaluation.after or evaluation.every and step % evaluation.every == 0:
+            await self._evaluate(step)
+            why = why or self.ending.out_of_patience(self.heldout.without_gain)
+        if why is not None and step < self.config.pipeline.steps:
+            logger.info(f"step {step} is the last: {why}")
+            last = True
+        if checkpoint_due(self.config.checkpoint, step, last=last) or self._is_best(step):
+            await self._checkpoint(step)
+        return last
+
+    def _is_best(self, step: int) -> bool:
+        return self.config.checkpoint.best and self.heldout.best_step == step
 
     def _loop(self) -> TrainingLoop:
         config = self.config
@@ -139,6 +175,7 @@ class Training:
                 algo=config.algo,
                 component_weights=component_weights(config.reward),
                 completion_budget=config.rollout.sampling.max_tokens,
+                golds=self.data.golds,
             ),
             stall_timeout_s=config.pipeline.stall_timeout_s,
             max_unscorable_share=config.reward.max_unscorable_share,
@@ -165,9 +202,9 @@ class Training:
         )
 
     def _fresh_check(self) -> FreshCheck | None:
-        """None in a synchronous run, in which all tokens are of the trained version."""
+        """None in a synchronous run, in which all tokens are of the trained version unless golds are imitated."""
         config = self.config
-        if not config.pipeline.max_staleness:
+        if not config.pipeline.max_staleness and not self.data.golds:
             return None
         return FreshCheck(
             sampler=self.services.pool,
@@ -198,6 +235,8 @@ class Training:
 
     async def _evaluate(self, step: int) -> None:
         prompts = evenly_spaced(self.data.heldout, self.config.evaluation.tasks)
+        verdicts: dict[str, bool] = {}
+        began = time.monotonic()
         with self.console.stage(f"evaluating {len(prompts)} held-out tasks"), self.clock.stage("evaluate"):
             metrics = await self.preemption.interruptible(
                 evaluate(
@@ -206,8 +245,12 @@ class Training:
                     scoring=self.services.verdicts,
                     config=self.config.evaluation,
                     sampling=self.config.rollout.sampling,
+                    verdicts=verdicts,
                 )
             )
+        self.ending.evaluation_s = time.monotonic() - began
+        if self.config.checkpoint.best or self.config.evaluation.patience:
+            self.heldout.add(step, verdicts)
         self._emit(step, metrics)
         nothing = nothing_scored(metrics)
         if nothing is not None:

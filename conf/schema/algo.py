@@ -179,6 +179,13 @@ class DifficultySampler(Section):
     """Smallest weight of a question. A question that certainly teaches something has weight 1."""
     memory: float = Field(default=0.5, ge=0.0, le=1.0)
     """How much earlier results count: their weight is multiplied by this each time the question is sampled again."""
+    prior: PositiveFloat = 0.5
+    """Right and wrong completions that are assumed for every question besides its results. With fewer, a question that
+    was never or always solved comes back later."""
+    unseen_first: bool = False
+    """Draw every question once before any is drawn again."""
+    questions: PositiveInt = 1
+    """Questions about one database that follow each other, so that its schema is computed once for them."""
 
 
 class ByDatabaseSampler(Section):
@@ -218,6 +225,9 @@ class AlgoConfig(Section):
     term or an entropy bonus, or credit=dual tells their episodes apart; then they stay. Dropped groups are counted in
     the metrics, and the loss is averaged as if they had not been sampled (as in DAPO, arXiv 2503.14476, section 3.2).
     false: keep them and divide by all groups, as TRL does. advantage.scale=batch always includes their rewards."""
+    unsolved: Literal["compare", "gold"] = "compare"
+    """What a group without a right completion teaches. compare: what its rewards say, so its best wrong completion
+    becomes likelier. gold: none of its completions is trained. Its gold query is imitated instead, if it has one."""
     trained_completions: Annotated[int, Field(ge=2)] | None = None
     """Train only this many completions of each group: the best and the worst ones, so that their rewards vary most
     (arXiv 2504.13818). The advantages compare only these. A training step is shorter; sampling is not. null: all."""
@@ -248,4 +258,13 @@ class AlgoConfig(Section):
     def _resample_what_is_dropped(self) -> "AlgoConfig":
         if self.resample and not self.drop_zero_variance:
             raise ValueError("resample=true replaces the groups that drop_zero_variance drops: set it to true")
+        return self
+
+    @model_validator(mode="after")
+    def _golds_are_young_enough(self) -> "AlgoConfig":
+        if self.unsolved == "gold" and self.importance.max_token_staleness == 0:
+            raise ValueError(
+                "unsolved=gold trains tokens that count as one version old, and importance.max_token_staleness=0 "
+                "leaves them out: raise it to 1"
+            )
         return self

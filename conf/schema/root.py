@@ -28,6 +28,8 @@ TOKEN_LOSSES = ("dapo", "dr_grpo", "bnpo", "cispo")
 """The losses that weigh all tokens alike, however they are divided into rows."""
 ORACLE = "oracle"
 """A word in the names of runs that know a part of the answers."""
+SFT_SHARE = 2 / 3
+"""The most that an SFT stage takes of pipeline.minutes."""
 
 
 def _only_the_total(instead: list[str]) -> str:
@@ -131,6 +133,12 @@ class TrainConfig(Section):
         return parts, self.sft.frozen_layers if "embeddings" in parts else 0
 
     @property
+    def sft_minutes(self) -> float | None:
+        """The time after which the SFT stage ends; None: no limit."""
+        whole = self.pipeline.minutes
+        return self.sft.minutes or (None if whole is None else SFT_SHARE * whole)
+
+    @property
     def shares_prefixes(self) -> bool:
         """Whether GRPO or SFT computes several sequences in one row."""
         return self.learner.packing == "shared_prefix" or (self.sft.enabled and self.sft.packing == "shared_prefix")
@@ -173,6 +181,15 @@ class TrainConfig(Section):
                 "algo.credit=episode divides a conversation into rows, so nothing may be computed by sequence: set "
                 f"algo.credit=comb, or choose algo.loss.type={'|'.join(TOKEN_LOSSES)}, an algo.importance.mode by "
                 "token and algo.overlong.buffer_tokens=0"
+            )
+        return self
+
+    @model_validator(mode="after")
+    def _golds_can_be_imitated(self) -> "TrainConfig":
+        if self.algo.unsolved == "gold" and (self.environment.type != "none" or self.reads_own_answers):
+            raise ValueError(
+                "algo.unsolved=gold imitates one answer to a fixed prompt, which neither an agent nor a conversation "
+                "on its own answers has: set algo.unsolved=compare"
             )
         return self
 
@@ -258,6 +275,11 @@ class TrainConfig(Section):
             yield (
                 "model.random_weights=true is what an SFT stage starts from, and without one the folder's weights are "
                 "trained: set sft.enabled=true, or leave it out"
+            )
+        if self.pipeline.minutes is not None and self.learner.schedule != "constant":
+            yield (
+                f"learner.schedule={self.learner.schedule} reaches 0 at pipeline.steps={self.pipeline.steps}, and "
+                "pipeline.minutes may end the run long before: choose steps that fit, or learner.schedule=constant"
             )
         if self._fewer_positions is not None:
             yield (

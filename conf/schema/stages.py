@@ -44,6 +44,11 @@ class SftConfig(Section):
     """Longest prompt with its answer, tokens. Longer ones are left out and counted."""
     every: NonNegativeInt = 100
     """Steps between checkpoints of this stage. An interrupted stage continues from the last one (0: none)."""
+    most_checkpoints: Annotated[PositiveInt | None, Needs(".every>0")] = None
+    """A stage that would have more checkpoints makes them less often than `every` says. So patience grows with the data
+    (null: no limit)."""
+    minutes: PositiveFloat | None = None
+    """The stage ends after this many minutes (null: after two thirds of pipeline.minutes, if that is set)."""
     evaluate: Annotated[bool, Needs(".every>0", off=False)] = False
     """At every checkpoint, measure the accuracy of greedy answers to held-out questions. The best checkpoint is
     kept."""
@@ -77,7 +82,13 @@ class PipelineConfig(Section):
     """The length of a run, and how far generation may run ahead of training."""
 
     steps: PositiveInt = 100
-    """Number of optimizer steps."""
+    """Number of optimizer steps. `minutes` and evaluation.patience may end the run earlier."""
+    minutes: PositiveFloat | None = None
+    """Time for the whole run, with its start, SFT stage and evaluations. It ends after the last step that fits, and
+    makes at least one (null: no limit)."""
+    probe: bool = False
+    """Before the first step, sample a few training questions. A policy that writes no SQL yet is refused, unless there
+    are gold queries to imitate."""
     prompts_per_step: PositiveInt = 32
     """Groups in one optimizer step."""
     max_staleness: NonNegativeInt = 0
@@ -100,6 +111,8 @@ class EvaluationConfig(Section):
     """Evaluate after the last step."""
     every: NonNegativeInt = 0
     """Optimizer steps between evaluations (0: only before the first step and after the last)."""
+    patience: Annotated[PositiveInt | None, Needs(".every>0")] = None
+    """End the run after this many evaluations in a row without a higher greedy accuracy (null: never)."""
     tasks: Annotated[PositiveInt | None, MEASURED] = None
     """Number of held-out questions to use, evenly spaced (null: all)."""
     instances: Annotated[Literal["primary", "all"] | None, MEASURED] = None
@@ -120,6 +133,9 @@ class CheckpointConfig(Section):
     """Optimizer steps between checkpoints (0: only at the end)."""
     last: bool = True
     """Save a checkpoint at the end of the run."""
+    best: Annotated[bool, Needs(*(f"evaluation{one}" for one in EVALUATED.conditions), off=False)] = False
+    """Also save and keep the policy with the best greedy accuracy on held-out questions, even if that is the one from
+    before the first step. The run then ends with a sentence on what GRPO added."""
     keep: PositiveInt = 2
     """Number of newest checkpoints to keep. The one that the running engines started from is kept too."""
     grace_s: PositiveFloat = 25.0

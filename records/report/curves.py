@@ -199,6 +199,15 @@ _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
     ),
 )
 
+_SFT_CHARTS = (
+    MetricChart(
+        title="Held-out accuracy in SFT",
+        note="Step 0 is the model before the stage. GRPO starts from the best later one",
+        keys=(("eval/greedy_ex", "greedy"),),
+    ),
+    MetricChart(title="Loss in SFT", note="Cross-entropy of the answer tokens", keys=(("sft/loss", "loss"),)),
+)
+
 
 def merged(rows: Rows) -> list[dict[str, Any]]:
     """One row for each step, in rising order. Later rows of a step add to earlier ones and replace their values."""
@@ -222,6 +231,13 @@ def _drawn(rows: Rows, chart: MetricChart) -> Drawn | None:
         return None
     unit = KEYS[chart.keys[0][0]].unit
     return draw(Chart(title=chart.title, note=chart.note, unit=unit, series=tuple(found), kind=chart.kind))
+
+
+def sft_section(rows: Rows) -> tuple[Section, ...]:
+    """The charts of an SFT stage before GRPO, by its own steps; none without rows."""
+    steps = merged(rows)
+    charts = tuple(one for chart in _SFT_CHARTS if (one := _drawn(steps, chart)))
+    return (Section(title="SFT, before GRPO", charts=charts),) if charts else ()
 
 
 def sections(rows: Rows) -> tuple[Section, ...]:

@@ -2,17 +2,28 @@
 
 from dataclasses import dataclass
 from pathlib import Path
+from statistics import fmean
 from typing import Any
 
 from conf.options import flat
 from records.events import EVENTS
 from records.files import Json, read_rows, write_atomically
-from records.report.curves import Section, sections
+from records.report.curves import Section, sections, sft_section
 from records.report.headline import StageShare, costs, results, stage_shares
 from records.report.page import Tile, picture, render
 from records.report.samples import FIRST_GROUPS, MAX_GROUPS, SampleBrowser, browser, first_and_last, visible
-from records.run_folder import CONFIG, METRICS, REPORT, SAMPLES, RunFolderError, is_open, read_config, read_summary
-from records.sinks.console import duration
+from records.run_folder import (
+    CONFIG,
+    METRICS,
+    REPORT,
+    SAMPLES,
+    SFT_METRICS,
+    RunFolderError,
+    is_open,
+    read_config,
+    read_summary,
+)
+from records.sinks.console import Pace, duration
 from records.states import read_states
 from records.summary import VALUE_AWARE, summarise
 
@@ -31,6 +42,8 @@ class RunView:
     """finished, stopped, failed, running, or unfinished. unfinished: there is no summary, and no process writes to the
     folder."""
     error: str
+    conclusion: str = ""
+    """What GRPO added, if the run has said so."""
     step: int
     steps: int
     """Planned steps, or the steps done if the configuration does not say."""
@@ -97,24 +110,41 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
     summary = None if live and is_open(path) else read_summary(path)
     status = summary["status"] if summary else "running" if is_open(path) else "unfinished"
     reached, evaluated = _with_latest(summary or _so_far(rows, config), rows, config)
+    curves = sections(rows)
     return RunView(
         name=path.resolve().name,
         status=status,
         error=visible(reached["error"] or "", 4_000),
+        conclusion=reached.get("conclusion") or "",
         step=reached["steps"],
-        steps=_sft_steps(rows) or config.get("pipeline", {}).get("steps") or reached["steps"],
+        steps=_sft_steps(rows) or _planned_steps(config, rows, status) or reached["steps"],
         facts=_facts(config, sft_alone=_sft_steps(rows) is not None),
         states=tuple(read_states(path).items()) if status == "running" else (),
         results=results(reached, evaluated),
         costs=costs(reached),
         stages=tuple(stage_shares(reached["seconds_by_stage"])),
-        sections=sections(rows),
+        sections=(*curves[:1], *sft_section(list(read_rows(path / SFT_METRICS))), *curves[1:]),
         events=tuple(_event(row) for row in reversed(events[-MAX_EVENTS:])),
         events_total=len(events),
         samples=samples,
         config=config_text,
         versions=tuple(reached["versions"].items()),
     )
+
+
+def _planned_steps(config: dict[str, Any], rows: list[Json], status: str) -> int | None:
+    """pipeline.steps. Under a time limit that is only a bound, so the steps are estimated from the pace so far."""
+    pipeline = config.get("pipeline", {})
+    steps: int | None = pipeline.get("steps")
+    if not steps or not pipeline.get("minutes"):
+        return steps
+    pace, left = Pace(steps, pipeline["minutes"]), None
+    made = [row for row in rows if row.get("perf/step_s")][-10:]
+    for row in made:
+        left = pace.remaining(row)
+    if left is None or status == "finished":
+        return None
+    return int(made[-1]["step"] + left / fmean(row["perf/step_s"] for row in made))
 
 
 def _sft_steps(rows: list[Json]) -> int | None:

@@ -61,8 +61,10 @@ def stage_shares(row: Mapping[str, Number]) -> list[tuple[str, float]]:
 class Pace:
     """Estimates the remaining time from the average duration of the latest steps."""
 
-    def __init__(self, steps: int) -> None:
+    def __init__(self, steps: int, minutes: float | None = None) -> None:
+        """`minutes`: pipeline.minutes."""
         self._steps = steps
+        self._minutes = minutes
         self._recent: list[float] = []
 
     def remaining(self, row: Mapping[str, Number]) -> float | None:
@@ -72,7 +74,10 @@ class Pace:
             self._recent = [*self._recent[-9:], taken]
         if not self._recent:
             return None
-        return (self._steps - int(row["step"] or 0)) * sum(self._recent) / len(self._recent)
+        left = (self._steps - int(row["step"] or 0)) * sum(self._recent) / len(self._recent)
+        if self._minutes is None:
+            return left
+        return min(left, max(0.0, 60 * self._minutes - (row.get("perf/elapsed_s") or 0.0)))
 
 
 class RunConsole(Protocol):
@@ -115,14 +120,14 @@ class SilentConsole:
 class PlainConsole:
     """Prints one line for each step, for logs and pipes."""
 
-    def __init__(self, console: Console, *, steps: int) -> None:
+    def __init__(self, console: Console, *, steps: int, minutes: float | None = None) -> None:
         self._console = console
-        self._steps = steps
-        self._pace = Pace(steps)
+        self._of = "" if minutes else f"/{steps}"
+        self._pace = Pace(steps, minutes)
 
     def write(self, row: Row) -> None:
         left = self._pace.remaining(row)
-        parts = [f"step {row['step']}/{self._steps}", *(f"{label} {value}" for label, value in headline(row))]
+        parts = [f"step {row['step']}{self._of}", *(f"{label} {value}" for label, value in headline(row))]
         parts += [f"{stage} {duration(seconds)}" for stage, seconds in stage_shares(row)]
         if left:
             parts.append(f"left {duration(left)}")
@@ -145,7 +150,8 @@ class PlainConsole:
 class RichConsole:
     """A live display: progress bar, current stage, headline numbers, time by stage."""
 
-    def __init__(self, console: Console, *, steps: int) -> None:
+    def __init__(self, console: Console, *, steps: int, minutes: float | None = None) -> None:
+        """With `minutes` the number of steps is not known, and the bar has no end."""
         self._progress = Progress(
             TextColumn("{task.description}", style="bold", markup=False),
             BarColumn(bar_width=None),
@@ -155,8 +161,8 @@ class RichConsole:
             console=console,
             expand=True,
         )
-        self._task: TaskID = self._progress.add_task(STARTING, total=steps, left="")
-        self._pace = Pace(steps)
+        self._task: TaskID = self._progress.add_task(STARTING, total=None if minutes else steps, left="")
+        self._pace = Pace(steps, minutes)
         self._row: Row = {}
         self._seen: dict[str, str] = {}
         self._live = Live(console=console, get_renderable=self._render, refresh_per_second=4)
@@ -196,14 +202,14 @@ class RichConsole:
         self._live.stop()
 
 
-def open_console(mode: Mode, *, steps: int, console: Console | None = None) -> RunConsole:
+def open_console(mode: Mode, *, steps: int, minutes: float | None = None, console: Console | None = None) -> RunConsole:
     """The console for the configuration. auto: rich in a terminal, otherwise plain lines."""
     target = console or Console()
     if mode == "auto":
         mode = "rich" if target.is_terminal else "plain"
     builders: Mapping[Mode, Callable[[], RunConsole]] = {
-        "rich": lambda: RichConsole(target, steps=steps),
-        "plain": lambda: PlainConsole(target, steps=steps),
+        "rich": lambda: RichConsole(target, steps=steps, minutes=minutes),
+        "plain": lambda: PlainConsole(target, steps=steps, minutes=minutes),
         "off": SilentConsole,
     }
     return builders[mode]()

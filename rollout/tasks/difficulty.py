@@ -2,11 +2,12 @@
 
 A group of n completions teaches unless all are right or all are wrong. For a pass rate p this has probability 1 - p^n -
 (1 - p)^n, which is the weight of the question in the draw. The weight has a lower limit, so every question comes back.
+Two settings narrow a draw: to the questions that were never drawn, and to the database of the question before.
 
 Guarantees: a draw depends only on the seed, the position and the results recorded before it. A question is not drawn
 again before its group was recorded, unless all are in use. With `state_dict` a resumed run draws what an uninterrupted
 run would have drawn. New positions must be requested in rising order, as the pipeline does. The time of a draw is
-proportional to the number of questions (half a millisecond for 10,000).
+proportional to the number of questions (a few milliseconds for 10,000).
 """
 
 import random
@@ -20,9 +21,6 @@ from conf.schema.algo import DifficultySampler
 from rewards.carriers import SqlTask
 from rollout.tasks.stream import StreamDamaged, check_identity, state_as, stream_identity
 
-PRIOR = 0.5
-"""Right and wrong completions that are assumed for every question before the first result (Jeffreys prior)."""
-
 
 @dataclass(slots=True)
 class Tried:
@@ -31,10 +29,11 @@ class Tried:
     scored: FiniteFloat = 0.0
     right: FiniteFloat = 0.0
 
-    @property
-    def pass_rate(self) -> float:
-        """Estimated pass rate in (0, 1); 0.5 for a question without results."""
-        return (self.right + PRIOR) / (self.scored + 2 * PRIOR)
+    def pass_rate(self, prior: float) -> float:
+        """Estimated pass rate in (0, 1); 0.5 for a question without results. `prior` right and as many wrong
+        completions are added (0.5: Jeffreys prior).
+        """
+        return (self.right + prior) / (self.scored + 2 * prior)
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +62,7 @@ class DifficultyStream:
         self._config = config
         self._group_size = group_size
         self._tried: dict[int, Tried] = {}
-        self._weights = [max(config.floor, chance_to_teach(Tried().pass_rate, group_size))] * len(self._tasks)
+        self._weights = [max(config.floor, chance_to_teach(0.5, group_size))] * len(self._tasks)
         self._open: dict[int, int] = {}
         self._next = 0
 
@@ -88,7 +87,7 @@ class DifficultyStream:
 
     def pass_rate(self, task_id: str) -> float:
         """Estimated pass rate of a question; 0.5 before its first result."""
-        return self._tried.get(self._places[task_id], Tried()).pass_rate
+        return self._tried.get(self._places[task_id], Tried()).pass_rate(self._config.prior)
 
     def state_dict(self) -> dict[str, Any]:
         return self._identity | {
@@ -110,12 +109,17 @@ class DifficultyStream:
             self._weigh(place)
 
     def _weigh(self, place: int) -> None:
-        chance = chance_to_teach(self._tried[place].pass_rate, self._group_size)
+        chance = chance_to_teach(self._tried[place].pass_rate(self._config.prior), self._group_size)
         self._weights[place] = max(self._config.floor, chance)
 
     def _draw(self, position: int) -> int:
-        weights = list(self._weights)
-        if len(self._open) < len(weights):
-            for place in self._open.values():
-                weights[place] = 0.0
-        return random.Random(f"{self._seed}/{position}").choices(range(len(weights)), weights)[0]
+        """Each condition narrows the choice, unless no question would be left."""
+        everything, busy = range(len(self._tasks)), set(self._open.values())
+        places: Sequence[int] = [place for place in everything if place not in busy] or everything
+        if self._config.unseen_first:
+            places = [place for place in places if place not in self._tried] or places
+        if position % self._config.questions and position - 1 in self._open:
+            database = self._tasks[self._open[position - 1]].databases[0]
+            places = [place for place in places if self._tasks[place].databases[0] == database] or places
+        weights = [self._weights[place] for place in places]
+        return random.Random(f"{self._seed}/{position}").choices(places, weights)[0]

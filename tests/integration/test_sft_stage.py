@@ -208,7 +208,7 @@ def test_spider_questions_without_traces_are_learned_through_their_golds(tmp_pat
 def interrupted_run(tmp_path, monkeypatch) -> list[str]:
     """The settings of a `quorum sft` that is interrupted each time after it has reported 500 seconds of training."""
     from trainer.run import run
-    from trainer.sft.trainer import SftProgress
+    from trainer.sft.progress import SftProgress
 
     async def interrupted(config, tasks, record, *, name, whole):
         record(SftProgress(step=1, steps=9, seconds=500.0, loss=2.0, tokens=5))

@@ -130,7 +130,7 @@ async def steps(recovery: trainer.guard.Recovery, training: Any, data: PreparedD
 
 
 def in_place_of_services(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def fine_tuned(config: TrainConfig, tasks: TaskSet, *, name: str) -> Path:
+    async def fine_tuned(config: TrainConfig, tasks: TaskSet, record: object, *, name: str) -> Path:
         return place.warm
 
     # Looked at in tests of its own; it imports torch in a process of its own each time.

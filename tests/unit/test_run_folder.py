@@ -230,6 +230,7 @@ def test_the_summary_adds_up_the_rows_of_all_processes(tmp_path: Path) -> None:
     assert summary.as_json() == {
         "status": "finished",
         "error": None,
+        "conclusion": None,
         "steps": 3,
         "wall_s": 40.0,
         "seconds_by_stage": {

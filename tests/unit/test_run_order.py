@@ -43,7 +43,7 @@ def start(tmp_path, monkeypatch) -> Callable[..., None]:
         connection.execute("CREATE TABLE dog (name TEXT)")
     connection.close()
 
-    async def fine_tuned(config: TrainConfig, tasks: TaskSet, *, name: str) -> Path:
+    async def fine_tuned(config: TrainConfig, tasks: TaskSet, record: object, *, name: str) -> Path:
         raise SftReached(" ".join(task.id for task in tasks.sft))
 
     monkeypatch.setattr(trainer.run, "local_ray", lambda cluster: contextlib.nullcontext())
@@ -196,7 +196,7 @@ def test_everything_that_was_left_out_is_written_with_its_reason(start, tmp_path
     Qwen2Config().save_pretrained(policy)
     train_tokenizer([GOLD], 300, 512).save_pretrained(policy)
 
-    async def fine_tuned(config: TrainConfig, tasks: TaskSet, *, name: str) -> Path:
+    async def fine_tuned(config: TrainConfig, tasks: TaskSet, record: object, *, name: str) -> Path:
         keep_left_out(policy, [Dropped(id="long", reason="trace too long", detail="300 tokens")])
         return policy
 
@@ -226,7 +226,7 @@ def test_columns_that_prompts_leave_out_are_told_before_the_engines_start(start,
         connection.executescript("ALTER TABLE dog ADD COLUMN weight INT; ALTER TABLE dog ADD COLUMN height INT;")
     connection.close()
 
-    async def fine_tuned(config: TrainConfig, tasks: TaskSet, *, name: str) -> Path:
+    async def fine_tuned(config: TrainConfig, tasks: TaskSet, record: object, *, name: str) -> Path:
         return policy
 
     async def train(*arguments: object) -> None:
@@ -318,7 +318,7 @@ def test_a_checkpoint_of_other_tasks_is_refused_before_the_engines_start(start, 
     train_tokenizer([GOLD], 300, 512).save_pretrained(policy)
     keep_left_out(policy, [])
 
-    async def fine_tuned(config: TrainConfig, tasks: TaskSet, *, name: str) -> Path:
+    async def fine_tuned(config: TrainConfig, tasks: TaskSet, record: object, *, name: str) -> Path:
         return policy
 
     async def train(recovery: trainer.guard.Recovery, training: object, data: PreparedData, *_: object) -> None:
@@ -326,7 +326,8 @@ def test_a_checkpoint_of_other_tasks_is_refused_before_the_engines_start(start, 
             (folder / STREAM).write_text(json.dumps(data.stream.state_dict()))
             shutil.copytree(policy, folder / "policy")
 
-        await recovery.checkpoints.save(RunState(step=0, version=0, consumed=0, seed=0, wall_s=1.0), write)
+        (recovery.folder.path / "ledger.jsonl").write_text('{"step": 1}\n')
+        await recovery.checkpoints.save(RunState(step=1, version=0, consumed=0, seed=0, wall_s=1.0), write)
         raise TrainingReached("engines")
 
     monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
@@ -363,7 +364,7 @@ def test_weights_that_reach_no_engine_start_the_engines_anew_as_often_as_allowed
     train_tokenizer([GOLD], 300, 512).save_pretrained(policy)
     keep_left_out(policy, [])
 
-    async def fine_tuned(config: TrainConfig, tasks: TaskSet, *, name: str) -> Path:
+    async def fine_tuned(config: TrainConfig, tasks: TaskSet, record: object, *, name: str) -> Path:
         return policy
 
     @contextlib.asynccontextmanager
@@ -388,7 +389,7 @@ def test_sigterm_where_nothing_can_be_saved_says_where_that_was(start, tmp_path,
     train_tokenizer([GOLD], 300, 512).save_pretrained(policy)
     keep_left_out(policy, [])
 
-    async def fine_tuned(config: TrainConfig, tasks: TaskSet, *, name: str) -> Path:
+    async def fine_tuned(config: TrainConfig, tasks: TaskSet, record: object, *, name: str) -> Path:
         return policy
 
     opened: list[int] = []
@@ -447,7 +448,7 @@ def test_engines_that_have_never_started_are_not_started_again(start, tmp_path, 
     train_tokenizer([GOLD], 300, 512).save_pretrained(policy)
     keep_left_out(policy, [])
 
-    async def fine_tuned(config: TrainConfig, tasks: TaskSet, *, name: str) -> Path:
+    async def fine_tuned(config: TrainConfig, tasks: TaskSet, record: object, *, name: str) -> Path:
         return policy
 
     opened: list[int] = []

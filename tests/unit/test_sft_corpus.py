@@ -25,8 +25,8 @@ from trainer.sft.base_model import SMALLEST_VOCABULARY, train_tokenizer
 from trainer.sft.cache import content_hash, publishing
 from trainer.sft.corpus import answer_text, build_corpus, tokenizer_texts
 from trainer.sft.plain import single_spaced
+from trainer.sft.progress import SftProgress, report_interval
 from trainer.sft.task import Due, SftLost, show, watched
-from trainer.sft.trainer import SftProgress, report_interval
 
 BARE = PromptConfig(schema_format="compact", template="bare", example_values=0, thinking=False, max_tokens=200)
 

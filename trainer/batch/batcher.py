@@ -4,11 +4,12 @@ advantages from the others.
 Pure, and keeps only configuration. Every group is either kept or dropped with exactly one reason, before any forward
 pass. The order is preserved. The rewards of a group are compared once, as soon as it is scored (`compare`). A KL
 penalty in the reward needs the reference policy's log-probabilities of all groups before `batch`. The caller gets them
-(trainer/pipeline/loop.py).
+(trainer/pipeline/loop.py). With algo.unsolved=gold, a group without a right completion is kept for its gold query alone
+(trainer/batch/gold.py), or dropped if it has none.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import takewhile
 from typing import Any, Literal
 
@@ -23,12 +24,14 @@ from trainer.batch.advantage import (
     most_varied,
     returns,
 )
+from trainer.batch.gold import gold_sequence
 from trainer.batch.sequences import TrainingSequence
 
 DropReason = Literal["unscorable", "unscorable_data", "unscorable_policy", "all_right", "all_wrong", "equal"]
 """unscorable, unscorable_data, unscorable_policy: fewer than two completions have a reward, because of the
 infrastructure, the data or the policy. all_right, all_wrong, equal: all rewards are the same. The completions are all
-right, all wrong, or some of each."""
+right, all wrong, or some of each. With algo.unsolved=gold, all_wrong is also for wrong completions whose rewards
+differ."""
 
 UNSCORABLE: frozenset[DropReason] = frozenset(("unscorable", "unscorable_data", "unscorable_policy"))
 
@@ -43,7 +46,7 @@ class ComparedGroup:
     scored: ScoredGroup
     rewards: Rewards
     reason: DropReason | None
-    """Why it teaches nothing; None when its rewards differ."""
+    """Why it teaches nothing; None when its rewards differ, or its gold query is imitated."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -116,6 +119,8 @@ class TrainingBatch:
     filtered: FilteredGroups
     sequences: tuple[TrainingSequence, ...]
     """The sequences of the kept groups. `group_index` counts these groups."""
+    imitated: frozenset[int] = frozenset()
+    """`group_index` of the groups whose only sequence is their gold query. Its log-probabilities are still missing."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -125,6 +130,8 @@ class Batcher:
     """Weights of the reward components that are on. Used with algo.advantage.rewards=normalised_components."""
     completion_budget: int
     """Longest completion that sampling allows, tokens."""
+    golds: Mapping[str, tuple[int, ...]] = field(default_factory=dict)
+    """For algo.unsolved=gold: the tokens of the answer to imitate, by task id."""
 
     @property
     def resamples(self) -> bool:
@@ -154,15 +161,30 @@ class Batcher:
         compared = [self._chosen(group) for group in groups]
         advantages = group_advantages(compared, self.algo.advantage)
         turns = CREDITS[self.algo.credit]([group.scored for group in groups], compared, advantages, self.algo.advantage)
+        trained = [_trained(groups[place].rewards, compared[place], advantages[place]) for place in filtered.places]
+        golds = []
+        for index, group in enumerate(filtered.kept):
+            prompt = group.group.prompt
+            if self._unsolved(group) and prompt.task.id in self.golds:
+                trained[index] = [None] * len(group.results)
+                golds.append(gold_sequence(index, prompt.token_ids, self.golds[prompt.task.id]))
+            elif self._unsolved(group):  # kept for a KL term, an entropy bonus, or for what the loss divides by
+                trained[index] = [0.0] * len(group.results)
         sequences = training_sequences(
             filtered.kept,
-            [_trained(groups[place].rewards, compared[place], advantages[place]) for place in filtered.places],
+            trained,
             turns=[turns[place] for place in filtered.places],
             mask_truncated=self.algo.mask_truncated,
             mask_void=self.algo.void_turns == "mask",
             version=version,
         )
-        return TrainingBatch(filtered=filtered, sequences=tuple(sequences))
+        imitated = frozenset(gold.group_index for gold in golds)
+        return TrainingBatch(filtered=filtered, sequences=(*sequences, *golds), imitated=imitated)
+
+    def _unsolved(self, group: ScoredGroup) -> bool:
+        """Whether algo.unsolved=gold applies: at least two completions were scored, and none is right."""
+        scored = [result for result in group.results if result.status == "scored"]
+        return self.algo.unsolved == "gold" and len(scored) > 1 and not any(result.correct for result in scored)
 
     def _chosen(self, group: ComparedGroup) -> Rewards:
         """The rewards of the trajectories that are trained, and None for the others."""
@@ -172,6 +194,8 @@ class Batcher:
 
     def _drop_reason(self, group: ScoredGroup, rewards: Rewards) -> DropReason | None:
         """Why the group teaches nothing. With credit=dual, it may also teach how to explore."""
+        if self._unsolved(group):
+            return None if group.group.prompt.task.id in self.golds else "all_wrong"
         return drop_reason(group, rewards, explorations(group, rewards) if self.algo.credit == "dual" else ())
 
     def all_sequences(self, groups: Sequence[ScoredGroup]) -> list[TrainingSequence]:

@@ -6,13 +6,14 @@ waits for whom. The first infrastructure failure ends the loop with its cause.
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
 from conf.errors import QuorumError
 from rollout.carriers import Prompt, ScoredGroup
 from trainer.batch.batcher import Batcher, ComparedGroup, FilteredGroups
+from trainer.batch.gold import with_gold_logprobs
 from trainer.batch.sequences import SkippedUpdates, TrainingSequence
 from trainer.pipeline.buffer import GroupBuffer, Stale
 from trainer.pipeline.fresh import FreshCheck
@@ -47,6 +48,10 @@ class Policy(Protocol):
 
     async def reference_kl(self, sequences: Sequence[TrainingSequence]) -> list[float]:
         """Estimated divergence from the reference policy, summed over each sequence, nats."""
+        ...
+
+    async def logprobs(self, sequences: Sequence[TrainingSequence]) -> list[list[float]]:
+        """Log-probability of each trained token under the policy, nats. Only called for gold queries."""
         ...
 
     async def synchronise(self, version: int) -> dict[str, float]: ...
@@ -97,6 +102,8 @@ class StepOutcome:
     queue_s: float
     """Mean time that a scored group waited for the learner, seconds."""
     in_flight: int
+    imitated: frozenset[int] = frozenset()
+    """Places in `filtered.kept` of the groups whose gold query was trained instead of their completions."""
 
 
 class TrainingLoop:
@@ -138,7 +145,7 @@ class TrainingLoop:
         self._compared: dict[int, ComparedGroup] = {}
         self._attempts: dict[int, int] = {}
 
-    async def steps(self, first: int, last: int) -> AsyncIterator[StepOutcome]:
+    async def steps(self, first: int, last: int) -> AsyncGenerator[StepOutcome, None]:
         """Runs optimizer steps first + 1 ... last. Yields each after its weight update."""
         # No more groups are begun than these steps need.
         self._quota = (last - first) * self._buffer.batch_size
@@ -167,6 +174,8 @@ class TrainingLoop:
         sequences = training.sequences
         if any(not sequence.masked for sequence in sequences):
             with self._clock.stage("train"):
+                if training.imitated:
+                    sequences = await with_gold_logprobs(sequences, training.imitated, self._policy.logprobs)
                 learner = await self._train(sequences, groups[0].group.prompt)
                 if learner.get("policy/skipped_updates"):
                     skipped = await self._policy.skipped(sequences)
@@ -194,6 +203,7 @@ class TrainingLoop:
             resampled=len(groups) - self._buffer.batch_size,
             queue_s=sum(taken - entry.finished for entry in batch) / len(batch),
             in_flight=in_flight,
+            imitated=training.imitated,
         )
 
     async def _train(self, sequences: Sequence[TrainingSequence], prompt: Prompt) -> dict[str, float]:

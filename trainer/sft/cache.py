@@ -67,7 +67,10 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
         add(weights_digest(Path(model.path)))
     add(prompt.model_dump(mode="json"))
     add(mix_weights(config.data))
-    add(sft.model_dump(mode="json", exclude={*SFT_IRRELEVANT}))
+    # A limit that is not set leaves the name as it is without that setting.
+    limits = {"minutes": config.sft_minutes, "most_checkpoints": sft.most_checkpoints}
+    stage = sft.model_dump(mode="json", exclude={*SFT_IRRELEVANT, *limits})
+    add(stage | {name: limit for name, limit in limits.items() if limit is not None})
     add(config.learner.model_dump(mode="json", include={"dtype", "lora"}))
     for task in {task.databases[0]: task for task in tasks.sft}.values():
         add([asdict(column) for column in schemas.read(task)])
@@ -79,9 +82,10 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
         trace = trace_of(task, tasks)
         add([task.id, task.db_id, task.question, task.evidence, trace.reasoning, trace.sql, *task.earlier])
     if sft.evaluate:  # they choose the best checkpoint
-        add(
-            [(task.id, task.question, task.gold_sqls) for task in evenly_spaced(tasks.heldout, config.evaluation.tasks)]
-        )
+        asked = evenly_spaced(tasks.heldout, config.evaluation.tasks)
+        add([(task.id, task.question, task.gold_sqls) for task in asked])
+        if answers := [asdict(task.answer) for task in asked if task.answer is not None]:
+            add(answers)
     return digest.hexdigest()[:20]
 
 
@@ -103,6 +107,11 @@ def keep_history(folder: Path, history: Sequence[Mapping[str, Any]]) -> None:
     curves.
     """
     (folder / _HISTORY).write_text(json.dumps(history), encoding="utf-8")
+
+
+def has_history(folder: Path) -> bool:
+    """False for a stage of the first release, with which a run may still be resumed."""
+    return (folder / _HISTORY).is_file()
 
 
 def history_of(folder: Path) -> list[dict[str, Any]]:

@@ -3,7 +3,7 @@ steps.
 """
 
 import random
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from math import ceil
@@ -18,6 +18,13 @@ _BATCHES_PER_POOL = 4
 def step_count(config: SftConfig, examples: int) -> int:
     """Optimizer steps of a stage with this many examples."""
     return config.steps if config.epochs is None else max(1, round(config.epochs * examples / config.batch_size))
+
+
+def checkpoint_interval(config: SftConfig, steps: int) -> int:
+    """Steps between two checkpoints of a stage of `steps` steps; 0: none."""
+    if not config.every or config.most_checkpoints is None:
+        return config.every
+    return max(config.every, ceil(steps / config.most_checkpoints))
 
 
 def portion_size(config: SftConfig) -> int:
@@ -109,8 +116,12 @@ def _apart(portions: list[_Portion], databases: int) -> Iterator[_Portion]:
     waits for the next possible place.
     """
     recent: deque[str] = deque(maxlen=databases - 1)
+    left = Counter(name for _, name, _ in portions)
     while portions:
-        chosen = next((place for place, (_, name, _) in enumerate(portions) if name not in recent), 0)
+        # With few databases no portion is apart, and searching for one each time would take minutes.
+        possible = any(count and name not in recent for name, count in left.items())
+        chosen = next(place for place, (_, name, _) in enumerate(portions) if name not in recent) if possible else 0
         portion = portions.pop(chosen)
+        left[portion[1]] -= 1
         recent.append(portion[1])
         yield portion

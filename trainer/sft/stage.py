@@ -38,9 +38,10 @@ from trainer.sft.cache import (
     working,
 )
 from trainer.sft.corpus import Corpus, Example, build_corpus
-from trainer.sft.order import portion_size, steps_of
+from trainer.sft.order import checkpoint_interval, portion_size, steps_of
 from trainer.sft.packing import check_sharing
-from trainer.sft.trainer import Report, SftProgress, fine_tune
+from trainer.sft.progress import replay_history
+from trainer.sft.trainer import Report, fine_tune
 
 Evaluate = Callable[[PreTrainedModel, Path, int], float]
 """(model, folder of the starting model, steps so far) -> accuracy of greedy answers."""
@@ -69,10 +70,8 @@ def tune(
     """
     folder = Path(config.sft.cache) / (name or content_hash(config, tasks))
     if folder.is_dir():
-        history = history_of(folder)
-        for progress in (SftProgress.of(entry, history[-1]["step"]) for entry in history):
-            if progress is not None:
-                report(progress)
+        for progress in replay_history(history_of(folder)):
+            report(progress)
         return TunedPolicy(folder=folder, cached=True)
     check_writable(folder.parent)
     transformers_logging.disable_progress_bar()
@@ -108,6 +107,7 @@ def train(
     steps = steps_of(examples, config.sft, seed=seed_of(config), weights=mix_weights(config.data))
     if config.sft.packing == "shared_prefix":
         check_sharing(examples, steps)
+    limits = {"every": checkpoint_interval(config.sft, len(steps)), "minutes": config.sft_minutes}
     threads = torch.get_num_threads()
     if config.cluster.accelerator == "cpu":
         torch.set_num_threads(config.sft.threads)
@@ -117,7 +117,7 @@ def train(
             load_tokenizer(base),
             examples,
             steps,
-            config=config.sft,
+            config=config.sft.model_copy(update=limits),
             learner=config.learner,
             place=place,
             seed=seed_of(config),

@@ -37,12 +37,11 @@ from rollout.tasks.records import evenly_spaced
 from rollout.weights.handle import Incarnation
 from trainer.evaluate import evaluate, nothing_scored
 from trainer.services import Measured, open_measured, weight_sender
+from trainer.sft.progress import SftProgress
 from trainer.weights.sender import WeightSender
 
 if TYPE_CHECKING:
     from transformers import PreTrainedModel
-
-    from trainer.sft.trainer import SftProgress
 
 logger = logging.getLogger(__name__)
 
@@ -65,7 +64,7 @@ class Due:
     """Folder of the starting model, with its tokenizer."""
 
 
-def show(progress: "SftProgress") -> None:
+def show(progress: SftProgress) -> None:
     """Logs the progress after each tenth of the steps, and every evaluation."""
     done = f"SFT step {progress.step}/{progress.steps}"
     if progress.greedy_ex is not None:
@@ -77,7 +76,7 @@ def show(progress: "SftProgress") -> None:
 async def fine_tuned(
     config: TrainConfig,
     tasks: TaskSet,
-    record: "Callable[[SftProgress], None]" = show,
+    record: Callable[[SftProgress], None] = show,
     *,
     name: str,
     whole: bool = False,
@@ -130,8 +129,8 @@ def _options(config: TrainConfig) -> dict[str, Any]:
 
 
 async def watched(
-    ask: "Callable[[float | None], Awaitable[SftProgress | Due | Path]]",
-    record: "Callable[[SftProgress], None]",
+    ask: Callable[[float | None], Awaitable[SftProgress | Due | Path]],
+    record: Callable[[SftProgress], None],
     measure: Callable[[Due], Awaitable[float]],
     *,
     limit_s: float,

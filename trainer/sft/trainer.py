@@ -8,7 +8,6 @@ stage. Imports torch and TRL.
 
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -24,60 +23,10 @@ from trainer.learner.packing import PackedBatch
 from trainer.learner.policy import Policy
 from trainer.sft.corpus import Example
 from trainer.sft.packing import packed
+from trainer.sft.progress import ACCURACY, SftProgress, report_interval
 
-REPORTS = 100
-"""Number of progress reports of a long stage, roughly."""
-ACCURACY = "eval_greedy_ex"
 _STATE = "trainer_state.json"
 _WEIGHTS = "model.safetensors"
-
-
-def report_interval(steps: int) -> int:
-    """The number of steps between two reports of the loss, in a stage of `steps` steps."""
-    return max(1, steps // REPORTS)
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class SftProgress:
-    """A progress report of the stage: its loss, or an evaluation."""
-
-    step: int
-    steps: int
-    seconds: float
-    """Time since the stage began, over all its parts, without the breaks between them."""
-    loss: float | None = None
-    """Mean cross-entropy of answer tokens since the last report, nats; None for an evaluation."""
-    tokens: int = 0
-    """Answer tokens trained on since the last report."""
-    learning_rate: float = 0.0
-    grad_norm: float = 0.0
-    greedy_ex: float | None = None
-    """Share of held-out questions with a right greedy answer."""
-
-    @property
-    def ends_tenth(self) -> bool:
-        """Whether a tenth of the steps has ended since the last report of the loss."""
-        before = self.step - report_interval(self.steps)
-        return 10 * self.step // self.steps > 10 * before // self.steps
-
-    @classmethod
-    def of(cls, entry: dict[str, Any], steps: int) -> "SftProgress | None":
-        """A report from an entry of the trainer's history; None for its closing remarks."""
-        step, seconds = int(entry["step"]), float(entry.get("seconds", 0.0))
-        if ACCURACY in entry:
-            return cls(step=step, steps=steps, seconds=seconds, greedy_ex=entry[ACCURACY])
-        if "loss" not in entry:
-            return None
-        return cls(
-            step=step,
-            steps=steps,
-            seconds=seconds,
-            loss=entry["loss"],
-            tokens=entry["tokens"],
-            learning_rate=entry["learning_rate"],
-            grad_norm=entry["grad_norm"],
-        )
-
 
 Report = Callable[[SftProgress], None]
 Evaluate = Callable[[int], float]
@@ -124,8 +73,13 @@ class PackedTrainer(SFTTrainer):
         """Adds what the run's records need. The trainer's history is saved in its checkpoints."""
         if "loss" in logs:
             logs["tokens"], self._tokens = self._tokens, 0
-        logs["seconds"] = time.monotonic() - self._began
+        logs["seconds"] = self.seconds
         super().log(logs, start_time)
+
+    @property
+    def seconds(self) -> float:
+        """Time since the stage began, over all its parts."""
+        return time.monotonic() - self._began
 
     def go_on(self) -> None:
         """Adds the seconds of the earlier parts that this one continues."""
@@ -161,6 +115,18 @@ class _Reporting(TrainerCallback):
         progress = SftProgress.of(entry, steps)
         if progress is not None:
             self._report(progress)
+
+
+class _TimeLimit(TrainerCallback):
+    """Makes the step in which sft.minutes end the last one. It is evaluated and saved like any last step."""
+
+    def __init__(self, config: Settings, trainer: PackedTrainer) -> None:
+        self._config, self._trainer = config, trainer
+
+    def on_step_end(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        if self._config.minutes is not None and self._trainer.seconds >= 60 * self._config.minutes:
+            control.should_training_stop = control.should_log = True
+            control.should_evaluate, control.should_save = self._config.evaluate, bool(self._config.every)
 
 
 def fine_tune(
@@ -204,6 +170,7 @@ def fine_tune(
         callbacks=[reporting, *([EarlyStoppingCallback(config.patience)] if evaluate and config.patience else [])],
     )
     reporting.trainer = trainer
+    trainer.add_callback(_TimeLimit(config, trainer))
     # Reports go to `report` alone, not to standard output as well.
     trainer.remove_callback(PrinterCallback)
     trainer.train(resume_from_checkpoint=None if last is None else str(last))

@@ -1,0 +1,66 @@
+"""Finds a policy that writes no SQL yet, before a run spends its time on it.
+
+GRPO learns from the difference between right and wrong samples, so it needs a few right ones. The probe samples some
+training questions as the training will, and stops at the first sign of SQL. A policy that has one is not delayed by
+more than a few groups. Passing does not promise that the questions are within its reach.
+"""
+
+import asyncio
+import logging
+from collections.abc import Sequence
+
+from conf.errors import QuorumError
+from conf.load import quoted
+from conf.schema.root import TrainConfig
+from rewards.carriers import RewardResult
+from rollout.carriers import Prompt
+from rollout.episodes import Episodes
+from rollout.tasks.records import evenly_spaced
+from trainer.pipeline.producer import Scoring, score
+
+logger = logging.getLogger(__name__)
+
+QUESTIONS = 16
+"""Most questions of a probe."""
+AT_ONCE = 4
+RUNNING_SHARE = 0.05
+"""A policy passes if one sample is right, or if this share of the samples of the whole probe are queries that run."""
+
+
+class WritesNoSql(QuorumError):
+    """The policy writes almost no query that runs, and the run has no gold query to show it one."""
+
+
+async def probe(prompts: Sequence[Prompt], episodes: Episodes, scoring: Scoring, config: TrainConfig) -> None:
+    """Raises WritesNoSql. Only warns if golds will be imitated. Samples that could not be scored decide nothing."""
+    chosen, size = evenly_spaced(prompts, QUESTIONS), config.rollout.group_size
+
+    async def sample(number: int) -> tuple[RewardResult, ...]:
+        group = await episodes.group(chosen[number], id=f"probe-{number}", n=size, sampling=config.rollout.sampling)
+        return await score(scoring, chosen[number].task, group.trajectories)
+
+    results: list[RewardResult] = []
+    running = 0
+    for first in range(0, len(chosen), AT_ONCE):
+        groups = await asyncio.gather(*map(sample, range(first, min(first + AT_ONCE, len(chosen)))))
+        results += [result for group in groups for result in group if result.status == "scored"]
+        running = sum(result.sql is not None and result.error_kind is None for result in results)
+        if any(result.correct for result in results) or running >= RUNNING_SHARE * len(chosen) * size:
+            return
+    if running >= RUNNING_SHARE * len(results):
+        return
+    found = f"the model writes no SQL yet: of {len(results)} samples, {running} run and none is right"
+    if config.algo.unsolved == "gold" and any(prompt.task.has_gold for prompt in prompts):
+        logger.warning(f"{found}. It will learn from the gold queries alone at first. {_advice(config)}")
+        return
+    raise WritesNoSql(f"{found}, so GRPO has nothing to learn from (pipeline.probe=false tries). {_advice(config)}")
+
+
+def _advice(config: TrainConfig) -> str:
+    model = f"model=pretrained model.path={quoted(config.model.path)} " if config.model.type == "pretrained" else ""
+    return (
+        "Give some questions their `sql`, or make a start on Spider (docs/sft.md):\n"
+        f"  quorum sft experiment=smollm2_spider {model}data.root=SPIDER data.train_file=train_rows.json "
+        "run.name=start\n"
+        "and train that with model=pretrained model.path=runs/start"
+    )
