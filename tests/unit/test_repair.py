@@ -72,6 +72,10 @@ MENDED = {
         "SELECT owner.age FROM dog JOIN owner ON dog.id = owner.id",
         f"SELECT dog.age {OWNED}",
     ),
+    "a table that only ON names": (
+        "SELECT title FROM dog JOIN city ON owner.city_id = city.id",
+        f"SELECT title {OWNED} JOIN city ON owner.city_id = city.id",
+    ),
     "a filter beside a broken condition": (
         "SELECT 1 FROM dog JOIN owner ON dog.x = owner.id AND (age = 3 OR age = 5)",
         f"SELECT 1 {OWNED} AND (age = 3 OR age = 5)",
@@ -219,7 +223,9 @@ def test_a_key_of_two_columns_is_one_condition(tmp_path: Path, pool: ExecutorPoo
     CREATE TABLE lesson (topic, h, o, FOREIGN KEY (h, o) REFERENCES "class room");
     INSERT INTO "class room" VALUES (1, 1, 10), (1, 2, 20), (2, 2, 30); INSERT INTO lesson VALUES ('seats', 1, 2);
     """
-    repaired = mender(tmp_path, "sqlite", script, pool)('SELECT seats FROM lesson WHERE topic = "seats"')
+    mend = mender(tmp_path, "sqlite", script, pool)
+    assert mend('SELECT seats FROM lesson JOIN "class room" ON h = house AND o = x').execution.rows == ((20,),)
+    repaired = mend('SELECT seats FROM lesson WHERE topic = "seats"')
     assert [one.execution.rows for one in repaired.repairs] == [((20,),)]
     assert repaired.sql.endswith("topic = 'seats'")  # in double quotes it would now be the added table's column
 

@@ -63,7 +63,7 @@ def place_columns(scope: Scope, columns: Sequence[exp.Column]) -> Iterator[Place
         if scope.is_misplaced(column) and span_of(column) is not None:
             misplaced.setdefault((fold(column.table), fold(column.name)), []).append(column)
     # Columns that name their table come first: the tables that they add are then there for the others.
-    groups = sorted(misplaced.values(), key=lambda group: _named_table(scope, group[0]) is None)
+    groups = sorted(misplaced.values(), key=lambda group: named_table(scope, group[0]) is None)
     return _place(scope, groups, Placement(sources=scope.sources))
 
 
@@ -113,7 +113,7 @@ def _qualify(source: Source, name: str) -> str:
     return f"{source.written}.{name}" if source.written else name
 
 
-def _named_table(scope: Scope, column: exp.Column) -> Table | None:
+def named_table(scope: Scope, column: exp.Column) -> Table | None:
     """The table that the column's qualifier names, if it has the column."""
     table = scope.catalog.table(column.table) if column.table else None
     return table if table is not None and fold(column.name) in {"*", *column_names(table)} else None
@@ -124,7 +124,7 @@ def _homes(scope: Scope, column: exp.Column, sources: Sequence[Source]) -> list[
     of FROM, or else the nearest tables. Other forms of the name count only if no table has the name itself.
     """
     name = scope.text.written(column.this)
-    if (named := _named_table(scope, column)) is not None:
+    if (named := named_table(scope, column)) is not None:
         present = [one for one in sources if one.table is named] or [one for one in scope.outer if one.table is named]
         return [(one, name) for one in present or [scope.catalog.source(named, sources)]]
     if present := [one for one in sources if one.has(column.name)]:

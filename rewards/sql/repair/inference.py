@@ -24,7 +24,7 @@ MIN_TEXTS = 3
 """Fewest shared texts that suggest a key without a fitting name."""
 MAX_CHECKS = 300
 """Most pairs of columns that are checked in one database."""
-_ID_ENDINGS = ("id", "code", "key", "no", "number")
+_ID_ENDINGS = ("id", "code", "key", "no", "num", "number")
 
 _known = BoundedCache[tuple[str, str], tuple[Key, ...]](256)
 _lock = threading.Lock()
@@ -90,15 +90,17 @@ def _suggest(tables: Sequence[Sequence[_Sampled]]) -> Iterator[tuple[_Sampled, _
 
 
 def _name_fit(child: _Sampled, parent: _Sampled) -> int:
-    """2: the child's name points to the parent's table, as owner_id does to owners.id. 1: both have the same name,
-    which is that of an identifier. 0: neither.
+    """2: the child's name points to the parent's table, as owner_id does to owners.id. 1: it points to the end of
+    that table's name, or both have the same name, which is that of an identifier. 0: neither.
     """
     own, other, table = stem(child.column.name), stem(parent.column.name), stem(parent.table.name)
     identifies = parent.column.primary_key or other.endswith(_ID_ENDINGS)
     if own.endswith(table + other.removeprefix(table)) and (identifies or other.removeprefix(table) == "name"):
         return 2
-    if own == table and identifies:
+    if own.endswith(table) and (parent.column.primary_key or other.removeprefix(table) in _ID_ENDINGS):
         return 2
+    if other in _ID_ENDINGS and own != other and own.endswith(other) and table.endswith(own.removesuffix(other)):
+        return 1
     return int(own == other and identifies and own not in (*_ID_ENDINGS, "name"))
 
 

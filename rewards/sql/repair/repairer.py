@@ -12,7 +12,7 @@ from rewards.sql.repair.inference import infer_keys
 from rewards.sql.repair.keys import declared_keys, shortest_paths
 from rewards.sql.repair.probe import Probe
 from rewards.sql.repair.scopes import Catalog
-from rewards.sql.repair.selects import rewrite_query
+from rewards.sql.repair.selects import rewrite_query, selects_of
 from rewards.sql.repair.spelling import respell
 from rewards.sql.repair.text import Draft
 from rewards.sql.schema import fold
@@ -102,6 +102,8 @@ def _is_empty(execution: Execution) -> bool:
 
 def _mend(sql: str, catalog: Catalog, probe: Probe) -> list[Repair]:
     """Inferred keys are tried only if the declared ones give no repair and leave tables unconnected."""
+    if not selects_of(sql, catalog):
+        return []
     keys = declared_keys(catalog.schema)
     repairs = _try(rewrite_query(sql, catalog, keys), catalog, probe)
     first, *others = [fold(table.name) for table in catalog.schema.tables] or [""]

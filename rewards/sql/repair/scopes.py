@@ -24,7 +24,7 @@ def stem(name: str) -> str:
     ('orderitem', 'city', 'address', 'address')
     """
     letters = re.sub(r"[\W_]", "", name.lower())
-    return re.sub(r"(?<=ss)es$|(?<=x)es$|(?<=[cs]h)es$|(?<=[^s])s$", "", re.sub(r"ies$", "y", letters))
+    return re.sub(r"(?<=ss)es$|(?<=x)es$|(?<=[cs]h)es$|(?<=[^ao]us)es$|(?<=[^su])s$", "", re.sub(r"ies$", "y", letters))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True, eq=False)

@@ -9,7 +9,7 @@ from itertools import islice
 from sqlglot import exp
 
 from rewards.sql.query import ParseFailure
-from rewards.sql.repair.columns import Placement, Scope, place_columns, protect_columns
+from rewards.sql.repair.columns import Placement, Scope, named_table, place_columns, protect_columns
 from rewards.sql.repair.joins import Condition, Joined, connect, write_from
 from rewards.sql.repair.keys import Key, is_key
 from rewards.sql.repair.scopes import Catalog, Source, outer_sources, own_columns, owners, sources_of
@@ -26,18 +26,19 @@ def rewrite_query(sql: str, catalog: Catalog, keys: Sequence[Key]) -> list[Draft
     """The rewritten queries, the likeliest first; none if nothing is to be changed or the text cannot be parsed."""
     drafts = [Draft(sql=sql)]
     # Subqueries first: a table that is added to the query around them would make their columns correlated.
-    for index in reversed(range(len(_selects(sql, catalog)))):
+    for index in reversed(range(len(selects_of(sql, catalog)))):
         rewritten = {
             new.sql: Draft(sql=new.sql, changes=(*draft.changes, *new.changes))
             for draft in drafts
-            for select in _selects(draft.sql, catalog)[index : index + 1]
+            for select in selects_of(draft.sql, catalog)[index : index + 1]
             for new in _rewrite_select(select, Text(sql=draft.sql, dialect=catalog.dialect.name), catalog, keys)
         }
         drafts = list(rewritten.values())[:MAX_DRAFTS]
     return [draft for draft in drafts if draft.changes]
 
 
-def _selects(sql: str, catalog: Catalog) -> list[exp.Select]:
+def selects_of(sql: str, catalog: Catalog) -> list[exp.Select]:
+    """The SELECTs of a query, each before its subqueries; none if the text cannot be parsed."""
     try:
         return list(catalog.dialect.parse(sql).find_all(exp.Select, bfs=False))
     except ParseFailure:
@@ -100,18 +101,30 @@ class _Rewriter:
         return self._scope.text.may_be_text(column) and not owners(column, self._scope.sources)
 
     def _is_broken(self, equality: exp.Expr) -> bool:
+        """A key whose table is only missing from FROM is not broken: it tells which table is meant."""
         left, right = equality.this, equality.expression
-        return self._scope.is_misplaced(left) or self._scope.is_misplaced(right) or left == right
+        misplaced = self._scope.is_misplaced(left) or self._scope.is_misplaced(right)
+        return left == right or (misplaced and not self._is_key(equality, self._scope.keys))
 
     def _follows_key(self, equality: exp.Expr) -> bool:
         """True as well if a side is no column of a table of this SELECT, since no key can say better."""
-        ends = []
-        for column in (equality.this, equality.expression):
-            found = owners(column, self._scope.sources)
-            if not found or found[0].table is None:
-                return True
-            ends.append((fold(found[0].table.name), fold(column.name)))
-        return is_key(self._scope.keys, ends[0], ends[1])
+        # Beside a broken condition, a part of a longer key may be all that is left of it.
+        keys = [key for key in self._scope.keys if len(key.columns) == 1 or not self._broken]
+        left, right = self._end(equality.this), self._end(equality.expression)
+        return None in (left, right) or left == right or self._is_key(equality, keys)
+
+    def _is_key(self, equality: exp.Expr, keys: Sequence[Key]) -> bool:
+        left, right = self._end(equality.this), self._end(equality.expression)
+        return left is not None and right is not None and left != right and is_key(keys, left, right)
+
+    def _end(self, column: exp.Column) -> tuple[str, str] | None:
+        """The folded table and name of a column; None if it has no one table."""
+        found = owners(column, self._scope.sources)
+        if found or not self._scope.is_misplaced(column):
+            table = found[0].table if len(found) == 1 else None
+        else:
+            table = named_table(self._scope, column)
+        return None if table is None else (fold(table.name), fold(column.name))
 
     def _reads(self, part: exp.Expr, placement: Placement) -> frozenset[Source]:
         found: set[Source] = set()
