@@ -7,6 +7,7 @@ The answers are a file of predictions, or come from a policy or a hosted model:
   model.path=FOLDER    a policy, which vLLM samples
   model.api=URL        a hosted model that speaks the OpenAI protocol; model.name=NAME
   metrics.ves=true     also times right answers (VES, R-VES)
+  repair=true          also score the answers after failing queries were repaired
   output=DIR           receives verdicts.jsonl, scores.json, report.html, candidates.jsonl and official/
 
 Examples:

@@ -174,7 +174,7 @@ def read_run(folder: str) -> Run:
             raise BenchmarkError(f"{folder}/verdicts.jsonl line {number}: a verdict expected, with {', '.join(fields)}")
     if not verdicts:
         raise BenchmarkError(f"{folder}/verdicts.jsonl: one verdict a line expected")
-    name = folder.rstrip("/") + " (oracle)" * _leaks(scores)
+    name = folder.rstrip("/") + " (oracle)" * _leaks(scores) + " (repaired)" * _is_repaired(scores)
     return Run(name=name, scores=scores, verdicts=dict(enumerate(verdicts)))
 
 
@@ -187,6 +187,12 @@ def _taught(scores: Mapping[str, Any]) -> tuple[str | None, str, str]:
 def _leaks(scores: Mapping[str, Any]) -> bool:
     """Whether prompts gave away a part of the answers."""
     return scores.get("leakage", "none") != "none"
+
+
+def _is_repaired(scores: Mapping[str, Any]) -> bool:
+    """Whether the verdicts are those of repaired answers."""
+    repair = scores.get("repair")
+    return isinstance(repair, dict) and repair.get("official") is True
 
 
 def _has(entry: Mapping[str, Any], fields: Mapping[str, type | UnionType]) -> bool:

@@ -6,9 +6,11 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any, Literal, Protocol
 
+from benchmarks.carried import apply_carried, describe_carried
 from benchmarks.carriers import (
     BenchmarkError,
     Prediction,
@@ -20,13 +22,16 @@ from benchmarks.carriers import (
 )
 from benchmarks.folder import COUNTEREXAMPLES, SCORES, held, refuse_results, write_whole
 from benchmarks.predictions import candidate_lines, read_predictions
+from benchmarks.repair.candidates import Mender
+from benchmarks.repair.figures import both_scores, candidate_repairs, mark_question, summarise_repair
+from benchmarks.repair.scoring import RESAMPLED, Rescored, Rescorer, resampling
 from benchmarks.report.page import write_report
 from benchmarks.scores import Summary, show, summarise
 from benchmarks.scoring.audit import audit_lines, with_problems
 from benchmarks.scoring.refutation import Compared, refuted_share, with_counterexamples
 from conf.load import to_yaml
 from conf.schema.benchmark import BenchmarkConfig
-from conf.terminal import visible
+from conf.terminal import say, visible
 from rewards.sql.schema import DatabaseUnreadable
 from selection.reranker import load_reranker
 
@@ -77,6 +82,7 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
     questions = benchmark.load()
     if config.reranker is not None:
         load_reranker(config.reranker, frozenset(question.task.db_id for question in questions.questions))
+    config, carried = _settle(config)
     with held(config.output) as output:
         refuse_results(config.output, generates=config.generates)
         started = time.perf_counter()
@@ -84,6 +90,9 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
         scoring = time.perf_counter()
         with benchmark.scorer(questions) as scorer:
             scored = list(_blocks(scorer, questions.questions, predictions.predictions))
+            rescored, repair = _repair(config, benchmark, scorer, questions, predictions, scored, output)
+        if repair is not None:
+            scored = [mark_question(one, benchmark.metrics, official=repair["official"]) for one in rescored]
         refuting = time.perf_counter()
         if config.refute:
             scored = with_counterexamples(
@@ -97,8 +106,9 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
             scored = with_problems(scored, questions.questions, metric=benchmark.metrics[0], execution=config.execution)
         summary = _summary(config, benchmark, questions, predictions, scored)
         figures, tables = benchmark.analyse(scored)
-        summary |= figures
-        _write_details(output, config, benchmark, questions, predictions, scored)
+        summary |= figures | {"carried": carried, "repair": repair}
+        tables = [*([] if repair is None else [both_scores(repair, benchmark.metrics)]), *tables]
+        _write_details(output, config, benchmark, questions, predictions, scored, rescored)
         summary["seconds"] = {
             "start": round(predictions.start_s, 3),
             "generate": round(predictions.seconds, 3),
@@ -116,25 +126,70 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
     return 0
 
 
-def _predictions(config: BenchmarkConfig, questions: QuestionSet, output: Path) -> Predictions:
-    """The predictions of a file, a policy or a hosted model. If they are generated, the progress is saved in `output`.
+def _settle(config: BenchmarkConfig) -> tuple[BenchmarkConfig, Summary | None]:
+    """The configuration with what its model carries, and the entry `carried` of scores.json. Raises BenchmarkError."""
+    config, carried = apply_carried(config)
+    if config.resample and not config.repair:
+        raise BenchmarkError("resample samples again where a repair fails: set repair=true, or leave resample out")
+    if carried is not None and carried["overridden"]:
+        say(describe_carried(carried))
+    return config, carried
 
-    The modules that generate are only imported if they are needed, so that scoring a file need not wait for an engine's
-    imports.
-    """
+
+def _repair(
+    config: BenchmarkConfig,
+    benchmark: Benchmark,
+    scorer: Scorer,
+    questions: QuestionSet,
+    predictions: Predictions,
+    scored: Sequence[ScoredQuestion],
+    output: Path,
+) -> tuple[list[Rescored], Summary | None]:
+    """Each question with and without repair, and the entry `repair` of scores.json; nothing if repair is off."""
+    if not config.repair:
+        return [], None
+    asked, metrics, further = questions.questions, benchmark.metrics, None
+    with Mender(config.execution) as mender:
+        rescorer = Rescorer(score=partial(_blocks, scorer), mender=mender, metrics=metrics)
+        rescored = rescorer.repair(asked, predictions.predictions, scored)
+        failing = [place for place, one in enumerate(rescored) if one.answer.fails and not one.after.unscorable]
+        if config.resample and failing:
+            (output / RESAMPLED).mkdir(exist_ok=True)
+            further = _generate(resampling(config, predictions), [asked[at] for at in failing], output / RESAMPLED)
+            for place, samples in zip(failing, further.predictions, strict=True):
+                rescored[place] = rescorer.resample(asked[place], rescored[place], samples)
+    return rescored, summarise_repair(
+        rescored,
+        lambda part: summarise(part, predictions, metrics, benchmark.levels, benchmark.cluster),
+        metric=metrics[0],
+        official=config.repair == "official",
+        further=further,
+    )
+
+
+def _predictions(config: BenchmarkConfig, questions: QuestionSet, output: Path) -> Predictions:
+    """The predictions of a file, a policy or a hosted model."""
     if config.audit == "gold":
         golds = tuple(Prediction(candidates=(question.gold,)) for question in questions.questions)
         return Predictions(source="the gold queries", predictions=golds)
     if config.predictions is not None:
         return read_predictions(config.predictions, questions)
+    return _generate(config, questions.questions, output)
+
+
+def _generate(config: BenchmarkConfig, questions: Sequence[Question], output: Path) -> Predictions:
+    """The answers of a policy or a hosted model. The progress is saved in `output`.
+
+    The modules that generate are only imported here, so that scoring a file need not wait for an engine's imports.
+    """
     try:
         if config.model.path is not None:
             from benchmarks.generation.policy import generate
 
-            return generate(config, questions.questions, output)
+            return generate(config, questions, output)
         from benchmarks.generation.hosted import ask
 
-        return ask(config, questions.questions, output)
+        return ask(config, questions, output)
     except DatabaseUnreadable as error:
         raise BenchmarkError(str(error)) from error
 
@@ -177,13 +232,17 @@ def _write_details(
     questions: QuestionSet,
     predictions: Predictions,
     scored: Sequence[ScoredQuestion],
+    rescored: Sequence[Rescored],
 ) -> None:
     """Writes everything except the report and the scores."""
     if benchmark.write_official is not None:
         benchmark.write_official(output, questions.questions, [one.verdict["sql"] for one in scored])
     _write_lines(output / "verdicts.jsonl", [one.verdict for one in scored])
     key = next(iter(scored[0].verdict))
-    _write_lines(output / "candidates.jsonl", candidate_lines(key, questions.questions, predictions.predictions))
+    written = candidate_lines(key, questions.questions, predictions.predictions)
+    if rescored:
+        written = (line | candidate_repairs(one) for line, one in zip(written, rescored, strict=True))
+    _write_lines(output / "candidates.jsonl", written)
     if config.refute:
         found = (one for one in scored if "small" in one.exhibit)
         names = (key, "question", benchmark.metrics[0])

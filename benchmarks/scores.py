@@ -7,7 +7,9 @@ from pathlib import Path
 from statistics import fmean
 from typing import Any
 
+from benchmarks.carried import describe_carried
 from benchmarks.carriers import Predictions, ScoredQuestion, Table
+from benchmarks.repair.figures import describe_repair
 from conf.terminal import aligned, visible
 from records.statistics.intervals import clustered_share, mean_interval
 from records.statistics.sampling import mean_at_n, pass_at, recall_at
@@ -122,6 +124,7 @@ def show(summary: Summary, metrics: Sequence[str], output: Path, tables: Sequenc
     if any(tokens.values()):
         requests = f" in {summary['requests']} requests" if summary["requests"] else ""
         lines.append(f"{tokens['prompt']} prompt tokens and {tokens['completion']} completion tokens{requests}")
+    lines += filter(None, (describe_carried(summary["carried"]), describe_repair(summary["repair"])))
     for title, columns, rows in tables:
         lines += ["", title, *aligned([columns, *rows], right=range(1, len(columns))), ""]
     lines.append(f"{summary['seconds']['all']:.1f} s; {output / 'report.html'}")

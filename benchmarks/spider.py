@@ -7,6 +7,7 @@ The answers are a file of predictions, or come from a policy or a hosted model:
   predictions=FILE     one SQL a line, or JSON lines {"index", "candidates": [..]}
   model.path=FOLDER    a policy, which vLLM samples
   model.api=URL        a hosted model that speaks the OpenAI protocol; model.name=NAME
+  repair=true          also score the answers after failing queries were repaired
   output=DIR           receives verdicts.jsonl, scores.json, report.html, candidates.jsonl and official/
 
 `exec` is the official verdict: the query has the gold query's result on all instances of the database. `exec_corrected`

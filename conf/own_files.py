@@ -20,6 +20,7 @@ from conf.errors import ConfigError
 from conf.explain import fields_at
 from conf.load import Config, load
 from conf.options import FOLDER, groups
+from conf.schema.base import Section
 from conf.settings_file import NAME, read_yaml, settings
 
 FOLDER_FLAGS = ("--config-dir", "-cd", "--config-path", "-cp")
@@ -54,7 +55,10 @@ class CommandLine:
         in_files, typed = (
             {one.lstrip("+").partition("=")[0] for one in part} for part in (self.from_files, self.typed)
         )
-        return load(schema, primary, self.settings, of_files=in_files - typed)
+        config = load(schema, primary, self.settings, of_files=in_files - typed)
+        if isinstance(config, Section):
+            config.note_written(frozenset(in_files | typed))
+        return config
 
 
 def read_command_line(arguments: Sequence[str], primary: str) -> CommandLine:

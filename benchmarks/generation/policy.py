@@ -18,10 +18,10 @@ from benchmarks.generation.progress import Progress, folder_identity, settings
 from conf.events import Lines, listening
 from conf.schema.benchmark import BenchmarkConfig
 from conf.schema.learner import PretrainedModel
-from conf.schema.rollout import PromptConfig, RolloutConfig, SamplingConfig
+from conf.schema.rollout import RolloutConfig, SamplingConfig
 from conf.schema.stages import ClusterConfig
 from conf.terminal import say, visible
-from records.model_folder import model_folder, trained_prompt
+from records.model_folder import model_folder
 from rollout.carriers import Group, Prompt
 from rollout.cluster import local_ray
 from rollout.episodes import Episodes
@@ -48,8 +48,6 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
         check_context(folder, check_model_folder(folder), _length(config))
     except RolloutError as error:
         raise BenchmarkError(str(error)) from error
-    if other := other_prompt(config.model.path, config.prompt):
-        say(f"{config.model.path} was trained with another prompt, and may answer better with {other}")
     started, start_s, seconds = time.perf_counter(), 0.0, 0.0
     with Progress(output, settings(config, questions, folder_identity(folder)), len(questions)) as progress:
         later = _prompts(config, folder, questions, progress, output)
@@ -64,12 +62,6 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
                 ) from error
         predictions = progress.predictions(questions, thinking=config.prompt.thinking)
     return Predictions(source=config.model.path, predictions=predictions, start_s=start_s, seconds=seconds)
-
-
-def other_prompt(model: str, prompt: PromptConfig) -> str:
-    """The settings that would give a run the prompts of its training; '' if it has them, or is no run."""
-    own, given = (one.model_dump(exclude={"max_tokens"}) for one in (trained_prompt(model) or prompt, prompt))
-    return " ".join(f"prompt.{name}={str(value).lower()}" for name, value in own.items() if value != given[name])
 
 
 def _prompts(

@@ -7,12 +7,13 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from benchmarks import jsonl
+from benchmarks.carried import carried_by
 from benchmarks.carriers import BenchmarkError
 from benchmarks.folder import SCORES
 from conf.schema.benchmark import JsonlBenchmark, ModelSource
 from conf.schema.head_to_head import HOSTED_MODEL, HeadToHeadConfig
 from conf.web.address import is_loopback
-from records.model_folder import local_folder, trained_prompt
+from records.model_folder import local_folder
 from rollout.models.hub import NAME
 
 
@@ -75,6 +76,7 @@ def answer(config: HeadToHeadConfig, one: Contestant) -> None:
         predictions = one.name
     else:
         model = ModelSource(path=one.path)
+    carried = carried_by(model.path)
     jsonl.measure(
         JsonlBenchmark(
             data=config.data,
@@ -82,7 +84,7 @@ def answer(config: HeadToHeadConfig, one: Contestant) -> None:
             predictions=predictions,
             model=model,
             sampling=config.sampling,
-            prompt=trained_prompt(one.path) or config.prompt,
+            prompt=carried.prompt if carried else config.prompt,
             engine=config.engine,
             workers=config.workers,
             cluster=config.cluster,

@@ -8,8 +8,10 @@ from typing import Any
 
 from markupsafe import Markup
 
+from benchmarks.carried import describe_carried
 from benchmarks.carriers import ScoredQuestion, Table
 from benchmarks.folder import write_whole
+from benchmarks.repair.figures import describe_repair, repaired_answers
 from benchmarks.scoring.audit import problem_rows
 from records.report.chart import Chart, Drawn, Series, between, draw
 from records.report.page import Tile, render, share
@@ -51,12 +53,17 @@ def write_report(
 ) -> None:
     """One self-contained page, with more tables if given."""
     failures = [_failure(j, metrics) for j in questions if j.exhibit]
+    repaired = " with repair" if summary.get("repair") and summary["repair"]["official"] else ""
     text = render(
         "benchmark.html.j2",
         package=PACKAGE,
         scripts=["chart.js", "failures.js"],
-        title=f"{summary['data']}: {share(_mean(summary['totals'][metrics[0]]))} {NAMES[metrics[0]]}",
+        title=f"{summary['data']}: {share(_mean(summary['totals'][metrics[0]]))} {NAMES[metrics[0]]}{repaired}",
         lead=_lead(summary),
+        remarks=[
+            one for one in (describe_carried(summary.get("carried")), describe_repair(summary.get("repair"))) if one
+        ],
+        repaired=repaired_answers(questions, metrics[0]),
         tiles=_tiles(summary, metrics),
         by_level=_levels(summary, metrics),
         tables=tables,
@@ -99,6 +106,11 @@ def _accuracy(label: str, interval: Mapping[str, float] | None) -> Tile:
 
 def _tiles(summary: Mapping[str, Any], metrics: Sequence[str]) -> list[Tile]:
     tiles = [_accuracy(NAMES[metric], summary["totals"][metric]) for metric in metrics]
+    if summary.get("repair"):
+        other = "without" if summary["repair"]["official"] else "with"
+        tiles.insert(
+            1, _accuracy(f"{NAMES[metrics[0]]} {other} repair", summary["repair"][other]["totals"][metrics[0]])
+        )
     if summary["n"] > 1:
         tiles.append(Tile(label=f"recall@{summary['n']}", value=share(summary["recall_at"][-1])))
         tiles.append(_accuracy("mean@n", summary["mean_at_n"]))
@@ -152,6 +164,9 @@ def _failure(question: ScoredQuestion, metrics: Sequence[str]) -> dict[str, Any]
     if len(question.rights) > 1:
         found = f"{sum(question.rights)} of {len(question.rights)} candidates right"
         marks.append([found, "good" if any(question.rights) else "bad"])
+    if verdict.get("repaired") or verdict.get("resampled"):
+        right = verdict["with_repair"][metrics[0]]
+        marks.append([f"{'right' if right else 'not right'} with repair", "good" if right else "bad"])
     if question.gold_error:
         marks.append(["gold failed", "bad"])
     if verdict[metrics[0]]:

@@ -39,6 +39,9 @@ class Section(BaseModel):
         """The settings with which the command starts, where a sentence of `doubts` says that a value is replaced."""
         return self
 
+    def note_written(self, names: frozenset[str]) -> None:
+        """Receives the names of the settings and groups that the user wrote, for a command that treats them apart."""
+
 
 class Needs:
     """The conditions of a setting or of a whole section. If none of them holds, the setting has no effect, and a user

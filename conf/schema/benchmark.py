@@ -2,7 +2,7 @@
 
 from typing import Annotated, Any, Literal
 
-from pydantic import BeforeValidator, Field, NonNegativeInt, PositiveInt, model_validator
+from pydantic import BeforeValidator, Field, NonNegativeInt, PositiveInt, PrivateAttr, model_validator
 
 from conf.schema.base import ModelText, Needs, PathBelow, PathText, Section, Word
 from conf.schema.data import DemoData, Denotation, MadeDialogs, Observations, Taught
@@ -129,7 +129,7 @@ class ModelSource(EndpointConfig):
 
     path: ModelText | None = None
     """A Hugging Face folder, a run's folder, a .gguf file or a model's name, as in training (docs/models.md). vLLM
-    generates its answers."""
+    generates its answers. A trained model's prompt, sampling and repair hold, except for those that you write."""
     revision: Annotated[Word | None, Needs(".path!=null")] = None
     """Branch, tag or commit of a model on the hub."""
 
@@ -225,6 +225,13 @@ class BenchmarkConfig(Section):
     and zero results come last."""
     reranker: PathText | None = None
     """File of a trained reranker, needed by selection=reranker."""
+    repair: Annotated[Literal[False, True, "official"], Needs(".audit=null", off=False)] = False
+    """Repair queries that fail, before the vote, and give the scores without and with repair. true: the main scores and
+    official/ stay those of the answers as written. official: they are those of the repaired answers. Unless it is
+    written, a trained model's own setting holds."""
+    resample: Annotated[NonNegativeInt, SAMPLED, AUDITED] = 0
+    """With repair: further samples, at temperature 1, for each question whose answer still fails. Their vote is its
+    repaired answer (0: none)."""
     audit: Literal["gold"] | None = None
     """gold: check the gold queries instead of a model. They answer their own questions, and all must be right. The page
     lists those that fail, leave their answer open, return nothing, or join tables without a condition."""
@@ -237,6 +244,17 @@ class BenchmarkConfig(Section):
     """Seed of sampling."""
     output: PathText
     """Folder for the scores, the report and the candidates."""
+
+    _written: frozenset[str] | None = PrivateAttr(default=None)
+
+    def note_written(self, names: frozenset[str]) -> None:
+        self._written = names
+
+    def is_written(self, name: str) -> bool:
+        """Whether the user chose a setting or its whole section. In a configuration that no command line made, all
+        settings count as chosen.
+        """
+        return self._written is None or not self._written.isdisjoint((name, name.partition(".")[0]))
 
     @property
     def generates(self) -> bool:
@@ -358,6 +376,8 @@ class DialogBenchmark(BenchmarkConfig):
 
     @model_validator(mode="after")
     def _one_answer_a_turn(self) -> "DialogBenchmark":
+        if self.resample:
+            raise ValueError("resample is for single questions: a conversation asks a turn again with retry=true")
         if self.generates and self.reads_own_answers and (self.sampling.n > 1 or self.sampling.greedy):
             raise ValueError(
                 "with history=generated the next turn continues the one answer of a turn: give sampling.n=1 "

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 
 from benchmarks.carriers import BenchmarkError
-from benchmarks.generation.policy import other_prompt
 from benchmarks.head_to_head.clauses import NO_SQL, different_clauses
 from benchmarks.head_to_head.judge import Verdicts
 from benchmarks.head_to_head.run import measure
@@ -19,7 +18,6 @@ from conf.load import load
 from conf.schema.benchmark import JsonlQuestions
 from conf.schema.endpoint import EndpointConfig, JudgeSettings
 from conf.schema.head_to_head import HeadToHeadConfig
-from conf.schema.rollout import PromptConfig
 from measure import scripted_model
 from records.statistics.intervals import clustered_difference, clustered_share, difference_interval, share_interval
 from rewards.hosted.client import OpenAIEndpoint
@@ -281,13 +279,6 @@ def test_the_scripted_model_makes_its_share_of_mistakes(questions: Path, tmp_pat
         )
         server.shutdown()
     assert found["models"][name]["mean"] == 0.75
-
-
-def test_a_benchmark_names_the_prompt_that_a_run_was_trained_with(tmp_path: Path) -> None:
-    assert other_prompt(str(tmp_path), PromptConfig()) == ""
-    (tmp_path / "checkpoints").mkdir()
-    (tmp_path / "config.yaml").write_text("prompt: {schema_format: spaced, thinking: false, max_tokens: 700}")
-    assert other_prompt(str(tmp_path), PromptConfig()) == "prompt.schema_format=spaced prompt.thinking=false"
 
 
 def test_hosted_models_have_their_own_keys_prices_and_violations(

@@ -1,0 +1,112 @@
+"""Gives a benchmark the prompt, sampling and repair that its model carries (records/carried.py).
+
+What the user wrote wins, and the scores then name each difference. The number of candidates and the voter stay the
+benchmark's own, so that the scores of different models can be compared.
+"""
+
+import json
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, TypeVar
+
+from pydantic import ValidationError
+
+from benchmarks.carriers import BenchmarkError
+from conf.events import Lines, listening
+from conf.schema.benchmark import BenchmarkConfig
+from conf.schema.learner import PretrainedModel
+from conf.terminal import say
+from records.carried import Carried, read_carried
+from rollout.errors import RolloutError
+
+Config = TypeVar("Config", bound=BenchmarkConfig)
+
+
+def carried_by(path: str | None, revision: str | None = None) -> Carried | None:
+    """What the model at `model.path` carries. None for a plain model, and for an agent, whose prompt asks for calls of
+    tools. Raises BenchmarkError, RecordsDamaged.
+    """
+    if path is None:
+        return None
+    place = Path(path)
+    if not place.exists():
+        from records.model_folder import model_folder  # its imports are slow, and only a name on the hub needs them
+
+        try:
+            with listening(Lines(say)):
+                place = model_folder(PretrainedModel(path=path, revision=revision))
+        except RolloutError as error:
+            raise BenchmarkError(str(error)) from error
+    carried = read_carried(place)
+    return carried if carried is not None and carried.environment.type == "none" else None
+
+
+def apply_carried(config: Config) -> tuple[Config, dict[str, Any] | None]:
+    """The configuration with the model's settings, and the entry `carried` of scores.json: `used` has the settings
+    that are the model's, `overridden` the others with both values. Raises BenchmarkError, RecordsDamaged.
+    """
+    carried = carried_by(config.model.path, config.model.revision)
+    if carried is None:
+        return config, None
+    offered = _offered(carried, config)
+    config = _updated(config, {name: value for name, value in offered.items() if not config.is_written(name)})
+    now = {name: _value(config, name) for name in offered} | {"repair": bool(config.repair)}
+    return config, {
+        "used": {name: value for name, value in offered.items() if now[name] == value},
+        "overridden": {name: {"model": own, "used": now[name]} for name, own in offered.items() if now[name] != own},
+    }
+
+
+def describe_carried(entry: Mapping[str, Any] | None) -> str:
+    """A sentence about the entry `carried` of scores.json; '' if the model carries nothing.
+
+    >>> describe_carried({"used": {}, "overridden": {"prompt.thinking": {"model": False, "used": True}}})
+    'settings other than the model carries: prompt.thinking=true in place of false'
+    """
+    if entry is None:
+        return ""
+    other = [
+        f"{name}={_typed(both['used'])} in place of {_typed(both['model'])}"
+        for name, both in entry["overridden"].items()
+    ]
+    if not other:
+        return "prompt, sampling and repair as the model carries them"
+    return f"settings other than the model carries: {', '.join(other)}"
+
+
+def _typed(value: object) -> str:
+    return value if isinstance(value, str) else json.dumps(value)
+
+
+def _offered(carried: Carried, config: BenchmarkConfig) -> dict[str, Any]:
+    """The model's settings by their names in a benchmark."""
+    sampling = dict(carried.sampling)
+    # A benchmark that is greedy by default stays so, and one that samples many candidates cannot be.
+    if not carried.sampling.temperature or not (
+        config.sampling.temperature or config.is_written("sampling.temperature")
+    ):
+        sampling = {"max_tokens": carried.sampling.max_tokens}
+    return {
+        **{f"prompt.{name}": value for name, value in carried.prompt},
+        **{f"sampling.{name}": value for name, value in sampling.items()},
+        "repair": carried.repair,
+    }
+
+
+def _value(config: BenchmarkConfig, name: str) -> Any:
+    section, _, setting = name.partition(".")
+    value = dict(config)[section]
+    return dict(value)[setting] if setting else value
+
+
+def _updated(config: Config, settings: Mapping[str, Any]) -> Config:
+    """Raises BenchmarkError if the settings do not fit the others."""
+    values = dict(config)
+    for name, value in settings.items():
+        section, _, setting = name.partition(".")
+        values[section] = values[section].model_copy(update={setting: value}) if setting else value
+    try:
+        return type(config).model_validate(values)
+    except ValidationError as error:
+        reason = error.errors()[0]["msg"].removeprefix("Value error, ")
+        raise BenchmarkError(f"with the settings that {config.model.path} carries: {reason}") from error

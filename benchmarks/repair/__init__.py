@@ -1,0 +1,1 @@
+"""repair=true: scores the answers a second time, after their failing queries were repaired (rewards/sql/repair)."""

@@ -1,0 +1,114 @@
+"""Repairs the candidates of each question before the vote."""
+
+import os
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from benchmarks.carriers import Prediction, Question
+from conf.schema.benchmark import BenchmarkExecution
+from rewards.carriers import Execution
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.query import Query
+from rewards.sql.repair import repair_query
+from rewards.sql.schema import DatabaseUnreadable
+from selection.candidate import executed_candidates
+from selection.voters import value_aware
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Mend:
+    """One query after its repair, without its result."""
+
+    original: str
+    sql: str
+    changes: tuple[str, ...] = ()
+    """Empty if it stayed as it is."""
+    fails: bool = False
+    """It still fails by its own fault."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Mended:
+    """The answers to one question after their repair."""
+
+    prediction: Prediction
+    """Each candidate's first repair stands in its place. Further repairs follow the sampled candidates."""
+    mends: tuple[Mend, ...]
+    """One for each candidate of `prediction`, and then one for its greedy query."""
+    places: tuple[int, ...]
+    """For each of `mends`, the number of its query in the prediction as it was written."""
+    by_query: Mapping[str, tuple[Mend, ...]] = field(default_factory=dict)
+    """All repairs of each query that has any."""
+    lost: str | None = None
+    """Why the infrastructure prevented a repair."""
+
+
+class Mender:
+    """Repairs on each question's primary instance. Use it as a context manager."""
+
+    def __init__(self, config: BenchmarkExecution) -> None:
+        self._budget = config.budget
+        self._pool = ExecutorPool(config.executors or os.cpu_count() or 1)
+
+    def __enter__(self) -> "Mender":
+        return self
+
+    def __exit__(self, *exc: object) -> None:
+        self._pool.close()
+
+    def mend(self, question: Question, prediction: Prediction) -> Mended:
+        queries = [self._query(question, sql) for sql in prediction.texts]
+        found: dict[str, Sequence[Mend]] = {sql: (Mend(original=sql, sql=sql),) for sql in prediction.texts}
+        lost = None
+        # One row is enough to know that a query needs no repair.
+        executions = self._pool.each(queries, lambda index, execution: replace(execution, rows=execution.rows[:1]))
+        for query, execution in zip(queries, executions, strict=True):
+            try:
+                found[query.sql] = self._repairs(query, execution)
+            except DatabaseUnreadable as error:
+                lost = str(error)
+        return replace(_in_place(prediction, found), lost=lost)
+
+    def vote(self, question: Question, samples: Prediction) -> Mend | None:
+        """The repaired sample that wins a value-aware vote; None if none runs. Raises DatabaseUnreadable."""
+        mended = self.mend(question, samples)
+        sqls = mended.prediction.texts
+        executions = dict(zip(sqls, self._pool.run([self._query(question, sql) for sql in sqls]), strict=True))
+        if reason := mended.lost or next((one.error for one in executions.values() if one.lost), None):
+            raise DatabaseUnreadable(reason)
+        repaired = mended.prediction
+        candidates = executed_candidates(
+            repaired.candidates, executions, task=question.task, logprobs=repaired.logprobs
+        )
+        winner = value_aware(candidates)
+        return None if candidates[winner].failed else mended.mends[winner]
+
+    def _query(self, question: Question, sql: str) -> Query:
+        return Query(database=question.task.databases[0], sql=sql, budget=self._budget, dialect=question.task.dialect)
+
+    def _repairs(self, query: Query, execution: Execution) -> tuple[Mend, ...]:
+        """Raises DatabaseUnreadable."""
+        if execution.lost:
+            raise DatabaseUnreadable(f"{query.database}: {execution.error}")
+        repairs = repair_query(query, self._pool, execution=execution).repairs
+        mends = tuple(Mend(original=query.sql, sql=one.sql, changes=one.changes) for one in repairs)
+        return mends or (Mend(original=query.sql, sql=query.sql, fails=execution.status != "ok"),)
+
+
+def _in_place(prediction: Prediction, found: Mapping[str, Sequence[Mend]]) -> Mended:
+    sampled = list(enumerate(prediction.candidates))
+    entries = [(place, found[sql][0]) for place, sql in sampled]
+    if len(sampled) > 1:  # a single answer has no vote that could decide, so it takes the likeliest repair
+        entries += [(place, further) for place, sql in sampled for further in found[sql][1:]]
+    greedy = [] if prediction.greedy is None else [(len(sampled), found[prediction.greedy][0])]
+    places, mends = zip(*entries, *greedy, strict=True)
+    logprobs, reasonings = prediction.logprobs, prediction.reasonings
+    repaired = replace(
+        prediction,
+        candidates=tuple(mend.sql for _, mend in entries),
+        logprobs=None if logprobs is None else tuple(logprobs[place] for place, _ in entries),
+        greedy=mends[-1].sql if greedy else None,
+        reasonings=tuple(reasonings[place] for place in places) if reasonings else (),
+    )
+    by_query = {sql: tuple(own) for sql, own in found.items() if own[0].changes}
+    return Mended(prediction=repaired, mends=mends, places=places, by_query=by_query)
