@@ -10,6 +10,7 @@ from pathlib import Path
 from conf.events import report
 from conf.installation import check_engines
 from conf.schema.root import TrainConfig
+from conf.terminal import visible
 from records.identity import SFT_FACTS, Identity, identity_of, sft_facts
 from records.model_folder import model_folder
 from records.sinks.console import RunConsole
@@ -103,7 +104,7 @@ def check_known_answers(config: TrainConfig, tasks: TaskSet) -> None:
     floors = {"training": answer_floor(tasks.train), "held-out": answer_floor(tasks.heldout)}
     for name, floor in floors.items():
         if floor is not None:
-            logger.info(f"of the {name} questions, {floor.sentence}")
+            logger.info(f"of the {name} questions, {visible(floor.sentence)}")
     off = [one.name for one in components(config.reward) if one.name in NEED_GOLD]
     if floors["training"] is not None and off:
         logger.info(f"off for questions without a gold query: {', '.join(f'reward.{name}' for name in off)}")

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from sqlglot import exp
 
-_COUNTING = frozenset({"count", "sum", "total", "row_number", "rank", "dense_rank", "percent_rank", "ntile"})
+_COUNTING = frozenset("count sum total row_number rank dense_rank percent_rank cume_dist ntile".split())
 """Functions that depend on the rows, whatever their arguments are."""
 _COMPUTING = frozenset({"avg", "length", "instr"})
 """Functions whose result is none of their arguments."""
@@ -39,6 +39,7 @@ class Tracer:
 
     def __init__(self, tree: exp.Expr, stored: Collection[str], is_label: Callable[[str], bool]) -> None:
         self._common = {cte.alias.lower(): cte for cte in tree.find_all(exp.CTE)}
+        self._stored = {*stored, "*"}
         self._names = {*stored, "rowid", "oid", "_rowid_"} | {
             name.lower()
             for node in tree.find_all(exp.Alias, exp.TableAlias)
@@ -88,7 +89,7 @@ class Tracer:
             return [(node.this, direct)]
         if self._cancels(node):
             return []
-        found.reads |= isinstance(node, exp.Exists | exp.Count)
+        found.reads |= isinstance(node, exp.Exists | exp.Count | exp.Table)
         computes = isinstance(node, exp.Binary | exp.Predicate | exp.Not) and not isinstance(node, exp.DPipe)
         return [(one, direct and not computes) for one in node.iter_expressions()]
 
@@ -109,7 +110,7 @@ class Tracer:
             else:
                 stored = True
         # A common table that hides a stored one, or reads itself, leads back to the node.
-        if not meant or (stored and name == "*") or any(one is node for one in meant):
+        if not meant or (stored and name in self._stored) or any(one is node for one in meant):
             found.reads = True
             found.columns.update([name] * direct)
         return meant

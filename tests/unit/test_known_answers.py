@@ -9,11 +9,13 @@ from pathlib import Path
 
 import pytest
 
+from conf.load import load
 from conf.schema.reward import RewardConfig
+from conf.schema.root import TrainConfig
 from rewards.answers.equality import is_answer
 from rewards.answers.floor import answer_floor
 from rewards.answers.reader import AnswerInvalid, read_known_answer
-from rewards.carriers import RewardResult, SqlTask, plain_answers
+from rewards.carriers import Answer, RewardResult, SqlTask, plain_answers
 from rewards.cases import CaseInvalid, parse_case
 from rewards.combine import RemoteComponents
 from rewards.scorer import Scorer
@@ -175,6 +177,9 @@ def test_a_query_that_writes_its_result_earns_nothing(pool, dogs, answer, sql):
         ("Is there an old one?", True, "SELECT EXISTS (SELECT 1 FROM dog WHERE age > 4)"),
         ("The oldest?", "ace", 'WITH d AS (SELECT * FROM dog) SELECT "n" FROM (SELECT name AS n FROM d WHERE age > 4)'),
         ("The oldest?", [["ace", 5]], "SELECT * FROM dog WHERE age = 5"),
+        ("The oldest?", "ace", "SELECT name FROM dog, (VALUES (4)) WHERE age > column1"),
+        ("The oldest?", "ace", "SELECT a.name FROM (dog a JOIN dog b ON a.age > b.age)"),
+        ("The oldest?", "ace", "SELECT name FROM (dog JOIN (SELECT 4 AS low) ON age > low)"),
         ("Count them.", [["all", 3]], "SELECT 'all', count(*) FROM dog"),
         ("The old ones?", [], "SELECT name FROM dog WHERE age > 9"),
     ],
@@ -195,6 +200,17 @@ def test_the_rule_holds_in_duckdb(pool, tmp_path):
     task = task_of(write_duckdb_dogs(tmp_path / "dogs.duckdb", DOGS), 3.67, dialect="duckdb")
     sqls = ("SELECT avg(age) FROM dog", "SELECT 3.67::DOUBLE FROM dog WHERE age > 0", "SELECT count(*) FROM dog")
     assert [score(pool, task, sql).total for sql in sqls] == [3.0, 0.0, 2.0]
+    assert score(pool, task, "SELECT avg(age) FROM dog, unnest([1, 2])").correct
+
+
+def test_an_agent_cannot_copy_what_it_saw(pool, dogs):
+    reward, task = (
+        load(TrainConfig, "train", ["experiment=agent", "data.train=own.jsonl"]).reward,
+        task_of(dogs, "ace", "The oldest?"),
+    )
+    sqls = ("SELECT name FROM dog ORDER BY age DESC LIMIT 1", "SELECT name FROM dog WHERE name = 'Ace'")
+    results = Scorer(reward, pool).score(task, [Answer(text="", sql=sql) for sql in sqls])
+    assert [result.total for result in results] == [1.0, 0.0]
 
 
 def test_the_judge_is_not_asked_without_a_gold(pool, dogs):
