@@ -24,7 +24,7 @@ INSERT INTO city VALUES (1, 'Oslo'), (2, 'Évora'), (3, 'L''Aquila');
 INSERT INTO owner VALUES (1, 'Ann', 2), (2, 'Bo', 1), (3, 'Cy', 3);
 INSERT INTO dog VALUES (1, 'Rex', 3, 2), (2, 'Ace', 5, 1), (3, 'Fly', 7, 1);
 INSERT INTO trip VALUES (10, 1, 2), (20, 2, 1);
-INSERT INTO note VALUES ('alone');
+INSERT INTO note VALUES ('padded ');
 """
 Mend = Callable[[str], Repaired]
 
@@ -169,6 +169,7 @@ def test_equally_short_paths_give_one_repair_each(mend: Mend) -> None:
         "SELECT name FROM dog WHERE name = 'Rex' AND age = 99",
         "SELECT name FROM dog WHERE name = 'rex' AND age = 99",
         "SELECT name FROM dog WHERE name = 'Max'",
+        "SELECT remark FROM note WHERE remark = 'padded'",
     ],
 )
 def test_a_query_that_runs_stays_as_it_is(mend: Mend, sql: str) -> None:

@@ -1,5 +1,8 @@
-"""Gives the texts of a query the spelling that the database stores: the same letters in another case, or with other
-spaces around them. A text that its column contains as it is written stays.
+"""Gives the texts of a query the spelling that the database stores: the same letters in another case, and no spaces
+around them. A text that its column contains as it is written stays.
+
+Spaces are never added. Where stored texts are padded, published gold queries find nothing either, and an answer that
+finds the rows would be scored as wrong.
 """
 
 from collections.abc import Iterator
@@ -59,6 +62,6 @@ def _lookup(table: str, column: str, written: str) -> str:
     forms = dict.fromkeys((bare, bare.lower(), bare.upper(), bare.title(), bare.capitalize()))
     lowered = ", ".join(f"lower({quote_text(form)})" for form in forms)
     return (
-        f"SELECT {column} FROM {table} WHERE lower(trim(CAST({column} AS TEXT))) IN ({lowered}) "
+        f"SELECT {column} FROM {table} WHERE lower(CAST({column} AS TEXT)) IN ({lowered}) "
         f"GROUP BY {column} ORDER BY count(*) DESC, {column}"
     )
