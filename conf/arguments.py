@@ -5,7 +5,7 @@ quickly.
 """
 
 import shutil
-from argparse import ArgumentParser, RawDescriptionHelpFormatter
+from argparse import ArgumentParser, BooleanOptionalAction, RawDescriptionHelpFormatter
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from types import MappingProxyType
@@ -37,21 +37,30 @@ def _checkpoint(to: ArgumentParser) -> None:
     to.add_argument(
         "--checkpoint",
         metavar="WHICH",
-        default="last",
-        help="last, best, or a step (default: last); RUN@STEP is the same",
+        help="last, best, or a step (default: best; last if none was evaluated); RUN@STEP is the same",
     )
 
 
+def _model(to: ArgumentParser) -> None:
+    to.add_argument("run", metavar="RUN", help="a run, an exported folder, a name on the hub, or an endpoint's URL")
+    _checkpoint(to)
+    to.add_argument("--name", help="the model of an endpoint that has several (key: OPENAI_API_KEY)")
+
+
 def _ask(to: ArgumentParser) -> None:
-    _run(to)
-    to.add_argument("question", metavar="QUESTION", help="in quotes")
+    _model(to)
+    to.add_argument("question", metavar="QUESTION", nargs="?", help="in quotes")
+    to.add_argument(
+        "--questions", metavar="FILE", type=Path, help="many questions: .txt with one a line, or a file as for training"
+    )
     source = to.add_mutually_exclusive_group(required=True)
     source.add_argument("--db", metavar="FILE", type=Path, help="the database (docs/data.md); it is only read")
     source.add_argument(
         "--table", metavar="FILE", type=Path, help="one table, as CSV, TSV or Parquet; queries call it df"
     )
     to.add_argument("--evidence", metavar="TEXT", default="", help="external knowledge, as in BIRD")
-    _checkpoint(to)
+    to.add_argument("--format", choices=("json", "jsonl", "csv"), help="default: text, and json for --questions")
+    to.add_argument("--output", metavar="FILE", type=Path, help="a new .json, .jsonl or .csv file for the answers")
     to.add_argument(
         "--log",
         metavar="FILE",
@@ -63,7 +72,8 @@ def _ask(to: ArgumentParser) -> None:
         metavar="URL",
         help="let `quorum serve RUN` answer, such as http://127.0.0.1:8000/v1 (key: VLLM_API_KEY)",
     )
-    to.add_argument("--n", type=int, help="candidates (default: as in the run's evaluation)")
+    to.add_argument("--n", type=int, help="candidates; 1 is the greedy answer (default: as in the run's evaluation)")
+    to.add_argument("--repair", action=BooleanOptionalAction, help="repair queries that fail (default: yes)")
     to.add_argument("--seed", type=int, default=0, help="seed of sampling (default: 0)")
 
 
@@ -87,9 +97,12 @@ def _export(to: ArgumentParser) -> None:
 
 
 def _serve(to: ArgumentParser) -> None:
-    to.usage = "%(prog)s RUN [--checkpoint WHICH] [--host HOST] [--port PORT] [-- VLLM OPTIONS]"
-    _run(to)
-    _checkpoint(to)
+    to.usage = "%(prog)s RUN [--db NAME=FILE ...] [--n N] [--host HOST] [--port PORT] [-- VLLM OPTIONS]"
+    _model(to)
+    to.add_argument(
+        "--db", metavar="NAME=FILE", action="append", default=[], help="a database for POST /ask; may be repeated"
+    )
+    to.add_argument("--n", type=int, help="candidates of POST /ask; 1 is the greedy answer (default: as for ask)")
     to.add_argument(
         "--host", default=LOOPBACK, help=f"address to listen on (default: {LOOPBACK}; any other needs VLLM_API_KEY)"
     )

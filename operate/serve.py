@@ -1,4 +1,7 @@
-"""quorum serve: serves a trained policy with vLLM's OpenAI server.
+"""quorum serve: serves a model with vLLM's OpenAI server, and answers questions about databases.
+
+With --db it adds POST /ask, which takes a question and returns the query, its rows, and how many candidates agree.
+/ask/docs describes it. If RUN is an endpoint, no vLLM starts, and /ask is all that is served.
 
 Everything after -- is passed to vLLM. On the loopback address, only requests that name this machine are answered. Any
 other address needs a key, in VLLM_API_KEY or as --api-key among vLLM's options. Every path except /health then asks for
@@ -6,31 +9,41 @@ the key; vLLM alone would ask only on some paths. This process becomes vLLM's, s
 is vLLM's.
 
 Examples:
-  quorum serve runs/quickstart
+  quorum serve runs/quickstart --db shop=shop.sqlite
   quorum serve runs/quickstart --port 9000 -- --max-num-seqs 64
 """
 
 import json
 import math
 import os
+import re
 import sys
 import tempfile
+from argparse import Namespace
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from dataclasses import asdict, dataclass, replace
 from ipaddress import ip_address
+from pathlib import Path
+
+from pydantic import TypeAdapter
 
 from conf.arguments import parser
 from conf.errors import QuorumError
+from conf.events import Lines, listening
 from conf.installation import check_engines, hiding_environment
 from conf.processes import new_short_folder, room_in
-from conf.terminal import tell
+from conf.terminal import say, tell
 from conf.web.access import Access, is_loopback, usable_token
-from conf.web.address import check_port
-from operate.trained_run import TrainedRun, trained_run
+from conf.web.address import authority, check_port
+from operate.ask.asker import Asker, check_single_turn, open_sampler
+from operate.ask.databases import check_database, locate_database
+from operate.ask.model import AskedModel, open_model
+from operate.ask.served import KEY
 from rollout.vllm_backend import SOCKET
 
 LOOPBACK = "127.0.0.1"
-KEY = "VLLM_API_KEY"
 OWN = ("--host", "--port")
 """Options of vLLM that this command sets."""
 UNGUARDED = ("--uds", "--grpc", "--grpc-port")
@@ -39,10 +52,32 @@ FILE = "--config"
 """An option for a file of options, which could not be checked here."""
 GUARD, GUARDED = "operate.served.ServedGuard", "QUORUM_SERVED"
 """The class that checks requests in vLLM's process, and the variable with its settings."""
+ASKED = "QUORUM_ASKED"
+"""The variable with the settings of POST /ask."""
+CPU_WORKER = "operate.served_worker.SeededCpuWorker"
+QUESTIONS_UNDER_WAY = 16
+"""Questions that /ask works on at the same time. Others wait."""
+MAX_BODY_BYTES = 2**20
+"""Largest request to a server that has only /ask."""
+_NAMED = re.compile(r"([\w.-]+)=(.+)", re.DOTALL)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Asked:
+    """What POST /ask needs.
+
+    >>> asked = Asked(model=open_model("runs/shop"), databases={"shop": Path("/data/shop.sqlite")})  # doctest: +SKIP
+    """
+
+    model: AskedModel
+    databases: dict[str, Path]
+    """By the names that requests use. Empty: there is no /ask."""
+    n: int | None = None
+    """Candidates unless a request says otherwise. None: what the model carries."""
 
 
 class ServeRefused(QuorumError):
-    """The server would be open to others, or vLLM is not installed."""
+    """The server would be open to others, or its options contradict each other."""
 
 
 def split(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
@@ -87,6 +122,20 @@ def keys(more: Sequence[str], environment: Mapping[str, str]) -> tuple[str, ...]
     return (key,) if key else ()
 
 
+def name_databases(words: Sequence[str]) -> dict[str, Path]:
+    """The databases of --db NAME=FILE by name. FILE alone is named after the file. Raises QuorumError."""
+    found: dict[str, Path] = {}
+    for word in words:
+        named = None if os.path.exists(word) else _NAMED.fullmatch(word)
+        name, file = (named[1], Path(named[2])) if named else (Path(word).stem.rpartition(":")[2], Path(word))
+        if name in found:
+            raise ServeRefused(f"--db {word}: two databases are called {name}; name each, as in --db NAME=FILE")
+        file = Path(os.path.expanduser(file))  # a shell leaves the ~ behind some names as it is
+        check_database(file)
+        found[name] = Path(locate_database(file))
+    return found
+
+
 def _option(word: str) -> str:
     return word.partition("=")[0].replace("_", "-") if word.startswith("--") else ""
 
@@ -95,34 +144,36 @@ def _is_beginning(name: str, option: str) -> bool:
     return len(name) > len("--x") and option.startswith(name)
 
 
-def command(chosen: TrainedRun, *, host: str, port: int, more: Sequence[str] = ()) -> list[str]:
-    """The command that starts vLLM's OpenAI server for a trained policy, with the engine settings of its training."""
-    engine = chosen.config.engine
-    length = engine.max_model_len or chosen.config.longest_sequence
+def command(model: AskedModel, *, host: str, port: int, more: Sequence[str] = ()) -> list[str]:
+    """The command that starts vLLM's OpenAI server for a model, with the engine settings of its training."""
+    engine, length = model.engine, model.length
     line = [
         # What `vllm serve` runs, without the working directory on its path; that command itself needs a distribution
         # named vllm, and the CPU build's is not.
-        *(sys.executable, "-P", "-m", "vllm.entrypoints.openai.api_server", "--model", str(chosen.policy.resolve())),
-        *("--served-model-name", chosen.config.name, "--host", host, "--port", str(port)),
+        *(sys.executable, "-P", "-m", "vllm.entrypoints.openai.api_server", "--model", str(model.policy.resolve())),
+        *("--served-model-name", model.name, "--host", host, "--port", str(port)),
         *("--dtype", engine.dtype, "--max-model-len", str(length), "--max-num-seqs", str(engine.max_num_seqs)),
         *("--tensor-parallel-size", str(engine.tensor_parallel_size)),
         # Sampling is the client's to choose, as in training.
         *("--generation-config", "vllm", "--middleware", GUARD),
+        *(("--worker-cls", CPU_WORKER) if model.accelerator == "cpu" else ()),
     ]
     return [*line, *(["--enforce-eager"] if engine.enforce_eager else []), *more]
 
 
-def environment(chosen: TrainedRun) -> dict[str, str]:
+def environment(model: AskedModel) -> dict[str, str]:
     """Environment variables in addition to the user's own. Raises NoShortFolder."""
-    engine = chosen.config.engine
+    engine = model.engine
     common = {"VLLM_NO_USAGE_STATS": "1"} | hiding_environment()
     if not room_in(tempfile.gettempdir(), SOCKET):
         common["VLLM_RPC_BASE_PATH"] = os.environ.get("VLLM_RPC_BASE_PATH") or new_short_folder()
-    if chosen.config.accelerator == "gpu":
+    if model.accelerator == "gpu":
         return common
     cpu = common | {
         "VLLM_CPU_KVCACHE_SPACE": str(math.ceil(engine.kv_cache_gib)),
         "VLLM_CPU_OMP_THREADS_BIND": "nobind",
+        # vLLM starts its worker in a third process only to bind threads, at the cost of a third of the start.
+        "VLLM_ENABLE_V1_MULTIPROCESSING": "0",
         "OMP_NUM_THREADS": str(engine.threads),
         "CUDA_VISIBLE_DEVICES": "",
     }
@@ -158,20 +209,66 @@ def _is_address(host: str) -> bool:
     return True
 
 
+def served_name(more: Sequence[str], otherwise: str) -> str:
+    """The model's name on the server, which vLLM's options may change.
+
+    >>> served_name(["--served-model-name", "sql"], "shop"), served_name(["--seed", "3"], "shop")
+    ('sql', 'shop')
+    """
+    for word, following in zip(more, [*more[1:], ""], strict=False):
+        if _option(word).startswith("--served") and _is_beginning(_option(word), "--served-model-name"):
+            otherwise = word.partition("=")[2] or following
+    return otherwise
+
+
+def serve_endpoint(asked: Asked, guard: Access) -> int:
+    """Serves /ask for a model that another server runs, until the process is stopped. Raises QuorumError."""
+    import uvicorn
+
+    from conf.web.guard import HttpGuard
+    from operate.ask.http import build_app
+
+    asker = Asker(asked.model, open_sampler(asked.model))
+    with closing(asker), ThreadPoolExecutor(QUESTIONS_UNDER_WAY) as threads:
+        app = build_app(asker, asked.databases, n=asked.n, threads=threads)
+        app.add_api_route("/health", lambda: None, include_in_schema=False)
+        uvicorn.run(HttpGuard(app, access=guard, max_body_bytes=MAX_BODY_BYTES), host=guard.host, port=guard.port)
+    return 0
+
+
+def _open_asked(arguments: Namespace, more: Sequence[str]) -> Asked:
+    """Raises QuorumError."""
+    if arguments.n is not None and (arguments.n < 1 or not arguments.db):
+        raise ServeRefused("--n is the number of candidates of POST /ask: it must be at least 1, and needs --db")
+    databases = name_databases(arguments.db)
+    with listening(Lines(say)):
+        model = open_model(arguments.run, arguments.checkpoint, arguments.name)
+    if model.endpoint and (more or not databases):
+        raise ServeRefused("for an endpoint only POST /ask is served: give --db NAME=FILE, and no options of vLLM")
+    if databases:
+        check_single_turn(model)
+    return Asked(model=replace(model, name=served_name(more, model.name)), databases=databases, n=arguments.n)
+
+
 def main() -> int:
     own, more = split(sys.argv[1:])
     arguments = parser("operate.serve").parse_args(own)
     try:
         check_options(more)
         guard = access(arguments.host, arguments.port, more, os.environ)
-        chosen = trained_run(arguments.run, arguments.checkpoint)
         check_port(arguments.host, arguments.port, host_setting="--host", port_setting="--port")
-        check_engines(chosen.config.accelerator)
-        line = command(chosen, host=arguments.host, port=arguments.port, more=more)
-        variables = os.environ | environment(chosen)
+        asked = _open_asked(arguments, more)
+        if asked.databases:
+            page = f"http://{authority(guard.host, guard.port)}/ask/docs"
+            say(f"POST /ask will answer questions about {', '.join(asked.databases)}: see {page}")
+        if asked.model.endpoint:
+            return serve_endpoint(asked, guard)
+        check_engines(asked.model.accelerator)
+        line = command(asked.model, host=arguments.host, port=arguments.port, more=more)
+        variables = os.environ | environment(asked.model)
     except QuorumError as error:
         return tell(error)
-    variables |= {GUARDED: json.dumps(asdict(guard))}
+    variables |= {GUARDED: json.dumps(asdict(guard)), ASKED: TypeAdapter(Asked).dump_json(asked).decode()}
     if KEY in variables:
         variables[KEY] = variables[KEY].strip()
     os.execve(line[0], line, variables)

@@ -38,16 +38,19 @@ class TrainedRun:
         return found
 
 
-def trained_run(run: Path, which: str = "last") -> TrainedRun:
-    """`which` is "last", "best" (highest greedy accuracy of the evaluated ones) or a step; `run` may
-    end in @ and one of these. Raises NotUsable, and CheckpointInvalid for a checkpoint with damaged files.
+def trained_run(run: Path, which: str | None = "last") -> TrainedRun:
+    """`which` is "last", "best" (highest greedy accuracy of the evaluated ones) or a step; `run` may end in @ and one
+    of these. None takes the checkpoint that a benchmark takes: the best, or the last if none was evaluated. Raises
+    NotUsable, and CheckpointInvalid for a checkpoint with damaged files.
     """
     if "@" in run.name and not run.exists():
-        if which != "last":
+        if which not in ("last", None):
             raise NotUsable(f"{run} names a checkpoint, and --checkpoint {which} another one: give one of the two")
         name, _, which = run.name.rpartition("@")
         run = run.with_name(name)
     config = run_config(run)
+    if which is None:
+        which = "last" if best_checkpoint(run) is None else "best"
     if which == "last":
         check_newest(run / CHECKPOINTS)
     whole = checkpoints(run)

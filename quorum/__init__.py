@@ -11,7 +11,8 @@ from quorum import _own_conf  # noqa: F401 - before anything imports `conf`
 # isort: split
 from conf.errors import QuorumError
 from quorum._jobs import bench, load_config, sft, train
+from quorum.asking import load
 from quorum.scoring import open_scorer, reward_function
 
 __version__ = _version("quorum-sql")
-__all__ = ["QuorumError", "bench", "load_config", "open_scorer", "reward_function", "sft", "train"]
+__all__ = ["QuorumError", "bench", "load", "load_config", "open_scorer", "reward_function", "sft", "train"]

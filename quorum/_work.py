@@ -32,6 +32,7 @@ from conf.schema.root import TrainConfig
 from conf.settings_file import NAME, settings
 from conf.terminal import say
 from conf.verbs import VERBS, schema_of
+from quorum._answering import Answering
 from quorum._settings import Given
 from quorum.results import BenchResult, Run, Score
 from trainer.command import TrainingCommand, check_sft_alone
@@ -172,7 +173,7 @@ def _reply(job: Callable[..., object], arguments: Sequence[object]) -> tuple[str
 
 def _serve(connection: Connection) -> None:
     with ExitStack() as opened, suppress(EOFError):  # the program has ended
-        scoring = Scoring(opened)
+        scoring, answering = Scoring(opened), Answering(opened)
         jobs: dict[str, Callable[..., object]] = {
             "load_config": load_config,
             "train": train,
@@ -180,6 +181,8 @@ def _serve(connection: Connection) -> None:
             "bench": bench,
             "open_scorer": scoring.open,
             "score": scoring.score,
+            "load": answering.load,
+            "ask": answering.ask,
         }
         while (request := connection.recv()) is not None:
             reply = _reply(jobs[request[0]], request[1])

@@ -54,3 +54,29 @@ class Score:
     """Why the query did not run, why its form earns nothing, or why it is unscorable."""
     error_kind: str | None
     """For a query that did not run: syntax, not_a_query, forbidden, timeout, too_large or runtime."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Answer:
+    """The query that a model chose for a question, and its result."""
+
+    sql: str
+    columns: tuple[str, ...]
+    rows: tuple[tuple[Any, ...], ...]
+    agreeing: int
+    """Number of candidates with this result."""
+    ran: int
+    """Number of candidates that ran."""
+    candidates: int
+    repaired: bool
+    """The model's own query failed or found nothing, and `sql` is its repair."""
+    written_sql: str
+    """The query as the model wrote it."""
+    changes: tuple[str, ...]
+    """What the repair changed, in words."""
+    notes: tuple[str, ...]
+    """What to know about the prompt, such as columns that did not fit into it."""
+
+
+class NoAnswer(QuorumError):
+    """The model wrote no query that runs, or the question does not fit into its prompt. The message says which."""

@@ -1,1 +1,1 @@
-"""Answers one question with a trained policy: samples candidates, executes them read-only, and votes."""
+"""Answers questions with a model: samples candidates, executes them read-only, repairs those that fail, and votes."""

@@ -1,22 +1,21 @@
-"""quorum ask: asks a trained policy one question about a database.
+"""quorum ask: asks a model questions about a database.
 
-Samples several candidates, runs them, and prints the chosen query, its result, and how many candidates agree on
-it. With --log it then asks whether the answer is right, and keeps the question as training data if so. A trained
-agent plays one episode instead, which is shown turn by turn. With --server the candidates come from `quorum serve RUN`,
-which saves the start of an engine; queries still run here.
+Samples several candidates with the prompt that the model carries, runs them, repairs those that fail, and prints the
+chosen query, its result, and how many candidates agree on it. With --log it then asks whether the answer is right, and
+keeps the question as training data if so. A trained agent plays one episode instead, which is shown turn by turn. With
+--server the candidates come from `quorum serve RUN`, which saves the start of an engine; queries still run here.
 
 Examples:
   quorum ask runs/quickstart --db singers.sqlite "how many singers are there?"
-  quorum ask runs/tables --table sales.csv "which month sold most?"
+  quorum ask exported --db singers.sqlite --questions questions.txt --output answers.csv
   quorum ask runs/tables --table sales.csv --log accepted.jsonl "which month sold most?"
   quorum ask runs/tables --table sales.csv --server http://127.0.0.1:8000/v1 "which month sold most?"
 """
 
 import argparse
+import os
 import sys
-import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import closing, nullcontext
 from pathlib import Path
 
 from rich.console import Console
@@ -24,104 +23,24 @@ from rich.segment import Segment, Segments
 
 from conf.arguments import parser
 from conf.errors import QuorumError
-from conf.schema.reward import ExecutionReward, RewardConfig
-from conf.schema.rollout import PromptConfig
-from conf.schema.stages import EvaluationConfig
-from conf.terminal import table, tell, visible
+from conf.events import Lines, listening
+from conf.terminal import say, table, tell, visible
 from operate.ask.agent import show_episode
-from operate.ask.answer import VotedAnswer, choose, sample
+from operate.ask.answer import NoAnswer, VotedAnswer
+from operate.ask.asker import Asker, Question, open_sampler, task_of
+from operate.ask.databases import as_df, check_database
 from operate.ask.log import check_log, offer
-from operate.ask.served import sample_served
-from operate.trained_run import TrainedRun, trained_run
-from rewards.carriers import SqlTask
-from rewards.sql.dialect import dialect_named, dialect_of
-from rewards.sql.executor import ExecutorPool
-from rewards.sql.files import TABLE_SUFFIXES, engine_of, on_server
-from rewards.sql.schema import DatabaseUnreadable
-from rollout.carriers import Prompt
-from rollout.prompt import PromptRenderer
-from rollout.prompt.tokenizer import load_tokenizer
+from operate.ask.many import FORMATS, answer_json, format_lines, format_table, read_question_file
+from operate.ask.model import AskedModel, open_model
+from records.files import Json, write_atomically
 
 SHOWN_ROWS = 20
-SHOWN_COLUMNS = 10
-"""Most column names in a sentence."""
 
 
-def ask(chosen: TrainedRun, arguments: argparse.Namespace) -> VotedAnswer:
-    """Raises QuorumError."""
-    config, task = chosen.config, task_of(chosen, arguments)
-    renderer = PromptRenderer(config.prompt, load_tokenizer(chosen.policy))
-    prompt = renderer.render(task)
-    sys.stderr.write("".join(f"{line}\n" for line in (renderer.remark, unshown(prompt, config.prompt)) if line))
-
-    n = arguments.n or config.candidates or EvaluationConfig().n
-    # Read before the engine starts, because each may be refused.
-    voter, size = config.voter, config.executors
-    used = {"format": config.format, "execution": ExecutionReward(budget=config.budget)}
-    if arguments.server:
-        completions = sample_served(chosen, prompt, n=n, seed=arguments.seed, url=arguments.server)
-    else:
-        completions = sample(chosen, prompt, n=n, seed=arguments.seed, log=None)
-    with ExecutorPool(size) as executors:
-        return choose(
-            completions,
-            task=task,
-            voter=voter,
-            reward=RewardConfig().model_copy(update=used),
-            executors=executors,
-            opened=prompt.opened,
-        )
-
-
-def task_of(chosen: TrainedRun, arguments: argparse.Namespace) -> SqlTask:
-    """The question as a task without a gold query."""
-    return SqlTask(
-        id="ask",
-        db_id=arguments.db.stem,
-        question=arguments.question,
-        evidence=arguments.evidence,
-        gold_sqls=(),
-        databases=(str(arguments.db if on_server(arguments.db) else arguments.db.absolute()),),
-        dialect=engine_of(arguments.db),
-        denotation=chosen.config.denotation,
-    )
-
-
-@contextmanager
-def as_df(file: Path) -> Iterator[Path]:
-    """A name for a file with one table under which queries call this table `df`. Raises QuorumError."""
-    if file.suffix.lower() not in TABLE_SUFFIXES or not file.is_file():
-        raise QuorumError(f"--table {file}: a file expected whose name ends in {', '.join(TABLE_SUFFIXES)}")
-    with tempfile.TemporaryDirectory(prefix="quorum-table-") as folder:
-        link = Path(folder) / f"df{file.suffix}"
-        link.symlink_to(file.absolute())
-        yield link
-
-
-def check_database(file: Path) -> None:
-    """Raises QuorumError for a database that cannot be queried, before an engine starts."""
-    if not on_server(file) and not file.is_file():
-        raise QuorumError(f"--db {file}: no such file")
-    try:
-        schema = dialect_named(engine_of(file)).schema(str(file))
-    except DatabaseUnreadable as error:
-        raise QuorumError(f"--db: {error}") from error
-    if not schema.tables:
-        raise QuorumError(f"--db {file} holds no table that can be read")
-
-
-def unshown(prompt: Prompt, config: PromptConfig) -> str:
-    """A sentence about the columns that the policy does not see; '' when it sees all."""
-    if not prompt.cut_columns:
-        return ""
-    quoted = dialect_of(prompt.task).quoted
-    names = ", ".join(f"{quoted(table)}.{quoted(column)}" for table, column in prompt.cut_columns[:SHOWN_COLUMNS])
-    more = ", ..." if len(prompt.cut_columns) > SHOWN_COLUMNS else ""
-    return visible(
-        f"the policy does not see {len(prompt.cut_columns)} columns of this database: the prompt would take "
-        f"{prompt.whole_tokens} tokens, and the run was trained with prompt.max_tokens={config.max_tokens} (raise it "
-        f"in the next one); left out: {names}{more}"
-    )
+def ask(model: AskedModel, arguments: argparse.Namespace) -> VotedAnswer:
+    """The answer to the question of the command line. Raises QuorumError."""
+    with closing(_open_asker(model, arguments)) as asker:
+        return asker.ask(_question(arguments), n=arguments.n, repair=arguments.repair)
 
 
 def show(answer: VotedAnswer, console: Console) -> None:
@@ -134,37 +53,121 @@ def show(answer: VotedAnswer, console: Console) -> None:
     if len(execution.rows) > SHOWN_ROWS:
         lines.append(f"... {len(execution.rows) - SHOWN_ROWS} more rows")
     lines += ["", f"{answer.agreeing} of {answer.candidates} candidates agree on this result; {answer.ran} ran"]
+    lines += [visible(_repair_note(answer), lines=True)] if answer.repaired else []
     # Segments are written as they are: nothing in them is markup, and no line is folded, cut or indented anew.
     console.print(Segments([Segment("".join(f"{line}\n" for line in lines))]), end="", crop=False)
 
 
-def main() -> int:
-    arguments = parser("operate.ask").parse_args()
+def _repair_note(answer: VotedAnswer) -> str:
+    return f"this query was repaired ({'; '.join(answer.changes)}); the model wrote: {answer.written_sql}"
+
+
+def _open_asker(model: AskedModel, arguments: argparse.Namespace) -> Asker:
+    return Asker(model, open_sampler(model, seed=arguments.seed, server=arguments.server))
+
+
+def _question(arguments: argparse.Namespace) -> Question:
+    return Question(text=arguments.question, database=arguments.db, evidence=arguments.evidence)
+
+
+def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
+    answer = ask(model, arguments)
+    for note in answer.notes:
+        say(note)
+    found = answer_json(_question(arguments), answer)
+    if arguments.format is None:
+        show(answer, Console())
+    elif arguments.format == "csv":
+        _write(format_table([found["columns"], *found["rows"]]), arguments.output)
+    else:
+        _write(format_lines([found]), arguments.output)
+    if arguments.format is not None and answer.repaired:
+        say(_repair_note(answer))
+    if arguments.log:
+        offer(answer, arguments, model.name)
+    return 0
+
+
+def _answer_many(model: AskedModel, questions: list[Question], arguments: argparse.Namespace) -> int:
+    """What was answered is written even if the model fails or the user interrupts."""
+    found: list[Json] = []
+    notes: dict[str, None] = {}
     try:
-        if arguments.n is not None and arguments.n < 1:
-            raise QuorumError("--n must be at least 1")
-        if arguments.log:
-            check_log(arguments.log)
+        with closing(_open_asker(model, arguments)) as asker:
+            answers = asker.ask_each(questions, n=arguments.n, repair=arguments.repair)
+            for question, answer in zip(questions, answers, strict=True):
+                found.append(answer_json(question, answer))
+                notes |= dict.fromkeys(() if isinstance(answer, NoAnswer) else answer.notes)
+    finally:
+        if found:
+            _write(FORMATS[arguments.format or "json"](found), arguments.output)
+            answered, repaired = sum("sql" in one for one in found), sum(one.get("repaired", 0) for one in found)
+            for line in (*notes, f"{answered} of {len(questions)} questions answered, {repaired} by a repaired query"):
+                say(line)
+    return 0
+
+
+def _write(text: str, file: Path | None) -> None:
+    """Raises QuorumError."""
+    if file is None:
+        sys.stdout.write(visible(text.replace("\r\n", "\n"), lines=True) if sys.stdout.isatty() else text)
+        return
+    try:
+        write_atomically(file, text)
+    except OSError as error:
+        raise QuorumError(f"--output {file} cannot be written: {error.strerror}") from error
+
+
+def _check_arguments(arguments: argparse.Namespace) -> None:
+    """Raises QuorumError, and takes the format from the name of the output."""
+    if (arguments.question is None) == (arguments.questions is None):
+        raise QuorumError("give one QUESTION in quotes, or a file of them with --questions")
+    if arguments.n is not None and arguments.n < 1:
+        raise QuorumError("--n must be at least 1")
+    if arguments.log and arguments.questions:
+        raise QuorumError("--log asks about one answer: leave out --questions")
+    if arguments.log:
+        check_log(arguments.log)
+    step_in_name = "@" in arguments.run and not os.path.exists(arguments.run)
+    if arguments.server and (arguments.checkpoint not in (None, "last") or step_in_name):
+        raise QuorumError("--server answers with the checkpoint that it serves: choose it for `quorum serve`")
+    if (output := arguments.output) is not None:
+        arguments.format = arguments.format or output.suffix.lower().removeprefix(".")
+        if arguments.format not in FORMATS:
+            raise QuorumError(f"--output {output}: end the name with .json, .jsonl or .csv, or give --format")
+        if os.path.lexists(output):
+            raise QuorumError(f"--output {output} exists: choose another file")
+        if not output.parent.is_dir() or not os.access(output.parent, os.W_OK):
+            raise QuorumError(f"--output {output}: no such folder, or it cannot be written")
+
+
+def _answer(arguments: argparse.Namespace) -> int:
+    check_database(arguments.db)
+    file = arguments.questions
+    questions = read_question_file(file, arguments.db, arguments.evidence) if file else [_question(arguments)]
+    with listening(Lines(say)):
+        model = open_model(arguments.run, arguments.checkpoint, arguments.name, served=arguments.server is not None)
+    if model.is_agent:
+        if any((arguments.log, arguments.n, arguments.server, arguments.questions, arguments.format)):
+            raise QuorumError(
+                "an agent plays one episode here, without a vote: leave out --n, --log, --server, --questions, "
+                "--format and --output"
+            )
+        return show_episode(model, task_of(model, questions[0]), seed=arguments.seed)
+    return _answer_many(model, questions, arguments) if file else _answer_one(model, arguments)
+
+
+def main() -> int:
+    # QUESTION may be absent, and argparse otherwise looks for it only directly behind RUN.
+    arguments = parser("operate.ask").parse_intermixed_args()
+    try:
+        _check_arguments(arguments)
         with as_df(arguments.table) if arguments.table else nullcontext(arguments.db) as arguments.db:
-            check_database(arguments.db)
-            chosen = trained_run(arguments.run, arguments.checkpoint)
-            if arguments.server and (arguments.checkpoint != "last" or chosen.folder != arguments.run):
-                raise QuorumError("--server answers with the checkpoint that it serves: choose it for `quorum serve`")
-            if chosen.config.environment.type == "sql_agent":
-                if arguments.log or arguments.n or arguments.server:
-                    raise QuorumError(
-                        "an agent plays one episode here, without a vote: leave out --n, --log and --server"
-                    )
-                return show_episode(chosen, task_of(chosen, arguments), seed=arguments.seed)
-            answer = ask(chosen, arguments)
-            show(answer, Console())
-            if arguments.log:
-                offer(answer, arguments, chosen.config.name)
+            return _answer(arguments)
     except QuorumError as error:
         return tell(error)
     except KeyboardInterrupt:
         return 130
-    return 0
 
 
 if __name__ == "__main__":

@@ -6,15 +6,14 @@ import sys
 from conf.schema.reward import PRESENT
 from conf.schema.rollout import SamplingConfig
 from conf.terminal import table, visible
-from operate.ask.answer import finished, started_engine
-from operate.trained_run import TrainedRun
+from operate.ask.engine import LocalEngine
+from operate.ask.model import AskedModel
 from rewards.carriers import Answer, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rollout.carriers import Completion, Trajectory
 from rollout.environments.builder import open_multi_turn
 from rollout.episodes import Episodes
-from rollout.port import GenerationRequest
 from rollout.prompt import PromptRenderer
 from rollout.prompt.tokenizer import load_tokenizer
 
@@ -23,9 +22,9 @@ WIDTH = 110
 """Width of the result, characters."""
 
 
-def show_episode(chosen: TrainedRun, task: SqlTask, *, seed: int) -> int:
+def show_episode(model: AskedModel, task: SqlTask, *, seed: int) -> int:
     """Prints the turns and the response. Returns 1 when the agent gave none. Raises QuorumError."""
-    trajectory = played(chosen, task, seed=seed)
+    trajectory = played(model, task, seed=seed)
     for turn in trajectory.turns:
         sys.stdout.write(f"{visible(turn.completion.text.strip(), lines=True)}\n")
         if turn.observation:
@@ -35,13 +34,13 @@ def show_episode(chosen: TrainedRun, task: SqlTask, *, seed: int) -> int:
         return 1
     sys.stdout.write(f"\n{visible(response(trajectory.answer), lines=True)}\n")
     if trajectory.answer.outcome == "sql":
-        sys.stdout.writelines(f"{line}\n" for line in ("", *result(chosen, task, trajectory.answer.sql or "")))
+        sys.stdout.writelines(f"{line}\n" for line in ("", *result(model, task, trajectory.answer.sql or "")))
     return 0
 
 
-def result(chosen: TrainedRun, task: SqlTask, sql: str) -> list[str]:
+def result(model: AskedModel, task: SqlTask, sql: str) -> list[str]:
     """The first rows of the final query as lines, or its error."""
-    budget = chosen.config.budget.model_copy(update={"clock": PRESENT})
+    budget = model.carried.budget.model_copy(update={"clock": PRESENT})
     with ExecutorPool(1) as pool:
         [found] = pool.run([Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)])
     if found.status != "ok":
@@ -62,11 +61,11 @@ def response(answer: Answer) -> str:
     return answer.sql or ""
 
 
-def played(chosen: TrainedRun, task: SqlTask, *, seed: int) -> Trajectory:
+def played(model: AskedModel, task: SqlTask, *, seed: int) -> Trajectory:
     """One greedy episode with an engine in this process."""
-    config = chosen.config
-    prompt = PromptRenderer(config.prompt, load_tokenizer(chosen.policy)).render(task)
-    engine = started_engine(chosen, n=1, seed=seed, log=None)
+    config, engine = model.carried, LocalEngine(model, seed=seed)
+    prompt = PromptRenderer(config.prompt, load_tokenizer(model.policy)).render(task)
+    engine.start()  # an episode would take a failed start for a lost turn
 
     class Alone:
         """The engine as the sampler of a single episode."""
@@ -74,10 +73,10 @@ def played(chosen: TrainedRun, task: SqlTask, *, seed: int) -> Trajectory:
         async def sample(
             self, prompt_ids: tuple[int, ...], *, id: str, n: int, sampling: SamplingConfig
         ) -> tuple[Completion, ...]:
-            return finished(engine, GenerationRequest(id=id, prompt_ids=prompt_ids, n=n, sampling=sampling))
+            return engine.complete([prompt_ids], n=n, sampling=sampling)[0]
 
     budget = config.budget.model_copy(update={"clock": PRESENT})
     greedy = config.sampling.model_copy(update={"temperature": 0.0})
-    with open_multi_turn(config.environment, budget, chosen.policy, thinking=config.prompt.thinking) as multi_turn:
+    with open_multi_turn(config.environment, budget, model.policy, thinking=config.prompt.thinking) as multi_turn:
         group = asyncio.run(Episodes(Alone(), multi_turn).group(prompt, id="ask", n=1, sampling=greedy))
     return group.trajectories[0]

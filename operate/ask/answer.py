@@ -1,92 +1,52 @@
-"""Samples the candidates for one question with an engine in this process, and returns the answer that wins the vote."""
+"""From the completions for one question to its answer: executes their queries, repairs them, and votes."""
 
-import os
-import time
-import warnings
 from collections.abc import Sequence
 from dataclasses import dataclass
-from pathlib import Path
-from typing import TYPE_CHECKING
 
 from conf.errors import QuorumError
-from conf.installation import check_engines
 from conf.schema.reward import PRESENT, RewardConfig
-from operate.trained_run import TrainedRun
 from rewards.acts import act_of
 from rewards.carriers import Execution, SqlTask
 from rewards.components.format import extract
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
-from rollout.carriers import Completion, Prompt
-from rollout.port import EngineSpec, GenerationRequest
-from rollout.vllm_backend import environment
+from rewards.sql.repair import Repair, Repaired, repair_query
+from rewards.sql.schema import DatabaseUnreadable
+from rollout.carriers import Completion
 from selection.candidate import Context, executed_candidates
 from selection.voters import VOTERS
 
-if TYPE_CHECKING:
-    from rollout.engine import RolloutEngine
-
-LIMIT_S = 600.0
-"""Longest time for the generation, seconds."""
-
-
-class GenerationStalled(QuorumError):
-    """The engine did not finish in time."""
-
-
-def sample(chosen: TrainedRun, prompt: Prompt, *, n: int, seed: int, log: Path | None) -> tuple[Completion, ...]:
-    """`n` completions at the temperature of training. Raises RolloutError, GenerationStalled."""
-    sampling = chosen.config.sampling
-    engine = started_engine(chosen, n=n, seed=seed, log=log)
-    return finished(engine, GenerationRequest(id="ask", prompt_ids=prompt.token_ids, n=n, sampling=sampling))
-
-
-def started_engine(chosen: TrainedRun, *, n: int, seed: int, log: Path | None) -> "RolloutEngine":
-    """An engine in this process for at most `n` completions at a time. Raises RolloutError, InstallationBroken."""
-    config = chosen.config
-    check_engines(config.accelerator)
-    engine = config.engine.model_copy(update={"max_num_seqs": max(n, 1)})
-    # Both must be known before torch and vLLM are imported.
-    os.environ.update(environment(engine, config.accelerator))
-    # PYTHONWARNINGS among them comes too late for this interpreter.
-    warnings.filterwarnings("ignore", category=FutureWarning)
-    from rollout.engine import RolloutEngine
-
-    spec = EngineSpec(
-        model=str(chosen.policy.resolve()),
-        engine=engine,
-        max_model_len=engine.max_model_len or config.longest_sequence,
-        seed=seed,
-        accelerator=config.accelerator,
-        weight_transfer="shared_memory" if config.accelerator == "cpu" else "ipc",
-        log_file=str(log) if log else None,
-    )
-    return RolloutEngine(spec)
-
-
-def finished(engine: "RolloutEngine", request: GenerationRequest) -> tuple[Completion, ...]:
-    """The completions of the engine's only request. Raises RolloutError, GenerationStalled."""
-    engine.add(request)
-    limit = time.monotonic() + LIMIT_S
-    while time.monotonic() < limit:
-        for group in engine.step():
-            return group.completions
-    raise GenerationStalled(f"{request.n} candidates were not finished within {LIMIT_S:.0f} s")
-
 
 class NoAnswer(QuorumError):
-    """No candidate ran. The message has the most common error."""
+    """The model gave no query that runs. The message says why."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class VotedAnswer:
+    """The query that won the vote.
+
+    >>> ran = Execution(status="ok", rows=((1,),))
+    >>> VotedAnswer(sql="SELECT 1", execution=ran, agreeing=3, ran=4, candidates=4).repaired
+    False
+    """
+
     sql: str
     execution: Execution
     agreeing: int
     """Number of candidates with the same result."""
     ran: int
-    """Number of candidates that ran."""
+    """Number of candidates that ran, as written or repaired."""
     candidates: int
+    changes: tuple[str, ...] = ()
+    """What the repair changed, in words."""
+    written_sql: str | None = None
+    """The query as the model wrote it, if it was repaired."""
+    notes: tuple[str, ...] = ()
+    """Sentences for the user about the prompt."""
+
+    @property
+    def repaired(self) -> bool:
+        return self.written_sql is not None
 
 
 def choose(
@@ -97,9 +57,10 @@ def choose(
     reward: RewardConfig,
     executors: ExecutorPool,
     opened: str = "",
+    repair: bool = False,
 ) -> VotedAnswer:
     """The chosen answer to the task's question. Its gold queries are not read. `opened` is the beginning of the answer
-    in the prompt (Prompt.opened). Raises NoAnswer.
+    in the prompt (Prompt.opened). Raises NoAnswer, and DatabaseUnreadable if the database or an executor is lost.
     """
     sqls = [extract(opened + completion.text, reward.format).sql or "" for completion in completions]
     acts = [sql for sql in sqls if act_of(sql) != "sql"]
@@ -107,24 +68,51 @@ def choose(
         raise NoAnswer(
             f"{len(acts)} of {len(sqls)} candidates ask back or decline: {max(acts, key=acts.count)[:200]!r}"
         )
-    written = list(dict.fromkeys(sql for sql in sqls if sql))
-    if not written:
+    if not any(sqls):
         raise NoAnswer(f"none of {len(sqls)} candidates holds a query; the first said: {completions[0].text[:200]!r}")
-    # The present, and one for all candidates: a question about today is not about the day that rewards take for it.
-    budget = reward.execution.budget.model_copy(update={"clock": PRESENT})
-    queries = [Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect) for sql in written]
-    results = dict(zip(written, executors.run(queries), strict=True))
-    candidates = executed_candidates(sqls, results, task=task, logprobs=[one.logprob for one in completions])
+    results = _execute(list(dict.fromkeys(filter(None, sqls))), task, reward, executors, repair=repair)
+    # The vote decides between equally good repairs. A single candidate has no vote, and takes the likeliest.
+    most = 1 if len(sqls) == 1 else None
+    ballots = [(place, one) for place, sql in enumerate(sqls) if sql for one in _versions(results[sql])[:most]]
+    candidates = executed_candidates(
+        [one.sql for _, one in ballots],
+        {one.sql: one.execution for _, one in ballots},
+        task=task,
+        logprobs=[completions[place].logprob for place, _ in ballots],
+    )
     ran = [candidate for candidate in candidates if not candidate.failed]
     if not ran:
-        first = results[written[0]]
-        raise NoAnswer(f"none of {len(sqls)} candidates ran; {written[0]!r} failed: {first.error}")
-    rows = {one.index: results[one.sql].rows for one in ran}
-    winner = candidates[VOTERS[voter](candidates, Context(question=task.question, rows=rows))]
+        first = next(iter(results.values()))
+        raise NoAnswer(f"none of {len(sqls)} candidates ran; {first.original!r} failed: {first.before.error}")
+    rows = {one.index: ballots[one.index][1].execution.rows for one in ran}
+    index = VOTERS[voter](candidates, Context(question=task.question, rows=rows))
+    place, winner = ballots[index]
     return VotedAnswer(
         sql=winner.sql,
-        execution=results[winner.sql],
-        agreeing=sum(one.digest == winner.digest for one in ran),
-        ran=len(ran),
-        candidates=len(candidates),
+        execution=winner.execution,
+        agreeing=len({ballots[one.index][0] for one in ran if one.digest == candidates[index].digest}),
+        ran=len({ballots[one.index][0] for one in ran}),
+        candidates=len(sqls),
+        changes=winner.changes,
+        written_sql=sqls[place] if winner.changes else None,
     )
+
+
+def _execute(
+    sqls: Sequence[str], task: SqlTask, reward: RewardConfig, executors: ExecutorPool, *, repair: bool
+) -> dict[str, Repaired]:
+    # The present, and one for all candidates: a question about today is not about the day that rewards take for it.
+    budget = reward.execution.budget.model_copy(update={"clock": PRESENT})
+    queries = [Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect) for sql in sqls]
+    executions = executors.run(queries)
+    if lost := next((one for one in executions if one.lost), None):
+        raise DatabaseUnreadable(f"a query could not be run: {lost.error}")
+    return {
+        query.sql: repair_query(query, executors, execution=ran) if repair else Repaired(original=query.sql, before=ran)
+        for query, ran in zip(queries, executions, strict=True)
+    }
+
+
+def _versions(result: Repaired) -> tuple[Repair, ...]:
+    """The repairs of a query, or else the query itself, without changes."""
+    return result.repairs or (Repair(sql=result.original, execution=result.before, changes=()),)

@@ -1,56 +1,99 @@
-"""Samples the candidates for one question from the server of `quorum serve`. The prompt is sent as token ids."""
+"""Samples completions from the server of `quorum serve`. Prompts are sent as token ids."""
 
 import os
+from collections.abc import Sequence
+
+from pydantic import BaseModel, ValidationError
 
 from conf.errors import QuorumError, first_line
 from conf.schema.endpoint import http_address
+from conf.schema.rollout import SamplingConfig
+from conf.web.access import usable_token
 from conf.web.address import is_loopback
-from operate.ask.answer import LIMIT_S
-from operate.serve import KEY
-from operate.trained_run import TrainedRun
-from rollout.carriers import Completion, Prompt
+from operate.ask.engine import LIMIT_S
+from operate.ask.samplers import as_completion
+from records.files import Json
+from rollout.carriers import Completion
+
+KEY = "VLLM_API_KEY"
+QUOTED = 300
+"""Longest quotation of the server's reply, characters."""
 
 
 class ServerUnusable(QuorumError):
     """The server does not answer, refuses the key, or serves another run."""
 
 
-def sample_served(chosen: TrainedRun, prompt: Prompt, *, n: int, seed: int, url: str) -> tuple[Completion, ...]:
-    """`n` completions at the temperature of training. Raises ServerUnusable."""
-    import httpx
-    import openai  # it takes a second
+class _Logprobs(BaseModel):
+    token_logprobs: list[float] = []
 
+
+class _Choice(BaseModel):
+    index: int
+    text: str
+    finish_reason: str | None = None
+    logprobs: _Logprobs | None = None
+
+
+class _Reply(BaseModel):
+    choices: list[_Choice]
+
+
+def completion_request(
+    name: str, prompts: Sequence[tuple[int, ...]], *, n: int, sampling: SamplingConfig, seed: int
+) -> Json:
+    """The body of a POST to /v1/completions, for the model of this name."""
+    # logprobs=0: only those of the sampled tokens.
+    return {"model": name, "prompt": prompts, "n": n, "seed": seed, "logprobs": 0} | sampling.model_dump()
+
+
+def read_completions(status: int, body: bytes, *, prompts: int, n: int) -> list[tuple[Completion, ...]]:
+    """The reply to `completion_request`, as `n` completions for each prompt. Raises ServerUnusable."""
     try:
-        http_address(url)
-    except ValueError as error:
-        raise ServerUnusable(f"--server: {error}") from None
-    sampling, key = chosen.config.sampling, os.environ.get(KEY, "").strip()
-    # The loopback address of a proxy would be another machine.
-    http = httpx.Client(trust_env=not is_loopback(url), timeout=LIMIT_S)
-    try:
-        with openai.OpenAI(base_url=url, api_key=key or "none", http_client=http, max_retries=0) as client:
-            reply = client.completions.create(
-                model=chosen.config.name,
-                prompt=list(prompt.token_ids),
-                n=n,
-                seed=seed,
-                logprobs=0,  # only those of the sampled tokens
-                max_tokens=sampling.max_tokens,
-                temperature=sampling.temperature,
-                top_p=sampling.top_p,
-                extra_body={"top_k": sampling.top_k},
+        choices = sorted(_Reply.model_validate_json(body).choices, key=lambda choice: choice.index)
+    except ValidationError:
+        raise ServerUnusable(f"status {status}: {body.decode(errors='replace')}") from None
+    if len(choices) != prompts * n:
+        raise ServerUnusable(f"{prompts * n} completions were asked for, and {len(choices)} came")
+    found = [as_completion(c.text, c.finish_reason, c.logprobs.token_logprobs if c.logprobs else ()) for c in choices]
+    return [tuple(found[start : start + n]) for start in range(0, len(found), n)]
+
+
+class RemoteEngine:
+    """A server at `url` that serves the model `name`."""
+
+    def __init__(self, url: str, name: str, *, seed: int) -> None:
+        """Raises QuorumError for an address or a key that cannot be used."""
+        try:
+            http_address(url)
+        except ValueError as error:
+            raise ServerUnusable(f"--server: {error}") from None
+        self._url, self._name, self._seed = url.rstrip("/"), name, seed
+        self._key = usable_token(KEY, os.environ)
+
+    def complete(
+        self, prompts: Sequence[tuple[int, ...]], *, n: int, sampling: SamplingConfig
+    ) -> list[tuple[Completion, ...]]:
+        """See `Completer`. Raises ServerUnusable."""
+        import httpx
+
+        try:
+            reply = httpx.post(
+                f"{self._url}/completions",
+                json=completion_request(self._name, prompts, n=n, sampling=sampling, seed=self._seed),
+                headers={"Authorization": f"Bearer {self._key}"} if self._key else {},
+                timeout=LIMIT_S * len(prompts),
+                # The loopback address of a proxy would be another machine.
+                trust_env=not is_loopback(self._url),
             )
-    except openai.OpenAIError as error:
-        reason = first_line(error, otherwise=type(error).__name__)
-        hint = f"start `quorum serve {chosen.folder}`, and give its address, as http://127.0.0.1:8000/v1"
-        raise ServerUnusable(f"--server {url}: {reason.replace(key, '...') if key else reason}; {hint}") from None
-    return tuple(
-        Completion(
-            text=choice.text,
-            token_ids=(),
-            logprobs=tuple(choice.logprobs.token_logprobs or ()) if choice.logprobs else (),
-            version_spans=(),
-            finish_reason="length" if choice.finish_reason == "length" else "stop",
-        )
-        for choice in reply.choices
-    )
+            body = reply.content if reply.is_success else self._without_key(reply.text)[:QUOTED].encode()
+            return read_completions(reply.status_code, body, prompts=len(prompts), n=n)
+        except (httpx.HTTPError, ServerUnusable) as error:
+            reason = self._without_key(first_line(error, otherwise=type(error).__name__))
+            hint = (
+                f"start `quorum serve` with the model {self._name}, and give its address, as http://127.0.0.1:8000/v1"
+            )
+            raise ServerUnusable(f"--server {self._url}: {reason}; {hint}") from None
+
+    def _without_key(self, text: str) -> str:
+        return text.replace(self._key, "...") if self._key else text

@@ -1,5 +1,5 @@
-"""Writes the exported folder, complete or not at all: the policy's files, and a model card with its training data,
-purpose, results and how to serve it.
+"""Writes the exported folder, complete or not at all: the policy's files, the settings that it carries, and a model
+card with its training data, purpose, results and how to serve it.
 """
 
 import os
@@ -12,8 +12,10 @@ from pathlib import Path
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from conf.errors import QuorumError
+from conf.terminal import say
 from operate.trained_run import TrainedRun
-from records.files import Json
+from records.carried import CARRIED, carried_by_run, read_carried, write_carried
+from records.files import Json, RecordsDamaged
 from records.index.index import RunIndex, RunRow
 from records.index.register import index_path
 from records.run_settings import RunSettings
@@ -89,7 +91,6 @@ def card(run: TrainedRun, *, code: str, data: dict[str, str]) -> str:
         n=int(evaluation.get("eval/n", 0)) or config.saved("evaluation.n"),
         scores=scores(run),
         rewards=[name for name in COMPONENTS if _rewarded(config, name)],
-        length=config.longest_sequence,
     )
 
 
@@ -111,7 +112,7 @@ class ExportFailed(QuorumError):
 
 
 def export(run: TrainedRun, folder: Path) -> Path:
-    """Copies the policy and writes README.md. Raises ExportFailed."""
+    """Copies the policy, and writes quorum.json and README.md. Raises ExportFailed."""
     if folder.exists():
         raise ExportFailed(f"{folder} exists: choose another folder")
     hidden = folder.with_name(f".{folder.name}.writing")
@@ -124,6 +125,7 @@ def export(run: TrainedRun, folder: Path) -> Path:
     try:
         shutil.rmtree(hidden, ignore_errors=True)
         shutil.copytree(run.policy, hidden)
+        _carry_settings(run, hidden)
         for file in hidden.rglob("*"):
             # Weights are written for their owner alone; what is exported is to be read.
             file.chmod(0o755 if file.is_dir() else 0o644)
@@ -133,6 +135,15 @@ def export(run: TrainedRun, folder: Path) -> Path:
         shutil.rmtree(hidden, ignore_errors=True)
         raise ExportFailed(f"{folder} could not be written: {error}") from error
     return folder
+
+
+def _carry_settings(run: TrainedRun, folder: Path) -> None:
+    """The weights of a run can be taken out even if this version cannot read its settings."""
+    try:
+        write_carried(folder, read_carried(run.policy) or carried_by_run(run.config))
+    except RecordsDamaged as error:
+        (folder / CARRIED).unlink(missing_ok=True)
+        say(f"the export gets no {CARRIED}, so it does not carry its prompt: {error}")
 
 
 def _row(run: TrainedRun) -> RunRow | None:

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
-from urllib.error import URLError
+from urllib.error import HTTPError, URLError
 from urllib.request import Request, urlopen
 
 import pytest
@@ -21,6 +21,7 @@ import pytest
 from conf.load import load, to_yaml
 from conf.schema.root import TrainConfig
 from conf.web.address import reserve_port
+from tests.dogs import write_dogs
 from trainer.sft.base_model import tiny_policy, train_tokenizer
 
 pytestmark = pytest.mark.integration
@@ -60,9 +61,12 @@ def server(run: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Serv
     """Starts while the question is asked: vLLM takes one core for a quarter of a minute, twice."""
     log = tmp_path_factory.mktemp("server") / "log"
     port = reserve_port()
+    dogs = write_dogs(log.with_name("dogs.sqlite"), [("Rex", 3)])
+    # Small steps, so that prompts are computed in parts.
+    options = ("--port", str(port), "--db", f"dogs={dogs}", "--", "--max-num-batched-tokens", "256")
     with log.open("wb") as output:
         process = subprocess.Popen(
-            command("operate.serve", str(run), "--port", str(port)), cwd=ROOT, stdout=output, stderr=subprocess.STDOUT
+            command("operate.serve", str(run), *options), cwd=ROOT, stdout=output, stderr=subprocess.STDOUT
         )
     yield Server(port, process, log)
     process.terminate()
@@ -81,6 +85,7 @@ def test_a_question_is_answered_or_refused_in_one_sentence(run, tmp_path):
     # Random weights write no query that runs: that is said, and nothing else goes wrong.
     assert done.returncode == 1, done.stdout + done.stderr
     assert "error: none of 4 candidates" in done.stderr
+    assert "NUMA" not in done.stderr
     assert (tmp_path / "shop.sqlite").read_bytes() == before
 
 
@@ -109,6 +114,14 @@ def test_vllms_server_completes_a_chat_and_answers_a_question_about_a_table(run,
     (tmp_path / "items.csv").write_text("name,price\na,1\n")
     done = _asked(run, "--table", str(tmp_path / "items.csv"), "--server", f"http://127.0.0.1:{server.port}/v1")
     assert "error: none of 4 candidates" in done.stderr, done.stderr
+    seeded = {"model": "tiny", "prompt": [5, 6, 7] * 20, "n": 30, "seed": 1, "max_tokens": 4}
+    first, second = ([one["text"] for one in _ask(server.port, "completions", seeded)["choices"]] for _ in range(2))
+    assert first == second
+    assert len(set(first)) > 1
+    with pytest.raises(HTTPError) as refused:
+        _ask(server.port, "ask", {"question": "how many items", "n": 30}, below="")
+    assert json.load(refused.value)["detail"].startswith("none of 30 candidates")
+    assert _ask(server.port, "quorum.json")["prompt"]["max_tokens"] == 192
 
 
 def _answers(port: int) -> bool:
@@ -119,8 +132,8 @@ def _answers(port: int) -> bool:
         return False
 
 
-def _ask(port: int, path: str, body: dict[str, Any] | None = None) -> Any:
+def _ask(port: int, path: str, body: dict[str, Any] | None = None, below: str = "v1/") -> Any:
     data = None if body is None else json.dumps(body).encode()
-    request = Request(f"http://127.0.0.1:{port}/v1/{path}", data=data, headers={"Content-Type": "application/json"})
+    request = Request(f"http://127.0.0.1:{port}/{below}{path}", data=data, headers={"Content-Type": "application/json"})
     with urlopen(request, timeout=60) as answer:
         return json.loads(answer.read())

@@ -13,12 +13,15 @@ Serve = Callable[[Callable[[int, dict[str, Any]], Reply]], "Server"]
 
 
 class Server:
-    """Answers each POST with what `reply(number of the request, body)` says, and remembers bodies and headers."""
+    """Answers each POST with what `reply(number of the request, body)` says, and remembers bodies and headers. A GET
+    finds the JSON in `pages`, by path.
+    """
 
     def __init__(self, reply: Callable[[int, dict[str, Any]], Reply]) -> None:
         self.bodies: list[dict[str, Any]] = []
         self.keys: list[str | None] = []
         self.times: list[float] = []
+        self.pages: dict[str, Any] = {}
         lock = threading.Lock()
         server = self
 
@@ -30,7 +33,12 @@ class Server:
                     server.bodies.append(body)
                     server.keys.append(self.headers["authorization"])
                     server.times.append(time.monotonic())
-                status, answer, headers = reply(number, body)
+                self.answer(*reply(number, body))
+
+            def do_GET(self) -> None:
+                self.answer(200 if self.path in server.pages else 404, server.pages.get(self.path), {})
+
+            def answer(self, status: int, answer: Any, headers: dict[str, str]) -> None:
                 payload = answer if isinstance(answer, bytes) else json.dumps(answer).encode()
                 self.send_response(status)
                 for name, value in {**headers, "content-length": str(len(payload))}.items():

@@ -14,9 +14,10 @@ from conf.schema.reward import RewardConfig
 from conf.schema.root import TrainConfig
 from operate.ask.__main__ import main
 from operate.ask.answer import NoAnswer, VotedAnswer, choose
+from operate.ask.model import model_of_run, open_model
 from operate.export.folder import ExportFailed, card, export
 from operate.serve import ServeRefused, check_host, command, environment
-from operate.trained_run import NotUsable, TrainedRun, trained_run
+from operate.trained_run import NotUsable, trained_run
 from records.checkpoint import CheckpointInvalid
 from records.files import RecordsDamaged
 from records.model_folder import trained_prompt
@@ -80,13 +81,14 @@ def rewrite(run, changes):
     OmegaConf.save(saved, run / "config.yaml")
 
 
-def test_a_setting_of_another_version_is_named_by_those_who_use_it(run, tmp_path):
+def test_a_setting_of_another_version_is_named_by_those_who_use_it(run, tmp_path, capsys):
     rewrite(run, {"rollout.engine.old": 1, "evaluation.n": -1})
     with pytest.raises(RecordsDamaged, match="written by another version: rollout.engine.old is not a setting"):
-        command(trained_run(run), host="127.0.0.1", port=8001)
+        command(open_model(str(run)), host="127.0.0.1", port=8001)
     with pytest.raises(RecordsDamaged, match="written by another version: evaluation.n"):
         _ = trained_run(run).config.candidates
     assert (export(trained_run(run), tmp_path / "out") / "model.safetensors").read_bytes() == bytes([40])
+    assert "the export gets no quorum.json" in capsys.readouterr().err
 
 
 def test_what_a_reader_does_not_use_may_hold_anything(run, tmp_path):
@@ -96,8 +98,8 @@ def test_what_a_reader_does_not_use_may_hold_anything(run, tmp_path):
     chosen = trained_run(run)
     text = (export(chosen, tmp_path / "out") / "README.md").read_text()
     assert "Rewards: format, execution.\n* Loss `unknown`" in text
-    assert "256" in command(chosen, host="127.0.0.1", port=8001)
-    assert environment(chosen)["VLLM_CPU_KVCACHE_SPACE"] == "1"
+    assert "256" in command(model_of_run(chosen), host="127.0.0.1", port=8001)
+    assert environment(model_of_run(chosen))["VLLM_CPU_KVCACHE_SPACE"] == "1"
     assert trained_prompt(str(run)).max_tokens == 192
     assert "mine" in write_report(run).read_text()
     asked = chosen.config
@@ -144,7 +146,7 @@ def test_the_card_tells_data_rewards_scores_with_intervals_and_how_to_serve(run)
     assert "On 320 held-out tasks" in text
     assert "train 4000 tasks, digest d1" in text
     assert "Rewards: format, execution, atomic.\n" in text
-    assert "vllm serve FOLDER --max-model-len 256" in text
+    assert "quorum serve FOLDER --db shop=shop.sqlite" in text
 
 
 @pytest.mark.parametrize(
@@ -185,7 +187,7 @@ def test_an_export_is_the_policy_with_its_card_and_never_overwrites(run, tmp_pat
 
 
 def test_the_server_runs_as_the_engine_of_training_did(run):
-    chosen: TrainedRun = trained_run(run)
+    chosen = open_model(str(run))
     line = command(chosen, host="127.0.0.1", port=8001, more=["--seed", "3"])
     assert line[line.index("--model") + 1] == str(chosen.policy)
     assert line[line.index("--max-model-len") + 1] == "256"

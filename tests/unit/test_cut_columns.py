@@ -10,7 +10,7 @@ from benchmarks.generation.policy import _tell
 from conf.load import load
 from conf.schema.benchmark import BirdBenchmark
 from conf.schema.rollout import PromptConfig
-from operate.ask.__main__ import unshown
+from operate.ask.samplers import unshown
 from records.run_folder import RunFolder
 from rewards.carriers import SqlTask
 from rewards.sql.sqlite.reads import columns_read

@@ -11,7 +11,7 @@ from conf.load import load
 from conf.schema.benchmark import JsonlQuestions
 from conf.schema.data import JsonlData
 from conf.schema.reward_commands import ScoreConfig
-from operate.ask.__main__ import check_database
+from operate.ask.databases import check_database
 from rewards.score import run as score
 from rollout.tasks import DataError, load_tasks
 from tests.dogs import write_dogs, write_duckdb_dogs

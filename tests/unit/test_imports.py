@@ -17,6 +17,7 @@ EDGES = (
     "benchmarks.generation.policy",
     "benchmarks.head_to_head.run",
     "operate.contest",
+    "operate.served_worker",
     "measure.engine",
     "measure.learner",
     "measure.sft_trial",

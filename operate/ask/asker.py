@@ -1,0 +1,132 @@
+"""The one way from a question to an answer, behind `quorum ask`, POST /ask and Python.
+
+Prompt, sampling, repair, execution and vote are configured by what the model carries. One candidate is the greedy
+answer; more are sampled, and vote.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from conf.errors import QuorumError
+from conf.schema.reward import ExecutionReward, RewardConfig
+from conf.schema.rollout import SamplingConfig
+from operate.ask.answer import NoAnswer, VotedAnswer, choose
+from operate.ask.databases import locate_database
+from operate.ask.engine import LocalEngine
+from operate.ask.model import AskedModel
+from operate.ask.samplers import ChatSampler, Sampled, Sampler, TokenSampler
+from operate.ask.served import RemoteEngine
+from rewards.carriers import SqlTask
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.files import engine_of
+
+QUESTIONS_AT_ONCE = 8
+"""Questions that are sampled together. Their answers arrive together too."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Question:
+    """Raises QuorumError for a text that is empty, or that UTF-8 cannot hold.
+
+    >>> question = Question(text="How many dogs are there?", database=Path("dogs.sqlite"))
+    """
+
+    text: str
+    database: Path
+    """A file, or postgres:NAME."""
+    evidence: str = ""
+
+    def __post_init__(self) -> None:
+        if not self.text.strip():
+            raise QuorumError("the question is empty")
+        if any("\ud800" <= character <= "\udfff" for character in self.text + self.evidence):
+            raise QuorumError("the question or its evidence is no UTF-8 text")
+
+
+def task_of(model: AskedModel, question: Question) -> SqlTask:
+    """The question as a task without a gold query. Its texts are trimmed, as those of training are."""
+    return SqlTask(
+        id="ask",
+        db_id=question.database.stem,
+        question=question.text.strip(),
+        evidence=question.evidence.strip(),
+        gold_sqls=(),
+        databases=(locate_database(question.database),),
+        dialect=engine_of(question.database),
+        denotation=model.carried.denotation,
+    )
+
+
+def open_sampler(model: AskedModel, *, seed: int = 0, server: str | None = None) -> Sampler:
+    """The model's endpoint, or the `quorum serve` at the address `server`, or an engine in this process. Raises
+    QuorumError.
+    """
+    if server is not None:
+        return TokenSampler(model, RemoteEngine(server, model.name, seed=seed))
+    return ChatSampler(model) if model.endpoint else TokenSampler(model, LocalEngine(model, seed=seed))
+
+
+def check_single_turn(model: AskedModel) -> None:
+    """Raises QuorumError for an agent."""
+    if model.is_agent:
+        raise QuorumError(f"{model.name} is an agent, which plays episodes: ask it one question with `quorum ask`")
+
+
+class Asker:
+    """Answers questions with one model. Close it to end its executors. Threads may share it if they may share the
+    sampler.
+    """
+
+    def __init__(self, model: AskedModel, sampler: Sampler) -> None:
+        """Raises QuorumError for an agent."""
+        check_single_turn(model)
+        self._model, self._sampler = model, sampler
+        used = {"format": model.carried.format, "execution": ExecutionReward(budget=model.carried.budget)}
+        self._reward = RewardConfig().model_copy(update=used)
+        self._executors = ExecutorPool(model.executors)
+
+    def ask(self, question: Question, *, n: int | None = None, repair: bool | None = None) -> VotedAnswer:
+        """`n` is the number of candidates; None, also for `repair`, means what the model carries.
+
+        Raises NoAnswer if the model has none, and another QuorumError if the model or the database cannot be used.
+        """
+        (answer,) = self.ask_each([question], n=n, repair=repair)
+        if isinstance(answer, NoAnswer):
+            raise answer
+        return answer
+
+    def ask_each(
+        self, questions: Sequence[Question], *, n: int | None = None, repair: bool | None = None
+    ) -> Iterator[VotedAnswer | NoAnswer]:
+        """Like `ask`, for each question in order. A question without an answer does not end the others."""
+        carried = self._model.carried
+        n = self._model.candidates if n is None else n
+        greedy = SamplingConfig(temperature=0.0, max_tokens=carried.sampling.max_tokens)
+        if not carried.sampling.temperature:
+            n = 1  # all candidates would be the same, which vLLM refuses
+        for start in range(0, len(questions), QUESTIONS_AT_ONCE):
+            tasks = [task_of(self._model, one) for one in questions[start : start + QUESTIONS_AT_ONCE]]
+            written = self._sampler.sample(tasks, n=n, sampling=greedy if n == 1 else carried.sampling)
+            for task, sampled in zip(tasks, written, strict=True):
+                yield self._answer(task, sampled, repair=carried.repair if repair is None else repair)
+
+    def close(self) -> None:
+        self._executors.close()
+
+    def _answer(self, task: SqlTask, sampled: Sampled, *, repair: bool) -> VotedAnswer | NoAnswer:
+        if sampled.refusal:
+            return NoAnswer(f"the question cannot be put to the model: {sampled.refusal}")
+        try:
+            answer = choose(
+                sampled.completions,
+                task=task,
+                voter=self._model.carried.voter,
+                reward=self._reward,
+                executors=self._executors,
+                opened=sampled.opened,
+                repair=repair,
+            )
+        except NoAnswer as error:
+            return NoAnswer("; ".join((str(error), *sampled.notes)))
+        return replace(answer, notes=sampled.notes)

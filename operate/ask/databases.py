@@ -1,0 +1,39 @@
+"""The databases that a user asks about. They are checked before an engine starts."""
+
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from conf.errors import QuorumError
+from rewards.sql.dialect import dialect_named
+from rewards.sql.files import TABLE_SUFFIXES, engine_of, on_server
+from rewards.sql.schema import DatabaseUnreadable
+
+
+@contextmanager
+def as_df(file: Path) -> Iterator[Path]:
+    """A name for a file with one table under which queries call this table `df`. Raises QuorumError."""
+    if file.suffix.lower() not in TABLE_SUFFIXES or not file.is_file():
+        raise QuorumError(f"--table {file}: a file expected whose name ends in {', '.join(TABLE_SUFFIXES)}")
+    with tempfile.TemporaryDirectory(prefix="quorum-table-") as folder:
+        link = Path(folder) / f"df{file.suffix}"
+        link.symlink_to(file.absolute())
+        yield link
+
+
+def check_database(file: Path) -> None:
+    """Raises QuorumError for a database that cannot be queried, before an engine starts."""
+    if not on_server(file) and not file.is_file():
+        raise QuorumError(f"--db {file}: no such file")
+    try:
+        schema = dialect_named(engine_of(file)).schema(str(file))
+    except DatabaseUnreadable as error:
+        raise QuorumError(f"--db: {error}") from error
+    if not schema.tables:
+        raise QuorumError(f"--db {file} holds no table that can be read")
+
+
+def locate_database(database: Path) -> str:
+    """The name of a database that holds in any working directory."""
+    return str(database if on_server(database) else database.absolute())

@@ -1,0 +1,76 @@
+"""Finds out which model an OpenAI-compatible endpoint serves, and what it carries if the server is `quorum serve`."""
+
+import os
+
+from pydantic import BaseModel, ValidationError
+
+from conf.errors import QuorumError, first_line
+from conf.schema.endpoint import EndpointConfig
+from conf.web.access import usable_token
+from conf.web.address import is_loopback
+from records.carried import CARRIED, Carried
+
+ANSWER_S = 30.0
+"""Longest wait for an answer, seconds."""
+PATIENCE = {"requests_per_minute": 600.0, "retries": 2}
+"""Somebody waits for the answer, unlike in a benchmark."""
+
+
+class EndpointUnusable(QuorumError):
+    """The address is wrong, the server does not answer, or it is unclear which of its models is meant."""
+
+
+class _Listed(BaseModel):
+    id: str
+
+
+class _Models(BaseModel):
+    data: list[_Listed]
+
+
+def open_endpoint(url: str, name: str | None) -> tuple[EndpointConfig, Carried | None]:
+    """How the model is called, and what it carries. `name` may be None if the server has one model. Raises
+    QuorumError.
+    """
+    try:
+        config = EndpointConfig.model_validate({"api": url.rstrip("/"), "name": name} | PATIENCE)
+    except ValidationError as error:
+        raise EndpointUnusable(f"the endpoint cannot be used: {error.errors()[0]['msg']}") from None
+    config = config.model_copy(update={"name": name or _only_model(config)})
+    status, body = _get(config, CARRIED)
+    if status != 200:  # other servers have no such file
+        return config, None
+    try:
+        carried = Carried.model_validate_json(body)
+    except ValidationError as error:
+        reason = first_line(error, otherwise="it cannot be read")
+        raise EndpointUnusable(f"{config.api}/{CARRIED} is damaged, or of a newer version: {reason}") from None
+    # The queries run on this machine, so their limits are not the server's to choose.
+    return config, carried.model_copy(update={"budget": Carried().budget})
+
+
+def _only_model(config: EndpointConfig) -> str:
+    status, body = _get(config, "models")
+    if status in (401, 403):
+        raise EndpointUnusable(f"{config.api} asks for a key, or refuses the one in {config.key_variable}")
+    try:
+        names = [one.id for one in _Models.model_validate_json(body).data]
+    except ValidationError:
+        hint = "give an address like http://127.0.0.1:8000/v1, or the model's name with --name"
+        raise EndpointUnusable(f"{config.api}/models lists no models (status {status}): {hint}") from None
+    if len(names) != 1:
+        raise EndpointUnusable(f"{config.api} has {len(names)} models: choose with --name ({', '.join(names[:10])})")
+    return names[0]
+
+
+def _get(config: EndpointConfig, path: str) -> tuple[int, bytes]:
+    import httpx
+
+    key, url = usable_token(config.key_variable, os.environ), f"{config.api}/{path}"
+    headers = {"Authorization": f"Bearer {key}"} if key else {}
+    try:
+        # The loopback address of a proxy would be another machine.
+        reply = httpx.get(url, headers=headers, timeout=ANSWER_S, trust_env=not is_loopback(url))
+    except httpx.HTTPError as error:
+        raise EndpointUnusable(f"{url} does not answer: {first_line(error, otherwise=type(error).__name__)}") from None
+    return reply.status_code, reply.content

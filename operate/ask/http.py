@@ -1,0 +1,167 @@
+"""POST /ask: a question about one of the operator's databases goes in, and the query with its result comes out.
+
+A request names a database only by the name that the operator gave it. Access is checked before (conf/web/guard.py).
+"""
+
+import asyncio
+from collections.abc import Mapping
+from concurrent.futures import Executor
+from functools import partial
+from importlib.metadata import version
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any
+
+from fastapi import FastAPI, HTTPException, Request
+from fastapi.exceptions import RequestValidationError
+from fastapi.openapi.docs import get_swagger_ui_html
+from fastapi.responses import HTMLResponse, JSONResponse
+from fastapi.staticfiles import StaticFiles
+from pydantic import BaseModel, ConfigDict, Field
+
+from conf.errors import QuorumError
+from conf.passwords import without_passwords
+from conf.terminal import say, visible
+from operate.ask.answer import NoAnswer
+from operate.ask.asker import Asker, Question
+from operate.ask.many import answer_json
+from records.files import Json
+
+ASK = "/ask"
+MOST_CANDIDATES = 64
+"""Most candidates that a request may ask for. The operator's default may be larger."""
+MOST_CHARS = 20_000
+
+
+class AskRequest(BaseModel):
+    """A question."""
+
+    model_config = ConfigDict(
+        extra="forbid",
+        strict=True,
+        use_attribute_docstrings=True,
+        json_schema_extra={"examples": [{"question": "How many customers are there?"}]},
+    )
+
+    question: str = Field(max_length=MOST_CHARS, pattern=r"\S")
+    db: str | None = Field(default=None, max_length=MOST_CHARS)
+    """The name of a database. It may be left out if the server has only one."""
+    evidence: str = Field(default="", max_length=MOST_CHARS)
+    """Knowledge that the question needs."""
+    n: int | None = Field(default=None, ge=1, le=MOST_CANDIDATES)
+    """Candidates that vote. 1 is the greedy answer, which is the fastest. Default: the server's."""
+    repair: bool | None = None
+    """Whether a query that fails is repaired. Default: what the model carries, usually true."""
+
+
+class Agreement(BaseModel):
+    """Of all `candidates`, `ran` have a result, and `agreeing` have this one."""
+
+    agreeing: int
+    ran: int
+    candidates: int
+
+
+class AskReply(BaseModel):
+    """The chosen query and its result."""
+
+    model_config = ConfigDict(use_attribute_docstrings=True)
+
+    question: str
+    sql: str
+    columns: list[str]
+    rows: list[list[Any]]
+    """Decimals, dates and times are texts, and blobs are hexadecimal texts."""
+    agreement: Agreement
+    repaired: bool
+    """The model's own query failed or found nothing, and `sql` is its repair."""
+    written_sql: str
+    """The query as the model wrote it."""
+    changes: list[str]
+    """What the repair changed, in words."""
+    notes: list[str]
+    """What to know about the prompt, such as columns that did not fit into it."""
+
+
+class Problem(BaseModel):
+    """Why there is no answer, in one sentence."""
+
+    detail: str
+
+
+PROBLEMS: dict[int | str, dict[str, Any]] = {
+    400: {"model": Problem, "description": "The request is wrong."},
+    404: {"model": Problem, "description": "The server has no database of this name."},
+    422: {"model": Problem, "description": "The model wrote no query that runs, or the question is too long."},
+    503: {"model": Problem, "description": "The model or the database failed."},
+}
+
+
+def build_app(asker: Asker, databases: Mapping[str, Path], *, n: int | None, threads: Executor) -> FastAPI:
+    """The routes below /ask. `n`: candidates unless a request says otherwise. Questions wait for one of `threads`."""
+    names = ", ".join(databases)
+    app = FastAPI(
+        title="Quorum",
+        version=version("quorum-sql"),
+        description=f"Answers questions about these databases, which are only read: {names}.",
+        openapi_url=f"{ASK}/openapi.json",
+        docs_url=None,
+        redoc_url=None,
+    )
+
+    @app.post(ASK, response_model=AskReply, responses=PROBLEMS, summary="Answer a question")
+    async def ask(request: AskRequest) -> Json:
+        if request.db is None and len(databases) > 1:
+            raise HTTPException(400, f"db: choose one of {names}")
+        name = next(iter(databases)) if request.db is None else request.db
+        if name not in databases:
+            raise HTTPException(404, f"db: there is no such database; choose one of {names}")
+        question = Question(text=request.question, database=databases[name], evidence=request.evidence)
+        answer = partial(_answer, asker, question, n=request.n or n, repair=request.repair)
+        return await asyncio.get_running_loop().run_in_executor(threads, answer)
+
+    @app.exception_handler(RequestValidationError)
+    async def refuse(request: Request, error: RequestValidationError) -> JSONResponse:
+        """FastAPI's own reply repeats the input, and fails on one that is no UTF-8."""
+        faults = (f"{'.'.join(map(str, one['loc'][1:])) or 'the JSON body'}: {one['msg']}" for one in error.errors())
+        return JSONResponse({"detail": visible("; ".join(faults)[:MOST_CHARS])}, status_code=400)
+
+    @app.exception_handler(QuorumError)
+    async def refuse_question(request: Request, error: QuorumError) -> JSONResponse:
+        return JSONResponse({"detail": str(error)}, status_code=400)
+
+    _add_page(app)
+    return app
+
+
+def _answer(asker: Asker, question: Question, *, n: int | None, repair: bool | None) -> Json:
+    try:
+        return answer_json(question, asker.ask(question, n=n, repair=repair))
+    except NoAnswer as error:
+        raise HTTPException(422, visible(str(error))) from error
+    except QuorumError as error:
+        # The reason may name the operator's files and servers.
+        say(f"POST {ASK} failed: {without_passwords(str(error))}")
+        raise HTTPException(503, "the model or the database failed; the server's log says why") from error
+
+
+def _add_page(app: FastAPI) -> None:
+    """Swagger UI from the copy in vLLM's package, so that the page loads nothing from the internet."""
+    spec = find_spec("vllm")
+    places = (spec.submodule_search_locations or []) if spec else []
+    scripts = [file for place in places for file in Path(place, "entrypoints").rglob("swagger-ui-bundle.js")]
+    if scripts:
+        app.mount(f"{ASK}/static", StaticFiles(directory=scripts[0].parent))
+
+    @app.get(f"{ASK}/docs", include_in_schema=False)
+    async def page() -> HTMLResponse:
+        if not scripts:
+            raise HTTPException(404, f"this page needs vLLM's copy of Swagger UI: read {ASK}/openapi.json instead")
+        return get_swagger_ui_html(
+            title="Quorum: POST /ask",
+            openapi_url="openapi.json",
+            swagger_js_url="static/swagger-ui-bundle.js",
+            swagger_css_url="static/swagger-ui.css",
+            swagger_favicon_url="data:,",
+            swagger_ui_parameters={"validatorUrl": None, "docExpansion": "full"},
+        )

@@ -1,0 +1,123 @@
+"""Reads a file of questions, and writes answers as JSON or CSV. No cell of a CSV file is a spreadsheet's formula."""
+
+import csv
+import io
+import json
+import math
+import re
+from collections.abc import Callable, Iterable, Sequence
+from datetime import date, time, timedelta
+from decimal import Decimal
+from pathlib import Path
+
+from conf.errors import QuorumError
+from operate.ask.answer import NoAnswer, VotedAnswer
+from operate.ask.asker import Question
+from records.files import Json
+from rewards.carriers import Value
+from rollout.tasks.records import read_questions
+
+COLUMNS = ("question", "answer", "sql", "repaired", "written_sql", "agreeing", "ran", "candidates", "error")
+_FORMULA = re.compile(r"""(^|[;\t\r\n])(?=[\s"]{0,64}[=+\-@＝＋－＠]|[\s"]{65})""")
+"""Where a formula could begin. A spreadsheet that expects another separator also begins cells inside ours."""
+
+
+def read_question_file(file: Path, database: Path, evidence: str) -> list[Question]:
+    """The questions of a .txt file, one a line, or of any file that training reads. `evidence` is for those without
+    their own. Raises QuorumError.
+    """
+    if file.suffix.lower() == ".txt":
+        texts = [(line, "") for line in _read_text(file).split("\n") if line.strip()]
+    else:
+        texts = [(record.text("question"), record.optional_text("evidence")) for record in read_questions(file)]
+    if not texts:
+        raise QuorumError(f"--questions {file} holds no question")
+    return [Question(text=text.strip(), database=database, evidence=own or evidence) for text, own in texts]
+
+
+def _read_text(file: Path) -> str:
+    try:
+        with file.open("rb") as stream:
+            wide = stream.read(2) in (b"\xff\xfe", b"\xfe\xff")  # what Windows calls Unicode
+        return file.read_text(encoding="utf-16" if wide else "utf-8-sig")
+    except OSError as error:
+        raise QuorumError(f"--questions {file} cannot be read: {error.strerror}") from error
+    except UnicodeError as error:
+        raise QuorumError(f"--questions {file} is no UTF-8 text: save it as such") from error
+
+
+def json_value(value: Value) -> object:
+    r"""One cell as JSON holds it. What JSON has no exact type for becomes text.
+
+    >>> json_value((1.5, Decimal("0.10"), date(2024, 2, 1), b"\x00\xff", float("inf")))
+    [1.5, '0.10', '2024-02-01', '00ff', 'inf']
+    """
+    if isinstance(value, tuple):
+        return [json_value(one) for one in value]
+    if isinstance(value, bytes):
+        return value.hex()
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, Decimal | timedelta) or (isinstance(value, float) and not math.isfinite(value)):
+        return str(value)
+    # A database may hold bytes that are no UTF-8 in a text.
+    return value.encode("utf-8", "backslashreplace").decode() if isinstance(value, str) else value
+
+
+def answer_json(question: Question, answer: VotedAnswer | NoAnswer) -> Json:
+    """An answer as POST /ask gives it, or the question with its `error`."""
+    if isinstance(answer, NoAnswer):
+        return {"question": question.text, "error": str(answer)}
+    return {
+        "question": question.text,
+        "sql": answer.sql,
+        "columns": json_value(answer.execution.columns),
+        "rows": json_value(answer.execution.rows),
+        "agreement": {"agreeing": answer.agreeing, "ran": answer.ran, "candidates": answer.candidates},
+        "repaired": answer.repaired,
+        "written_sql": answer.written_sql or answer.sql,
+        "changes": list(answer.changes),
+        "notes": list(answer.notes),
+    }
+
+
+def format_json(answers: Sequence[Json]) -> str:
+    """A list with one answer on each line."""
+    return "[\n" + ",\n".join(json.dumps(answer, ensure_ascii=False) for answer in answers) + "\n]\n"
+
+
+def format_lines(answers: Sequence[Json]) -> str:
+    return "".join(json.dumps(answer, ensure_ascii=False) + "\n" for answer in answers)
+
+
+def format_csv(answers: Sequence[Json]) -> str:
+    """One line for each question. `answer` is the value of a result of one cell, and otherwise its rows as JSON."""
+    lines = [answer | answer.get("agreement", {}) | {"answer": _result(answer.get("rows"))} for answer in answers]
+    return format_table([COLUMNS, *([line.get(name) for name in COLUMNS] for line in lines)])
+
+
+def format_table(rows: Iterable[Sequence[object]]) -> str:
+    r"""Rows of JSON values as CSV. A text gets an apostrophe where a spreadsheet would see a formula.
+
+    >>> format_table([("=1+1", -3, "-3.50", None)])
+    "'=1+1,-3,-3.50,\r\n"
+    """
+    text = io.StringIO()
+    csv.writer(text).writerows([_cell(value) for value in row] for row in rows)
+    return text.getvalue()
+
+
+def _result(rows: list[list[object]] | None) -> object:
+    return rows[0][0] if rows and len(rows) == len(rows[0]) == 1 else rows
+
+
+def _cell(value: object) -> object:
+    if isinstance(value, list | bool):
+        value = json.dumps(value, ensure_ascii=False)
+    if not isinstance(value, str) or re.fullmatch(r"-[0-9]+(\.[0-9]+)?", value):
+        return value
+    return _FORMULA.sub(r"\1'", value)
+
+
+FORMATS: dict[str, Callable[[Sequence[Json]], str]] = {"json": format_json, "jsonl": format_lines, "csv": format_csv}
+"""How many answers are written, by --format."""

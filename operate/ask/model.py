@@ -1,0 +1,143 @@
+"""Opens what a user names as the model: a run, a checkpoint, a model folder, a name on the hub, or an endpoint.
+
+No engine starts here, and neither torch nor transformers is imported.
+"""
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+from conf.installation import device_of, installed
+from conf.schema.endpoint import EndpointConfig
+from conf.schema.learner import PretrainedModel
+from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
+from conf.schema.stages import EvaluationConfig
+from conf.terminal import say
+from operate.ask.endpoint import open_endpoint
+from operate.trained_run import NotUsable, TrainedRun, trained_run
+from records.carried import CARRIED, Carried, carried_by_run, find_run, read_carried
+from records.index.collect import checkpoints
+from records.model_folder import model_folder
+from records.run_folder import CHECKPOINTS
+from rollout.models.hub import NAME
+
+PLAIN = Carried(prompt=PromptConfig(thinking=False), sampling=SamplingConfig(max_tokens=512), candidates=1)
+"""For a model that carries nothing. Prompt and completion fit into a context of 2,048 tokens."""
+PLAIN_HOSTED = PLAIN.model_copy(update={"sampling": SamplingConfig()})
+"""A hosted model may reason, whatever the prompt says, and needs the tokens for it."""
+ENGINES = {"cpu": EngineConfig(dtype="float32", kv_cache_gib=1.0, block_size=32), "gpu": EngineConfig()}
+"""For a model without a run, by device."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AskedModel:
+    """A model with all that is needed to ask it. It has either a `folder` or an `endpoint`.
+
+    >>> AskedModel(name="shop", carried=PLAIN, folder=Path("exported")).candidates
+    1
+    """
+
+    name: str
+    """Its name on a server."""
+    carried: Carried
+    folder: Path | None = None
+    """Its Hugging Face folder."""
+    endpoint: EndpointConfig | None = None
+    plain: bool = False
+    """The model carries nothing, and `carried` holds defaults."""
+    engine: EngineConfig = ENGINES["cpu"]
+    accelerator: Literal["cpu", "gpu"] = "cpu"
+    executors: int = 2
+    """Processes that run queries."""
+
+    @property
+    def policy(self) -> Path:
+        """The folder. Raises NotUsable for an endpoint."""
+        if self.folder is None:
+            raise NotUsable(f"{self.name} is an endpoint, and this needs the model's files: name its run or folder")
+        return self.folder
+
+    @property
+    def candidates(self) -> int:
+        """Candidates for a question, unless the user asks for another number."""
+        return self.carried.candidates or EvaluationConfig().n
+
+    @property
+    def length(self) -> int:
+        """Longest prompt with its completion, tokens."""
+        return self.engine.max_model_len or self.carried.prompt.max_tokens + self.carried.sampling.max_tokens
+
+    @property
+    def is_agent(self) -> bool:
+        return self.carried.environment.type != "none"
+
+
+def open_model(
+    source: str, checkpoint: str | None = None, name: str | None = None, *, served: bool = False
+) -> AskedModel:
+    """`checkpoint` chooses among those of a run (`trained_run`), `name` among the models of an endpoint. `served`: a
+    server has the weights, so it does not matter here which checkpoint is taken. Raises QuorumError.
+    """
+    hosted = source.startswith(("http://", "https://"))
+    if name is not None and not hosted:
+        raise NotUsable(f"a name chooses among the models of an endpoint, and {source} is no http:// or https:// URL")
+    if not hosted and (run := _open_run(source, checkpoint)) is not None:
+        chosen_here = checkpoint is None and run.folder == Path(source) and not served
+        if chosen_here and run.checkpoint != checkpoints(run.folder)[-1]:
+            say(f"{source}: step {run.step} answers, the best evaluated checkpoint; {source}@last is the newest")
+        return model_of_run(run)
+    if checkpoint is not None:
+        raise NotUsable(f"{source} is no run, so it has no checkpoint {checkpoint}")
+    model = _open_hosted(source, name) if hosted else _open_folder(source)
+    if model.plain:
+        say(f"{source} carries no {CARRIED}, so it gets a general prompt, which may not be the one of its training")
+    return model
+
+
+def model_of_run(run: TrainedRun) -> AskedModel:
+    """A checkpoint with the engine of its training. Raises RecordsDamaged."""
+    config = run.config
+    return AskedModel(
+        name=config.name,
+        folder=run.policy,
+        engine=config.engine,
+        accelerator=config.accelerator,
+        executors=config.executors,
+        carried=read_carried(run.policy) or carried_by_run(config),
+    )
+
+
+def _open_run(source: str, checkpoint: str | None) -> TrainedRun | None:
+    """None for a model that belongs to no run. What is neither is refused as a run, the likeliest meaning."""
+    place = Path(source)
+    run = find_run(place) if place.is_dir() else None
+    if run is not None and not (place / CHECKPOINTS).is_dir():
+        if checkpoint is not None:
+            raise NotUsable(f"{source} is a checkpoint, and --checkpoint {checkpoint} names another: give one of them")
+        inside = place.absolute() if place.absolute().is_relative_to(run) else place.resolve()
+        return trained_run(run, (inside.parent if inside.name == "policy" else inside).name.removeprefix("step-"))
+    is_model = any((folder / "config.json").is_file() for folder in (place, place / "policy")) or place.is_file()
+    # runs/typo has the form of a name on the hub, but its first part is a folder here.
+    on_hub = bool(NAME.fullmatch(source)) and not Path(place.parts[0]).exists()
+    return None if run is None and (is_model or on_hub) else trained_run(place, checkpoint)
+
+
+def _open_folder(source: str) -> AskedModel:
+    moved_checkpoint = Path(source, "policy")
+    path = str(moved_checkpoint) if (moved_checkpoint / "config.json").is_file() else source
+    folder = model_folder(PretrainedModel(path=path))
+    carried, vllm = read_carried(folder), installed("vllm")
+    accelerator: Literal["cpu", "gpu"] = "cpu" if vllm is None or device_of(vllm) == "cpu" else "gpu"
+    return AskedModel(
+        name=Path(source).resolve().name if Path(source).exists() else source,
+        folder=folder,
+        carried=carried or PLAIN,
+        plain=carried is None,
+        engine=ENGINES[accelerator],
+        accelerator=accelerator,
+    )
+
+
+def _open_hosted(url: str, name: str | None) -> AskedModel:
+    endpoint, carried = open_endpoint(url, name)
+    return AskedModel(name=str(endpoint.name), endpoint=endpoint, carried=carried or PLAIN_HOSTED, plain=not carried)

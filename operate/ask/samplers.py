@@ -1,0 +1,166 @@
+"""From questions to completions: with the model's own tokenizer, or as messages to an endpoint."""
+
+import asyncio
+import threading
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any, Generic, Protocol, TypeVar
+
+from conf.schema.rollout import PromptConfig, SamplingConfig
+from conf.terminal import visible
+from operate.ask.model import AskedModel
+from rewards.carriers import SqlTask
+from rewards.hosted.endpoint import EndpointError
+from rewards.sql.dialect import dialect_of
+from rewards.sql.schema import DatabaseSchema
+from rollout.carriers import Completion, Prompt
+from rollout.prompt import PromptRenderer
+from rollout.prompt.messages import TEMPLATES, Message, TemplateUnfit
+from rollout.prompt.renderer import PromptTooLong
+from rollout.prompt.rows import RowReader
+from rollout.prompt.schema import SchemaReader
+from rollout.prompt.tokenizer import load_tokenizer
+from rollout.prompt.tokens import ControlTokenInData
+
+T = TypeVar("T")
+SHOWN_COLUMNS = 10
+"""Most column names in a sentence."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Sampled:
+    """What a model wrote for one question.
+
+    >>> sampled = Sampled(refusal="the question is too long")
+    """
+
+    completions: tuple[Completion, ...] = ()
+    opened: str = ""
+    """The beginning of the answer in the prompt (Prompt.opened)."""
+    notes: tuple[str, ...] = ()
+    """Sentences for the user about the prompt."""
+    refusal: str = ""
+    """Why the question has no prompt, and so no completions."""
+
+
+class Sampler(Protocol):
+    """Lets a model write for questions.
+
+    >>> (sampled,) = sampler.sample([task], n=4, sampling=SamplingConfig())  # doctest: +SKIP
+    """
+
+    def sample(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:
+        """`n` completions for each task, in order. Raises QuorumError if the model or a database fails."""
+
+
+class Completer(Protocol):
+    """An engine or a server that continues tokens.
+
+    >>> (completions,) = completer.complete([prompt.token_ids], n=4, sampling=SamplingConfig())  # doctest: +SKIP
+    """
+
+    def complete(
+        self, prompts: Sequence[tuple[int, ...]], *, n: int, sampling: SamplingConfig
+    ) -> list[tuple[Completion, ...]]:
+        """`n` completions for each prompt, in order. Raises QuorumError."""
+
+
+class UntilMigration(Generic[T]):
+    """Holds something that remembers databases, and makes it anew when the tables of one have changed."""
+
+    def __init__(self, make: Callable[[], T]) -> None:
+        self._make, self._made = make, make()
+        self._schemas: dict[str, DatabaseSchema] = {}
+
+    def current(self, task: SqlTask) -> T:
+        """Raises DatabaseUnreadable."""
+        schema = dialect_of(task).schema(task.databases[0])
+        if self._schemas.setdefault(task.databases[0], schema) != schema:
+            self._made, self._schemas = self._make(), {task.databases[0]: schema}
+        return self._made
+
+
+class TokenSampler:
+    """Renders the prompts of training. Threads may share it if they may share the completer."""
+
+    def __init__(self, model: AskedModel, completer: Completer) -> None:
+        """Raises QuorumError for a tokenizer that cannot be used."""
+        self._config, self._completer = model.carried.prompt, completer
+        self._renderer = UntilMigration(partial(PromptRenderer, self._config, load_tokenizer(model.policy)))
+        self._rendering = threading.Lock()
+
+    def sample(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:
+        rendered = [self._render(task) for task in tasks]
+        ids = [prompt_ids for prompt_ids, one in rendered if not one.refusal]
+        groups = iter(self._completer.complete(ids, n=n, sampling=sampling) if ids else ())
+        return [one if one.refusal else replace(one, completions=next(groups)) for _, one in rendered]
+
+    def _render(self, task: SqlTask) -> tuple[tuple[int, ...], Sampled]:
+        """The tokens of the prompt, and all that is known before the completions."""
+        try:
+            with self._rendering:
+                renderer = self._renderer.current(task)
+                prompt = renderer.render(task)
+        except (PromptTooLong, ControlTokenInData, TemplateUnfit) as error:
+            return (), Sampled(refusal=str(error).removeprefix(f"task {task.id}: "))
+        notes = tuple(filter(None, (renderer.remark, unshown(prompt, self._config))))
+        return prompt.token_ids, Sampled(opened=prompt.opened, notes=notes)
+
+
+def unshown(prompt: Prompt, config: PromptConfig) -> str:
+    """A sentence about the columns that the policy does not see; '' when it sees all."""
+    if not prompt.cut_columns:
+        return ""
+    quoted = dialect_of(prompt.task).quoted
+    names = ", ".join(f"{quoted(table)}.{quoted(column)}" for table, column in prompt.cut_columns[:SHOWN_COLUMNS])
+    more = ", ..." if len(prompt.cut_columns) > SHOWN_COLUMNS else ""
+    return visible(
+        f"the policy does not see {len(prompt.cut_columns)} columns of this database: the prompt would take "
+        f"{prompt.whole_tokens} tokens, and the run was trained with prompt.max_tokens={config.max_tokens} (raise it "
+        f"in the next one); left out: {names}{more}"
+    )
+
+
+class ChatSampler:
+    """Sends messages with the whole schema to an endpoint, which applies the chat template. Threads may share it."""
+
+    def __init__(self, model: AskedModel) -> None:
+        assert model.endpoint is not None
+        self._endpoint, self._config, self._plain = model.endpoint, model.carried.prompt, model.plain
+        self._readers = UntilMigration(lambda: (SchemaReader(self._config.example_values), RowReader()))
+
+    def sample(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:
+        return asyncio.run(self._sample([self._messages(task) for task in tasks], n, sampling))
+
+    def _messages(self, task: SqlTask) -> list[Message]:
+        schemas, rows = self._readers.current(task)
+        schema = schemas.text(task, self._config.schema_format) + rows.text(task, schemas.read(task), self._config.rows)
+        return TEMPLATES[self._config.template](self._config, task, schema)
+
+    async def _sample(self, chats: Sequence[list[Message]], n: int, sampling: SamplingConfig) -> list[Sampled]:
+        from rewards.hosted.client import OpenAIEndpoint  # it takes a second
+
+        options: dict[str, Any] = sampling.model_dump(exclude={"top_k"})
+        if not self._plain:  # the server is vLLM's, and other servers refuse these
+            options |= {"top_k": sampling.top_k, "chat_template_kwargs": {"enable_thinking": self._config.thinking}}
+        try:
+            async with OpenAIEndpoint(self._endpoint) as endpoint, asyncio.TaskGroup() as group:
+                replies = [group.create_task(endpoint.complete(chat, n=n, **options)) for chat in chats]
+        except* EndpointError as errors:
+            raise errors.exceptions[0] from None
+        return [
+            Sampled(completions=tuple(as_completion(one.text, one.finish_reason) for one in reply.result().choices))
+            for reply in replies
+        ]
+
+
+def as_completion(text: str, finish_reason: str | None, logprobs: Sequence[float] = ()) -> Completion:
+    """A server's choice as a completion. It has no tokens."""
+    return Completion(
+        text=text,
+        token_ids=(),
+        logprobs=tuple(logprobs),
+        version_spans=(),
+        finish_reason="length" if finish_reason == "length" else "stop",
+    )

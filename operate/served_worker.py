@@ -1,0 +1,24 @@
+"""vLLM's worker for a CPU, mended so that a request with a seed cannot end the server.
+
+A step samples a token for every request, also for one whose prompt is not yet computed to its end. vLLM discards that
+token and rewinds the request's generator, which only a GPU's generator can do. Here such a request has no generator
+during that step, so there is nothing to rewind, and its samples do not depend on how its prompt was split.
+"""
+
+from typing import Any
+
+from vllm.v1.worker.cpu_worker import CPUWorker
+
+
+class SeededCpuWorker(CPUWorker):
+    """vLLM creates it by its name."""
+
+    def sample_tokens(self, grammar_output: Any) -> Any:
+        if self.use_v2_model_runner:  # it has no generators
+            return super().sample_tokens(grammar_output)
+        generators, discarded = self.model_runner.input_batch.generators, self.model_runner.discard_request_mask.np
+        waiting = {row: generators.pop(row) for row in list(generators) if discarded[row]}
+        try:
+            return super().sample_tokens(grammar_output)
+        finally:
+            generators.update(waiting)

@@ -1,0 +1,125 @@
+"""A model for a Python program to ask. operate/ask/asker.py does the answering."""
+
+import os
+import threading
+import weakref
+from collections.abc import Callable
+from pathlib import Path
+from typing import Self, TypeAlias
+
+from conf.errors import ConfigError, QuorumError
+from quorum._child import Child
+from quorum._settings import plain_value, working_directory
+from quorum.results import Answer, NoAnswer, Run
+
+Place: TypeAlias = str | os.PathLike[str]
+_SERVER = "postgres:"
+
+
+class Model:
+    """What `load` returns. Threads may share it; their questions are answered one after another."""
+
+    def __init__(self, loading: tuple[object, ...], folder: Path) -> None:
+        self._loading, self._folder = loading, folder
+        self._lock = threading.Lock()
+        self._child: Child | None = None
+        self._end_child: Callable[[], object] = lambda: None
+        self._closed = False
+        self._started()  # a wrong model is refused here, and not at the first question
+
+    def ask(
+        self,
+        question: str,
+        *,
+        db: Place | None = None,
+        table: Place | None = None,
+        evidence: str = "",
+        n: int | None = None,
+        repair: bool | None = None,
+    ) -> Answer:
+        """Answers as `quorum ask` does. The first question starts the engine.
+
+        Raises NoAnswer if the model has none, and another QuorumError for a wrong argument or a lost process. The next
+        call then starts another process.
+
+        Args:
+            db: a database file, or postgres:NAME. It is only read.
+            table: instead of `db`, one table as CSV, TSV or Parquet. Queries call it df.
+            evidence: knowledge that the question needs.
+            n: candidates that vote; 1 is the greedy answer. None: as in the run's evaluation.
+            repair: whether a query that fails is repaired. None: what the model carries, usually True.
+        """
+        place = plain_value(table if db is None else db, "db")
+        if (db is None) == (table is None) or not isinstance(place, str):
+            raise ConfigError("give either db=FILE or table=FILE")
+        if not isinstance(question, str) or not isinstance(evidence, str):
+            raise ConfigError("the question and its evidence must be texts")
+        if (n := plain_value(n, "n")) is not None and (type(n) is not int or n < 1):
+            raise ConfigError("n must be a whole number of at least 1")
+        if repair not in (None, True, False):
+            raise ConfigError("repair must be True or False")
+        database = Path(place) if place.startswith(_SERVER) else working_directory() / place
+        texts = plain_value(question, "question"), plain_value(evidence, "evidence")
+        with self._lock:
+            answer: Answer | str = self._started().call("ask", *texts, database, db is None, n, repair)
+        if isinstance(answer, str):
+            raise NoAnswer(answer)
+        return answer
+
+    def close(self) -> None:
+        """Ends the engine. It also ends with the program, and when nothing refers to the model any more."""
+        with self._lock:
+            self._closed = True
+            self._end_child()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        self.close()
+
+    def _started(self) -> Child:
+        if self._closed:
+            raise QuorumError("this model is closed: load it again")
+        if self._child is not None and self._child.usable:
+            return self._child
+        self._end_child()
+        child = Child(self._folder)
+        self._end_child = weakref.finalize(self, child.close)
+        try:
+            child.call("load", *self._loading)
+        except QuorumError:
+            self._end_child()
+            raise
+        self._child = child
+        return child
+
+
+def load(
+    model: Place | Run,
+    *,
+    checkpoint: str | int | None = None,
+    name: str | None = None,
+    server: str | None = None,
+    seed: int = 0,
+) -> Model:
+    """Opens a model for questions, with the prompt and the sampling that it carries. Raises QuorumError.
+
+    Args:
+        model: a run or its folder, an exported folder, a name on the hub, or the URL of an endpoint.
+        checkpoint: of a run: "last", "best" or a step. None: the best, or the last if none was evaluated.
+        name: the model of an endpoint that has several.
+        server: the address of a `quorum serve` with this model, which then samples instead of an engine here.
+
+    >>> load("runs/shop").ask("How many lamps are there?", db="shop.sqlite").rows  # doctest: +SKIP
+    ((12,),)
+    """
+    source = plain_value(model.folder if isinstance(model, Run) else model, "model")
+    name, server, seed = plain_value(name, "name"), plain_value(server, "server"), plain_value(seed, "seed")
+    if not isinstance(source, str) or not isinstance(name, str | None) or not isinstance(server, str | None):
+        raise ConfigError("model must be a path, a name or a URL, and name and server must be texts")
+    if not isinstance(seed, int):
+        raise ConfigError("seed must be a whole number")
+    if server is not None and checkpoint is not None:
+        raise ConfigError("a server answers with the checkpoint that it serves: choose it for `quorum serve`")
+    return Model((source, None if checkpoint is None else str(checkpoint), name, server, seed), working_directory())
