@@ -94,6 +94,10 @@ def _export(to: ArgumentParser) -> None:
     _run(to)
     to.add_argument("--to", metavar="FOLDER", type=Path, required=True, help="folder to make")
     _checkpoint(to)
+    to.add_argument("--gguf", choices=("f16", "q8_0"), help="also write a GGUF file, and a Modelfile for Ollama")
+    to.add_argument(
+        "--push-to-hub", metavar="OWNER/NAME", help="upload the folder; a new repository is private (token: HF_TOKEN)"
+    )
 
 
 def _serve(to: ArgumentParser) -> None:

@@ -2,7 +2,8 @@
 
 Examples:
   quorum export runs/quickstart --to my-model
-  quorum export runs/quickstart --to my-model --checkpoint best
+  quorum export runs/quickstart --to my-model --checkpoint last
+  quorum export runs/shop --to my-model --gguf q8_0 --push-to-hub me/my-model
 """
 
 import sys
@@ -11,14 +12,21 @@ from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.terminal import tell
 from operate.export.folder import export
+from operate.export.hub import check_push, push_folder
 from operate.trained_run import trained_run
 
 
 def main() -> int:
     arguments = parser("operate.export").parse_args()
     try:
+        if arguments.push_to_hub is not None:
+            check_push(arguments.push_to_hub)
         chosen = trained_run(arguments.run, arguments.checkpoint)
-        sys.stdout.write(f"{export(chosen, arguments.to)}: the policy of step {chosen.step}\n")
+        folder = export(chosen, arguments.to, gguf=arguments.gguf)
+        sys.stdout.write(f"{folder}: the policy of step {chosen.step}\n")
+        if arguments.push_to_hub is not None:
+            message = f"Add the policy of step {chosen.step}"
+            sys.stdout.write(f"{push_folder(folder, arguments.push_to_hub, message=message)}\n")
     except QuorumError as error:
         return tell(error)
     return 0

@@ -13,6 +13,8 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from conf.errors import QuorumError
 from conf.terminal import say
+from operate.export.gguf import write_gguf
+from operate.export.ollama import write_modelfile
 from operate.trained_run import TrainedRun
 from records.carried import CARRIED, carried_by_run, read_carried, write_carried
 from records.files import Json, RecordsDamaged
@@ -111,8 +113,10 @@ class ExportFailed(QuorumError):
     """The folder exists already, or cannot be written."""
 
 
-def export(run: TrainedRun, folder: Path) -> Path:
-    """Copies the policy, and writes quorum.json and README.md. Raises ExportFailed."""
+def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
+    """Copies the policy, and writes quorum.json and README.md. `gguf`, f16 or q8_0, adds a GGUF file and a Modelfile.
+    Raises QuorumError.
+    """
     if folder.exists():
         raise ExportFailed(f"{folder} exists: choose another folder")
     hidden = folder.with_name(f".{folder.name}.writing")
@@ -126,14 +130,18 @@ def export(run: TrainedRun, folder: Path) -> Path:
         shutil.rmtree(hidden, ignore_errors=True)
         shutil.copytree(run.policy, hidden)
         _carry_settings(run, hidden)
+        if gguf is not None:
+            write_gguf(hidden, hidden / f"model-{gguf}.gguf", name=run.config.name, kind=gguf)
+            write_modelfile(hidden, f"model-{gguf}.gguf", read_carried(hidden) or carried_by_run(run.config))
         for file in hidden.rglob("*"):
             # Weights are written for their owner alone; what is exported is to be read.
             file.chmod(0o755 if file.is_dir() else 0o644)
         (hidden / "README.md").write_text(text, encoding="utf-8")
         os.rename(hidden, folder)
     except OSError as error:
-        shutil.rmtree(hidden, ignore_errors=True)
         raise ExportFailed(f"{folder} could not be written: {error}") from error
+    finally:
+        shutil.rmtree(hidden, ignore_errors=True)
     return folder
 
 
