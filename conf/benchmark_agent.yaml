@@ -8,4 +8,5 @@ data:
 model:
   path: ???
 sampling: {n: 4, max_tokens: 4096}
+engine: {dtype: auto}
 output: ???

@@ -5,4 +5,5 @@ defaults:
   - cluster: local
   - _self_
 sampling: {n: 1, temperature: 0.0, greedy: false}
+engine: {dtype: auto}
 output: ???

@@ -5,4 +5,5 @@ defaults:
   - _self_
 data:
   questions: ???
+engine: {dtype: auto}
 output: ???

@@ -4,4 +4,5 @@ defaults:
   - prompt: finer_spider
   - cluster: local
   - _self_
+engine: {dtype: auto}
 output: ???

@@ -25,6 +25,7 @@ import psutil
 from conf.arguments import parser
 from conf.installation import InstallationBroken, built_version, check_engines, installed, installer, misfits
 from conf.processes import module_command
+from conf.processor import bfloat16_instructions
 from conf.terminal import aligned
 from rewards.sql.postgres.server import programs
 from trainer.plan.machine import host_memory
@@ -57,6 +58,7 @@ def examine() -> Findings:
         "system": f"{platform.system()} {platform.machine()}, {' '.join(platform.libc_ver())}",
         **_packages(),
         "cores": str(os.cpu_count()),
+        "bfloat16": _describe_bfloat16(),
         "memory": f"{host_memory() / GIB:.1f} GiB, {psutil.virtual_memory().available / GIB:.1f} GiB free",
         "GPU": "; ".join(devices) or "none: nvidia-smi finds no driver or no device",
         "C compiler": compiler or "none that works",
@@ -75,6 +77,13 @@ def examine() -> Findings:
         SCRIPTS: no_client or (None if server else "install PostgreSQL's server (Debian: postgresql)"),
     }
     return Findings(installed=facts, obstacles=obstacles)
+
+
+def _describe_bfloat16() -> str:
+    found = " and ".join(bfloat16_instructions())
+    if not found:
+        return "the processor has neither AVX512-BF16 nor AMX: dtype=auto is float32 on it"
+    return f"the processor has {found}: dtype=auto is bfloat16"
 
 
 def _packages() -> dict[str, str]:

@@ -22,6 +22,7 @@ from conf.explain import dotted_keys, fields_at
 from conf.front import main
 from conf.load import load
 from conf.options import groups, preset, summaries
+from conf.processor import choose_dtype
 from conf.schema.base import Needs
 from conf.verbs import LEFT_OUT, SETTINGS, VERBS, schema_of
 from tests.unit.test_effects import commands
@@ -152,7 +153,8 @@ def test_the_defaults_shown_are_those_that_a_command_has(module: str, settings: 
             value = getattr(value, part, None) if value is not None else None
         given = any(one.startswith(f"{row.name}=") for one in settings)
         if row.takes and value is not None and not given:
-            assert row.default == shown(value), row.name
+            automatic = row.name.endswith(".dtype") and row.default == "auto"
+            assert (choose_dtype("cpu") if automatic else row.default) == shown(value), row.name
             compared += 1
     assert compared > 5
 
