@@ -27,7 +27,7 @@ from rollout.environments.calls import BEGIN, END
 from rollout.errors import GenerationFailed, RolloutError, WeightUpdateFailed
 from rollout.port import EngineSpec, GenerationRequest, SampledGroup, check_length
 from rollout.preflight import check_context, check_model_folder, stop_tokens
-from rollout.vllm_backend import build_engine, weights_changed
+from rollout.vllm_backend import build_engine, prepare_engine, release_memory, weights_changed
 from rollout.weights.handle import NcclHandle, SharedMemoryHandle, SyncReport, WeightHandle
 from rollout.weights.shared_memory import SegmentReader
 
@@ -54,6 +54,8 @@ class RolloutEngine:
         self._spec = spec
         self._collector = Collector(spec.version)
         self._engine = build_engine(spec, self._collector)
+        self.notes = prepare_engine(self._engine, spec)
+        """Sentences for the user: why this engine is slower than it could be."""
         self._requests: dict[str, GenerationRequest] = {}
         self._session: int | None = None
         self._broken = False
@@ -139,7 +141,8 @@ class RolloutEngine:
         in_flight, tokens = self._collector.running, self._collector.running_tokens
         again = list(self._requests.values()) if self._spec.in_flight == "abort" else []
         self.abort([request.id for request in again])
-        self._engine.reset_prefix_cache(reset_running_requests=True)
+        if self._engine.reset_prefix_cache(reset_running_requests=True):
+            release_memory(self._engine, self._spec)
         self._collector.version = handle.version
         for request in again:
             self.add(request)

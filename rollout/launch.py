@@ -82,7 +82,8 @@ def ray_workers(
         structure=structure,
     )
     options = worker_options(config.engine, cluster)
-    return [_factory(spec, index, options, log_dir) for index in range(config.workers)]
+    said: set[str] = set()
+    return [_factory(spec, index, options, log_dir, said) for index in range(config.workers)]
 
 
 def engine_seed(seed: int, *, worker: int, version: int, incarnation: int) -> int:
@@ -93,13 +94,13 @@ def engine_seed(seed: int, *, worker: int, version: int, incarnation: int) -> in
     return zlib.crc32(f"{seed}/{worker}/{version}/{incarnation}".encode())
 
 
-def _factory(spec: EngineSpec, index: int, options: dict[str, Any], log_dir: str | None) -> PortFactory:
+def _factory(spec: EngineSpec, index: int, options: dict[str, Any], log_dir: str | None, said: set[str]) -> PortFactory:
     log_file = None if log_dir is None else f"{log_dir}/engine-{index}.log"
     incarnations = itertools.count()
 
     def port() -> RayWorkerPort:
         seed = engine_seed(spec.seed, worker=index, version=spec.version, incarnation=next(incarnations))
         own = dataclasses.replace(spec, seed=seed, log_file=log_file)
-        return RayWorkerPort(own, options, name=f"rollout worker {index}")
+        return RayWorkerPort(own, options, name=f"rollout worker {index}", said=said)
 
     return port

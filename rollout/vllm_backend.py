@@ -14,14 +14,18 @@ from typing import Any
 
 from conf.errors import first_line
 from conf.installation import hiding_environment
+from conf.notice import warn
 from conf.processes import room_in, short_folder
+from conf.processor import bfloat16_instructions, multiplies_bfloat16
 from conf.schema.rollout import EngineConfig
 from rollout.collector import Collector
 from rollout.errors import EngineStartFailed
 from rollout.port import EngineSpec
-from rollout.preflight import check_memory
+from rollout.preflight import check_memory, check_model_folder
 
 GIB = 2**30
+SMALL_POLICY = 2**26
+"""Bytes of weights up to which a step is mostly Python, so that the number format matters little."""
 SOCKET = "00000000-0000-0000-0000-000000000000"
 """Name of a socket between vLLM's processes, in the folder for temporary files."""
 SHARED_PROMPTS = {
@@ -56,7 +60,7 @@ def environment(engine: EngineConfig, accelerator: str) -> dict[str, str]:
 
 
 def build_engine(spec: EngineSpec, collector: Collector) -> Any:
-    """Starts vLLM with our collector instead of its output processor.
+    """Starts vLLM with our collector instead of its output processor. `prepare_engine` follows.
 
     Raises:
         NotEnoughMemory: weights and cache do not fit into free memory (CPU).
@@ -74,7 +78,7 @@ def build_engine(spec: EngineSpec, collector: Collector) -> Any:
     from rollout.weights.receiver import register
 
     register()
-    if spec.accelerator == "cpu" and _fuses(spec.engine):
+    if _fuses(spec):
         from rollout.cpu import decoder
 
         decoder.keep_weights()
@@ -84,31 +88,75 @@ def build_engine(spec: EngineSpec, collector: Collector) -> Any:
         reason = first_line(error, otherwise=type(error).__name__)
         raise EngineStartFailed(f"vLLM did not start with the model {spec.model}: {reason}") from error
     engine.output_processor = collector
-    if spec.accelerator == "cpu":
-        _speed_up(engine, spec.engine)
     return engine
 
 
-def _speed_up(engine: Any, config: EngineConfig) -> None:
+def prepare_engine(engine: Any, spec: EngineSpec) -> tuple[str, ...]:
+    """Gives a new engine on a CPU the code of rollout/cpu. Returns a sentence for each reason why it is slower than it
+    could be.
+    """
+    if spec.accelerator != "cpu":
+        return ()
+    faults = _speed_up(engine, fuses=_fuses(spec))
+    for fault in filter(None, faults):
+        warn(fault)  # for commands whose engine is in their own process
+    release_memory(engine, spec)
+    return tuple(filter(None, (_describe_processor(spec), *faults)))
+
+
+def _speed_up(engine: Any, *, fuses: bool) -> list[str | None]:
     from rollout.cpu import cache, decoder, sampling
 
     engine.collective_rpc(sampling.install)
-    cache.install(engine.engine_core.engine_core.scheduler.kv_cache_manager)
-    if _fuses(config):
-        engine.collective_rpc(decoder.install)
+    cache.install(_cache_manager(engine))
+    return engine.collective_rpc(decoder.install) if fuses else []
+
+
+def _describe_processor(spec: EngineSpec) -> str | None:
+    """A sentence if the processor has no instructions for bfloat16, and that costs this engine time."""
+    if multiplies_bfloat16():
+        return None
+    lacks = "this processor has neither AVX512-BF16 nor AMX"
+    if spec.engine.dtype == "bfloat16":
+        return f"{lacks}, so bfloat16 saves memory and costs time: dtype=auto chooses float32"
+    large = sum(file.stat().st_size for file in Path(spec.model).glob("*.safetensors")) > SMALL_POLICY
+    return f"{lacks}: the engines compute in float32, which is slower than bfloat16 with them" if large else None
 
 
 def weights_changed(engine: Any, spec: EngineSpec, names: Sequence[str]) -> None:
     """Must be called after an update of these weights."""
-    if spec.accelerator == "cpu" and _fuses(spec.engine):
+    if spec.accelerator == "cpu" and spec.engine.fused_decoding:
         from rollout.cpu import decoder
 
         engine.collective_rpc(decoder.reload, args=(names,))
 
 
-def _fuses(config: EngineConfig) -> bool:
+def release_memory(engine: Any, spec: EngineSpec) -> None:
+    """On a CPU, gives the key-value cache and freed buffers back to the system until they are used again. The cache
+    must hold nothing: no request runs, and the prefix cache is empty.
+    """
+    if spec.accelerator == "cpu":
+        from rollout.cpu import memory
+
+        memory.order_blocks(_cache_manager(engine).block_pool)
+        engine.collective_rpc(memory.release)
+
+
+def _cache_manager(engine: Any) -> Any:
+    return engine.engine_core.engine_core.scheduler.kv_cache_manager
+
+
+def _fuses(spec: EngineSpec) -> bool:
+    """Whether the engine is prepared for the kernel."""
+    config = spec.engine
     alone = config.threads == config.tensor_parallel_size == 1
-    return config.fused_decoding and alone and config.enforce_eager and config.dtype == "float32"
+    if not (spec.accelerator == "cpu" and config.fused_decoding and alone and config.enforce_eager):
+        return False
+    if config.dtype == "float32":
+        return True
+    # The kernel has no code for AMX. There, and for other models, vLLM multiplies weights that it has repacked.
+    kind = check_model_folder(Path(spec.model)).get("model_type")
+    return "AMX" not in bfloat16_instructions() and kind in ("llama", "qwen2")
 
 
 def engine_arguments(spec: EngineSpec) -> dict[str, Any]:

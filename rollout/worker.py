@@ -11,6 +11,7 @@ nothing to do. An exception in a step ends the thread, and every later call rais
 
 import asyncio
 import dataclasses
+import logging
 import queue
 import threading
 import time
@@ -32,6 +33,8 @@ from rollout.errors import (
 )
 from rollout.port import EngineSpec, GenerationRequest, SampledGroup
 from rollout.weights.handle import SyncReport, WeightHandle
+
+logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
 _ERRORS = CallErrors(own=RolloutError, failed=WorkerDied, not_started=WorkerNotStarted, lost=WorkerDied)
@@ -182,6 +185,11 @@ class RolloutWorker:
         self._loop = EngineLoop(lambda: RolloutEngine(self._spec))
         return self._loop.wait_ready()
 
+    def notes(self) -> tuple[str, ...]:
+        """Why the engine is slower than it could be."""
+        notes: tuple[str, ...] = self._running.call(lambda engine: engine.notes)
+        return notes
+
     def submit(self, requests: Sequence[GenerationRequest]) -> None:
         """Queues groups, all before the next step."""
 
@@ -224,7 +232,9 @@ class RolloutWorker:
 class RayWorkerPort:
     """The driver's handle to one actor."""
 
-    def __init__(self, spec: EngineSpec, options: dict[str, Any], *, name: str) -> None:
+    def __init__(self, spec: EngineSpec, options: dict[str, Any], *, name: str, said: set[str] | None = None) -> None:
+        """`said`: the notes that other workers have logged. Each is logged once."""
+        self._said = set() if said is None else said
         self.spec = spec
         """What the actor starts."""
         self._options = options
@@ -237,7 +247,12 @@ class RayWorkerPort:
             f"{self._name} was not ready within rollout.start_timeout_s={timeout_s:g}: the cluster lacks its resources"
             f" ({self._resources()}), or the model loads more slowly"
         )
-        return await self._answer(self._actor.start.remote(), timeout_s, late)
+        version: int = await self._answer(self._actor.start.remote(), timeout_s, late)
+        for note in await self._answer(self._actor.notes.remote(), timeout_s, late):
+            if note not in self._said:
+                self._said.add(note)
+                logger.info(note)
+        return version
 
     async def submit(self, requests: Sequence[GenerationRequest]) -> None:
         await self._answer(self._actor.submit.remote(list(requests)), None, None)

@@ -51,12 +51,12 @@ class EngineConfig(Section):
         bool,
         Needs("cluster.accelerator=cpu", off=False),
         Needs(".threads=1", off=False),
-        Needs(".dtype=float32", off=False),
         Needs(".enforce_eager=true", off=False),
         Needs(".tensor_parallel_size=1", off=False),
     ] = True
     """CPU only: run each decoding step of a Qwen2 or Llama model as one call of a kernel of this project. It needs one
-    thread, float32, enforce_eager=true and a C compiler. false: vLLM's own forward pass."""
+    thread, enforce_eager=true and a C compiler. false, and bfloat16 on a processor with AMX: vLLM's own forward
+    pass."""
 
     def check_step(self, max_model_len: int, name: str) -> None:
         """Raises ValueError when a step has too few tokens for all sequences, which vLLM would refuse. `name` is the

@@ -2,5 +2,6 @@
 rollout/vllm_backend.py installs the replacements.
 
 `decoder.py`, `sampling.py` and a part of `cache.py` replace functions. vLLM loads the rest of `cache.py` through its
-connector interface. The decoder calls `kernel.py`, whose C sources are independent of vLLM.
+connector interface. The decoder calls `kernel.py`, whose C sources are independent of vLLM. `memory.py` gives
+unused memory back to the system.
 """

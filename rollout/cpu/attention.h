@@ -9,7 +9,7 @@ enum { CHUNK = 32 }; /* queries that share what is read of the cache */
 
 /* Blocks of `size` tokens, each with keys [width, size] and values [size, width] for every head. */
 struct cache {
-    const float *head; /* of block 0 */
+    const stored *head; /* of block 0 */
     long block_stride, size, width;
 };
 
@@ -22,7 +22,7 @@ static void attend_to(const float *queries, long count, struct cache cache, cons
     for (long q = 0; q < count; q++)
         lanes[q] = (vec){0} + LOWEST;
     for (long t = 0; t < tokens; t += TILE) {
-        const float *keys = cache.head + blocks[t / cache.size] * cache.block_stride + t % cache.size;
+        const stored *keys = cache.head + blocks[t / cache.size] * cache.block_stride + t % cache.size;
         products(count, VECS, queries, cache.width, keys, cache.size, cache.width, scores + t, stride, 0);
         for (long q = 0; q < count; q++) {
             float *row = scores + q * stride + t;
@@ -48,8 +48,8 @@ static void attend_to(const float *queries, long count, struct cache cache, cons
                 lanes[q] += weights;
             }
         }
-        const float *block = cache.head + blocks[t / cache.size] * cache.block_stride;
-        const float *values = block + (cache.size + t % cache.size) * cache.width;
+        const stored *block = cache.head + blocks[t / cache.size] * cache.block_stride;
+        const stored *values = block + (cache.size + t % cache.size) * cache.width;
         const long held = tokens - t < TILE ? tokens - t : TILE;
         for (long d = 0; d < cache.width; d += TILE)
             products(count, VECS, scores + t, stride, values + d, cache.width, held, summed + d, cache.width, 1);

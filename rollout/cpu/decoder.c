@@ -1,25 +1,33 @@
-/* The forward pass of a Qwen2 or a Llama for the new tokens of a batch, a row each, in float32 on one thread, over
-   vLLM's weights and its paged cache. The batch is held in panels of TILE of its rows, [features, TILE]: norms,
-   rotations and products run over rows of the batch, weights are used as they lie, and what a panel needs stays in the
-   cache. */
+/* The forward pass of a Qwen2 or a Llama for the new tokens of a batch, a row each, on one thread, over vLLM's weights
+   and its paged cache. The batch is held in panels of TILE of its rows, [features, TILE]: norms, rotations and products
+   run over rows of the batch, weights are used as they lie, and what a panel needs stays in the cache.
+
+   Compiled with BFLOAT16, weights, keys, values and the inputs of linear layers are bfloat16. Sums, the residual
+   stream, norms, softmax and logits are always float32. */
 
 #include "attention.h"
+#ifdef BFLOAT16
+#include "pairs.h"
+#else
 #include "halves.h"
+#endif
+
+const int stored_bytes = sizeof(stored);
 
 struct matrix {
-    const float *plain;     /* [out, in] */
+    const stored *plain;    /* [out, in] */
     const uint32_t *strips; /* the same in half the bytes (halves.h), or NULL */
 };
 
 struct layer {
-    const float *input_norm, *qkv_bias, *post_norm;
-    float *cache; /* [blocks, key heads, (keys, values)] */
+    const stored *input_norm, *qkv_bias, *post_norm;
+    stored *cache; /* [blocks, key heads, (keys, values)] */
     struct matrix qkv, out, gate_up, down;
 };
 
 struct model {
     const struct layer *layers;
-    const float *norm;   /* the last one */
+    const stored *norm;  /* the last one */
     const float *angles; /* [positions, width]: cosines, then sines, of half a head's features */
     long count, hidden, intermediate, block_stride, size;
     struct heads heads;
@@ -36,7 +44,7 @@ struct step {
 };
 
 /* to = x w / sqrt(mean(x^2) + epsilon), of each column of a panel [features, TILE]. */
-static void rms_norm(const float *x, const float *w, long features, float epsilon, float *to)
+static void rms_norm(const float *x, const stored *w, long features, float epsilon, float *to)
 {
     for (long t = 0; t < TILE; t += LANES) {
         vec sum = {0}, scale = {0};
@@ -47,24 +55,43 @@ static void rms_norm(const float *x, const float *w, long features, float epsilo
         for (int lane = 0; lane < LANES; lane++)
             scale[lane] = 1.0f / sqrtf(sum[lane] / features + epsilon);
         for (long f = 0; f < features; f++)
-            store(to + f * TILE + t, load(x + f * TILE + t) * scale * w[f]);
+            store(to + f * TILE + t, load(x + f * TILE + t) * scale * widen(w[f]));
     }
 }
 
-/* y = w x + bias, of panels x [depth, TILE] and y [features, TILE]; without a bias y += w x. Only in the vectors of
-   the `held` columns that hold a row. */
-static void linear(struct matrix w, const float *bias, long features, long depth, long held, const float *x, float *y)
+/* Gives a panel x [depth, TILE] the form in which `multiply` reads it. */
+static void prepare(float *x, long depth)
 {
-    if (bias)
-        for (long f = 0; f < features; f++)
-            for (long r = 0; r < TILE; r++)
-                y[f * TILE + r] = bias[f];
+#ifdef BFLOAT16
+    pair_up(x, depth);
+#endif
+}
+
+/* y += w x, of a prepared panel x [depth, TILE] and a panel y [features, TILE]. Only in the vectors of the `held`
+   columns that hold a row. */
+static void multiply(struct matrix w, long features, long depth, long held, const float *x, float *y)
+{
+#ifdef BFLOAT16
+    pair_products((const pair *)w.plain, features, depth / 2, held, (const pair *)x, y);
+#else
     if (w.strips && held < TILE / 2) /* with more rows, arithmetic takes longer than memory */
         return halved_products(w.strips, features, depth, held, x, y);
 #pragma GCC unroll 4
     for (int vecs = 1; vecs <= VECS; vecs++) /* each with code of its own */
         if (vecs == (held + LANES - 1) / LANES)
             products(features, vecs, w.plain, depth, x, TILE, depth, y, TILE, 1);
+#endif
+}
+
+/* y = w x + bias; without a bias y += w x. It may overwrite x. */
+static void linear(struct matrix w, const stored *bias, long features, long depth, long held, float *x, float *y)
+{
+    if (bias)
+        for (long f = 0; f < features; f++)
+            for (long r = 0; r < TILE; r++)
+                y[f * TILE + r] = widen(bias[f]);
+    prepare(x, depth);
+    multiply(w, features, depth, held, x, y);
 }
 
 /* Turns each of `heads` heads of a panel [heads * width, TILE] by its columns' angles [width, TILE]. */
@@ -90,17 +117,17 @@ static void silu_and_mul(float *gate, const float *up, long count)
 }
 
 /* Puts new keys and values into the cache. `keys` are those of the first panel [features, TILE]; values follow them. */
-static void write_cache(const struct model *m, const struct step *s, const float *keys, long features, float *cache)
+static void write_cache(const struct model *m, const struct step *s, const float *keys, long features, stored *cache)
 {
     const long width = m->heads.width, size = m->size;
     for (long w = 0; w < s->writes; w++) {
         const float *key = keys + place(s->sources[w], features), *value = key + m->heads.keys * width * TILE;
         const long token = s->slots[w] % size;
-        float *head = cache + s->slots[w] / size * m->block_stride;
+        stored *head = cache + s->slots[w] / size * m->block_stride;
         for (long h = 0; h < m->heads.keys; h++, head += 2 * size * width)
             for (long f = 0; f < width; f++, key += TILE, value += TILE) {
-                head[f * size + token] = *key;
-                head[(size + token) * width + f] = *value;
+                head[f * size + token] = narrow(*key);
+                head[(size + token) * width + f] = narrow(*value);
             }
     }
 }
@@ -162,17 +189,20 @@ int decode(const struct model *m, const struct step *s)
     return 0;
 }
 
-/* The output layer: y [count, features] = (w x)^T, for the first `count` columns of panels x [depth, TILE]. */
-void project(const struct matrix *w, long features, long depth, long count, const float *x, float *y)
+/* The output layer: y [count, features] = (w x)^T, for the first `count` columns of panels x [depth, TILE]. It may
+   overwrite x. */
+void project(const struct matrix *w, long features, long depth, long count, float *x, float *y)
 {
     enum { ROWS = 96 }; /* of w, which stay in the cache for all panels */
+    for (long column = 0; column < count; column += TILE)
+        prepare(x + column * depth, depth);
     for (long first = 0; first < features; first += ROWS) {
         const long taken = features - first < ROWS ? features - first : ROWS;
         const struct matrix rows = {w->plain + first * depth, w->strips ? w->strips + first * depth / 2 : NULL};
         for (long column = 0; column < count; column += TILE) {
             const long held = count - column < TILE ? count - column : TILE;
             float part[ROWS * TILE] = {0};
-            linear(rows, NULL, taken, depth, held, x + column * depth, part);
+            multiply(rows, taken, depth, held, x + column * depth, part);
             for (long r = 0; r < held; r++)
                 for (long f = 0; f < taken; f++)
                     y[(column + r) * features + first + f] = part[f * TILE + r];

@@ -5,8 +5,11 @@ dispatcher. In addition, vLLM's attention for CPUs handles one row at a time, so
 once for each completion. Here all completions of a prompt attend to it together. Completions that have been equal so
 far are computed once. Each still gets its own keys and values, and draws its own next token.
 
-vLLM still does everything else: batches that consist mostly of prompts, other architectures and dtypes, attention with
-windows or sinks, biases outside the projections of queries, keys and values, and cache layouts other than "vec" (x86).
+In bfloat16 the kernel also reads prompts. It keeps the residual stream in float32, which vLLM's layers do not.
+
+vLLM still does everything else: float32 batches that consist mostly of prompts, other architectures, attention with
+windows or sinks, biases outside the projections of queries, keys and values, and cache layouts other than "vec" (x86
+without AMX).
 """
 
 import ctypes
@@ -27,13 +30,15 @@ from vllm.model_executor.models.qwen2 import Qwen2DecoderLayer, Qwen2Model
 from vllm.v1.attention.backend import AttentionType
 from vllm.v1.attention.backends.cpu_attn import CPUAttentionBackendImpl
 
-from rollout.cpu.kernel import CHUNK, TILE, Kernel, Layer, Matrix, Model, Rows, compile_kernel, distinct, project
+from rollout.cpu.kernel import CHUNK, TILE, Kernel, Layer, Matrix, Model, Rows, distinct, project
+from rollout.cpu.loading import load_kernel
 
 SERVED: dict[type, type] = {Qwen2Model: Qwen2DecoderLayer, LlamaModel: LlamaDecoderLayer}
 """The type of the layers in each supported model. Both types have the same parts. Subclasses are not supported, because
 they may compute something else."""
 PROMPT_TOKENS = 8
-"""A batch with more than this many new tokens for each sequence is left to vLLM, whose products suit long prompts."""
+"""A float32 batch with more than this many new tokens for each sequence is left to vLLM, whose products suit long
+prompts."""
 _PARTS = {"self_attn": ("qkv", "out"), "mlp": ("gate_up", "down")}
 """The kernel's matrices in each part of a layer."""
 _DECODERS: "WeakKeyDictionary[Any, Decoder]" = WeakKeyDictionary()
@@ -47,13 +52,17 @@ def keep_weights() -> None:
     _custom_ops._supports_onednn = False
 
 
-def install(worker: Any) -> None:
-    """Gives a worker's model the kernel, if the model is supported. An argument of vLLM's `collective_rpc`. Raises
-    EngineStartFailed.
+def install(worker: Any) -> str | None:
+    """Gives a worker's model the kernel, if the model is supported. Returns a sentence if it is supported and gets
+    slower code all the same. An argument of vLLM's `collective_rpc`.
     """
     model: Any = getattr(worker.model_runner.model, "model", None)
-    if _serves(model):
-        _DECODERS[worker] = Decoder(compile_kernel(), worker.model_runner)
+    if not _serves(model):
+        return None
+    library, note = load_kernel(model.norm.weight.dtype)
+    if library is not None:
+        _DECODERS[worker] = Decoder(library, worker.model_runner)
+    return note
 
 
 def reload(worker: Any, names: Sequence[str]) -> None:
@@ -82,11 +91,18 @@ def _serves_layer(layer: Any) -> bool:
         and impl.head_size % TILE == 0
         and impl.num_queries_per_kv <= CHUNK
         and attention.isa == "vec"
-        and attention.dtype == attention.kv_cache_torch_dtype == torch.float32
+        and attention.dtype == attention.kv_cache_torch_dtype
         and all(part.bias is None for part in (projections.o_proj, mlp.gate_up_proj, mlp.down_proj))
         and type(mlp.down_proj.quant_method) is UnquantizedLinearMethod
-        and mlp.down_proj.weight.ndim == 2
+        and all(_multiplies(part.weight) for part in (projections.qkv_proj, projections.o_proj, mlp.down_proj))
     )
+
+
+def _multiplies(weight: torch.Tensor) -> bool:
+    """Whether vLLM has kept these weights, and the kernel has a product for them."""
+    if weight.ndim != 2:
+        return False
+    return weight.dtype == torch.float32 or (weight.dtype == torch.bfloat16 and weight.shape[1] % 2 == 0)
 
 
 class Decoder:
@@ -100,6 +116,7 @@ class Decoder:
         # A weight update copies into the tensors that there are: vLLM keeps their addresses, as CUDA graphs hold them.
         self._kernel = Kernel(library, _model(model))
         self._head = Matrix(library, runner.model.lm_head.weight)
+        self._dtype = self._head.weight.dtype
         model.forward, runner.model.lm_head.cpu_linear = self.forward, self._project
 
     def reload(self, names: Sequence[str]) -> None:
@@ -130,7 +147,7 @@ class Decoder:
         metadata = context.attn_metadata[self._layer] if isinstance(context.attn_metadata, dict) else None
         whole = intermediate_tensors is None and inputs_embeds is None
         served = whole and metadata is not None and metadata.causal
-        if metadata is None or not served or metadata.num_actual_tokens > PROMPT_TOKENS * len(metadata.seq_lens):
+        if metadata is None or not served or self._leaves_to_vllm(metadata):
             return self._otherwise(input_ids, positions, intermediate_tensors, inputs_embeds)
         count = metadata.num_actual_tokens
         new = np.diff(metadata.query_start_loc.numpy())
@@ -143,9 +160,13 @@ class Decoder:
             table=metadata.block_table[torch.from_numpy(owners)[firsts]],
             lengths=(positions[firsts] + 1).int(),
         )
-        hidden = self._embed(input_ids[firsts])
+        hidden = self._embed(input_ids[firsts]).float()
         self._kernel.decode(rows, hidden)
+        hidden = hidden.to(self._dtype)  # the output layer would round it so
         return hidden if len(firsts) == count else hidden.index_select(0, sources)
+
+    def _leaves_to_vllm(self, metadata: Any) -> bool:
+        return self._dtype == torch.float32 and metadata.num_actual_tokens > PROMPT_TOKENS * len(metadata.seq_lens)
 
     def _keys(self, owners: np.ndarray, new: np.ndarray, positions: list[int]) -> list[Hashable]:
         """For each new token a key, which is equal for tokens with equal results: the text up to it. Tokens of prompts
@@ -158,10 +179,11 @@ class Decoder:
 
 def _model(model: Any) -> Model:
     attention = model.layers[0].self_attn
+    angles = attention.rotary_emb.cos_sin_cache
     return Model(
         layers=[_layer(layer) for layer in model.layers],
         norm=model.norm.weight,
-        angles=attention.rotary_emb.cos_sin_cache,
+        angles=angles if angles.dtype == torch.float32 else attention.rotary_emb._compute_cos_sin_cache(),
         heads=attention.num_heads,
         key_heads=attention.num_kv_heads,
         scaling=attention.scaling,
@@ -175,7 +197,7 @@ def _layer(layer: Any) -> Layer:
     return Layer(
         input_norm=layer.input_layernorm.weight,
         qkv=qkv.weight,
-        qkv_bias=torch.zeros(len(qkv.weight)) if qkv.bias is None else qkv.bias,
+        qkv_bias=qkv.weight.new_zeros(len(qkv.weight)) if qkv.bias is None else qkv.bias,
         out=attention.o_proj.weight,
         post_norm=layer.post_attention_layernorm.weight,
         gate_up=mlp.gate_up_proj.weight,

@@ -2,10 +2,6 @@
    to deliver the weights. Models are published in bfloat16, which is the upper half of a float32, so weights that
    training has not changed lose nothing in this form. Products and sums stay float32. */
 
-#include <stdint.h>
-
-typedef uint32_t uvec __attribute__((vector_size(BYTES), aligned(4), may_alias));
-
 enum {
     STRIP = 2 * LANES,           /* features whose weights for one input lie in one vector */
     COLUMNS = 5 * LANES / 8,     /* of a panel, whose sums for a strip the registers hold */

@@ -1,18 +1,15 @@
-"""Compiles decoder.c for this machine, and calls it with tensors."""
+"""Calls decoder.c with tensors."""
 
 import ctypes
-import subprocess
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
-from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import numpy as np
 import torch
 
-from rollout.errors import EngineStartFailed
+from rollout.cpu.compiler import SOURCE as SOURCE
+from rollout.cpu.compiler import compile_kernel as compile_kernel
 
-SOURCE = Path(__file__).with_name("decoder.c")
 TILE, CHUNK = 32, 32
 """Limits in the C sources: head sizes and block sizes are multiples of the first number, and a key head has at most the
 second number of query heads."""
@@ -58,8 +55,8 @@ class _Step(ctypes.Structure):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Layer:
-    """The float32 tensors of one layer. Weights are [out, in]. Q, K: features of all query and key heads. I:
-    intermediate size.
+    """The tensors of one layer, in the kernel's `stored_dtype`. Weights are [out, in]. Q, K: features of all query and
+    key heads. I: intermediate size.
     """
 
     input_norm: torch.Tensor
@@ -88,7 +85,7 @@ class Model:
     norm: torch.Tensor
     """[H]: the weight of the last norm."""
     angles: torch.Tensor
-    """[positions, D]: the cosines, then the sines, for rotating half of a head's features."""
+    """[positions, D] float32: the cosines, then the sines, for rotating half of a head's features."""
     heads: int
     key_heads: int
     scaling: float
@@ -147,36 +144,21 @@ def siblings(table: np.ndarray, lengths: np.ndarray, size: int) -> Siblings:
     return Siblings(order, np.append(starts, len(rows)), depth[order[starts]], longest)
 
 
-def compile_kernel(compiler: str = "cc", machine: str = "native") -> ctypes.CDLL:
-    """Compiles SOURCE for this machine, or for a processor by the compiler's name for it. Raises EngineStartFailed."""
-    with TemporaryDirectory() as folder:
-        library = Path(folder) / "decoder.so"
-        command = [compiler, "-O3", f"-march={machine}", "-shared", "-fPIC", str(SOURCE), "-o", str(library), "-lm"]
-        try:
-            done = subprocess.run(command, check=False, capture_output=True, text=True)
-            if done.returncode:
-                raise _no_kernel(compiler, done.stderr)
-            return ctypes.CDLL(str(library))
-        except OSError as error:
-            raise _no_kernel(compiler, str(error)) from error
-
-
-def _no_kernel(compiler: str, reason: str) -> EngineStartFailed:
-    lines = reason.splitlines() or ["it gave no reason"]
-    first = next((line for line in lines if "error" in line), lines[0])
-    return EngineStartFailed(
-        "rollout.engine.fused_decoding needs a C compiler (or set it to false), and "
-        f"{compiler} did not compile {SOURCE.name}: {first}"
-    )
+def stored_dtype(library: ctypes.CDLL) -> torch.dtype:
+    """The type of weights, keys and values for which a kernel was compiled."""
+    return {2: torch.bfloat16, 4: torch.float32}[ctypes.c_int.in_dll(library, "stored_bytes").value]
 
 
 class Matrix:
-    """Weights [out, in] for the kernel, with a copy in half the bytes where that loses nothing (halves.h)."""
+    """Weights [out, in] for the kernel. Those in float32 get a copy in half the bytes where that loses nothing
+    (halves.h).
+    """
 
     def __init__(self, library: ctypes.CDLL, weight: torch.Tensor, place: _Matrix | None = None) -> None:
         """`place`: where the kernel looks for them."""
         assert weight.is_contiguous()
-        assert weight.dtype == torch.float32
+        assert weight.dtype == stored_dtype(library)
+        assert weight.dtype == torch.float32 or weight.shape[1] % 2 == 0, "bfloat16 is multiplied in pairs"
         self._library, self.weight = library, weight
         self.place = _Matrix() if place is None else place
         self.place.plain = weight.data_ptr()
@@ -189,6 +171,8 @@ class Matrix:
 
     def reload(self) -> None:
         """Must be called after the weights have changed."""
+        if self.weight.dtype != torch.float32:
+            return
         strips = torch.empty(self.weight.numel() // 2, dtype=torch.int32) if self._strips is None else self._strips
         w, to = (ctypes.c_void_p(tensor.data_ptr()) for tensor in (self.weight, strips))
         exact = self._library.halve(w, *map(ctypes.c_long, self.weight.shape), to)
@@ -202,7 +186,8 @@ class Kernel:
     def __init__(self, library: ctypes.CDLL, model: Model) -> None:
         self._decode = library.decode
         self._model = model
-        self._layers = (_Layer * len(model.layers))(*map(_layer, model.layers))
+        dtype = stored_dtype(library)
+        self._layers = (_Layer * len(model.layers))(*(_layer(layer, dtype) for layer in model.layers))
         self.matrices = [
             {name: Matrix(library, getattr(layer, name), getattr(place, name)) for name in _MATRICES}
             for layer, place in zip(model.layers, self._layers, strict=True)
@@ -212,7 +197,8 @@ class Kernel:
         _, key_heads, self._size, kept = cache.shape
         width = model.angles.shape[1]
         assert all(layer.cache.shape == cache.shape for layer in model.layers)
-        assert all(tensor.is_contiguous() and tensor.dtype == torch.float32 for tensor in (model.norm, model.angles))
+        assert all(tensor.is_contiguous() for tensor in (model.norm, model.angles))
+        assert (model.norm.dtype, model.angles.dtype) == (dtype, torch.float32)
         assert (key_heads, kept) == (model.key_heads, 2 * width)
         assert self._size % TILE == width % TILE == 0
         assert model.heads // key_heads <= CHUNK
@@ -230,8 +216,8 @@ class Kernel:
         )
 
     def decode(self, rows: Rows, hidden: torch.Tensor) -> None:
-        """Runs a forward pass. Replaces the embeddings `hidden` [N, H] by the input of the output layer, and stores
-        keys and values.
+        """Runs a forward pass. Replaces the embeddings `hidden` [N, H] float32 by the input of the output layer, and
+        stores keys and values.
 
         Raises MemoryError.
         """
@@ -268,11 +254,11 @@ class Kernel:
 
 
 def project(library: ctypes.CDLL, hidden: torch.Tensor, matrix: Matrix, bias: torch.Tensor | None) -> torch.Tensor:
-    """The output layer: `hidden` [N, H], `matrix` [V, H] -> [N, V]. Equal rows are computed once."""
+    """The output layer: `hidden` [N, H], `matrix` [V, H] -> [N, V] float32. Equal rows are computed once."""
     weight = matrix.weight
     if bias is not None:
-        return torch.nn.functional.linear(hidden, weight, bias)
-    assert hidden.dtype == torch.float32
+        return torch.nn.functional.linear(hidden, weight, bias).float()
+    hidden = hidden.float()
     firsts, sources = distinct([row.tobytes() for row in hidden.numpy()])
     count = len(firsts)
     rows = hidden.new_zeros(-(-count // TILE) * TILE, weight.shape[1])
@@ -296,7 +282,7 @@ def distinct(keys: Sequence[Hashable]) -> tuple[torch.Tensor, torch.Tensor]:
     return torch.from_numpy(firsts), torch.from_numpy(sources)
 
 
-def _layer(layer: Layer) -> _Layer:
+def _layer(layer: Layer, dtype: torch.dtype) -> _Layer:
     tensors = [getattr(layer, name) for name in _VECTORS]
-    assert all(tensor.is_contiguous() and tensor.dtype == torch.float32 for tensor in tensors)
+    assert all(tensor.is_contiguous() and tensor.dtype == dtype for tensor in tensors)
     return _Layer(*(tensor.data_ptr() for tensor in tensors))

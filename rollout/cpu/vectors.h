@@ -2,6 +2,7 @@
    well; wider ones than the registers it takes apart, float by float. */
 
 #include <math.h>
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@ enum { BYTES = 32, BLOCK = 6 };
 #endif
 typedef float vec __attribute__((vector_size(BYTES), aligned(4), may_alias));
 typedef int ivec __attribute__((vector_size(BYTES), aligned(4), may_alias));
+typedef uint32_t uvec __attribute__((vector_size(BYTES), aligned(4), may_alias));
 
 enum {
     LANES = BYTES / 4,
@@ -26,6 +28,38 @@ static const float LOWEST = -3.0e38f;
 
 INLINE vec load(const float *from) { return *(const vec *)from; }
 INLINE void store(float *to, vec value) { *(vec *)to = value; }
+
+/* `stored` is the type of weights, keys and values. Everything else is float32. */
+#ifdef BFLOAT16
+typedef uint16_t stored; /* the upper half of a float32 */
+union word {
+    uint32_t bits;
+    float value;
+};
+
+/* Adds to the bits of a float32 what makes their upper half the nearest bfloat16, of two the even one. */
+#define CARRIED(bits) ((bits) + 0x7fff + ((bits) >> 16 & 1))
+
+INLINE float widen(stored value) { return (union word){.bits = (uint32_t)value << 16}.value; }
+INLINE stored narrow(float value) { return value == value ? CARRIED((union word){.value = value}.bits) >> 16 : 0x7fc0; }
+INLINE vec load_stored(const stored *from)
+{
+    /* GCC makes one instruction of this list, and four of __builtin_convertvector. */
+#define EIGHT(at) from[at], from[at + 1], from[at + 2], from[at + 3], from[at + 4], from[at + 5], from[at + 6], from[at + 7]
+#ifdef __AVX512F__
+    return (vec)((uvec){EIGHT(0), EIGHT(8)} << 16);
+#else
+    return (vec)((uvec){EIGHT(0)} << 16);
+#endif
+}
+#else
+typedef float stored;
+
+INLINE float widen(stored value) { return value; }
+INLINE stored narrow(float value) { return value; }
+INLINE vec load_stored(const stored *from) { return load(from); }
+#endif
+
 /* Where `a` is not a number, neither is the result. */
 INLINE vec maximum(vec a, vec b)
 {
@@ -50,19 +84,19 @@ INLINE vec exponential(vec x)
 }
 
 /* Adds to `sums` the products of one column of a with one row of b. */
-INLINE void add_products(const int rows, const int vecs, const float *a, long a_stride, const float *b,
+INLINE void add_products(const int rows, const int vecs, const float *a, long a_stride, const stored *b,
                          vec sums[BLOCK][VECS])
 {
     vec row[VECS];
     for (int v = 0; v < vecs; v++)
-        row[v] = load(b + v * LANES);
+        row[v] = load_stored(b + v * LANES);
     for (int r = 0; r < rows; r++)
         for (int v = 0; v < vecs; v++)
             sums[r][v] += a[r * a_stride] * row[v];
 }
 
 /* c [rows, vecs * LANES] = a [rows, depth] b [depth, vecs * LANES], or that added to c. */
-INLINE void product(const int rows, const int vecs, const float *a, long a_stride, const float *b, long b_stride,
+INLINE void product(const int rows, const int vecs, const float *a, long a_stride, const stored *b, long b_stride,
                     long depth, float *c, long c_stride, const int add)
 {
     vec sums[BLOCK][VECS];
@@ -85,7 +119,7 @@ INLINE void product(const int rows, const int vecs, const float *a, long a_strid
 }
 
 /* The same for any number of rows. */
-INLINE void products(long rows, const int vecs, const float *a, long a_stride, const float *b, long b_stride, long depth,
+INLINE void products(long rows, const int vecs, const float *a, long a_stride, const stored *b, long b_stride, long depth,
                      float *c, long c_stride, const int add)
 {
     for (; rows >= BLOCK; rows -= BLOCK, a += BLOCK * a_stride, c += BLOCK * c_stride) {

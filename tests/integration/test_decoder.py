@@ -2,19 +2,14 @@
 
 import ctypes
 import platform
-from types import SimpleNamespace
-from typing import Any
 
 import numpy as np
 import pytest
 import torch
 from transformers import DynamicCache, LlamaConfig, LlamaModel, Qwen2Config, Qwen2Model
 
-from conf.schema.rollout import EngineConfig
-from rollout.cpu.decoder import install
 from rollout.cpu.kernel import Kernel, Layer, Matrix, Model, Rows, compile_kernel, project, siblings
 from rollout.errors import EngineStartFailed
-from rollout.vllm_backend import _speed_up
 
 pytestmark = pytest.mark.integration
 
@@ -41,12 +36,12 @@ Policy = Qwen2Model | LlamaModel
 KINDS = {"qwen2": (Qwen2Model, Qwen2Config), "llama": (LlamaModel, LlamaConfig)}
 
 
-def policy(heads: int, key_heads: int, kind: str = "qwen2") -> Policy:
+def policy(heads: int, key_heads: int, kind: str = "qwen2", hidden: int = HIDDEN) -> Policy:
     torch.manual_seed(0)
     model_type, config_type = KINDS[kind]
     shape = config_type(
         vocab_size=VOCABULARY,
-        hidden_size=HIDDEN,
+        hidden_size=hidden,
         intermediate_size=INNER,
         num_hidden_layers=2,
         num_attention_heads=heads,
@@ -75,7 +70,9 @@ def kernels_model(model: Policy, caches: list[torch.Tensor], positions: int) -> 
             Layer(
                 input_norm=layer.input_layernorm.weight,
                 qkv=torch.cat([part.weight for part in projected]),
-                qkv_bias=torch.cat([torch.zeros(len(p.weight)) if p.bias is None else p.bias for p in projected]),
+                qkv_bias=torch.cat(
+                    [p.weight.new_zeros(len(p.weight)) if p.bias is None else p.bias for p in projected]
+                ),
                 out=attention.o_proj.weight,
                 post_norm=layer.post_attention_layernorm.weight,
                 gate_up=torch.cat([mlp.gate_proj.weight, mlp.up_proj.weight]),
@@ -225,34 +222,3 @@ def test_without_a_compiler_the_setting_is_named(compiler: str) -> None:
         EngineStartFailed, match=rf"rollout\.engine\.fused_decoding .* {compiler} did not compile .*: \S"
     ):
         compile_kernel(compiler)
-
-
-class InstallingEngine:
-    """An engine that only notes what its worker is given."""
-
-    def __init__(self) -> None:
-        self.given: list[Any] = []
-        manager = SimpleNamespace(coordinator=SimpleNamespace(single_type_managers=()))
-        self.engine_core = SimpleNamespace(
-            engine_core=SimpleNamespace(scheduler=SimpleNamespace(kv_cache_manager=manager))
-        )
-
-    def collective_rpc(self, method: Any) -> None:
-        self.given.append(method)
-
-
-@pytest.mark.parametrize(
-    ("settings", "expected"),
-    [
-        ({}, True),
-        ({"threads": 2}, False),
-        ({"dtype": "bfloat16"}, False),
-        ({"enforce_eager": False}, False),
-        ({"tensor_parallel_size": 2}, False),
-        ({"fused_decoding": False}, False),
-    ],
-)
-def test_which_engines_get_the_kernel(settings: dict[str, Any], expected: bool) -> None:
-    engine = InstallingEngine()
-    _speed_up(engine, EngineConfig(**{"dtype": "float32", **settings}))
-    assert (install in engine.given) is expected

@@ -1,12 +1,16 @@
 """What vLLM is asked for, by where an engine runs and what becomes of completions in flight."""
 
+import json
 from dataclasses import replace
+from pathlib import Path
+from typing import Any
 
 import pytest
 
 from conf.schema.rollout import EngineConfig
+from rollout import vllm_backend
 from rollout.port import EngineSpec
-from rollout.vllm_backend import SHARED_PROMPTS, engine_arguments
+from rollout.vllm_backend import SHARED_PROMPTS, SMALL_POLICY, _describe_processor, _fuses, engine_arguments
 
 SPEC = EngineSpec(model="m", engine=EngineConfig(), max_model_len=128, seed=0, accelerator="gpu", weight_transfer="ipc")
 
@@ -32,3 +36,48 @@ def test_prompts_are_shared_on_a_cpu_with_prefix_caching_alone() -> None:
     assert engine_arguments(cpu)["kv_transfer_config"] == SHARED_PROMPTS
     anew = replace(cpu, engine=SPEC.engine.model_copy(update={"prefix_caching": False}))
     assert "kv_transfer_config" not in engine_arguments(anew)
+
+
+def on_cpu(folder: Path, *, kind: str = "llama", size: int = 0, **settings: Any) -> EngineSpec:
+    (folder / "config.json").write_text(json.dumps({"model_type": kind}))
+    with (folder / "model.safetensors").open("wb") as file:
+        file.truncate(size)
+    return replace(SPEC, model=str(folder), accelerator="cpu", engine=EngineConfig(**{"dtype": "float32", **settings}))
+
+
+@pytest.mark.parametrize(
+    ("settings", "instructions", "expected"),
+    [
+        ({}, (), True),
+        ({}, ("AMX", "AVX512-BF16"), True),
+        ({"dtype": "bfloat16"}, (), True),
+        ({"dtype": "bfloat16"}, ("AVX512-BF16",), True),
+        ({"dtype": "bfloat16"}, ("AMX", "AVX512-BF16"), False),
+        ({"dtype": "bfloat16", "kind": "gemma2"}, ("AVX512-BF16",), False),
+        ({"threads": 2}, (), False),
+        ({"enforce_eager": False}, (), False),
+        ({"tensor_parallel_size": 2}, (), False),
+        ({"fused_decoding": False}, (), False),
+    ],
+)
+def test_which_engines_get_the_kernel(
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    settings: dict[str, Any],
+    instructions: tuple[str, ...],
+    expected: bool,
+) -> None:
+    monkeypatch.setattr(vllm_backend, "bfloat16_instructions", lambda: instructions)
+    spec = on_cpu(tmp_path, **settings)
+    assert _fuses(spec) is expected
+    assert not _fuses(replace(spec, accelerator="gpu"))
+
+
+def test_missing_instructions_are_named_where_they_cost_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(vllm_backend, "multiplies_bfloat16", lambda: False)
+    assert _describe_processor(on_cpu(tmp_path)) is None
+    assert "dtype=auto chooses float32" in str(_describe_processor(on_cpu(tmp_path, dtype="bfloat16")))
+    large = on_cpu(tmp_path, size=SMALL_POLICY + 1)
+    assert "neither AVX512-BF16 nor AMX: the engines compute in float32" in str(_describe_processor(large))
+    monkeypatch.setattr(vllm_backend, "multiplies_bfloat16", lambda: True)
+    assert _describe_processor(large) is None
