@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Literal
 
 from conf.installation import device_of, installed
+from conf.processor import choose_dtype
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
@@ -25,7 +26,7 @@ PLAIN = Carried(prompt=PromptConfig(thinking=False), sampling=SamplingConfig(max
 """For a model that carries nothing. Prompt and completion fit into a context of 2,048 tokens."""
 PLAIN_HOSTED = PLAIN.model_copy(update={"sampling": SamplingConfig()})
 """A hosted model may reason, whatever the prompt says, and needs the tokens for it."""
-ENGINES = {"cpu": EngineConfig(dtype="float32", kv_cache_gib=1.0, block_size=32), "gpu": EngineConfig()}
+ENGINES = {"cpu": EngineConfig(dtype=choose_dtype("cpu"), kv_cache_gib=1.0, block_size=32), "gpu": EngineConfig()}
 """For a model without a run, by device."""
 
 
