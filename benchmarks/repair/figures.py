@@ -66,7 +66,7 @@ def describe_repair(entry: Mapping[str, Any] | None) -> str:
         return ""
     parts = [
         f"the scores are those of the {'repaired answers' if entry['official'] else 'answers as written'}",
-        f"{entry['repaired_answers']} answers were repaired",
+        f"repaired answers: {entry['repaired_answers']}",
     ]
     if entry["resampled"]["questions"]:
         parts.append("{answers} of {questions} that still failed were replaced by samples".format(**entry["resampled"]))

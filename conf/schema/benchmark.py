@@ -225,7 +225,7 @@ class BenchmarkConfig(Section):
     and zero results come last."""
     reranker: PathText | None = None
     """File of a trained reranker, needed by selection=reranker."""
-    repair: Annotated[Literal[False, True, "official"], Needs(".audit=null", off=False)] = False
+    repair: Annotated[bool | Literal["official"], Needs(".audit=null", off=False)] = False
     """Repair queries that fail, before the vote, and give the scores without and with repair. true: the main scores and
     official/ stay those of the answers as written. official: they are those of the repaired answers. Unless it is
     written, a trained model's own setting holds."""
