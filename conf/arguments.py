@@ -51,7 +51,7 @@ def _ask(to: ArgumentParser) -> None:
     _model(to)
     to.add_argument("question", metavar="QUESTION", nargs="?", help="in quotes")
     to.add_argument(
-        "--questions", metavar="FILE", type=Path, help="many questions: .txt with one a line, or a file as for training"
+        "--questions", metavar="FILE", type=Path, help="many questions: .txt with one a line, .jsonl or .parquet"
     )
     source = to.add_mutually_exclusive_group(required=True)
     source.add_argument("--db", metavar="FILE", type=Path, help="the database (docs/data.md); it is only read")

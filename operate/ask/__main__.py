@@ -110,7 +110,9 @@ def _answer_many(model: AskedModel, questions: list[Question], arguments: argpar
 def _write(text: str, file: Path | None) -> None:
     """Raises QuorumError."""
     if file is None:
-        sys.stdout.write(visible(text.replace("\r\n", "\n"), lines=True) if sys.stdout.isatty() else text)
+        shown = visible(text.replace("\r\n", "\n"), lines=True) if sys.stdout.isatty() else text
+        sys.stdout.buffer.write(shown.encode())  # JSON and CSV are UTF-8 in any locale
+        sys.stdout.buffer.flush()
         return
     try:
         write_atomically(file, text)

@@ -15,7 +15,8 @@ from operate.ask.answer import NoAnswer, VotedAnswer
 from operate.ask.asker import Question
 from records.files import Json
 from rewards.carriers import Value
-from rollout.tasks.records import read_questions
+from rollout.tasks.carriers import DataError
+from rollout.tasks.records import Record, read_questions
 
 COLUMNS = ("question", "answer", "sql", "repaired", "written_sql", "agreeing", "ran", "candidates", "error")
 _FORMULA = re.compile(r"""(^|[;\t\r\n])(?=[\s"]{0,64}[=+\-@＝＋－＠]|[\s"]{65})""")
@@ -29,10 +30,17 @@ def read_question_file(file: Path, database: Path, evidence: str) -> list[Questi
     if file.suffix.lower() == ".txt":
         texts = [(line, "") for line in _read_text(file).split("\n") if line.strip()]
     else:
-        texts = [(record.text("question"), record.optional_text("evidence")) for record in read_questions(file)]
+        texts = [(record.text("question"), record.optional_text("evidence")) for record in _read_records(file)]
     if not texts:
         raise QuorumError(f"--questions {file} holds no question")
     return [Question(text=text.strip(), database=database, evidence=own or evidence) for text, own in texts]
+
+
+def _read_records(file: Path) -> list[Record]:
+    try:
+        return read_questions(file)
+    except DataError as error:
+        raise QuorumError(f"{error}; --questions takes .txt with one question a line, .jsonl or .parquet") from error
 
 
 def _read_text(file: Path) -> str:
