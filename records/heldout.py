@@ -89,7 +89,7 @@ class HeldoutHistory:
         first, last = (100 * sum(verdicts[name] for name in both) / len(both) for verdicts in (before, after))
         start, kept = f"{first:.1f} % of {len(both)} held-out questions", f"the run's model is that of step {step}"
         if last <= first:
-            kept = kept if step else "the run's model is that one"
+            kept = f"{kept}, which is as good" if step else "the run's model is that one"
             return f"GRPO added nothing: no checkpoint beats the model before it, with {start}; {kept}."
         differences = [float(after[name]) - before[name] for name in both]
         gain, low, high = clustered_difference(differences, [databases.get(name, "") for name in both])
