@@ -119,6 +119,19 @@ def test_the_best_evaluation_decides_and_patience_ends_it(tasks, tmp_path):
     torch.testing.assert_close(weights["model.embed_tokens.weight"], held[20], rtol=0, atol=0)
 
 
+def test_the_step_in_which_time_ends_is_evaluated_and_kept(tasks, tmp_path):
+    held = {}
+
+    def measure(model, base, step):
+        held[step] = model.model.embed_tokens.weight.detach().clone()
+        return 0.5
+
+    policy = tuned(tasks, tmp_path, measure=measure, every=10, evaluate=True, minutes=1e-9)
+    assert list(held) == [0, 1]
+    weights = load_file(policy.folder / "model.safetensors")
+    torch.testing.assert_close(weights["model.embed_tokens.weight"], held[1], rtol=0, atol=0)
+
+
 def test_adapters_are_trained_alone_and_merged_in_the_end(tasks, tmp_path):
     base = tuned(tasks, tmp_path, steps=2).folder
     policy = tuned(tasks, tmp_path, steps=4, every=2, rank=4, model=PretrainedModel(path=str(base)))
