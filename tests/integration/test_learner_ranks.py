@@ -59,6 +59,7 @@ CASES = [
         "options_zero3_divided", {"zero_stage": 3, "packing": "shared_prefix", "gradient_checkpointing": True}, OPTIONS
     ),
     case("bf16", {"dtype": "bfloat16", "packing": "shared_prefix"}),
+    case("bf16_frozen", FROZEN | {"dtype": "bfloat16"}),
     case("bf16_zero1", {"dtype": "bfloat16", "zero_stage": 1}),
 ]
 EXACT = [c["name"] for c in CASES if not c["name"].startswith("bf16")]
@@ -68,7 +69,8 @@ EXACT = [c["name"] for c in CASES if not c["name"].startswith("bf16")]
 def results(tmp_path_factory: pytest.TempPathFactory) -> dict[int, list[dict[str, Any]]]:
     """[world size][rank][case name] -> what that rank got."""
     folder = tmp_path_factory.mktemp("ranks")
-    tiny_qwen2().save_pretrained(folder / "policy")
+    # Exact in bfloat16, as published weights are: so frozen ones are stored in it.
+    tiny_qwen2().bfloat16().float().save_pretrained(folder / "policy")
     (folder / "cases.json").write_text(json.dumps(CASES))
     environment = os.environ | {
         "PYTHONPATH": str(ROOT),
@@ -225,7 +227,7 @@ def test_the_divergence_in_the_reward_is_that_of_the_reference(results):
             assert kl == pytest.approx(expected[index], rel=1e-4, abs=1e-4, nan_ok=True)
 
 
-@pytest.mark.parametrize("name", ["bf16", "bf16_zero1"])
+@pytest.mark.parametrize("name", ["bf16", "bf16_frozen", "bf16_zero1"])
 def test_bfloat16_stays_near_float32(results, name):
     (one,) = results[1]
     found, expected = by_sequence([one], name), by_sequence([one], "padded")

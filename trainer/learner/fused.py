@@ -55,7 +55,8 @@ class NormByHand(nn.Module):
 
     def forward(self, hidden_states: torch.Tensor) -> torch.Tensor:
         normed: torch.Tensor = _Norm.apply(hidden_states, self.weight, self.variance_epsilon)
-        return normed
+        # Autocast would convert it, and keep the copy, once for each product that reads it.
+        return normed.to(torch.get_autocast_dtype("cpu")) if torch.is_autocast_enabled("cpu") else normed
 
 
 class AttentionByHand(nn.Module):
@@ -105,7 +106,7 @@ class _Norm(torch.autograd.Function):
         size = hidden.shape[-1]
         normed = hidden * scale
         product = grad * normed
-        grad_weight = product.view(-1, size).sum(0)
+        grad_weight = product.view(-1, size).sum(0) if ctx.needs_input_grad[1] else None
         along = (product @ weight).div_(size).unsqueeze(-1)
         grad_hidden = (grad * weight).addcmul_(normed, along, value=-1.0).mul_(scale)
         return grad_hidden, grad_weight, None

@@ -6,6 +6,7 @@ call it, each with its own part of the sequences (which may be empty).
 """
 
 from collections.abc import Collection, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -26,6 +27,7 @@ from trainer.learner.packing import PackedBatch
 from trainer.learner.policy import Policy, add_adapters, gathered_weights, load_model, quiet_transformers
 from trainer.learner.spec import LearnerError, LearnerSpec, Rendezvous, UpdateOutcome
 from trainer.learner.state import Progress, load_state, save_state
+from trainer.learner.storage import narrow_frozen, widened
 from trainer.learner.update import (
     PackedUpdate,
     Update,
@@ -63,6 +65,8 @@ class LearnerRank:
         if config.lora.rank:
             add_adapters(policy.language_model, config.lora, seed=spec.seed)
         freeze(policy.language_model, *config.kept, section="learner")
+        if spec.narrows:
+            narrow_frozen(policy.language_model)
         if config.gradient_checkpointing:
             policy.language_model.gradient_checkpointing_enable({"use_reentrant": False})
         self._objective = Objective(spec.algo)
@@ -222,7 +226,8 @@ class LearnerRank:
         Raises CheckpointFailed on the rank that cannot write. On the others the call returns.
         """
         try:
-            save_state(folder, self._engine, self._spec, self._progress, rank=self._rank, world_size=self._world)
+            with widened(self.policy) if self._spec.narrows else nullcontext():
+                save_state(folder, self._engine, self._spec, self._progress, rank=self._rank, world_size=self._world)
         except Exception as error:
             # transformers, torch and safetensors have no class for what they cannot or will not write: a full disk is a
             # RuntimeError, a config that they refuse a ValueError. The weights that are trained are untouched by all.

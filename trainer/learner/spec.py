@@ -59,8 +59,13 @@ class LearnerSpec:
     def fused(self) -> bool:
         """Whether trainer/learner/fused.py is used."""
         learner = self.learner
-        plain = learner.dtype == "float32" and learner.zero_stage < 3 and learner.lora.rank == 0
-        return self.accelerator == "gpu" or plain
+        float32_stream = learner.dtype == "float32" or self.autocast
+        return self.accelerator == "gpu" or (float32_stream and learner.zero_stage < 3 and learner.lora.rank == 0)
+
+    @property
+    def narrows(self) -> bool:
+        """Whether trainer/learner/storage.py is used. Adapters are merged into float32 weights."""
+        return self.accelerator == "cpu" and self.autocast and self.learner.lora.rank == 0
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

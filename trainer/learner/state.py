@@ -39,7 +39,7 @@ def save_state(folder: Path, engine: Any, spec: LearnerSpec, progress: Progress,
     model = engine.module.language_model
     sharded = spec.learner.zero_stage == 3
     # What is collective comes before anything is written: a rank that cannot write must not leave others waiting in it.
-    weights = _on_rank_0(gathered_weights(model, sharded=sharded), rank)
+    weights = _on_rank_0(gathered_weights(model, sharded=sharded), rank, copy=spec.learner.zero_stage > 0)
     adapters = _on_rank_0(gathered_trainable(model, sharded=sharded), rank) if spec.learner.lora.rank else {}
     learner = folder / LEARNER
     learner.mkdir(parents=True, exist_ok=True)
@@ -64,9 +64,11 @@ def save_state(folder: Path, engine: Any, spec: LearnerSpec, progress: Progress,
         torch.save(payload, learner / f"rank-{rank}.pt")
 
 
-def _on_rank_0(tensors: NamedTensors, rank: int) -> dict[str, torch.Tensor]:
-    """Copies in rank 0's host memory. The other ranks only take part in gathering."""
-    return {name: tensor.to("cpu", copy=True) for name, tensor in tensors if rank == 0}
+def _on_rank_0(tensors: NamedTensors, rank: int, *, copy: bool = True) -> dict[str, torch.Tensor]:
+    """The tensors in rank 0's host memory. The other ranks only take part in gathering. Above ZeRO stage 0 a weight is
+    a view of DeepSpeed's buffers, and needs a `copy`.
+    """
+    return {name: tensor.to("cpu", copy=copy) for name, tensor in tensors if rank == 0}
 
 
 def save_policy(folder: Path, model: Any, state: dict[str, torch.Tensor], source: Path) -> None:
