@@ -1,8 +1,8 @@
 """Compares the speed of this code with that of another checkout: `python -m measure.checkouts OTHER`.
 
-Both run their own `experiment=smollm2_spider` from the same model, in turn and with this Python. For `by_database` and
-`frozen`, only this code adds the settings of that name. The first step of a training is not counted, because it pays
-for what is done once. Memory is the peak of all processes of a run.
+Both run their own `experiment=smollm2_spider` from the same model, in turn and with this Python. For `all_weights`,
+this code freezes nothing. The first step of a training is not counted, because it pays for what is done once. Memory is
+the peak of all processes of a run.
 """
 
 import argparse
@@ -25,11 +25,7 @@ from records.files import read_rows
 from records.run_folder import METRICS
 
 TIMEOUT_S = 7200.0
-_BY_DATABASE = "algo.sampler.type=by_database"
-VARIANTS = {
-    "by_database": (_BY_DATABASE,),
-    "frozen": (_BY_DATABASE, "learner.frozen=[embeddings,mlp]", "learner.frozen_layers=8"),
-}
+VARIANTS = {"all_weights": ("learner.frozen=[]", "learner.learning_rate=4.0e-6")}
 """Further settings of GRPO. Each is compared with the other checkout's plain recipe."""
 
 
@@ -82,6 +78,7 @@ def sft(side: Side) -> Speed:
 
 def candidates(side: Side) -> Speed:
     count, n = side.given.questions, 30
+    dtype = "auto" if side.checkout == ROOT else "float32"
     entries = json.loads((side.given.data / "dev_with_database.json").read_text(encoding="utf-8"))
     # Runs of neighbours from the whole file: it is sorted by database, and neighbours share their schema.
     starts = range(0, len(entries), len(entries) // max(1, count // 8) + 1)
@@ -91,7 +88,7 @@ def candidates(side: Side) -> Speed:
     side.run(
         "benchmarks.spider",
         *(f"data.questions={quoted(str(file))}", f"output={quoted(str(side.folder))}", "prompt=qualified"),
-        *(f"sampling.n={n}", "sampling.max_tokens=128", "engine.dtype=float32", "engine.block_size=32", "workers=2"),
+        *(f"sampling.n={n}", "sampling.max_tokens=128", f"engine.dtype={dtype}", "engine.block_size=32", "workers=2"),
     )
     scores = json.loads((side.folder / "scores.json").read_text(encoding="utf-8"))
     return Speed(per_second=n * len(chosen) / scores["seconds"]["generate"])

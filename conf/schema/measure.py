@@ -78,8 +78,8 @@ class ThroughputConfig(Section):
     """The trainer to compare with; null: measure this trainer alone."""
     workload: Annotated[Literal["short", "long", "both", "spider", "sft", "agent"], Needs(".weights=trained")] = "both"
     """The questions and sizes. short: the demo's questions, 32 prompts x 16 completions. long: prompts of 600 tokens,
-    completions of 100 tokens, 32 completions a prompt. spider: questions of `data_root` for a pretrained model, 4
-    prompts x 16 completions. sft: supervised fine-tuning on the same questions, compared with TRL's SFTTrainer.
+    completions of 100 tokens, 32 completions a prompt. spider: the step of experiment=smollm2_spider, with the
+    questions of `data_root`. sft: supervised fine-tuning on the same questions, compared with TRL's SFTTrainer.
     agent: 2 prompts x 8 episodes, compared with TRL's tool loop. The model's chat template must know tools."""
     data_root: Annotated[PathText | None, Needs(".workload=spider", ".workload=sft", ".workload=agent")] = None
     """Folder of Spider in its published layout. For workload=agent, a folder of `quorum data twins`."""

@@ -7,10 +7,11 @@ trained. Padding does not count. What prefix trees save beyond that is not deduc
 forward pass (Kaplan et al. 2020, section 2.1).
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from rollout.shape import ModelShape
+from trainer.plan.minutes import trained_share
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -74,3 +75,16 @@ def utilisation(shape: ModelShape, *, tokens: float, seconds: float, peak: float
     FLOP/s.
     """
     return 6 * shape.parameters * tokens / (seconds * peak) if seconds > 0 else 0.0
+
+
+def peak_shares(
+    shape: ModelShape, frozen: tuple[tuple[str, ...], int], *, tokens: float, seconds: Mapping[str, float], peak: float
+) -> dict[str, float]:
+    """The shares of `peak` FLOP/s that the stages "generate" and "train" reach in a step whose prefix trees have
+    `tokens`. Only the linear layers count, and of a frozen one only the products that are computed: a lower bound.
+    """
+    parts, first = frozen
+    layer = 2 * layer_products(shape) * tokens
+    backward = (shape.layers - first) * (1 + trained_share(shape, parts))
+    passes = {"generate": shape.layers, "train": shape.layers + backward}
+    return {stage: count * layer / (seconds[stage] * peak) for stage, count in passes.items() if seconds[stage]}

@@ -15,6 +15,7 @@ from conf.schema.measure import ThroughputConfig, Variant
 from measure.throughput.arithmetic import GroupLengths
 from measure.throughput.workloads import VARIANTS, Workload, two_cores
 from records.files import read_rows
+from rollout.processor import cpu_environment
 
 STAGES = ("generate", "score", "train", "sync")
 
@@ -214,6 +215,8 @@ def peer_block(
     )
     log = folder / f"{name}.log"
     environment = os.environ | {"OMP_NUM_THREADS": str(config.cores), "TOKENIZERS_PARALLELISM": "false"}
+    if config.device == "cpu":
+        environment |= cpu_environment(local=True)
     code = run_process(
         module_command("measure.throughput.peer", str(spec)),
         name=name,

@@ -6,9 +6,12 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+from conf.load import load
 from conf.schema.measure import ThroughputConfig
-from measure.throughput.arithmetic import generation_flops, training_flops
+from conf.schema.root import TrainConfig
+from measure.throughput.arithmetic import generation_flops, peak_shares, training_flops
 from measure.throughput.blocks import (
+    STAGES,
     TAIL,
     Block,
     Figures,
@@ -28,6 +31,7 @@ def compare(workload: Workload, config: ThroughputConfig, folder: Path) -> dict[
     blocks: dict[str, list[Block]] = {name: [] for name in (*workload.variants, "trl")}
     peaks: list[float] = []
     last = folder
+    learner = load(TrainConfig, "train", workload.settings).learner
     for number in range(config.rounds):
         for variant in workload.variants:
             _tell(f"{workload.name}: round {number + 1}, {variant}")
@@ -51,7 +55,7 @@ def compare(workload: Workload, config: ThroughputConfig, folder: Path) -> dict[
         check_same_data(blocks["synchronous"][-1], theirs)
         blocks["trl"].append(theirs)
         _tell_rate(theirs, config)
-        peaks.append(measured_peak(config))
+        peaks.append(measured_peak(config, learner.dtype))
     found = {
         name: figures([block.measured(config.warmup_steps, config.steps) for block in of])
         for name, of in blocks.items()
@@ -59,6 +63,10 @@ def compare(workload: Workload, config: ThroughputConfig, folder: Path) -> dict[
     shape = from_config(json.loads((workload.policy / "config.json").read_text(encoding="utf-8")))
     floor = _floor(shape, last, step=config.warmup_steps + config.steps + TAIL, peak=max(peaks), found=found)
     result = _result(workload, found, floor)
+    ours = [step for block in blocks["synchronous"] for step in block.measured(config.warmup_steps, config.steps)]
+    seconds = {stage: sum(step.seconds[stage] for step in ours) for stage in STAGES}
+    tokens = sum(step.tokens_forwarded for step in ours)
+    result["share_of_peak"] = peak_shares(shape, learner.kept, tokens=tokens, seconds=seconds, peak=max(peaks))
     if config.weights == "random":
         for name in workload.variants:
             measured = [block.measured(config.warmup_steps, config.steps) for block in blocks[name]]
@@ -120,7 +128,8 @@ def table(result: dict[str, Any]) -> str:
         f"floor: {floor['generation_gflop'] + floor['training_gflop']:.1f} GFLOP at {floor['peak_gflops']:.0f} GFLOP/s "
         f"= {floor['floor_s']:.3f} s; ours {floor['ours_over_floor']:.1f}x, TRL {floor['trl_over_floor']:.1f}x of it"
     )
-    return "\n".join(lines) + "\n"
+    shares = ", ".join(f"{stage} {100 * share:.0f} %" for stage, share in result["share_of_peak"].items())
+    return "\n".join([*lines, f"share of that peak in our linear layers: {shares}"]) + "\n"
 
 
 _STAGES = ("generate", "score", "train", "sync", "other")

@@ -4,6 +4,7 @@ Prompts are the quickstart's questions, filled with evidence up to the required 
 recorded distribution. Rewards are computed but mean nothing, and every group is kept.
 """
 
+import os
 import subprocess
 from pathlib import Path
 from statistics import fmean, median
@@ -18,6 +19,7 @@ from measure.throughput.arithmetic import utilisation
 from measure.throughput.blocks import TAIL, Step, our_block
 from measure.throughput.workloads import Workload, random_weights, sized_settings
 from records.files import read_rows
+from rollout.processor import cpu_environment
 from rollout.replayed_lengths import typical_lengths
 from rollout.shape import ModelShape, shape_of
 
@@ -98,11 +100,12 @@ def _lengths(config: ThroughputConfig) -> list[int]:
     return lengths
 
 
-def measured_peak(config: ThroughputConfig) -> float:
+def measured_peak(config: ThroughputConfig, cpu_dtype: str = "float32") -> float:
     """The present speed of matrix products, FLOP/s, in the precision of the training. Raises RunFailed."""
-    kind = ("bfloat16", "cuda") if config.device == "gpu" else ("float32", "cpu")
+    kind = ("bfloat16", "cuda") if config.device == "gpu" else (cpu_dtype, "cpu")
+    environment = os.environ | (cpu_environment(local=True) if config.device == "cpu" else {})
     command = module_command("measure.throughput.peak", str(config.cores), *kind)
-    done = subprocess.run(command, capture_output=True, text=True, timeout=PEAK_TIMEOUT_S)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=PEAK_TIMEOUT_S, env=environment)
     if done.returncode:
         raise RunFailed(f"the machine's peak could not be measured: {done.stderr.strip().splitlines()[-1:]}")
     return float(done.stdout)

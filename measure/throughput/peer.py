@@ -16,7 +16,7 @@ from unittest.mock import patch
 
 import torch
 from datasets import Dataset
-from transformers import AutoModelForCausalLM, AutoTokenizer, TrainerCallback
+from transformers import AutoModelForCausalLM, AutoTokenizer, PreTrainedModel, TrainerCallback
 from trl import GRPOConfig, GRPOTrainer
 
 from conf.errors import QuorumError
@@ -32,6 +32,7 @@ from rollout.engine import Detokenizer
 from rollout.environments.builder import open_environment
 from rollout.tasks import load_tasks
 from trainer.data import checked, rendered
+from trainer.learner.frozen import freeze
 
 
 def prompts_of(config: TrainConfig, policy: Path, *, count: int) -> list[Prompt]:
@@ -149,6 +150,14 @@ def episodes_of(
             yield lambda: PeerEpisode(make, prompts, runner)
 
 
+def peer_model(config: TrainConfig, folder: str) -> PreTrainedModel:
+    """The policy with the learner's trained tensors."""
+    dtype = torch.bfloat16 if config.cluster.accelerator == "gpu" else torch.float32
+    model = AutoModelForCausalLM.from_pretrained(folder, dtype=dtype, trust_remote_code=False)
+    freeze(model, *config.learner.kept, section="learner")
+    return model
+
+
 def main(arguments: Sequence[str]) -> int:
     spec = json.loads(Path(arguments[0]).read_text(encoding="utf-8"))
     config = load(TrainConfig, "train", spec["settings"])
@@ -165,10 +174,9 @@ def main(arguments: Sequence[str]) -> int:
             )
         asked = texts if episodes is None else [[{"role": "user", "content": text}] for text in texts]
         tally = Tally(prompts, per_step, config.rollout.group_size)
-        dtype = torch.bfloat16 if config.cluster.accelerator == "gpu" else torch.float32
         with Path(spec["output"]).open("w", encoding="utf-8") as file:
             trainer = TimedTrainer(
-                model=AutoModelForCausalLM.from_pretrained(spec["policy"], dtype=dtype, trust_remote_code=False),
+                model=peer_model(config, spec["policy"]),
                 processing_class=tokenizer,
                 args=GRPOConfig(**grpo_options(config, spec)),
                 train_dataset=Dataset.from_dict({"prompt": asked, "place": list(range(len(texts)))}),

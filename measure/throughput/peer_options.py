@@ -61,6 +61,8 @@ def grpo_options(config: TrainConfig, spec: Mapping[str, Any]) -> dict[str, Any]
         "max_grad_norm": learner.max_grad_norm,
         "gradient_checkpointing": learner.gradient_checkpointing,
         "shuffle_dataset": False,
+        # A folder that a Trainer wrote says use_cache: false.
+        **({"generation_kwargs": {"use_cache": True}} if spec["generation"] == "transformers" else {}),
         "use_vllm": spec["generation"] == "vllm",
         "use_transformers_continuous_batching": spec["generation"] == "continuous_batching",
         "report_to": "none",

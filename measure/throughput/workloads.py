@@ -99,9 +99,8 @@ LONG_COMPLETION = 100
 LONG_PROMPTS_PER_STEP = 4
 LONG_TASKS = 256
 MOST_TASKS = 1024
-MICRO_BATCH = {"short": 64, "long": 32, "device": 16, "spider": 8, "sft": 8, "agent": 2}
-"""Completions, or examples, in one of TRL's forward passes. With a vocabulary of 49,152 and real prompts, more than 8
-may not fit into 24 GiB."""
+MICRO_BATCH = {"short": 64, "long": 32, "device": 16, "spider": 4, "sft": 8, "agent": 2}
+"""Completions, or examples, in one of TRL's forward passes. With real prompts, 8 may not fit into 24 GiB."""
 POLICY_TIMEOUT_S = 3600.0
 
 
@@ -203,10 +202,6 @@ def _spider(config: ThroughputConfig, folder: Path) -> Workload:
         settings=(
             *spider_settings(config),
             *_training_alone(policy),
-            "rollout.sampling.max_tokens=96",
-            "rollout.sampling.temperature=1.0",
-            "rollout.group_size=16",
-            "pipeline.prompts_per_step=4",
             "learner.schedule=constant",
             "learner.warmup_steps=0",
         ),

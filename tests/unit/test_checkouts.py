@@ -13,7 +13,7 @@ def test_the_sides_take_turns_and_the_first_step_is_not_counted(tmp_path, monkey
     started = []
 
     def run_process(command, *, name, log, timeout_s, environment):
-        started.append((name, "learner.frozen_layers=8" in command))
+        started.append((name, "learner.frozen=[]" in command))
         seconds = 2.0 if environment["PYTHONPATH"] == str(ROOT) else 8.0
         rows = [{"step": 1, "perf/completions": 64, "perf/step_s": 99.0, "perf/rss_gib": seconds}]
         rows += [{"step": step, "perf/completions": 64, "perf/step_s": seconds} for step in (2, 3)]
@@ -23,9 +23,9 @@ def test_the_sides_take_turns_and_the_first_step_is_not_counted(tmp_path, monkey
 
     monkeypatch.setattr(checkouts, "run_process", run_process)
     given = Namespace(other=tmp_path / "old", output=tmp_path, model="m", data="d", steps=2, rounds=1)
-    given.measures = ["grpo", "frozen"]
+    given.measures = ["grpo", "all_weights"]
     lines = checkouts.table(checkouts.compare(given))
-    assert started == [("grpo-other-0", False), ("grpo-this-0", False), ("frozen-this-0", True)]
+    assert started == [("grpo-other-0", False), ("grpo-this-0", False), ("all_weights-this-0", True)]
     assert lines[1].split() == ["grpo", "8.00", "32.00", "4.00", "8.0", "2.0"]
 
 

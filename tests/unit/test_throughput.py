@@ -144,7 +144,7 @@ def test_a_comparison_of_recorded_blocks(tmp_path, monkeypatch):
         return 0
 
     monkeypatch.setattr("measure.throughput.blocks.run_process", ended)
-    monkeypatch.setattr("measure.throughput.comparison.measured_peak", lambda config: 1e4)
+    monkeypatch.setattr("measure.throughput.comparison.measured_peak", lambda config, dtype: 1e4)
     config = load(ThroughputConfig, "throughput", ["against=trl", "steps=2", "warmup_steps=1", "rounds=1"])
     found = compare(workload, config, tmp_path)
     # ours: 1 and 2 s, TRL: 6 and 8 s
@@ -159,6 +159,7 @@ def test_a_comparison_of_recorded_blocks(tmp_path, monkeypatch):
     assert found["floor"]["floor_s"] == pytest.approx(floor)
     assert found["floor"]["ours_over_floor"] == pytest.approx(1.5 / floor)
     assert "synchronous" in table(found)
+    assert set(found["share_of_peak"]) == {"generate", "train"}
 
 
 def test_random_weights_tell_what_the_device_makes_of_every_variant(tmp_path, monkeypatch):
@@ -171,7 +172,7 @@ def test_random_weights_tell_what_the_device_makes_of_every_variant(tmp_path, mo
         write_our_run(tmp_path / f"device-{variant}-0")
     write_lines(tmp_path / "device-trl-0.jsonl", [peer_row(1, 5.0), peer_row(2, 11.0), peer_row(3, 19.0)])
     monkeypatch.setattr("measure.throughput.blocks.run_process", lambda *arguments, **named: 0)
-    monkeypatch.setattr("measure.throughput.comparison.measured_peak", lambda config: 1e4)
+    monkeypatch.setattr("measure.throughput.comparison.measured_peak", lambda config, dtype: 1e4)
     settings = ["against=trl", "weights=random", "steps=2", "warmup_steps=1", "rounds=1"]
     found = compare(workload, load(ThroughputConfig, "throughput", settings), tmp_path)["variants"]
     assert found.keys() == set(variants)
@@ -264,8 +265,9 @@ def test_real_questions_are_asked_as_the_recipe_asks_them(tmp_path, monkeypatch,
         assert (train.prompt.schema_format, train.prompt.template) == ("qualified", "bare")
         assert not train.sft.enabled
         options = grpo_options(train, PEER | {"micro_batch": workload.micro_batch})
-        assert (options["num_generations"], options["max_completion_length"]) == (16, 96)
-        assert options["per_device_train_batch_size"] * options["gradient_accumulation_steps"] == 4 * 16
+        assert (options["num_generations"], options["max_completion_length"]) == (8, 128)
+        assert options["per_device_train_batch_size"] * options["gradient_accumulation_steps"] == 8 * 8
+        assert options["generation_kwargs"] == {"use_cache": True}
 
 
 @pytest.mark.parametrize(

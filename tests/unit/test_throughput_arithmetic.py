@@ -9,6 +9,7 @@ from measure.throughput.arithmetic import (
     generation_flops,
     group_forward_flops,
     layer_products,
+    peak_shares,
     training_flops,
     utilisation,
 )
@@ -62,3 +63,10 @@ def test_utilisation_is_six_operations_a_parameter_and_token_over_the_peak():
     assert SHAPE.parameters == 2 * (120 + 8 + 8) + 40 + 4 == 316
     assert utilisation(SHAPE, tokens=100.0, seconds=2.0, peak=189600.0) == pytest.approx(0.5)
     assert utilisation(SHAPE, tokens=100.0, seconds=0.0, peak=1.0) == 0.0
+
+
+def test_shares_of_the_peak_count_only_the_products_that_are_computed():
+    # A layer has 120 numbers in its matrices: 240 operations for a token.
+    given = {"tokens": 10, "seconds": {"generate": 1.0, "train": 2.0}, "peak": 48000.0}
+    assert peak_shares(SHAPE, ((), 0), **given) == pytest.approx({"generate": 0.1, "train": 0.15})
+    assert peak_shares(SHAPE, (("embeddings",), 1), **given)["train"] == pytest.approx(0.1)
