@@ -93,7 +93,7 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
             fixed["data.arm"] = config.data.arm
             fixed["data.observations"] = config.data.observed
     fixed |= _section("model", config.model.model_dump(exclude={"path", "revision"}))
-    fixed |= _section("prompt", config.prompt.model_dump())
+    fixed |= _section("prompt", config.prompt.model_dump() | {"rows": config.prompt.rows})
     fixed |= _section("environment", config.environment.model_dump(exclude={"executors", "call_timeout_s"}))
     fixed["learner.lora.rank"] = config.learner.lora.rank
     if config.learner.lora.rank:

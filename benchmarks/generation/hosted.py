@@ -19,6 +19,7 @@ from rewards.hosted.endpoint import Choice, Endpoint, EndpointError
 from rewards.hosted.spending import cost_usd
 from rollout.prompt.dialog import continued
 from rollout.prompt.messages import TEMPLATES, Message
+from rollout.prompt.rows import RowReader
 from rollout.prompt.schema import SchemaReader
 
 
@@ -67,12 +68,14 @@ def _prompts(
     """Renders the prompts of each round (history.py); the rounds before must be answered by then. Raises
     DatabaseUnreadable.
     """
-    reader, form = SchemaReader(config.prompt.example_values), config.prompt.schema_format
+    reader, rows, form = SchemaReader(config.prompt.example_values), RowReader(), config.prompt.schema_format
     for together in rounds(config, questions, progress):
         prompts = []
         for question, history in together:
             template = continued(TEMPLATES[config.prompt.template], history)
-            prompts.append((question, template(config.prompt, question.task, reader.text(question.task, form))))
+            task = question.task
+            schema = reader.text(task, form) + rows.text(task, reader.read(task), config.prompt.rows)
+            prompts.append((question, template(config.prompt, task, schema)))
         yield prompts
 
 

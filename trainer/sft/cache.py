@@ -26,6 +26,7 @@ from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import weights_digest
+from rewards.sql.dialect import dialect_of
 from rollout.prompt.schema import SchemaReader
 from rollout.tasks import mix_weights
 from rollout.tasks.carriers import Dropped, TaskSet
@@ -74,6 +75,8 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
     add(config.learner.model_dump(mode="json", include={"dtype", "lora"}))
     for task in {task.databases[0]: task for task in tasks.sft}.values():
         add([asdict(column) for column in schemas.read(task)])
+        if prompt.rows:
+            add(dialect_of(task).content_key(task.databases[0]))
     for task in tasks.sft:
         worked = tasks.episodes.get(task.id)
         if worked is not None:

@@ -23,6 +23,7 @@ from conf.terminal import visible
 from records.digests import digest_of
 from rollout.prompt.dialog import continued
 from rollout.prompt.messages import TEMPLATES
+from rollout.prompt.rows import RowReader
 from rollout.prompt.schema import SchemaReader
 from rollout.tasks import TaskSet, load_tasks
 from trainer.data import checked
@@ -48,9 +49,11 @@ def write(config: RowsConfig) -> int:
 
 def _rows(given: TaskSet, tasks: TaskSet, arm: str, config: RowsConfig) -> Iterator[dict[str, Any]]:
     prompt, schemas, known = config.prompt, SchemaReader(config.prompt.example_values), {task.id for task in given.sft}
+    stored = RowReader()
     for task in tasks.sft:
         template = continued(TEMPLATES[prompt.template], task.earlier)
-        messages = template(prompt, task, schemas.text(task, prompt.schema_format))
+        schema = schemas.text(task, prompt.schema_format) + stored.text(task, schemas.read(task), prompt.rows)
+        messages = template(prompt, task, schema)
         target = answer_text(trace_of(task, tasks), thinking=prompt.thinking)
         yield {
             "id": task.id,
