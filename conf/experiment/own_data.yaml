@@ -18,9 +18,9 @@ rollout:
   workers: ${by_device:2,1}
   group_size: 8
   sampling: {temperature: 1.0, max_tokens: "${by_device:192,512}"}
-  engine: {dtype: "${by_device:float32,bfloat16}"}
+  engine: {dtype: auto}
 learner:
-  dtype: ${by_device:float32,bfloat16}
+  dtype: auto
   threads: 2
   micro_batch_tokens: ${by_device:2048,8192}
   frozen: [embeddings, mlp]

@@ -19,24 +19,25 @@ sft:
   spellings: 4
   max_tokens: 640
   every: 80
-algo: {advantage: {scale: none}}
+algo: {advantage: {scale: none}, sampler: {type: by_database}}
 reward:
   format: {thinking: false}
   memory: {enabled: false}
-# ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu. A CPU keeps float32: the decoding kernel needs
-# it, and bfloat16 gains little on processors with instructions for it, and is slower on the others.
+# ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu.
 rollout:
   workers: ${by_device:2,1}
   group_size: 8
   sampling: {temperature: 0.6, max_tokens: 128}
-  engine: {dtype: "${by_device:float32,bfloat16}"}
+  engine: {dtype: auto, kv_cache_gib: 0.5}
 learner:
-  dtype: ${by_device:float32,bfloat16}
+  dtype: auto
+  frozen: [embeddings, mlp]
+  frozen_layers: 8
   # One process with two threads is as fast as two processes, and has one copy of the weights and the optimizer.
   threads: 2
   micro_batch_tokens: 2048
-  # With 2e-5 the policy stops writing joins.
-  learning_rate: 4.0e-6
+  # With all weights trained take 4e-6: at 2e-5 the policy stops writing joins.
+  learning_rate: 1.4e-5
   warmup_steps: 3
   schedule: linear
 pipeline: {steps: 24, prompts_per_step: 8}

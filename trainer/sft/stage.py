@@ -25,6 +25,7 @@ from trainer.learner.frozen import freeze
 from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, add_adapters, gathered_weights, load_model
 from trainer.learner.state import save_policy
+from trainer.learner.storage import narrow_frozen, widen
 from trainer.sft.base_model import base_folder
 from trainer.sft.cache import (
     check_writable,
@@ -111,6 +112,8 @@ def train(
     threads = torch.get_num_threads()
     if config.cluster.accelerator == "cpu":
         torch.set_num_threads(config.sft.threads)
+        if config.learner.dtype == "bfloat16" and not config.learner.lora.rank:
+            narrow_frozen(policy)
     try:
         return fine_tune(
             policy,
@@ -126,6 +129,7 @@ def train(
             evaluate=evaluate,
         )
     finally:
+        widen(policy)
         torch.set_num_threads(threads)
 
 
@@ -152,7 +156,7 @@ def policy_for(config: TrainConfig, base: Path) -> Policy:
     """The model as the learner would train it, in float32. Raises PolicyNotLoadable."""
     learner, device = config.learner, {"cpu": "cpu", "gpu": "cuda"}[config.cluster.accelerator]
     model = load_model(str(base), packing=config.sft.packing, device=device, dtype=torch.float32)
-    if device == "cuda" or (learner.dtype == "float32" and not learner.lora.rank):
+    if device == "cuda" or not learner.lora.rank:
         fuse(model, device)
     if learner.lora.rank:
         add_adapters(model, learner.lora, seed=seed_of(config))
