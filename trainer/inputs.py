@@ -67,7 +67,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     return Inputs(tasks=tasks, policy=policy, identity=identity)
 
 
-def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole) -> None:
+def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sft_alone: bool = False) -> None:
     """Raises QuorumError unless the model can be prompted, served and trained, and this machine is able to do it. The
     cheapest checks come first.
     """
@@ -87,7 +87,7 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole) -> No
         check_writable(cache)
     if inputs.policy is not None:
         _check_folder(config, inputs.policy)
-    check_plan(config, inputs.policy)
+    check_plan(config, inputs.policy, None if sft_alone else inputs.tasks)
     if config.cluster.address is None:
         check_engines(config.cluster.accelerator)
     if config.cluster.address is None and config.cluster.accelerator == "cpu":

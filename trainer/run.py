@@ -172,7 +172,7 @@ class _Session:
 
     def _prepare_and_train(self, console: RunConsole, memory: MemoryWatch) -> None:
         inputs = load_inputs(self._config, self._before)
-        check_inputs(self._config, inputs, console)
+        check_inputs(self._config, inputs, console, sft_alone=self._sft_alone)
         config = self._config = located(self._config, inputs)
         if config.pipeline.minutes is not None and not self._sft_alone:
             logger.info(f"the run ends within pipeline.minutes={config.pipeline.minutes:g}")

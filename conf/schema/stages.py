@@ -268,5 +268,5 @@ class PlanConfig(Section):
     """Mean completion length, tokens (null: the largest, rollout.sampling.max_tokens)."""
     device_overhead_gib: Annotated[NonNegativeFloat, ON_GPU] = 1.5
     """GPU memory that a process uses before it loads anything, GiB."""
-    process_gib: NonNegativeFloat = 1.0
-    """Memory of an actor before it loads anything, GiB."""
+    process_gib: NonNegativeFloat = 0.6
+    """Memory of a process with torch before it loads a model, GiB."""

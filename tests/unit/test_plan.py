@@ -14,6 +14,7 @@ from pydantic import ValidationError
 import trainer.plan.__main__
 from conf.errors import ConfigError, QuorumError
 from conf.load import load
+from conf.processor import choose_dtype
 from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from rollout.shape import PUBLISHED, ModelShape, ShapeUnknown, from_config, shape_of, to_config
@@ -169,7 +170,7 @@ def test_an_sft_stage_must_fit_one_device_however_the_learner_is_divided():
 
 @pytest.mark.parametrize("name", ["smollm2_spider", "smollm2_quick"])
 def test_the_recipe_for_real_questions_needs_only_a_cluster_for_one_gpu(name: str) -> None:
-    assert (experiment(name).learner.dtype, experiment(name).rollout.workers) == ("float32", 2)
+    assert (experiment(name).learner.dtype, experiment(name).rollout.workers) == (choose_dtype("cpu"), 2)
     settings = experiment(name, "cluster=single_gpu")
     assert (settings.learner.dtype, settings.rollout.engine.dtype) == ("bfloat16", "bfloat16")
     assert places(build(settings, shape_of(settings.model), assumed(settings))).startswith("SFT stage")
@@ -429,8 +430,8 @@ def test_a_plan_of_a_model_folder_ends_with_the_check_of_the_model(tmp_path, mon
         (("cluster=split", "rollout.workers=1", "cluster.gpus_per_node=1"), "cluster"),
         (("cluster=split", "learner.ranks=9", "pipeline.prompts_per_step=9"), "learner.ranks"),
         (("cluster=split", "rollout.engine.tensor_parallel_size=3"), "rollout.engine.tensor_parallel_size"),
-        (("cluster=split", "reward.server.actors=300"), "reward.server.actors"),
-        (("reward.server.actors=300",), "reward.server.actors"),
+        (("cluster=split", "reward.server.actors=1200"), "reward.server.actors"),
+        (("reward.server.actors=1200",), "reward.server.actors"),
     ],
 )
 def test_too_few_devices_and_too_little_host_memory_are_mended_by_their_own_settings(

@@ -1,7 +1,7 @@
 """quorum plan: says what a training run will need, without starting it.
 
-Prints the place and memory of each process, and the time and cost of a step. It takes the settings of `quorum train`,
-and does not read the data.
+Prints the place and memory of each process, and the time and cost of a step. It takes the settings of `quorum train`.
+On a CPU it times the machine for a few seconds, and counts the tokens of the data if that is given.
 
 Examples:
   quorum plan experiment=finer_3b_bird cluster=split
@@ -22,6 +22,7 @@ from records.model_folder import local_folder
 from rollout.shape import shape_of
 from trainer.model_check import check_policy
 from trainer.plan.advice import build_or_advise
+from trainer.plan.duration import describe_duration
 from trainer.plan.machine import assumed
 from trainer.plan.scaling import scaled
 from trainer.plan.text import MODELLED, cost, places, table
@@ -32,11 +33,14 @@ def _plan(config: TrainConfig) -> int:
         folder = local_folder(config.model.path) if config.model.type == "pretrained" else None
     shape, machine = shape_of(config.model, folder), assumed(config)
     plan = build_or_advise(config, shape, assumed)
-    sys.stdout.write(places(plan) + "\n" + cost(config, plan))
-    if plan.cost is not None:
+    sys.stdout.write(places(plan) + "\n")
+    if plan.cost is None:
+        sys.stdout.write(f"{describe_duration(config, shape, folder)}\n")
+    else:
+        sys.stdout.write(cost(config, plan))
         sys.stdout.write("\nthe same over devices, each number divided as does most groups a second:\n")
         sys.stdout.write(table(scaled(config, shape, machine)))
-    sys.stdout.write(f"\n{MODELLED}")
+        sys.stdout.write(f"\n{MODELLED}")
     if folder is not None:
         check_policy(config, folder)
     return 0
@@ -50,7 +54,7 @@ def main() -> int:
 
 
 def _unread(arguments: Sequence[str]) -> list[str]:
-    """A name for the data, if the arguments give none. A plan does not read it.
+    """A name for the data, if the arguments give none. A plan needs it only for its minutes.
 
     >>> _unread(["experiment=single_table_0_6b"]), _unread(["experiment=finer_3b_bird", "data.root=bird"])
     (['++data.train=not-read'], [])

@@ -25,6 +25,14 @@ MORE_HOST = "take a machine with more host memory"
 EXECUTOR_MIB = {"sqlite": 14, "duckdb": 92, "postgres": 35}
 """Memory of an executor process of each engine after a few queries, MiB
 (`quorum bench rewards measures=[engines]`)."""
+RAY_GIB = 0.45
+"""Memory of Ray's own processes on the driver's machine."""
+REWARD_GIB = 0.1
+"""Memory of a reward actor that loads no model."""
+HELDOUT_TASKS = 300
+"""Questions of an evaluation, where the settings do not say."""
+LIMITS, SPARE = "limits of queries", "spare cache"
+"""The parts of a demand that a usual run does not use."""
 BYTES = {"bfloat16": 2, "float32": 4}
 
 
@@ -39,6 +47,8 @@ class Plan:
     """Sequences of full length that fit into one engine together."""
     sft: Demand | None = None
     """The process of the SFT stage, which ends before the learner starts."""
+    peak_bytes: float = 0.0
+    """Expected host memory of all processes together, in the stage that needs most."""
 
     @property
     def nodes(self) -> int:
@@ -58,6 +68,7 @@ def learner_of(config: TrainConfig) -> Learner:
         adapter_rank=learner.lora.rank,
         reference=config.algo.kl.coefficient > 0,
         frozen=learner.kept,
+        frozen_bytes=BYTES[learner.dtype] if config.cluster.accelerator == "cpu" and not learner.lora.rank else 4,
     )
 
 
@@ -105,8 +116,10 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
     workers, others = worker_demands(config, shape, machine), _others(config)
     places = place([*rank_demands(config, shape), *workers, *others], machine)
     sft = sft_demand(config, shape) if config.sft.enabled else None
+    stages = [places]
     if sft is not None:
-        place([sft, *(workers if config.sft.evaluate else ()), *others], machine)
+        stages.append(place([sft, *(workers if config.sft.evaluate else ()), *others], machine))
+    peak = max(sum(_expected_bytes(one.demand) for one in stage) for stage in stages)
     rollout = rollout_of(config)
     gpu = config.cluster.accelerator == "gpu"
     fits = sequences_held(config, shape, machine)
@@ -115,7 +128,11 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
         devices = len({(one.node, device) for one in places for device in one.devices})
         load = load_of(config)
         cost = step_cost(shape, learner_of(config), rollout, load, device_of(config), fits=fits, devices=devices)
-    return Plan(shape=shape, machine=machine, places=tuple(places), cost=cost, sequences=fits, sft=sft)
+    return Plan(shape=shape, machine=machine, places=tuple(places), cost=cost, sequences=fits, sft=sft, peak_bytes=peak)
+
+
+def _expected_bytes(demand: Demand) -> float:
+    return sum(size for name, size in demand.host_parts if name not in (LIMITS, SPARE))
 
 
 def sequences_held(config: TrainConfig, shape: ModelShape, machine: Machine) -> int:
@@ -161,7 +178,7 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     sent = shape.parameters - shape.frozen_parameters(*learner.frozen)
     offered = ("weights to send", float(sent * BYTES[config.rollout.engine.dtype]))
     device = (*tensors, ("context", config.plan.device_overhead_gib * GIB))
-    on_host = (gathered,) if gpu else (gathered, offered)
+    on_host = (*((gathered,) if gpu or learner.zero_stage else ()), *(() if gpu else (offered,)))
     remedy = (
         "lower learner.micro_batch_tokens or learner.logprob_chunk_tokens, set learner.gradient_checkpointing=true, or "
         "shard with a higher learner.zero_stage over more learner.ranks"
@@ -216,7 +233,10 @@ def worker_demands(config: TrainConfig, shape: ModelShape, machine: Machine) -> 
         )
     else:
         parts = ()
-        host = (process, ("weights", weights), ("cache", engine.kv_cache_gib * GIB))
+        # The kernel keeps unchanged float32 weights in half the bytes too (rollout/cpu/halves.h).
+        halves = 2.0 * shape.parameters * (engine.fused_decoding and engine.dtype == "float32")
+        used = min(engine.kv_cache_gib * GIB, _cached_tokens(config) * kv_bytes_per_token(shape, rollout.weight_bytes))
+        host = (process, ("weights", weights + halves), ("cache", used), (SPARE, engine.kv_cache_gib * GIB - used))
         remedy = "lower rollout.engine.kv_cache_gib or rollout.workers"
     wide, width = engine.tensor_parallel_size > 1, "rollout.engine.tensor_parallel_size"
     gpus = float(engine.tensor_parallel_size) if wide else config.cluster.rollout_gpus
@@ -235,6 +255,17 @@ def worker_demands(config: TrainConfig, shape: ModelShape, machine: Machine) -> 
     ]
 
 
+def _cached_tokens(config: TrainConfig) -> float:
+    """Tokens that pass through an engine on a CPU between two weight updates, at which it gives its cache's memory
+    back. Prompts and completions count with half of their limits.
+    """
+    evaluation, rounds = config.evaluation, [(config.pipeline.prompts_per_step, config.rollout.group_size)]
+    if evaluation.before or evaluation.after or evaluation.every or (config.sft.enabled and config.sft.evaluate):
+        rounds.append((evaluation.tasks or HELDOUT_TASKS, 1 + evaluation.n))
+    prompt, completion = config.prompt.max_tokens / 2, config.rollout.sampling.max_tokens / 2
+    return max(prompts * (prompt + each * completion) for prompts, each in rounds) / config.rollout.workers
+
+
 def _others(config: TrainConfig) -> list[Demand]:
     """The driver, and the reward actors with their executors, each at the memory limit of its queries."""
     process = config.plan.process_gib * GIB
@@ -246,21 +277,22 @@ def _others(config: TrainConfig) -> list[Demand]:
     }
     largest = max(engines_of(config.data), key=lambda engine: EXECUTOR_MIB[engine] + limits[engine][1])
     setting, limit = limits[largest]
-    queries = (EXECUTOR_MIB[largest] + limit) * 2**20 * server.executors
+    executors = (f"{server.executors} x {largest}", float(EXECUTOR_MIB[largest] * 2**20 * server.executors))
+    queries = (LIMITS, float(limit * 2**20 * server.executors))
+    embeds = config.reward.memory.enabled and config.reward.memory.embedder.type != "hashing"
     actors = [
         Demand(
             name=f"reward actor {number}",
             gpus=0.0,
             gpu_parts=(),
-            host_parts=(("process", process), (f"{server.executors} x {largest}", float(queries))),
+            host_parts=(("process", process if embeds else REWARD_GIB * GIB), executors, queries),
             remedy=f"lower reward.server.actors, reward.server.executors or reward.execution.budget.{setting}",
         )
         # As many again judge evaluations.
         for number in range(2 * server.actors)
     ]
-    driver = Demand(
-        name="driver", gpus=0.0, gpu_parts=(), host_parts=(("process", process),), remedy="take a larger machine"
-    )
+    parts = (("process", process), ("Ray", RAY_GIB * GIB))
+    driver = Demand(name="driver", gpus=0.0, gpu_parts=(), host_parts=parts, remedy="take a larger machine")
     return [driver, *actors]
 
 

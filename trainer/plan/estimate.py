@@ -41,6 +41,8 @@ class Learner:
     """Whether there is also a reference policy (for a KL penalty)."""
     frozen: tuple[tuple[str, ...], int] = ((), 0)
     """The parts, and the number of first layers, that are not trained."""
+    frozen_bytes: int = 4
+    """Bytes of a frozen weight in stage 0 (trainer/learner/storage.py)."""
 
     def trained(self, shape: ModelShape) -> int:
         """Number of parameters with a gradient."""
@@ -109,7 +111,8 @@ def learner_memory(shape: ModelShape, learner: Learner) -> LearnerMemory:
     count = shape.parameters + adapters
     trained = learner.trained(shape)
     chunk = min(learner.logit_tokens, learner.micro_batch_tokens)
-    weights, gradients, optimizer = 4.0 * count, 4.0 * trained, 8.0 * trained
+    weights = 4.0 * trained + learner.frozen_bytes * (count - trained)
+    gradients, optimizer = 4.0 * trained, 8.0 * trained
     if stage > 0:
         weights = learner.weight_bytes * count / (ranks if stage == 3 else 1)
         gradients = learner.weight_bytes * trained / (ranks if stage >= 2 else 1)
@@ -120,7 +123,7 @@ def learner_memory(shape: ModelShape, learner: Learner) -> LearnerMemory:
         optimizer=optimizer,
         reference=learner.weight_bytes * shape.parameters if learner.reference else 0,
         activations=activation_bytes(shape, learner),
-        logits=4 * shape.vocabulary * (LOGIT_COPIES * chunk + shape.hidden),
+        logits=4 * shape.vocabulary * (LOGIT_COPIES * chunk + shape.hidden * ("embeddings" not in learner.frozen[0])),
     )
 
 
@@ -129,10 +132,11 @@ def activation_bytes(shape: ModelShape, learner: Learner) -> float:
 
     Each layer keeps 6 hidden vectors (two residuals, two norms' inputs and outputs), the query and the attention
     output, key and value, and 4 vectors of the MLP. With checkpointing, each layer keeps only its input, and one layer
-    at a time is complete. Frozen first layers keep nothing.
+    at a time is complete. Frozen first layers keep nothing, and a frozen MLP does not keep the inputs of its matrices.
     """
     attention = 2 * shape.heads * shape.head_dim + 2 * shape.kv_heads * shape.head_dim
     layer = 6 * shape.hidden + attention + 4 * shape.intermediate
+    layer -= (shape.hidden + shape.intermediate) * ("mlp" in learner.frozen[0])
     kept = shape.layers - learner.frozen[1]
     numbers = shape.layers * shape.hidden + layer if learner.gradient_checkpointing else kept * layer
     return float(learner.micro_batch_tokens * numbers * learner.weight_bytes)

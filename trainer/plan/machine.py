@@ -12,14 +12,18 @@ import psutil
 
 from conf.schema.root import TrainConfig
 from rollout.shape import ShapeUnknown, from_config, shape_of
+from rollout.tasks import TaskSet
 from trainer.plan.advice import build_or_advise
 from trainer.plan.build import checkpoint_bytes
+from trainer.plan.duration import describe_duration
 from trainer.plan.layout import GIB, Machine, PlanImpossible
 from trainer.plan.text import brief
 
 CGROUP_LIMIT = Path("/sys/fs/cgroup/memory.max")
 QUERY = ("nvidia-smi", "--query-gpu=memory.total", "--format=csv,noheader,nounits")
 QUERY_S = 30.0
+SLOW_PARAMETERS = 50e6
+"""From this size on, a run takes so long that its minutes are worth the seconds of a probe."""
 
 
 def assumed(config: TrainConfig) -> Machine:
@@ -68,8 +72,9 @@ def _devices() -> list[float]:
 logger = logging.getLogger(__name__)
 
 
-def check_plan(config: TrainConfig, policy: Path | None) -> None:
-    """Checks a run against its plan. `policy` is the model's folder, if it exists already.
+def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None = None) -> None:
+    """Checks a run against its plan. `policy` is the model's folder, if it exists already. With `tasks`, a long
+    run on this machine's CPU also says its minutes.
 
     The needs of an unusual model cannot be estimated. The run then starts, with a note. Raises PlanImpossible, unless
     plan.refuse=false.
@@ -90,6 +95,9 @@ def check_plan(config: TrainConfig, policy: Path | None) -> None:
         return
     for line in brief(plan):
         logger.info(f"plan: {line}")
+    open_ended = config.pipeline.minutes is None and config.resume == "never"
+    if tasks is not None and plan.cost is None and shape.parameters >= SLOW_PARAMETERS and open_ended:
+        logger.info(f"plan: {describe_duration(config, shape, policy, tasks)}")
 
 
 def _check_disk(config: TrainConfig, needed: float) -> None:

@@ -31,7 +31,11 @@ def places(plan: Plan) -> str:
         f"{plan.shape.parameters / 1e6:,.1f} M parameters; {plan.sequences} sequences of full length fit an engine; "
         f"host memory {total / GIB:.1f} GiB on {nodes}; {have} ({machine.source})"
     )
-    return "\n".join(lines) + "\n"
+    return "\n".join([*lines, _peak(plan)]) + "\n"
+
+
+def _peak(plan: Plan) -> str:
+    return f"expected peak of all processes: {plan.peak_bytes / GIB:.1f} GiB host memory"
 
 
 def brief(plan: Plan) -> list[str]:
@@ -43,13 +47,12 @@ def brief(plan: Plan) -> list[str]:
     for name, demands in kinds.items():
         gpu = f", {demands[0].gpu_bytes / GIB:.1f} GiB device memory" if demands[0].gpus else ""
         lines.append(f"{len(demands)} x {name}{gpu}, {max(d.host_bytes for d in demands) / GIB:.1f} GiB host memory")
-    return lines
+    return [*lines, _peak(plan)]
 
 
 def cost(config: TrainConfig, plan: Plan) -> str:
-    """The seconds and dollars of a step and of the run."""
-    if plan.cost is None:
-        return "seconds and dollars are modelled for GPUs only; a run on the CPU reports its own\n"
+    """The seconds and dollars of a step and of the run, on GPUs."""
+    assert plan.cost is not None, "trainer/plan/duration.py has the time on a CPU"
     step, steps = plan.cost, config.pipeline.steps
     tokens = config.plan.completion_tokens
     bound = "" if tokens else ", an upper bound: completions of full length (set plan.completion_tokens)"

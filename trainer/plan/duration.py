@@ -1,0 +1,36 @@
+"""Says how long a run on this machine's CPU will take."""
+
+import os
+from pathlib import Path
+
+from conf.errors import QuorumError
+from conf.schema.root import TrainConfig
+from rollout.prompt.tokenizer import load_tokenizer
+from rollout.shape import ModelShape
+from rollout.tasks import TaskSet, load_tasks
+from trainer.plan.minutes import estimate_minutes
+from trainer.plan.probe import probe_core
+from trainer.plan.tokens import count_tokens
+
+
+def describe_duration(config: TrainConfig, shape: ModelShape, policy: Path | None, tasks: TaskSet | None = None) -> str:
+    """One line with the minutes, or with the reason why they are not known. `policy` is the folder of a pretrained
+    model. Without `tasks` the data is read here. Raises QuorumError when the probe fails.
+    """
+    if config.cluster.address is not None:
+        return "no minutes: the run's machines are not this one"
+    if config.pipeline.minutes is not None:
+        return f"at most {config.pipeline.minutes:g} minutes (pipeline.minutes)"
+    if policy is None:
+        return "no minutes: they need a pretrained model that is on this machine"
+    if config.environment.type != "none" or config.reads_own_answers:
+        return "no minutes: they are not modelled for episodes of several turns"
+    try:
+        tokens = count_tokens(config, tasks or load_tasks(config.data), load_tokenizer(policy))
+    except QuorumError as error:  # a plan is also made without data
+        return f"no minutes: they need the data and the tokenizer ({error})"
+    core = probe_core(shape, config.learner.dtype)
+    minutes = estimate_minutes(config, shape, core, tokens, cores=len(os.sched_getaffinity(0)))
+    stages = {"start": minutes.start, "SFT": minutes.sft, "GRPO": minutes.grpo, "evaluations": minutes.evaluations}
+    shown = ", ".join(f"{name} {value:.1f}" for name, value in stages.items() if value)
+    return f"about {minutes.total:.0f} minutes on this machine when it is quiet: {shown}"
