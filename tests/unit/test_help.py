@@ -228,7 +228,10 @@ def test_help_imports_no_command_and_no_slow_package() -> None:
     ("line", "expected"),
     [
         ("quorum be", ["bench "]),
-        ("quorum data ", ["build ", "spider ", "twins ", "dialogs ", "rows ", "semantic ", "instances "]),
+        (
+            "quorum data ",
+            [f"{name} " for name in "build spider geoquery wtq grow twins dialogs rows semantic instances".split()],
+        ),
         ("quorum train pipeline.max", ["pipeline.max_staleness="]),
         ("quorum train seed=1 algo.loss.type=d", ["algo.loss.type=dr_grpo ", "algo.loss.type=dapo "]),
         ("quorum train experiment=sp", ["experiment=spider_smoke "]),
