@@ -28,7 +28,7 @@ rollout:
   workers: ${by_device:2,1}
   group_size: 8
   sampling: {temperature: 0.6, max_tokens: 128}
-  engine: {dtype: auto, kv_cache_gib: 0.5}
+  engine: {dtype: auto, kv_cache_gib: 0.5, max_num_seqs: 128}
 learner:
   dtype: auto
   frozen: [embeddings, mlp]
