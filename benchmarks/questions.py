@@ -82,7 +82,9 @@ def load_jsonl(
     are executed within `budget`, and must find it. Raises BenchmarkError, DataError.
     """
     file = Path(data.questions)
-    source = JsonlData(train=data.questions, databases=data.databases, denotation=data.denotation)
+    source = JsonlData(
+        train=data.questions, database=data.database, databases=data.databases, denotation=data.denotation
+    )
     loaded, _ = read_split(source, file, "heldout", None)
     if loaded.dropped:
         raise BenchmarkError(f"{len(loaded.dropped)} databases are missing, the first: {loaded.dropped[0].detail}")

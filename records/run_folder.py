@@ -28,6 +28,7 @@ from records.identity import Identity
 from records.metrics import Row
 from records.states import FILE as STATES
 from records.summary import RunSummary
+from rewards.acts import gold_reply
 from rollout.carriers import ScoredGroup
 from rollout.prompt.cut import CUT, CutPrompt, cut_lines
 from rollout.tasks.carriers import Dropped
@@ -84,7 +85,7 @@ def sample_row(scored: ScoredGroup, *, step: int, version: int) -> Json:
         "difficulty": task.difficulty,
         "question": task.question,
         "evidence": task.evidence,
-        "gold_sqls": task.gold_sqls,
+        "gold_sqls": (gold_reply(task),) if task.answer_only else task.gold_sqls,
         "prompt": group.prompt.text,
         "prompt_tokens": len(group.prompt.token_ids),
         "completions": [

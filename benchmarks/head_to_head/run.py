@@ -45,17 +45,25 @@ def begin(config: HeadToHeadConfig, names: Collection[str]) -> None:
     """Lets only these models answer, for instance because another one is not trained yet. `measure` goes on from there.
     Raises BenchmarkError and DataError.
     """
-    questions = load_jsonl(config.data, config.limit).questions
+    questions = _questions(config)
     models = [one for one in contestants(config) if one.name in names]
     with held(config.output) as output:
         _declare(config, questions, models, output)
         _answer(config, models)
 
 
+def _questions(config: HeadToHeadConfig) -> Sequence[Question]:
+    """Raises BenchmarkError and DataError. The judge and the table of clauses compare with a gold query."""
+    questions = load_jsonl(config.data, config.limit).questions
+    if any(one.task.answer_only for one in questions):
+        raise BenchmarkError("head-to-head needs 'sql' in every line: use quorum bench jsonl and quorum compare")
+    return questions
+
+
 def measure(config: HeadToHeadConfig) -> int:
     """Raises BenchmarkError and DataError."""
     models = contestants(config)
-    questions = load_jsonl(config.data, config.limit).questions
+    questions = _questions(config)
     if config.plan:
         return _plan(config, questions)
     with held(config.output) as output:

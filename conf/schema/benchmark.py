@@ -61,6 +61,8 @@ class JsonlQuestions(Section):
     type: Literal["jsonl"] = "jsonl"
     questions: PathText
     """One JSON object a line, or one row of a .parquet file (docs/data.md, jsonl)."""
+    database: PathText | None = None
+    """The database file of all lines that name none (null: each line names its own)."""
     databases: PathText | None = None
     """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
     denotation: Denotation = "value"

@@ -13,7 +13,7 @@ from dataclasses import replace
 from conf.schema.data import Observations
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import PromptConfig
-from rewards.acts import act_of
+from rewards.acts import ANSWER_NOTE, act_of
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.equality import is_trivial
@@ -70,7 +70,8 @@ def with_outcome(task: SqlTask, sql: str, run: Execution, kind: Observations) ->
     >>> with_outcome(task, "SELECT name FROM dog", run, "error_or_count")  # doctest: +SKIP
     'SELECT name FROM dog\\n-- 3 rows'
     """
-    if kind == "none" or run.status == "unscorable" or act_of(sql) != "sql":  # no user saw such errors
+    no_query = act_of(sql) != "sql" or sql.startswith(ANSWER_NOTE)
+    if kind == "none" or run.status == "unscorable" or no_query:  # no user saw such errors
         return sql
     if kind == "failure" or run.status == "error":
         return with_failure(sql, error=run.error, trivial=run.status == "ok" and is_trivial(run))
