@@ -5,7 +5,7 @@ quickly.
 """
 
 import shutil
-from argparse import ArgumentParser, BooleanOptionalAction, RawDescriptionHelpFormatter
+from argparse import ArgumentParser, RawDescriptionHelpFormatter
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from types import MappingProxyType
@@ -73,7 +73,7 @@ def _ask(to: ArgumentParser) -> None:
         help="let `quorum serve RUN` answer, such as http://127.0.0.1:8000/v1 (key: VLLM_API_KEY)",
     )
     to.add_argument("--n", type=int, help="candidates; 1 is the greedy answer (default: as in the run's evaluation)")
-    to.add_argument("--repair", action=BooleanOptionalAction, help="repair queries that fail (default: yes)")
+    to.add_argument("--no-repair", dest="repair", action="store_const", const=False, help="repair no query that fails")
     to.add_argument("--seed", type=int, default=0, help="seed of sampling (default: 0)")
 
 
