@@ -29,8 +29,8 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
         ("reranker",): ("benchmarks.study.train_reranker", "train the reranker on candidates"),
     },
     "Use a model": {
-        ("ask",): ("operate.ask", "ask a trained policy one question about a database"),
-        ("serve",): ("operate.serve", "serve a trained policy with vLLM's OpenAI server"),
+        ("ask",): ("operate.ask", "ask a model questions about a database"),
+        ("serve",): ("operate.serve", "answer questions over HTTP, also as vLLM's OpenAI server"),
         ("export",): ("operate.export", "write a trained policy as a Hugging Face folder"),
         ("models",): ("operate.models", "list and fetch pretrained models"),
     },

@@ -36,6 +36,7 @@ DIFFERENT: dict[str, Words] = {
         + ["rank_correct_first", "repetition", "server"]
     ),
     "rewards:PACKAGES": frozenset(["hashing"]),  # needs no package
+    "operate:FORMATS": frozenset(["json", "parquet"]),  # --format of ask, which is no choice of a schema
     "rollout:DTYPES": frozenset(["float16"]),  # a tensor of a model's own
     "benchmarks:HEADLINE": TRAINED_ON | {"dialog"},
     "benchmarks:FIELDS": TRAINED_ON | {"dialog"},
