@@ -27,8 +27,8 @@ from operate.jobs.client import ARGUMENTS, CODE, FOLDER, JobsClient, JobsUnavail
 from records.index.register import CODE_VERSION, JOB_ID, code_version
 
 SUFFIXES = (".py", ".c", ".h", ".yaml", ".j2", ".css", ".js")
-NOT_SENT = ("measure", "quorum")
-"""Packages of the top layers, which no job imports."""
+NOT_SENT = ("curation", "measure", "quorum")
+"""Packages that no job imports: trainings and benchmarks lie beside or below them."""
 MAX_BYTES = 20 * 2**20
 
 
