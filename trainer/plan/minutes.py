@@ -13,14 +13,16 @@ from trainer.evaluate import CONCURRENT_TASKS
 
 DISTINCT = 0.5
 """Share of a group's sampled tokens that are not also in the beginning of another completion."""
-WITH_SIGNAL = 0.7
+WITH_SIGNAL = 0.8
 """Share of groups whose rewards differ."""
 LONGEST = 2.5
 """Length of the longest completion among those that are decoded together, in mean lengths."""
-DECODING = 1.5
+DECODING = 2.0
 """Cost of a decoded token, in tokens of a prompt: few rows use a core badly, and each is sampled."""
-THREADS = 0.85
-"""n threads of one process work as n to this power do."""
+THREADS = 0.6
+"""n threads of one process work as n of the probe's cores to this power do. The probe has the caches to itself."""
+UPDATE_BYTES = 120
+"""Bytes that are moved for a trained parameter in a step: by its gradient, by Adam, and on its way to the engines."""
 START_IMPORTS = 30
 """The start of Ray, engines and learner, in imports of torch."""
 CHECK_IMPORTS = 0.003
@@ -127,7 +129,11 @@ class _Costs:
             prompts, answers = prompts * config.rollout.group_size, sampled
         speed = min(self.cores, learner.ranks * min(self.cores, learner.threads) ** THREADS)
         share = WITH_SIGNAL if config.algo.drop_zero_variance else 1.0
-        return generate + share * self.training_s(prompts, answers, learner.kept, speed)
+        trained = self.shape.adapter_parameters(learner.lora.rank) or (
+            self.shape.parameters - self.shape.frozen_parameters(*learner.kept)
+        )
+        update = UPDATE_BYTES * trained / self.core.bytes_per_s
+        return generate + share * self.training_s(prompts, answers, learner.kept, speed) + update
 
     def evaluation_s(self, tokens: Tokens, candidates: int) -> float:
         answers = tokens.heldout * tokens.answer * (1 + DISTINCT * candidates)
