@@ -24,6 +24,14 @@ def _by_device(cpu: object, gpu: object, *, _root_: DictConfig) -> object:
     return gpu if OmegaConf.select(_root_, "cluster.accelerator") == "gpu" else cpu
 
 
+def _one_sequence_or(tokens: int, *, _root_: DictConfig) -> int:
+    """Resolves ${one_sequence_or:N} in a YAML file: N, or the longest prompt and completion if they have more tokens."""
+    parts = [OmegaConf.select(_root_, name) for name in ("prompt.max_tokens", "rollout.sampling.max_tokens")]
+    # A length that is no number is reported by the schema, under its own name.
+    return max(tokens, sum(part for part in parts if isinstance(part, int)))
+
+
+OmegaConf.register_new_resolver("one_sequence_or", _one_sequence_or, replace=True)
 OmegaConf.register_new_resolver("by_model", _by_model, replace=True)
 OmegaConf.register_new_resolver("by_device", _by_device, replace=True)
 

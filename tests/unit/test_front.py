@@ -52,7 +52,11 @@ def test_a_verb_alone_starts_nothing(
         (["--help", "all"], None, set(VERBS)),
         (["bench", "--help"], None, BENCHMARKS),
         (["bench", "--help", "all"], None, {verb for verb in VERBS if verb[0] == "bench"}),
-        (["data", "-h"], None, {("data", name) for name in ("build", "spider", "twins", "dialogs")}),
+        (
+            ["data", "-h"],
+            None,
+            {("data", name) for name in ("build", "grow", "spider", "geoquery", "wtq", "twins", "dialogs")},
+        ),
         (["bench"], 2, BENCHMARKS),
         (["bench", "nosuch"], 2, BENCHMARKS),
         (["experiment=quickstart"], 2, EVERYDAY),

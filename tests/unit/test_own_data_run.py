@@ -87,7 +87,7 @@ def train(tmp_path, monkeypatch):
             await asyncio.gather(rewards.close(), verdicts.close())
 
     monkeypatch.setattr(trainer.run, "local_ray", lambda cluster: contextlib.nullcontext())
-    monkeypatch.setattr(trainer.run, "check_inputs", lambda *_: None)
+    monkeypatch.setattr(trainer.run, "check_inputs", lambda *_, sft_alone: None)
     monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.guard, "open_services", services)
     monkeypatch.chdir(tmp_path)

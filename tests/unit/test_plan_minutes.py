@@ -84,3 +84,8 @@ def peak_gib(dtype, *settings):
 def test_the_recipe_fits_a_laptop_and_its_peak_leaves_out_the_limits_of_queries():
     assert peak_gib("float32") == peak_gib("float32", "reward.execution.budget.sqlite.heap_mib=512") < 8
     assert peak_gib("bfloat16") < 6
+
+
+def test_the_recipes_forward_pass_grows_with_its_longest_sequence():
+    assert recipe().learner.micro_batch_tokens == 1536
+    assert recipe("prompt.max_tokens=1500").learner.micro_batch_tokens == 1500 + 128
