@@ -25,7 +25,7 @@ def _by_device(cpu: object, gpu: object, *, _root_: DictConfig) -> object:
 
 
 def _one_sequence_or(tokens: int, *, _root_: DictConfig) -> int:
-    """Resolves ${one_sequence_or:N} in a YAML file: N, or the longest prompt and completion if they have more tokens."""
+    """Resolves ${one_sequence_or:N} in a YAML file: N, or the longest prompt and completion if that is more."""
     parts = [OmegaConf.select(_root_, name) for name in ("prompt.max_tokens", "rollout.sampling.max_tokens")]
     # A length that is no number is reported by the schema, under its own name.
     return max(tokens, sum(part for part in parts if isinstance(part, int)))
