@@ -1,6 +1,6 @@
 """What a trained model carries: the settings with which it is asked, so that its prompt is the one of its training.
 
-A model folder holds them in quorum.json. A run of any release, and a checkpoint inside one, has them in the run's
+An export, a checkpoint's policy and that of an SFT stage hold them in quorum.json. A run of any release has them in its
 config.yaml. Nothing about a machine is carried: no engine, no path, no database.
 """
 
@@ -15,6 +15,7 @@ from conf.schema.data import Denotation
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.reward import BudgetConfig, FormatReward
 from conf.schema.rollout import PromptConfig, SamplingConfig
+from conf.schema.root import TrainConfig
 from conf.schema.stages import EvaluationConfig
 from records.files import RecordsDamaged, write_atomically
 from records.run_folder import CHECKPOINTS, CONFIG
@@ -81,6 +82,11 @@ def carried_by_run(settings: RunSettings) -> Carried:
         "environment": settings.environment,
     }
     return Carried.model_validate(values)
+
+
+def carried_by_training(config: TrainConfig) -> Carried:
+    """What the policies carry that are trained with `config`."""
+    return carried_by_run(RunSettings(file=Path(CONFIG), values=config.model_dump(mode="json")))
 
 
 def find_run(place: Path) -> Path | None:

@@ -1,10 +1,11 @@
 """heldout.jsonl: which held-out questions each evaluation of a run answered rightly, and what follows from that.
 
-The file has one row for each evaluation that scored a question. It is small, and is replaced whole.
+The file has one row for each evaluation that scored a question. It is small, and is replaced whole. Those of the SFT
+stage, whose steps are its own, are in sft_heldout.jsonl.
 """
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -14,6 +15,22 @@ from conf.errors import first_line
 from records.files import RecordsDamaged, RecordsNotWritten, read_rows, write_atomically
 
 HELDOUT = "heldout.jsonl"
+SFT_HELDOUT = "sft_heldout.jsonl"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ShownAnswer:
+    """The greedy answer to one of the few questions whose texts are kept.
+
+    >>> answer = ShownAnswer(task_id="a", question="How many dogs?", gold="SELECT count(*) FROM dog", text="SELECT 2")
+    """
+
+    task_id: str
+    question: str
+    gold: str
+    """The first gold query, or a comment with the known answer."""
+    text: str
+    """The query in the completion, or the completion if it has none."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -27,6 +44,9 @@ class Evaluated:
     step: int
     right: tuple[str, ...]
     wrong: tuple[str, ...]
+    databases: tuple[str, ...] = ()
+    """The database of each of `right` and then of `wrong`; empty if all have the same."""
+    shown: tuple[ShownAnswer, ...] = ()
 
     @property
     def accuracy(self) -> float:
@@ -36,6 +56,26 @@ class Evaluated:
     def verdicts(self) -> dict[str, bool]:
         return dict.fromkeys(self.right, True) | dict.fromkeys(self.wrong, False)
 
+    @property
+    def database_of(self) -> dict[str, str]:
+        return dict.fromkeys(self.verdicts, "") | dict(zip(self.verdicts, self.databases, strict=False))
+
+
+def read_evaluations(file: Path) -> list[Evaluated]:
+    """The rows of such a file; none if it is missing. Raises RecordsDamaged."""
+    try:
+        return TypeAdapter(list[Evaluated]).validate_python(list(read_rows(file)))
+    except ValidationError as error:
+        raise RecordsDamaged(f"{file} is damaged ({first_line(error, otherwise='')}): remove it") from error
+
+
+def write_evaluations(file: Path, rows: Iterable[Evaluated]) -> None:
+    """Replaces such a file. Raises RecordsNotWritten."""
+    try:
+        write_atomically(file, "".join(json.dumps(asdict(row)) + "\n" for row in rows))
+    except OSError as error:
+        raise RecordsNotWritten(f"{file} cannot be written: {error.strerror}") from error
+
 
 class HeldoutHistory:
     """The evaluations of one run, in the order of their steps."""
@@ -43,10 +83,7 @@ class HeldoutHistory:
     def __init__(self, run: Path) -> None:
         """Reads those that the folder `run` has. Raises RecordsDamaged."""
         self._file = run / HELDOUT
-        try:
-            self._rows = TypeAdapter(list[Evaluated]).validate_python(list(read_rows(self._file)))
-        except ValidationError as error:
-            raise RecordsDamaged(f"{self._file} is damaged ({first_line(error, otherwise='')}): remove it") from error
+        self._rows = read_evaluations(self._file)
 
     def rewind(self, step: int | None) -> None:
         """Forgets the evaluations after `step`; None: all. Raises RecordsNotWritten."""
@@ -54,12 +91,10 @@ class HeldoutHistory:
         if kept != self._rows:
             self._write(kept)
 
-    def add(self, step: int, verdicts: Mapping[str, bool]) -> None:
-        """`verdicts`: whether the answer was right, by task id. Raises RecordsNotWritten."""
-        if verdicts:
-            right = tuple(name for name, correct in verdicts.items() if correct)
-            wrong = tuple(name for name, correct in verdicts.items() if not correct)
-            self._write([*self._rows, Evaluated(step=step, right=right, wrong=wrong)])
+    def add(self, evaluated: Evaluated) -> None:
+        """Keeps an evaluation, unless it scored no question. Raises RecordsNotWritten."""
+        if evaluated.verdicts:
+            self._write([*self._rows, evaluated])
 
     @property
     def best_step(self) -> int | None:
@@ -101,8 +136,5 @@ class HeldoutHistory:
         return f"GRPO added nothing that chance could not explain: {found}; {chosen}."
 
     def _write(self, rows: list[Evaluated]) -> None:
-        try:
-            write_atomically(self._file, "".join(json.dumps(asdict(row)) + "\n" for row in rows))
-        except OSError as error:
-            raise RecordsNotWritten(f"{self._file} cannot be written: {error.strerror}") from error
+        write_evaluations(self._file, rows)
         self._rows = rows

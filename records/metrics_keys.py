@@ -109,6 +109,7 @@ _SFT = _keys(
     [
         ("loss", "nats", "mean", "Mean cross-entropy of the answer tokens since the last line."),
         ("steps", "steps", "last", "Optimizer steps that the stage is to make."),
+        ("kept_step", "steps", "last", "With an evaluation: the step whose policy is kept so far; 0: the base model."),
     ],
 )
 

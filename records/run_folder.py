@@ -24,6 +24,7 @@ from conf.errors import QuorumError, first_line
 from conf.moved import moved
 from records.events import EVENTS, EventFile
 from records.files import Json, RecordsDamaged, RowWriter, read_rows, rewind, write_atomically
+from records.heldout import SFT_HELDOUT
 from records.identity import Identity
 from records.metrics import Row
 from records.states import FILE as STATES
@@ -122,9 +123,8 @@ class RunFolder:
             self._lock = opened.enter_context(_lock(path))
             if not resume:
                 _refuse_earlier_run(path)
-                (path / SUMMARY).unlink(missing_ok=True)
-                (path / EVENTS).unlink(missing_ok=True)
-                (path / SFT_METRICS).unlink(missing_ok=True)
+                for name in (SUMMARY, EVENTS, SFT_METRICS, SFT_HELDOUT):
+                    (path / name).unlink(missing_ok=True)
             self.events = EventFile(path / EVENTS, held=resume)
             """A handler for the product's loggers (conf.events.listening)."""
             # Of a driver that was killed.

@@ -17,9 +17,12 @@ from conf.schema.endpoint import JudgeReward
 from conf.schema.reward import RemoteReward, RewardConfig
 from conf.schema.rollout import SamplingConfig
 from conf.schema.stages import EvaluationConfig
-from rewards.carriers import Cause
+from records.heldout import Evaluated, ShownAnswer
+from rewards.acts import gold_reply
+from rewards.carriers import Cause, SqlTask
 from rollout.carriers import Prompt
 from rollout.episodes import Episodes
+from rollout.tasks.records import evenly_spaced
 from selection.candidate import scored_candidates
 from selection.voters import VOTERS
 from trainer.pipeline.producer import Scoring, score
@@ -27,11 +30,24 @@ from trainer.pipeline.producer import Scoring, score
 CONCURRENT_TASKS = 64
 """Questions that the engines answer at the same time: enough to keep them busy, few enough to score results as they
 arrive."""
+SHOWN_ANSWERS = 20
+"""Questions whose answers are kept as text, for the report."""
+SHOWN_CHARS = 2_000
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class GreedyAnswer:
+    task: SqlTask
+    text: str
+    """The query in the completion, or the completion if it has none."""
+    right: bool | None
+    """None: the question was not scored."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Outcome:
     greedy: bool
+    text: str
     right: int
     voted: bool
     causes: Counter[Cause]
@@ -73,13 +89,13 @@ async def evaluate(
     scoring: Scoring,
     config: EvaluationConfig,
     sampling: SamplingConfig,
-    verdicts: dict[str, bool] | None = None,
+    answers: list[GreedyAnswer] | None = None,
 ) -> dict[str, float]:
     """Metrics by registered key (eval/...). The token budget comes from `sampling`, the temperature of the candidates
     from `config`.
 
     With config.n=0 only greedy answers are sampled, and only their metrics are returned. Agents have no vote.
-    `verdicts` gets, by task id, whether the greedy answer to each scored question is right.
+    `answers` gets the greedy answer to each question.
     """
     slots = asyncio.Semaphore(CONCURRENT_TASKS)
     greedy_sampling = sampling.model_copy(update={"temperature": 0.0, "top_p": 1.0, "top_k": 0})
@@ -98,6 +114,7 @@ async def evaluate(
             voted = sampled[VOTERS[config.selection](scored_candidates(sampled, logprobs))].correct
         return _Outcome(
             greedy=results[0].correct,
+            text=results[0].sql or groups[0].trajectories[0].text,
             right=sum(result.correct for result in sampled),
             voted=voted,
             causes=Counter(result.cause or "infrastructure" for result in results if result.status == "unscorable"),
@@ -105,14 +122,35 @@ async def evaluate(
         )
 
     outcomes = await asyncio.gather(*(one(number, prompt) for number, prompt in enumerate(prompts)))
-    if verdicts is not None:
-        each = zip(prompts, outcomes, strict=True)
-        verdicts |= {prompt.task.id: outcome.greedy for prompt, outcome in each if outcome.scored}
+    if answers is not None:
+        answers += (
+            GreedyAnswer(task=prompt.task, text=outcome.text, right=outcome.greedy if outcome.scored else None)
+            for prompt, outcome in zip(prompts, outcomes, strict=True)
+        )
     found = _summarise(outcomes, config.n) | _by_source(prompts, outcomes) | _by_response(prompts, outcomes)
     if any(prompt.task.expected is not None for prompt in prompts):
         # Whether responses agree is judged otherwise where a query is right, so the vote would know what is right.
         found.pop("eval/vote_ex", None)
     return found
+
+
+def record_answers(step: int, answers: Sequence[GreedyAnswer]) -> Evaluated:
+    """What a run keeps of an evaluation. Evaluations of the same questions keep the texts of the same few."""
+    right, wrong = ([one.task for one in answers if one.right is verdict] for verdict in (True, False))
+    databases = tuple(task.db_id for task in (*right, *wrong))
+    return Evaluated(
+        step=step,
+        right=tuple(task.id for task in right),
+        wrong=tuple(task.id for task in wrong),
+        databases=databases if len(set(databases)) > 1 else (),
+        shown=tuple(
+            ShownAnswer(
+                task_id=one.task.id, question=one.task.question, gold=gold_reply(one.task), text=one.text[:SHOWN_CHARS]
+            )
+            for one in evenly_spaced(answers, SHOWN_ANSWERS)
+            if one.right is not None
+        ),
+    )
 
 
 def nothing_scored(metrics: Mapping[str, float]) -> str | None:

@@ -43,6 +43,14 @@ def write_model(
         shutil.copyfile(source / GENERATION, folder / GENERATION)
 
 
+def copy_model(folder: Path, source: Path) -> None:
+    """Copies the model of `source` as it is, with its tokenizer. Raises OSError."""
+    for pattern in ("config.json", GENERATION, "*.safetensors", "model.safetensors.index.json"):
+        for file in source.glob(pattern):
+            shutil.copyfile(file, folder / file.name)
+    copy_tokenizer(folder, source)
+
+
 def copy_tokenizer(folder: Path, source: Path) -> None:
     """Copies the tokenizer's files of `source`."""
     for name in tokenizer_files(source):

@@ -30,6 +30,7 @@ from pathlib import Path
 from conf.errors import QuorumError, Terminated
 from conf.events import Lines, listening, report
 from conf.schema.root import TrainConfig
+from records.carried import carried_by_training
 from records.checkpoint import Checkpoint, CheckpointStore
 from records.identity import SFT_WEIGHTS, Identity, setting_facts
 from records.index.collect import best_checkpoint
@@ -191,7 +192,7 @@ class _Session:
                 if not self._record.begun:
                     self._record.begin(inputs.tasks)
                 self._folder.write_identity(inputs.identity)
-                self._fine_tune(tasks, inputs, SftRecord(sinks, memory, seed=config.seed), console)
+                self._fine_tune(tasks, inputs, SftRecord(self._folder.path, sinks, memory, seed=config.seed), console)
                 return
             data, policy = self._prepared(tasks, inputs, console)
             current_identity = partial(with_sft, config, inputs, policy, self._before)
@@ -324,7 +325,8 @@ class _Session:
         identity = with_sft(self._config, inputs, policy)
         record.end(self._clock.take_step())
         state = record.state(wall_s=time.monotonic() - self._started)
-        asyncio.run(self._checkpoints.save(state, partial(keep_policy, policy, identity)))
+        keep = partial(keep_policy, policy, identity, carried_by_training(self._config))
+        asyncio.run(self._checkpoints.save(state, keep))
         sys.stdout.write(f"{policy}\n")
 
     def _rendered(self, tasks: TaskSet, policy: Path, console: RunConsole) -> PreparedData:

@@ -16,6 +16,7 @@ from conf.events import report
 from conf.schema.data import Taught
 from conf.schema.root import TrainConfig
 from conf.schema.stages import CheckpointConfig
+from records.carried import carried_by_training, write_carried
 from records.checkpoint import STREAM, Checkpoint, CheckpointFailed, CheckpointStore, RunState
 from records.files import write_atomically
 from records.heldout import HeldoutHistory
@@ -33,7 +34,7 @@ from trainer.batch.advantage import component_weights
 from trainer.batch.batcher import Batcher
 from trainer.data import PreparedData, restore
 from trainer.ending import Ending
-from trainer.evaluate import evaluate, nothing_scored
+from trainer.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
 from trainer.learner.agreement import difference_limit
 from trainer.pipeline.buffer import GroupBuffer
 from trainer.pipeline.conversations import Conversations
@@ -235,7 +236,7 @@ class Training:
 
     async def _evaluate(self, step: int) -> None:
         prompts = evenly_spaced(self.data.heldout, self.config.evaluation.tasks)
-        verdicts: dict[str, bool] = {}
+        answers: list[GreedyAnswer] = []
         began = time.monotonic()
         with self.console.stage(f"evaluating {len(prompts)} held-out tasks"), self.clock.stage("evaluate"):
             metrics = await self.preemption.interruptible(
@@ -245,12 +246,11 @@ class Training:
                     scoring=self.services.verdicts,
                     config=self.config.evaluation,
                     sampling=self.config.rollout.sampling,
-                    verdicts=verdicts,
+                    answers=answers,
                 )
             )
         self.ending.evaluation_s = time.monotonic() - began
-        if self.config.checkpoint.best or self.config.evaluation.patience:
-            self.heldout.add(step, verdicts)
+        self.heldout.add(record_answers(step, answers))
         self._emit(step, metrics)
         nothing = nothing_scored(metrics)
         if nothing is not None:
@@ -295,6 +295,7 @@ class Training:
     async def _checkpoint(self, step: int) -> None:
         async def write(folder: Path) -> None:
             await self.services.learner.save(folder.resolve())
+            write_carried(folder / "policy", carried_by_training(self.config))
             if self.config.reward.memory.enabled:
                 await self.services.rewards.save(str((folder / "memory.sqlite").resolve()))
             write_atomically(folder / STREAM, json.dumps(self.data.stream.state_dict()))

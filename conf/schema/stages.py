@@ -43,7 +43,8 @@ class SftConfig(Section):
     max_tokens: PositiveInt = 1024
     """Longest prompt with its answer, tokens. Longer ones are left out and counted."""
     every: NonNegativeInt = 100
-    """Steps between checkpoints of this stage. An interrupted stage continues from the last one (0: none)."""
+    """Steps between checkpoints of this stage. Slow steps get one every two minutes besides, which is not evaluated. An
+    interrupted stage continues from the last one (0: none)."""
     most_checkpoints: Annotated[PositiveInt | None, Needs(".every>0")] = None
     """A stage that would have more checkpoints makes them less often than `every` says. So patience grows with the data
     (null: no limit)."""
@@ -51,7 +52,7 @@ class SftConfig(Section):
     """The stage ends after this many minutes (null: after two thirds of pipeline.minutes, if that is set)."""
     evaluate: Annotated[bool, Needs(".every>0", off=False)] = False
     """At every checkpoint, measure the accuracy of greedy answers to held-out questions. The best checkpoint is
-    kept."""
+    kept, or the model before the stage if that is better than all."""
     patience: Annotated[PositiveInt | None, Needs(".evaluate=true")] = None
     """Stop after this many evaluations in a row without a new best one (null: never stop early)."""
     answers: Literal["gold", "plain"] = "gold"

@@ -18,6 +18,8 @@ from conf.schema.learner import LoraConfig, PretrainedModel, TinyModel
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SftConfig
+from records.carried import read_carried
+from records.heldout import Evaluated
 from rollout.tasks import TaskSet, load_tasks
 
 pytestmark = pytest.mark.integration
@@ -42,7 +44,12 @@ def tuned(tasks, cache, *, model=SMALL, prompt=BARE, report=lambda progress: Non
     config = load(TrainConfig, "train", ["experiment=quickstart"])
     learner = config.learner.model_copy(update={"lora": LoraConfig(rank=rank)})
     sections = {"model": model, "prompt": prompt, "sft": sft, "learner": learner}
-    return tune(config.model_copy(update=sections), tasks, report, measure)
+
+    def evaluate(model, base, step):
+        right = round(10 * measure(model, base, step))
+        return Evaluated(step=step, right=tuple("abcdefghij"[:right]), wrong=tuple("abcdefghij"[right:]))
+
+    return tune(config.model_copy(update=sections), tasks, report, evaluate if measure else None)
 
 
 def test_it_learns_and_is_found_again(tasks, tmp_path):
@@ -117,6 +124,51 @@ def test_the_best_evaluation_decides_and_patience_ends_it(tasks, tmp_path):
     assert {one.step: one.greedy_ex for one in told if one.greedy_ex is not None} == accuracies
     weights = load_file(policy.folder / "model.safetensors")
     torch.testing.assert_close(weights["model.embed_tokens.weight"], held[20], rtol=0, atol=0)
+
+
+def test_a_stage_that_only_makes_the_model_worse_keeps_the_base_model_and_says_so(tasks, tmp_path):
+    from trainer.sft.record import StageRows
+
+    base = tuned(tasks, tmp_path, steps=2).folder
+    accuracies, rows = {0: 0.6, 2: 0.3, 3: 0.5}, StageRows(tmp_path)
+    measured = {"every": 2, "evaluate": True, "measure": lambda model, folder, step: accuracies[step]}
+    policy = tuned(tasks, tmp_path, steps=3, model=PretrainedModel(path=str(base)), report=rows, **measured).folder
+    assert policy != base
+    for name in ("model.safetensors", "config.json", "tokenizer.json"):
+        assert (policy / name).read_bytes() == (base / name).read_bytes()
+    cached = StageRows(tmp_path)
+    cached.end(policy)
+    assert rows.sentence == cached.sentence
+    assert rows.sentence == (
+        "SFT made the model worse: held-out accuracy was 60.0 % before it, and 50.0 % at its best step, 3. "
+        "The stage keeps the base model, from which GRPO starts"
+    )
+    assert read_carried(policy).prompt == BARE
+
+
+def test_slow_steps_are_saved_by_time_and_the_best_evaluation_outlives_these_checkpoints(tasks, tmp_path, monkeypatch):
+    monkeypatch.setattr("trainer.sft.trainer.SAVE_EVERY_S", 0.0)
+    monkeypatch.setattr("trainer.sft.trainer.SAVE_SHARE", float("inf"))
+    accuracies, held = {0: 0.1, 4: 0.7, 8: 0.2}, {}
+
+    def measure(model, base, step):
+        assert step not in held
+        held[step] = model.model.embed_tokens.weight.detach().clone()
+        return accuracies[step]
+
+    def interrupt(progress):
+        if progress.step == 7:
+            raise KeyboardInterrupt
+
+    settings = {"steps": 8, "batch_size": 4, "every": 4, "evaluate": True, "measure": measure}
+    with pytest.raises(KeyboardInterrupt):
+        tuned(tasks, tmp_path, report=interrupt, **settings)
+    assert {one.name for one in tmp_path.glob(".*.unfinished/checkpoint-*")} == {"checkpoint-4", "checkpoint-6"}
+    told = []
+    weights = load_file(tuned(tasks, tmp_path, report=told.append, **settings).folder / "model.safetensors")
+    assert [one.step for one in told if one.loss is not None] == list(range(1, 9))
+    assert [(len(one.heldout.right), one.kept_step) for one in told if one.heldout] == [(1, 0), (7, 4), (2, 4)]
+    torch.testing.assert_close(weights["model.embed_tokens.weight"], held[4], rtol=0, atol=0)
 
 
 def test_the_step_in_which_time_ends_is_evaluated_and_kept(tasks, tmp_path):

@@ -12,7 +12,7 @@ from conf.own_files import CommandLine
 from conf.schema.root import TrainConfig
 from conf.schema.stages import PipelineConfig, SftConfig
 from records.checkpoint import CheckpointStore, RunState
-from records.heldout import HeldoutHistory
+from records.heldout import Evaluated, HeldoutHistory
 from records.index.collect import best_checkpoint, checkpoints
 from records.model_folder import policy_of
 from records.report.run_page import view
@@ -90,7 +90,8 @@ def history(folder: Path, **right: range) -> HeldoutHistory:
     """Evaluations of 100 questions. The keywords are s0, s15 and so on."""
     found = HeldoutHistory(folder)
     for step, solved in right.items():
-        found.add(int(step[1:]), {f"q{number}": number in solved for number in range(100)})
+        right, wrong = (tuple(f"q{n}" for n in range(100) if (n in solved) is one) for one in (True, False))
+        found.add(Evaluated(step=int(step[1:]), right=right, wrong=wrong))
     return found
 
 

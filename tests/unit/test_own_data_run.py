@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import shutil
 import sqlite3
 from pathlib import Path
 from types import SimpleNamespace
@@ -12,9 +13,12 @@ from transformers import Qwen2Config
 
 import trainer.guard
 import trainer.run
+import trainer.sft.task
 from conf.load import load
 from conf.schema.root import TrainConfig
+from records.carried import read_carried
 from records.files import read_rows
+from records.heldout import SFT_HELDOUT, read_evaluations
 from records.model_folder import policy_of
 from rewards.client import RewardClient
 from rewards.sql.executor import ExecutorPool
@@ -23,6 +27,7 @@ from tests.unit.local_actors import LocalActor
 from trainer.evaluate import evaluation_reward
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.cache import keep_left_out
+from trainer.sft.progress import SftProgress
 
 COUNT, OLDEST = "SELECT count(*) FROM dog", "SELECT max(age) FROM dog"
 RIGHT_AT = (2, 3)
@@ -31,6 +36,7 @@ RIGHT_AT = (2, 3)
 class Scripted:
     """Every other sample counts the dogs. The greedy answer does so only at the versions RIGHT_AT."""
 
+    engines = ()
     restarts = token_mismatches = 0
     doing = "waiting"
 
@@ -56,6 +62,9 @@ class Scripted:
 
     async def save(self, folder):
         (folder / "policy").mkdir()
+
+    async def publish(self, version):
+        self.version = version
 
     def states(self):
         return []
@@ -90,6 +99,7 @@ def train(tmp_path, monkeypatch):
     monkeypatch.setattr(trainer.run, "check_inputs", lambda *_, sft_alone: None)
     monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.guard, "open_services", services)
+    monkeypatch.setattr(trainer.sft.task, "open_measured", services)
     monkeypatch.chdir(tmp_path)
 
     def trains(unsolved: dict[str, object], *settings: str) -> Scripted:
@@ -120,6 +130,31 @@ def test_patience_ends_a_run_that_keeps_its_best_checkpoint_and_says_what_it_add
     assert (len(golds), set(golds[0])) == (5, {-0.5})
     train({"sql": OLDEST}, "resume=auto")
     assert "has ended after 5 steps" in capsys.readouterr().err
+
+
+def test_a_policy_that_is_copied_out_of_its_run_keeps_its_settings(train, tmp_path):
+    train({"sql": OLDEST}, "pipeline.steps=1", "rollout.sampling.max_tokens=77", "prompt.example_values=1")
+    carried = read_carried(shutil.copytree(policy_of(RUN), tmp_path / "elsewhere"))
+    assert (carried.prompt.schema_format, carried.prompt.example_values) == ("qualified", 1)
+    assert (carried.sampling.max_tokens, carried.repair) == (77, True)
+
+
+def test_sft_is_evaluated_on_questions_that_have_only_an_answer(train, monkeypatch, tmp_path):
+    async def fine_tuned(config, tasks, record, *, name):
+        async with contextlib.AsyncExitStack() as opened:
+            accuracy = trainer.sft.task._Accuracy(config, tasks, opened)
+            for step in (0, 2):
+                due = trainer.sft.task.Due(step=step, base=tmp_path / "model")
+                found = await accuracy.of(due, lambda version, engines: version)
+                record(SftProgress(step=step, steps=2, seconds=1.0, greedy_ex=found.accuracy, heldout=found))
+        return tmp_path / "model"
+
+    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    train({"sql": OLDEST}, "pipeline.steps=1")
+    before, after = read_evaluations(RUN / SFT_HELDOUT)
+    assert (len(before.wrong), len(after.right), before.right, after.wrong) == (19, 19, (), ())
+    assert (before.shown[0].text, after.shown[0].text) == ("SELECT name FROM dog", COUNT)
+    assert (after.shown[0].question, after.shown[0].gold[-3:]) == ("how many 1?", "[2]")
 
 
 def test_answers_alone_skip_sft_and_time_ends_the_run(train, capsys):

@@ -40,7 +40,7 @@ CONTINUED = "-continued"
 """Ends the name of a stage that was begun under one hash and finished under another. No other run takes it for its
 own."""
 
-_DROPPED, _HISTORY = "dropped.json", "history.json"
+_DROPPED, HISTORY = "dropped.json", "history.json"
 _LIBRARIES = ("torch", "transformers", "trl", "tokenizers")
 
 
@@ -109,20 +109,20 @@ def keep_history(folder: Path, history: Sequence[Mapping[str, Any]]) -> None:
     """Writes the trainer's history into the policy's folder. A run that finds the policy in the cache shows the same
     curves.
     """
-    (folder / _HISTORY).write_text(json.dumps(history), encoding="utf-8")
+    (folder / HISTORY).write_text(json.dumps(history), encoding="utf-8")
 
 
 def has_history(folder: Path) -> bool:
     """False for a stage of the first release, with which a run may still be resumed."""
-    return (folder / _HISTORY).is_file()
+    return (folder / HISTORY).is_file()
 
 
 def history_of(folder: Path) -> list[dict[str, Any]]:
     """The entries of the trainer's history, each with its `step`. Raises QuorumError."""
     try:
-        return TypeAdapter(list[dict[str, Any]]).validate_json((folder / _HISTORY).read_bytes())
+        return TypeAdapter(list[dict[str, Any]]).validate_json((folder / HISTORY).read_bytes())
     except (OSError, ValidationError) as error:
-        raise _damaged(folder / _HISTORY, error) from error
+        raise _damaged(folder / HISTORY, error) from error
 
 
 def _damaged(file: Path, error: Exception) -> QuorumError:

@@ -1,12 +1,19 @@
 """What an SFT stage reports while it trains. It imports no torch, so the driver can read it."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
+
+from pydantic import TypeAdapter
+
+from records.heldout import Evaluated
 
 REPORTS = 100
 """Number of progress reports of a long stage, roughly."""
 ACCURACY = "eval_greedy_ex"
+ANSWERS, KEPT = "heldout", "kept_step"
+"""Further keys of an evaluation in the trainer's history. The stages of earlier releases lack them."""
+_EVALUATED = TypeAdapter(Evaluated)
 
 
 def report_interval(steps: int) -> int:
@@ -30,6 +37,10 @@ class SftProgress:
     grad_norm: float = 0.0
     greedy_ex: float | None = None
     """Share of held-out questions with a right greedy answer."""
+    heldout: Evaluated | None = None
+    """The answers behind `greedy_ex`."""
+    kept_step: int | None = None
+    """Of an evaluation: the step whose policy the stage keeps if it ends here; 0: the model that it began with."""
 
     @property
     def ends_tenth(self) -> bool:
@@ -42,7 +53,9 @@ class SftProgress:
         """A report from an entry of the trainer's history; None for its closing remarks."""
         step, seconds = int(entry["step"]), float(entry.get("seconds", 0.0))
         if ACCURACY in entry:
-            return cls(step=step, steps=steps, seconds=seconds, greedy_ex=entry[ACCURACY])
+            heldout = _EVALUATED.validate_python(entry[ANSWERS]) if ANSWERS in entry else None
+            found = {"greedy_ex": entry[ACCURACY], "heldout": heldout, "kept_step": entry.get(KEPT)}
+            return cls(step=step, steps=steps, seconds=seconds, **found)
         if "loss" not in entry:
             return None
         return cls(
@@ -54,6 +67,21 @@ class SftProgress:
             learning_rate=entry["learning_rate"],
             grad_norm=entry["grad_norm"],
         )
+
+
+def choose_step(accuracies: Mapping[int, float]) -> int:
+    """The step whose policy a stage keeps: the first of the best ones after step 0. It is 0 only if all of them are
+    worse: a model that is as good has also learned the form of an answer.
+
+    >>> choose_step({0: 0.4, 20: 0.4, 40: 0.4}), choose_step({0: 0.5, 20: 0.4})
+    (20, 0)
+    """
+    return max(accuracies, key=lambda step: (accuracies[step], step > 0, -step))
+
+
+def keeps_base(history: Sequence[dict[str, Any]]) -> bool:
+    """Whether a finished stage was evaluated, and found worse than the model that it began with."""
+    return [entry.get(KEPT) for entry in history if ACCURACY in entry][-1:] == [0]
 
 
 def replay_history(history: Sequence[dict[str, Any]]) -> list[SftProgress]:

@@ -1,22 +1,28 @@
 """The records of an SFT stage. A run that is only this stage has rows of metrics, and a checkpoint that everything
 which uses a policy can read. Before GRPO, whose steps count from 0 again, the same rows have a file of their own.
+Either way the answers of its evaluations are in sft_heldout.jsonl.
 """
 
 import json
+import logging
 import os
 import shutil
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from records.carried import Carried, write_carried
 from records.checkpoint import RunState
 from records.files import RecordsNotWritten, write_atomically
+from records.heldout import SFT_HELDOUT, write_evaluations
 from records.identity import Identity
 from records.metrics import Sinks, StepMetrics
 from records.run_folder import SFT_METRICS
-from trainer.sft.cache import has_history, history_of
-from trainer.sft.progress import SftProgress, replay_history
+from trainer.sft.cache import HISTORY, has_history, history_of
+from trainer.sft.progress import SftProgress, choose_step, replay_history
 from trainer.sft.task import show
 from trainer.step_metrics import MemoryWatch
+
+logger = logging.getLogger(__name__)
 
 
 def _metrics_of(progress: SftProgress) -> StepMetrics:
@@ -24,10 +30,44 @@ def _metrics_of(progress: SftProgress) -> StepMetrics:
     metrics.update({"sft/steps": float(progress.steps), "perf/elapsed_s": progress.seconds})
     if progress.greedy_ex is not None:
         metrics.add("eval/greedy_ex", progress.greedy_ex)
+    if progress.heldout is not None:
+        metrics.add("eval/scored", float(len(progress.heldout.verdicts)))
+    if progress.kept_step is not None:
+        metrics.add("sft/kept_step", float(progress.kept_step))
     if progress.loss is not None:
         metrics.update({"sft/loss": progress.loss, "perf/tokens_trained": float(progress.tokens)})
         metrics.update({"policy/learning_rate": progress.learning_rate, "policy/grad_norm": progress.grad_norm})
     return metrics
+
+
+def _write_answers(run: Path, reports: Sequence[SftProgress]) -> None:
+    found = [one.heldout for one in reports if one.heldout is not None]
+    if found:
+        write_evaluations(run / SFT_HELDOUT, found)
+
+
+def _kept_step(reports: Sequence[SftProgress]) -> int | None:
+    """The step whose policy a finished stage has; None if it was not evaluated."""
+    later = [one for one in reports if one.greedy_ex is not None and one.step]
+    if not later:
+        return None
+    if later[-1].kept_step is not None:
+        return later[-1].kept_step
+    return choose_step({one.step: one.greedy_ex or 0.0 for one in later})  # earlier releases never kept step 0
+
+
+def _sentence(reports: Sequence[SftProgress], *, grpo: bool) -> str | None:
+    """What the stage did to held-out accuracy; None if it was not evaluated."""
+    scores = {one.step: one.greedy_ex for one in reports if one.greedy_ex is not None}
+    kept, before = _kept_step(reports), scores.pop(0, None)
+    if kept is None or before is None:
+        return None
+    best = kept or choose_step(scores)
+    found = f"held-out accuracy was {100 * before:.1f} % before it, and {100 * scores[best]:.1f} % at its best step"
+    then = ", from which GRPO starts" if grpo else ""
+    if kept:
+        return f"SFT: {found}, {best}{then}"
+    return f"SFT made the model worse: {found}, {best}. The stage keeps the base model{then}"
 
 
 class StageRows:
@@ -43,22 +83,20 @@ class StageRows:
         show(progress)
         self._reports.append(progress)
         self._write()
+        if progress.heldout is not None:
+            _write_answers(self._file.parent, self._reports)
 
     def end(self, policy: Path) -> None:
         """Takes the rows of a stage that came from the cache, and so reported nothing. Raises QuorumError."""
         if not self._reports and has_history(policy):
             self._reports = replay_history(history_of(policy))
             self._write()
+            _write_answers(self._file.parent, self._reports)
 
     @property
     def sentence(self) -> str | None:
         """What the stage did to held-out accuracy; None if it was not evaluated."""
-        scores = [(one.greedy_ex, -one.step) for one in self._reports if one.greedy_ex is not None]
-        if len(scores) < 2:
-            return None
-        (before, _), (best, earlier) = scores[0], max(scores[1:])
-        kept = f"{100 * best:.1f} % at its best step, {-earlier}"
-        return f"SFT: held-out accuracy was {100 * before:.1f} % before it, and {kept}, from which GRPO starts"
+        return _sentence(self._reports, grpo=True)
 
     def _write(self) -> None:
         try:
@@ -70,25 +108,27 @@ class StageRows:
 class SftRecord:
     """Receives the progress of the stage, in the order of its steps."""
 
-    def __init__(self, sinks: Sinks, memory: MemoryWatch, *, seed: int) -> None:
-        self._sinks, self._memory, self._seed = sinks, memory, seed
+    def __init__(self, run: Path, sinks: Sinks, memory: MemoryWatch, *, seed: int) -> None:
+        self._run, self._sinks, self._memory, self._seed = run, sinks, memory, seed
         self._last = 0
         self.seconds = 0.0
         """Time of the stage until its last report, over all its parts."""
-        self._best: tuple[float, int] | None = None
+        self._evaluations: list[SftProgress] = []
 
     def __call__(self, progress: SftProgress) -> None:
         show(progress)
         self._last, self.seconds = progress.step, progress.seconds
         metrics = _metrics_of(progress)
         metrics.add("perf/rss_gib", self._memory.peak_gib)
-        if progress.greedy_ex is not None and progress.step:
-            if self._best is None or progress.greedy_ex > self._best[0]:
-                self._best = progress.greedy_ex, progress.step
+        if progress.greedy_ex is not None:
+            self._evaluations.append(progress)
+            _write_answers(self._run, self._evaluations)
         self._sinks.write(metrics.row())
 
     def end(self, seconds: Mapping[str, float]) -> None:
-        """`seconds`: time of the run by stage."""
+        """Says what the stage did. `seconds`: time of the run by stage."""
+        if sentence := _sentence(self._evaluations, grpo=False):
+            logger.info(sentence)
         metrics = StepMetrics(step=self._last, version=0)
         metrics.update({f"perf/{stage}_s": taken for stage, taken in seconds.items()})
         self._sinks.write(metrics.row())
@@ -97,13 +137,16 @@ class SftRecord:
         """The state for the checkpoint. Its step is that of the best evaluation, because the stage ends with that
         policy.
         """
-        step = self._best[1] if self._best else self._last
+        kept = _kept_step(self._evaluations)
+        step = self._last if kept is None else kept
         return RunState(step=step, version=0, consumed=0, seed=self._seed, wall_s=wall_s)
 
 
-async def keep_policy(policy: Path, identity: Identity, folder: Path) -> None:
+async def keep_policy(policy: Path, identity: Identity, carried: Carried, folder: Path) -> None:
     """Fills a checkpoint with the files of the cached policy. If the disk supports it, both share the same content."""
-    shutil.copytree(policy, folder / "policy", copy_function=_link)
+    # The history has held-out questions, which must not travel with a model.
+    shutil.copytree(policy, folder / "policy", copy_function=_link, ignore=shutil.ignore_patterns(HISTORY))
+    write_carried(folder / "policy", carried)  # the run that made the stage may have sampled otherwise
     identity.write(folder)
 
 

@@ -3,7 +3,7 @@
 A stage that was made before is taken from the cache. An interrupted one continues from its last checkpoint. A tiny
 policy gets a tokenizer trained on the tasks; a pretrained one keeps its own. Tasks without traces are answered by their
 gold query, with an empty <think></think> if the prompt asks for thinking. Such a stage teaches the form of an answer,
-not reasoning.
+not reasoning. An evaluated stage that only made the model worse gives the model that it began with.
 """
 
 from collections.abc import Callable, Sequence
@@ -18,6 +18,8 @@ from transformers.utils import logging as transformers_logging
 
 from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
+from records.carried import carried_by_training, write_carried
+from records.heldout import Evaluated
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import mix_weights
 from rollout.tasks.carriers import Dropped, TaskSet
@@ -26,6 +28,7 @@ from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, add_adapters, gathered_weights, load_model
 from trainer.learner.state import save_policy
 from trainer.learner.storage import narrow_frozen, widen
+from trainer.model_folder import copy_model
 from trainer.sft.base_model import base_folder
 from trainer.sft.cache import (
     check_writable,
@@ -41,11 +44,11 @@ from trainer.sft.cache import (
 from trainer.sft.corpus import Corpus, Example, build_corpus
 from trainer.sft.order import checkpoint_interval, portion_size, steps_of
 from trainer.sft.packing import check_sharing
-from trainer.sft.progress import replay_history
+from trainer.sft.progress import keeps_base, replay_history
 from trainer.sft.trainer import Report, fine_tune
 
-Evaluate = Callable[[PreTrainedModel, Path, int], float]
-"""(model, folder of the starting model, steps so far) -> accuracy of greedy answers."""
+Evaluate = Callable[[PreTrainedModel, Path, int], Evaluated]
+"""(model, folder of the starting model, steps so far) -> the verdicts on its greedy answers."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -83,8 +86,13 @@ def tune(
         measure = partial(evaluate, policy.language_model, base) if evaluate and config.sft.evaluate else None
         history = train(config, policy, corpus.examples, base=base, place=place, report=report, evaluate=measure)
         with publishing(folder) as scratch:
-            weights = {name: tensor.cpu() for name, tensor in gathered_weights(policy.language_model, sharded=False)}
-            save_policy(scratch, policy.language_model, weights, base)
+            if keeps_base(history):
+                copy_model(scratch, base)
+            else:
+                model = policy.language_model
+                weights = {name: tensor.cpu() for name, tensor in gathered_weights(model, sharded=False)}
+                save_policy(scratch, model, weights, base)
+            write_carried(scratch, carried_by_training(config))
             keep_left_out(scratch, corpus.dropped)
             keep_history(scratch, history)
     return TunedPolicy(folder=folder, cached=False)
@@ -98,7 +106,7 @@ def train(
     base: Path,
     place: Path,
     report: Report,
-    evaluate: Callable[[int], float] | None = None,
+    evaluate: Callable[[int], Evaluated] | None = None,
 ) -> list[dict[str, Any]]:
     """Trains `policy` in place, with the order and the threads of `config`. Returns the trainer's history.
 

@@ -9,7 +9,7 @@ learner does, and waits for the accuracy:
       next()        ->      trains ... Due(step 50)
       publish(50)   ->      weights                  ->   load them
       held-out prompts                               ->   greedy answers, which are scored
-      next(0.31)    ->      trains on, or ends
+      next(answers) ->      trains on, or ends
 """
 
 import asyncio
@@ -25,6 +25,7 @@ from typing import TYPE_CHECKING, Any
 
 from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
+from records.heldout import Evaluated
 from rewards.ray_calls import CallErrors, answer
 from rewards.same_code import check_same_code
 from rollout.episodes import Episodes
@@ -35,7 +36,7 @@ from rollout.tasks import TaskSet
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from rollout.weights.handle import Incarnation
-from trainer.evaluate import evaluate, nothing_scored
+from trainer.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
 from trainer.services import Measured, open_measured, weight_sender
 from trainer.sft.progress import SftProgress
 from trainer.weights.sender import WeightSender
@@ -68,7 +69,9 @@ def show(progress: SftProgress) -> None:
     """Logs the progress after each tenth of the steps, and every evaluation."""
     done = f"SFT step {progress.step}/{progress.steps}"
     if progress.greedy_ex is not None:
-        logger.info(f"{done}  greedy EX {100 * progress.greedy_ex:.1f} %")
+        found = progress.heldout
+        count = f" ({len(found.right)} of {len(found.verdicts)})" if found else ""
+        logger.info(f"{done}  greedy EX {100 * progress.greedy_ex:.1f} %{count}")
     elif progress.ends_tenth:
         logger.info(f"{done}  loss {progress.loss:.3f}")
 
@@ -97,7 +100,7 @@ async def fine_tuned(
         async with AsyncExitStack() as opened:
             accuracy = _Accuracy(config, tasks, opened)
 
-            async def measure(due: Due) -> float:
+            async def measure(due: Due) -> Evaluated:
                 return await accuracy.of(due, lambda *what: answer(process.publish.remote(*what), _ERRORS, who=_WHO))
 
             return await watched(process.next.remote, record, measure, limit_s=config.sft.stall_timeout_s)
@@ -129,16 +132,16 @@ def _options(config: TrainConfig) -> dict[str, Any]:
 
 
 async def watched(
-    ask: Callable[[float | None], Awaitable[SftProgress | Due | Path]],
+    ask: Callable[[Evaluated | None], Awaitable[SftProgress | Due | Path]],
     record: Callable[[SftProgress], None],
-    measure: Callable[[Due], Awaitable[float]],
+    measure: Callable[[Due], Awaitable[Evaluated]],
     *,
     limit_s: float,
 ) -> Path:
     """Asks for messages until the last one, which is the folder. `ask` returns the next message and takes the accuracy
     that was requested. Raises SftLost after `limit_s` without a message.
     """
-    accuracy: float | None = None
+    accuracy: Evaluated | None = None
     while True:
         try:
             message = await asyncio.wait_for(answer(ask(accuracy), _ERRORS, who=_WHO, doing="training"), limit_s)
@@ -165,7 +168,7 @@ class _Accuracy:
         self._opened = opened
         self._services: Measured | None = None
 
-    async def of(self, due: Due, publish: Callable[[int, Sequence[Incarnation]], Awaitable[Any]]) -> float:
+    async def of(self, due: Due, publish: Callable[[int, Sequence[Incarnation]], Awaitable[Any]]) -> Evaluated:
         """Raises QuorumError when no answer could be scored."""
         config = self._config
         if self._services is None:
@@ -175,17 +178,19 @@ class _Accuracy:
         pool = self._services.pool
         if due.step:  # before, the engines have the weights that they started with
             await pool.publish(publish(due.step, pool.engines))
+        answers: list[GreedyAnswer] = []
         metrics = await evaluate(
             self._prompts,
             episodes=Episodes(pool, self._services.multi_turn),
             scoring=self._services.verdicts,
             config=config.evaluation.model_copy(update={"n": 0}),
             sampling=config.rollout.sampling,
+            answers=answers,
         )
         nothing = nothing_scored(metrics)
         if nothing is not None:
             raise SftLost(f"SFT step {due.step}: {nothing}; the same command goes on from the last checkpoint")
-        return metrics["eval/greedy_ex"]
+        return record_answers(due.step, answers)
 
 
 class SftProcess:
@@ -199,12 +204,12 @@ class SftProcess:
         self._model: PreTrainedModel | None = None
         self._sender: WeightSender | None = None
         self._messages: SimpleQueue[Any] = SimpleQueue()
-        self._accuracies: SimpleQueue[float] = SimpleQueue()
+        self._accuracies: SimpleQueue[Evaluated] = SimpleQueue()
         thread = ThreadPoolExecutor(1, thread_name_prefix="SFT")
         self._policy = thread.submit(tune, config, tasks, self._messages.put, self._evaluated, name=name)
         self._policy.add_done_callback(lambda _: self._messages.put(None))
 
-    def next(self, accuracy: float | None = None) -> Any:
+    def next(self, accuracy: Evaluated | None = None) -> Any:
         """The next SftProgress or Due, and at the end the policy's folder. `accuracy` is the result of the requested
         evaluation.
 
@@ -224,7 +229,7 @@ class SftProcess:
             self._sender = weight_sender(self._config)()
         return self._sender.publish(gathered_weights(self._model, sharded=False), version, engines=engines)
 
-    def _evaluated(self, model: "PreTrainedModel", base: Path, step: int) -> float:
+    def _evaluated(self, model: "PreTrainedModel", base: Path, step: int) -> Evaluated:
         self._model = model
         self._messages.put(Due(step=step, base=base.resolve()))
         return self._accuracies.get()

@@ -8,6 +8,7 @@ stage. Imports torch and TRL.
 
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -19,18 +20,23 @@ from trl import SFTConfig, SFTTrainer
 
 from conf.schema.learner import LearnerConfig
 from conf.schema.stages import SftConfig as Settings
+from records.heldout import Evaluated
 from trainer.learner.packing import PackedBatch
 from trainer.learner.policy import Policy
 from trainer.sft.corpus import Example
 from trainer.sft.packing import packed
-from trainer.sft.progress import ACCURACY, SftProgress, report_interval
+from trainer.sft.progress import ACCURACY, ANSWERS, KEPT, SftProgress, choose_step, report_interval
 
 _STATE = "trainer_state.json"
 _WEIGHTS = "model.safetensors"
+SAVE_EVERY_S = 120.0
+"""Longest time without a checkpoint, seconds, if saving is quick."""
+SAVE_SHARE = 0.05
+"""Largest share of the time that these checkpoints take."""
 
 Report = Callable[[SftProgress], None]
-Evaluate = Callable[[int], float]
-"""Steps so far -> accuracy of the present policy's greedy answers."""
+Evaluate = Callable[[int], Evaluated]
+"""Steps so far -> the verdicts on the present policy's greedy answers."""
 
 
 class PackedTrainer(SFTTrainer):
@@ -64,12 +70,14 @@ class PackedTrainer(SFTTrainer):
     def evaluate(self, *arguments: Any, **keywords: Any) -> dict[str, float]:
         """Asks for the accuracy. transformers would compute a loss here."""
         assert self._evaluate_policy is not None, "evaluations are off"
-        metrics = {ACCURACY: self._evaluate_policy(self.state.global_step)}
-        self.log(dict(metrics))
+        found = self._evaluate_policy(self.state.global_step)
+        metrics = {ACCURACY: found.accuracy}
+        earlier = {entry["step"]: entry[ACCURACY] for entry in self.state.log_history if ACCURACY in entry}
+        self.log({**metrics, ANSWERS: asdict(found), KEPT: choose_step(earlier | {found.step: found.accuracy})})
         self.control = self.callback_handler.on_evaluate(self.args, self.state, self.control, metrics)
         return metrics
 
-    def log(self, logs: dict[str, float], start_time: float | None = None) -> None:
+    def log(self, logs: dict[str, Any], start_time: float | None = None) -> None:
         """Adds what the run's records need. The trainer's history is saved in its checkpoints."""
         if "loss" in logs:
             logs["tokens"], self._tokens = self._tokens, 0
@@ -129,6 +137,29 @@ class _TimeLimit(TrainerCallback):
             control.should_evaluate, control.should_save = self._config.evaluate, bool(self._config.every)
 
 
+class _SaveByTime(TrainerCallback):
+    """Adds checkpoints between those of sft.every, so that an interruption costs minutes however slow a step is. They
+    are not evaluated, and change no weight.
+    """
+
+    def __init__(self) -> None:
+        self._due = time.monotonic() + SAVE_EVERY_S
+        self._last_work = 0.0
+
+    def on_step_end(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        self._last_work = time.monotonic()
+        if self._last_work >= self._due:
+            # With a report, because the history is all that a checkpoint knows of seconds and tokens.
+            control.should_save = control.should_log = True
+
+    def on_evaluate(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        self._last_work = time.monotonic()
+
+    def on_save(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        now = time.monotonic()
+        self._due = now + max(SAVE_EVERY_S, (now - self._last_work) / SAVE_SHARE)
+
+
 def fine_tune(
     policy: Policy,
     tokenizer: PreTrainedTokenizerBase,
@@ -147,7 +178,7 @@ def fine_tune(
     history.
 
     `place` is the folder of the stage's checkpoints, and training continues from the last one. With `evaluate`, the
-    result is the policy of the best evaluation.
+    result is the policy of the best evaluation after step 0.
     """
     last = last_checkpoint(place)
     reporting = _Reporting(report)
@@ -171,6 +202,8 @@ def fine_tune(
     )
     reporting.trainer = trainer
     trainer.add_callback(_TimeLimit(config, trainer))
+    if config.every:
+        trainer.add_callback(_SaveByTime())
     # Reports go to `report` alone, not to standard output as well.
     trainer.remove_callback(PrinterCallback)
     trainer.train(resume_from_checkpoint=None if last is None else str(last))
