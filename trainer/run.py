@@ -35,7 +35,7 @@ from records.checkpoint import Checkpoint, CheckpointStore
 from records.identity import SFT_WEIGHTS, Identity, setting_facts
 from records.index.collect import best_checkpoint
 from records.metrics import Sink, Sinks
-from records.run_folder import CHECKPOINTS, RunFolder
+from records.run_folder import CHECKPOINTS, SFT_METRICS, RunFolder
 from records.sinks.console import RunConsole, open_console
 from records.sinks.prometheus_sink import PrometheusSink
 from records.sinks.wandb_sink import open_wandb
@@ -163,7 +163,8 @@ class _Session:
                 memory.close()
                 wall_s = time.monotonic() - self._started
                 has_rows = self._record.end(status, cause, wall_s=wall_s, pending=self._clock.take_step())
-                if status == "stopped" and self._preemption.phase == IN_SFT:
+                had_trained = (self._folder.path / SFT_METRICS).is_file()
+                if self._preemption.phase == IN_SFT and (status == "stopped" or had_trained):
                     start = "the stage's last checkpoint, if it has one"
                     logger.info(f"stopped {IN_SFT}; to go on from {start}: the same command with resume=auto")
                 elif status != "finished" and has_rows:

@@ -15,12 +15,15 @@ from conf.terminal import visible
 from operate.watch.live import LiveRun
 from records.files import Json
 from records.report.curves import merged
+from records.report.page import interval
 from records.report.run_page import RunView
 from records.sinks.console import HEADLINE, Pace, PlainConsole, duration
 
 POLL_S = 1.0
 NEWEST_EVENTS = 3
 _BARS = "▁▂▃▄▅▆▇█"
+_TRENDS = {"up": "green", "down": "red"}
+_SFT_LOSS = ("loss", "sft/loss", "{:.3f}".format)
 _COLOURS = {"finished": "green", "running": "blue", "failed": "red"}
 
 
@@ -37,10 +40,20 @@ def sparkline(values: Sequence[float], width: int = 32) -> str:
 
 def _numbers(rows: Sequence[Json]) -> Table:
     table = Table.grid(padding=(0, 2))
-    for label, key, form in HEADLINE:
+    for label, key, form in (_SFT_LOSS, *HEADLINE):
         values = [row[key] for row in rows if row.get(key) is not None]
         if values:
             table.add_row(Text(label, style="dim"), Text(form(values[-1]), style="bold"), Text(sparkline(values)))
+    return table
+
+
+def _models(run: RunView) -> Table:
+    table = Table.grid(padding=(0, 2))
+    for card in run.models:
+        known = f"{card.count}, {interval(card.interval.low, card.interval.high)}" if card.interval else ""
+        change = Text(f"{card.change} ({card.certainty})" if card.change else "", style=_TRENDS.get(card.trend, ""))
+        label = card.label if card.kept else f"{card.label}, not kept"
+        table.add_row(Text(label, style="dim"), Text(card.value, style="bold"), Text(known, style="dim"), change)
     return table
 
 
@@ -54,11 +67,13 @@ def _left(run: RunView, rows: Sequence[Json]) -> str:
 
 def dashboard(run: RunView, rows: Sequence[Json]) -> RenderableType:
     """The present state of `run`. `rows` are its metrics rows."""
-    steps = merged(rows)
+    steps = merged(run.sft_rows if run.in_sft else rows)
     title = Text.assemble((visible(run.name), "bold"), "  ", (run.status, _COLOURS.get(run.status, "yellow")))
-    progress = Text(f"step {run.step} of {run.steps}{_left(run, steps)}")
+    progress = Text(f"{'SFT ' * run.in_sft}step {run.step} of {run.steps}{_left(run, steps)}")
     bar = Padding(ProgressBar(total=max(run.steps, 1), completed=run.step), (0, 0, 1, 0))
     parts: list[RenderableType] = [progress, bar, _numbers(steps)]
+    if run.models:
+        parts.append(Padding(_models(run), (1, 0)))
     if run.error:
         parts.append(Text(visible(run.error, lines=True), style="red"))
     if run.stages:
@@ -96,17 +111,30 @@ def _follow_on_terminal(live: LiveRun, console: Console) -> None:
             display.update(dashboard(run, live.rows), refresh=True)
 
 
+def _sft_line(row: Json) -> str:
+    """Empty for a row with nothing but times."""
+    found = [f"{label} {form(row[key])}" for label, key, form in (_SFT_LOSS, *HEADLINE) if row.get(key) is not None]
+    return "  ".join([f"SFT step {row['step']}/{row.get('sft/steps', 0):.0f}", *found]) if found else ""
+
+
 def _follow_in_lines(live: LiveRun, console: Console) -> None:
     run = live.refresh()
-    lines = PlainConsole(console, steps=run.steps)
-    shown = 0
+    lines: PlainConsole | None = None
+    shown = of_sft = 0
     while True:
-        for row in live.rows[shown:]:
-            lines.write(row)
-        shown = len(live.rows)
+        for row in run.sft_rows[of_sft:]:
+            if line := _sft_line(row):
+                console.print(line, markup=False, highlight=False)
+        of_sft = len(run.sft_rows)
+        if live.rows and not run.in_sft:
+            lines = lines or PlainConsole(console, steps=run.steps)
+            for row in live.rows[shown:]:
+                lines.write(row)
+            shown = len(live.rows)
         if run.status != "running":
             break
         time.sleep(POLL_S)
         run = live.refresh()
         shown = min(shown, len(live.rows))
+    lines = lines or PlainConsole(console, steps=run.steps)
     lines.note(f"{run.name}: {run.status}{f' ({run.error})' if run.error else ''}")

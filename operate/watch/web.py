@@ -31,7 +31,7 @@ LOOPBACK = "127.0.0.1"
 REQUEST_S = 30.0
 """Longest duration of a connection, which carries one request, seconds."""
 PACKAGE = "operate.watch"
-PARTS = ("overview", "events", "curves", "samples")
+PARTS = ("overview", "events", "curves", "answers", "samples")
 """Parts of the page that are refreshed."""
 
 

@@ -7,8 +7,8 @@ scaling. Wider screens show several charts in a row.
 """
 
 import math
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Literal
 
 WIDTH, HEIGHT = 360, 200
@@ -17,6 +17,8 @@ MAX_POINTS = 160
 """Most points of a series. Longer series are averaged over neighbouring steps."""
 FEW_POINTS = 12
 """Up to this number of points, every point gets a dot."""
+LETTER, LINE = 6.5, 13
+"""Room for a letter of a label, px."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -37,6 +39,17 @@ class Series:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class Mark:
+    """A ring around a point, with a label.
+
+    >>> mark = Mark(at=(40, 0.8), label="80.0 %")
+    """
+
+    at: tuple[float, float]
+    label: str
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Chart:
     """One chart, before it is drawn. The module's docstring has an example."""
 
@@ -53,6 +66,25 @@ class Chart:
     """Height of the box, px. A chart with many close lines needs more than HEIGHT."""
     values: tuple[float, float] | None = None
     """Ends of the vertical axis, for charts that are compared with each other; None: the range of the series."""
+    marks: tuple[Mark, ...] = ()
+    """Where labels would overlap, the later mark keeps its own."""
+    x_ticks: tuple[tuple[float, str], ...] = ()
+    """(place, label), for a horizontal axis that is not one scale."""
+    names: Mapping[float, str] = field(default_factory=dict)
+    """What the places on such an axis are called."""
+
+    def name(self, place: float) -> str:
+        return self.names.get(place, f"{self.x} {place:g}")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DrawnMark:
+    x: float
+    y: float
+    label: str
+    label_x: float
+    """The middle of the label."""
+    label_y: float
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -90,6 +122,7 @@ class Drawn:
     series: tuple[DrawnSeries, ...]
     x_ticks: tuple[tuple[float, str], ...]
     y_ticks: tuple[tuple[float, str], ...]
+    marks: tuple[DrawnMark, ...]
     readout: dict[str, list]
     """The values shown for a step. x: px of each step. at: its label. values: for each series the formatted value, or
     None."""
@@ -205,6 +238,22 @@ def _stack(series: Sequence[Series], steps: Sequence[float], x: _Scale, y: _Scal
     return tuple(drawn)
 
 
+def _marks(marks: Sequence[Mark], x: _Scale, y: _Scale) -> tuple[DrawnMark, ...]:
+    drawn: list[DrawnMark] = []
+    for mark in reversed(marks):
+        at_x, at_y, half = x(mark.at[0]), y(mark.at[1]), LETTER * len(mark.label) / 2
+        middle = round(min(max(at_x, LEFT + half), WIDTH - half), 1)
+        base = round(at_y - 9 if at_y > TOP + LINE else at_y + LINE + 5, 1)
+        if at_x == LEFT:  # beside and below the point, because curves rise from it
+            middle, base = round(at_x + 8 + half, 1), round(min(at_y + LINE, y.start - 3), 1)
+        covered = any(
+            abs(middle - one.label_x) < half + LETTER * len(one.label) / 2 and abs(base - one.label_y) < LINE
+            for one in drawn
+        )
+        drawn.append(DrawnMark(x=at_x, y=at_y, label="" if covered else mark.label, label_x=middle, label_y=base))
+    return tuple(reversed(drawn))
+
+
 def _thinned(series: Series) -> Series:
     return series if len(series.points) <= MAX_POINTS else replace(series, points=tuple(thin(series.points)))
 
@@ -233,6 +282,7 @@ def draw(chart: Chart) -> Drawn:
     latest = (_texts(one, chart.unit)[one.points[-1][0]] for one in chart.series)
     drawn = tuple(replace(one, latest=said) for one, said in zip(drawn, latest, strict=True))
     x_values = [v for v in ticks(steps[0], steps[-1]) if steps[0] <= v <= steps[-1] and v == int(v)] or steps[:1]
+    x_ticks = chart.x_ticks or tuple((value, _tick_label(value, "")) for value in x_values)
     texts = [_texts(one, chart.unit) for one in series]
     return Drawn(
         title=chart.title,
@@ -240,11 +290,12 @@ def draw(chart: Chart) -> Drawn:
         x=chart.x,
         height=chart.height,
         series=drawn,
-        x_ticks=tuple((x(value), _tick_label(value, "")) for value in x_values),
+        x_ticks=tuple((x(value), label) for value, label in x_ticks),
         y_ticks=tuple((y(value), _tick_label(value, chart.unit)) for value in y_values),
+        marks=_marks(chart.marks, x, y),
         readout={
             "x": [x(step) for step in steps],
-            "at": [f"{chart.x} {step:g}" for step in steps],
+            "at": [chart.name(step) for step in steps],
             "values": [[said.get(step) for step in steps] for said in texts],
         },
         description=f"{chart.title}. " + "; ".join(_sentence(one, chart) for one in chart.series),
@@ -261,7 +312,7 @@ def _texts(series: Series, unit: str) -> dict[float, str]:
 
 def _sentence(series: Series, chart: Chart) -> str:
     (first_step, first), (last_step, last) = series.points[0], series.points[-1]
-    end = f"{number(last, chart.unit)} at {chart.x} {last_step:g}"
+    end = f"{number(last, chart.unit)} at {chart.name(last_step)}"
     if first_step == last_step:
         return f"{series.label}: {end}"
-    return f"{series.label}: {number(first, chart.unit)} at {chart.x} {first_step:g}, {end}"
+    return f"{series.label}: {number(first, chart.unit)} at {chart.name(first_step)}, {end}"

@@ -28,15 +28,15 @@ class Section:
     charts: tuple[Drawn, ...]
 
 
+_SFT_LOSS = MetricChart(title="Loss in SFT", note="Nats per answer token", keys=(("sft/loss", "loss"),))
 _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
     (
         "Accuracy",
         (
             MetricChart(
-                title="Held-out accuracy",
+                title="Held-out accuracy of samples",
                 note="Execution accuracy on questions never trained on",
                 keys=(
-                    ("eval/greedy_ex", "greedy"),
                     ("eval/vote_ex", "voting"),
                     ("eval/mean_at_n", "mean@n"),
                     ("eval/recall_at_n", "recall@n"),
@@ -65,10 +65,7 @@ _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
             ),
         ),
     ),
-    (
-        "Supervised fine-tuning",
-        (MetricChart(title="Loss", note="Nats per answer token", keys=(("sft/loss", "loss"),)),),
-    ),
+    ("Supervised fine-tuning", (_SFT_LOSS,)),
     (
         "Reward",
         (
@@ -199,15 +196,6 @@ _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
     ),
 )
 
-_SFT_CHARTS = (
-    MetricChart(
-        title="Held-out accuracy in SFT",
-        note="Step 0 is the model before the stage. GRPO starts from the best later one",
-        keys=(("eval/greedy_ex", "greedy"),),
-    ),
-    MetricChart(title="Loss in SFT", note="Cross-entropy of the answer tokens", keys=(("sft/loss", "loss"),)),
-)
-
 
 def merged(rows: Rows) -> list[dict[str, Any]]:
     """One row for each step, in rising order. Later rows of a step add to earlier ones and replace their values."""
@@ -234,10 +222,9 @@ def _drawn(rows: Rows, chart: MetricChart) -> Drawn | None:
 
 
 def sft_section(rows: Rows) -> tuple[Section, ...]:
-    """The charts of an SFT stage before GRPO, by its own steps; none without rows."""
-    steps = merged(rows)
-    charts = tuple(one for chart in _SFT_CHARTS if (one := _drawn(steps, chart)))
-    return (Section(title="SFT, before GRPO", charts=charts),) if charts else ()
+    """The loss of an SFT stage before GRPO, by its own steps; none without rows."""
+    loss = _drawn(merged(rows), _SFT_LOSS)
+    return (Section(title="SFT, before GRPO", charts=(loss,)),) if loss else ()
 
 
 def sections(rows: Rows) -> tuple[Section, ...]:

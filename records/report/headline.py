@@ -1,13 +1,17 @@
-"""The figures at the top of a run's report: results and cost."""
+"""The tiles of a run's report: results beside the greedy accuracy, and cost."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
+from records.report.accuracy import describe_gain, trend_of
+from records.report.chart import number
 from records.report.page import Tile
 from records.sinks.console import duration
+from records.statistics.intervals import gap_interval, share_interval
 
 Json = Mapping[str, Any]
+_MEAN = "eval/mean_at_n"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -17,63 +21,55 @@ class StageShare:
     percent: float
 
 
-def _accuracy(label: str, before: float | None, after: float | None, note: str) -> Tile | None:
-    if after is None:
-        return None if before is None else Tile(label=label, value=f"{100 * before:.1f} %", note="before training")
-    if before is None:
-        return Tile(label=label, value=f"{100 * after:.1f} %", note=note)
-    points = 100 * (after - before)
-    return Tile(
-        label=label,
-        value=f"{100 * after:.1f} %",
-        before=f"{100 * before:.1f} %",
-        change=f"{points:+.1f} points",
-        trend="up" if points > 0.05 else "down" if points < -0.05 else "flat",
-        note=note,
+def _mean_accuracy(first: Json, kept: Json, note: str) -> Tile:
+    tile = Tile(label="Mean accuracy", value=number(kept[_MEAN], "share"), note=note)
+    if first is kept or first.get(_MEAN) is None:
+        return tile
+    gain = None
+    if first.get("eval/scored") and kept.get("eval/scored"):
+        # A mean of shares varies no more than a share of as many questions does.
+        gain = gap_interval(*(share_interval(row[_MEAN], int(row["eval/scored"])) for row in (kept, first)))
+    return replace(
+        tile,
+        before=number(first[_MEAN], "share"),
+        change=f"{100 * (kept[_MEAN] - first[_MEAN]):+.1f} points",
+        trend=trend_of(gain),
+        note=f"({describe_gain(gain)}), {note}",
     )
 
 
-def results(summary: Json, evaluated: int = 0) -> tuple[Tile, ...]:
-    """Tiles for the held-out accuracies and the reward. A value that was not measured has no tile.
+def results(summary: Json, first: Json, kept: Json) -> tuple[Tile, ...]:
+    """Tiles for the accuracies of samples and the reward. A value that was not measured has no tile.
 
-    `evaluated` is the step of the last evaluation, if the run has made further steps since.
+    `first` and `kept` are the metrics of step 0 and of the step of the run's model.
     """
-    n = summary["n"]
-    at = f", step {evaluated}" if 0 < evaluated < summary["steps"] else ""
-    greedy, mean = "one answer a question" + at, f"of {n} samples{at}"
-    tiles = [
-        _accuracy("Greedy accuracy", summary["greedy_ex_before"], summary["greedy_ex_after"], greedy),
-        _accuracy("Mean accuracy", summary["mean_at_n_before"], summary["mean_at_n_after"], mean),
-        _accuracy("Voting accuracy", None, summary["vav_ex_after"], f"chosen among {n} samples{at}"),
-        _accuracy("Recall", None, summary["recall_at_n_after"], f"one of {n} samples is right{at}"),
-    ]
-    first, last = summary["reward_first"], summary["reward_last"]
-    if first is not None and last is not None:
-        change = last - first
-        tiles.append(
-            Tile(
-                label="Training reward",
-                value=f"{last:.3f}",
-                before=f"{first:.3f}",
-                change=f"{change:+.3f}",
-                trend="up" if change > 0 else "down" if change < 0 else "flat",
-                note="first to last step",
-            )
-        )
-    return tuple(tile for tile in tiles if tile is not None)
+    n, at = summary["n"], f", step {kept.get('step')}"
+    tiles = [_mean_accuracy(first, kept, f"of {n} samples{at}")] if kept.get(_MEAN) is not None else []
+    for label, key, note in (
+        ("Voting accuracy", "eval/vote_ex", f"chosen among {n} samples{at}"),
+        ("Recall", "eval/recall_at_n", f"one of {n} samples is right{at}"),
+    ):
+        if kept.get(key) is not None:
+            tiles.append(Tile(label=label, value=number(kept[key], "share"), note=note))
+    began, last = summary["reward_first"], summary["reward_last"]
+    if began is not None and last is not None:
+        # Without a colour: two steps ask different questions, so their difference proves nothing.
+        change = {"before": f"{began:.3f}", "change": f"{last - began:+.3f}"}
+        tiles.append(Tile(label="Training reward", value=f"{last:.3f}", note="first to last step", **change))
+    return tuple(tiles)
 
 
 def costs(summary: Json) -> tuple[Tile, ...]:
     """Tiles for time, throughput, memory, and what was left out."""
     lost = summary["unscorable"]
-    tiles = (
-        Tile(label="Wall time", value=duration(summary["wall_s"])),
+    time = Tile(label="Wall time", value=duration(summary["wall_s"]))
+    tokens = Tile(label="Tokens trained", value=f"{summary['tokens_trained']:,}")
+    of_grpo = (
         Tile(
             label="Completions",
             value=f"{summary['completions']:,}",
             note=f"{summary['completions_per_s']:.1f} a second of training steps",
         ),
-        Tile(label="Tokens trained", value=f"{summary['tokens_trained']:,}"),
         Tile(label="Groups dropped", value=f"{summary['groups_dropped']:,}", note="no signal, stale or unscorable"),
         Tile(
             label="Unscorable",
@@ -82,6 +78,7 @@ def costs(summary: Json) -> tuple[Tile, ...]:
             trend="down" if lost else "flat",
         ),
     )
+    tiles = (time, tokens, *(of_grpo if summary["completions"] else ()))
     memory = summary["peak_rss_gib"]
     return (*tiles, Tile(label="Peak memory", value=f"{memory:.1f} GiB")) if memory else tiles
 

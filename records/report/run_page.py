@@ -1,18 +1,26 @@
 """report.html of a training run. It works for unfinished runs too, without samples and before the first step."""
 
 from dataclasses import dataclass
-from pathlib import Path
+from pathlib import Path, PurePath
 from statistics import fmean
 from typing import Any
 
 from conf.options import flat
+from records.checkpoint import step_of
 from records.events import EVENTS
 from records.files import Json, read_rows, write_atomically
-from records.report.curves import Section, sections, sft_section
+from records.heldout import HELDOUT, SFT_HELDOUT, read_evaluations
+from records.index.collect import best_checkpoint
+from records.report.accuracy import ModelCard, accuracy_chart, model_cards
+from records.report.answers import QuestionView, answers_over_time
+from records.report.chart import Drawn
+from records.report.course import Course, kept_in_sft, scores_of
+from records.report.curves import Section, merged, sections, sft_section
 from records.report.headline import StageShare, costs, results, stage_shares
 from records.report.page import Tile, picture, render
 from records.report.samples import FIRST_GROUPS, MAX_GROUPS, SampleBrowser, browser, first_and_last, visible
 from records.run_folder import (
+    CHECKPOINTS,
     CONFIG,
     METRICS,
     REPORT,
@@ -29,8 +37,9 @@ from records.summary import VALUE_AWARE, summarise
 
 MAX_EVENTS = 200
 """Number of events that the page shows, newest first."""
-IN_PICTURE = ("Held-out accuracy", "Training accuracy", "Combined reward", "Loss")
-"""Titles of the charts in a run's picture. Charts without data are left out."""
+IN_PICTURE = ("Loss in SFT", "Combined reward", "Held-out accuracy of samples", "Training accuracy")
+"""Titles of the charts that may follow the held-out accuracy in a run's picture, the most wanted first."""
+PICTURE_CHARTS = 3
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -44,12 +53,19 @@ class RunView:
     error: str
     conclusion: str = ""
     """What GRPO added, if the run has said so."""
+    in_sft: bool
+    """Whether `step` and `steps` are those of the SFT stage: GRPO has not begun, or the run has none."""
+    sft_rows: list[Json]
     step: int
     steps: int
     """Planned steps, or the steps done if the configuration does not say."""
     facts: tuple[tuple[str, str], ...]
     states: tuple[tuple[str, str], ...]
     """Each part of the run with its state; empty when the run is not active."""
+    accuracy: Drawn | None
+    """Held-out accuracy through all stages."""
+    models: tuple[ModelCard, ...]
+    answers: tuple[QuestionView, ...]
     results: tuple[Tile, ...]
     costs: tuple[Tile, ...]
     stages: tuple[StageShare, ...]
@@ -69,6 +85,25 @@ def _config(path: Path) -> tuple[dict[str, Any], str]:
     return read_config(path), file.read_text(encoding="utf-8")
 
 
+def model_name(path: str) -> str:
+    """A model's path without the folders of one machine.
+
+    >>> model_name("/home/me/runs/shop/checkpoints/step-000040/policy"), model_name("/home/me/tuned")
+    ('shop/checkpoints/step-000040/policy', 'tuned')
+    >>> model_name("/cache/models--Qwen--Qwen3-4B/snapshots/1cfa"), model_name("Qwen/Qwen3-4B")
+    ('Qwen/Qwen3-4B', 'Qwen/Qwen3-4B')
+    """
+    place = PurePath(path)
+    if not place.is_absolute():
+        return path
+    last = place.parts[1:][-4:]
+    if len(last) >= 3 and last[-3].startswith("models--") and last[-2] == "snapshots":
+        return last[-3].removeprefix("models--").replace("--", "/")
+    if CHECKPOINTS in last[1:]:
+        return "/".join(last[last.index(CHECKPOINTS, 1) - 1 :])
+    return place.name
+
+
 def _facts(config: dict[str, Any], *, sft_alone: bool) -> tuple[tuple[str, str], ...]:
     """The model, the data and the main settings. Missing settings are left out."""
     saved = dict(flat(config))
@@ -79,7 +114,7 @@ def _facts(config: dict[str, Any], *, sft_alone: bool) -> tuple[tuple[str, str],
         ("Prompts a step", saved.get("pipeline.prompts_per_step")),
     )
     facts = (
-        ("Policy", saved.get("model.path") or saved.get("model.type")),
+        ("Policy", model_name(str(saved.get("model.path") or "")) or saved.get("model.type")),
         ("Data", saved.get("data.type")),
         *(of_sft if sft_alone else of_grpo),
         ("Seed", config.get("seed")),
@@ -109,26 +144,59 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
     config, config_text = _config(path)
     summary = None if live and is_open(path) else read_summary(path)
     status = summary["status"] if summary else "running" if is_open(path) else "unfinished"
-    reached, evaluated = _with_latest(summary or _so_far(rows, config), rows, config)
-    curves = sections(rows)
+    in_sft = _sft_steps(rows) is not None
+    sft_rows = rows if in_sft else list(read_rows(path / SFT_METRICS))
+    if sft_rows and not rows:  # GRPO has not begun, so the page is that of the stage
+        rows, in_sft = sft_rows, True
+    reached = summary or _so_far(rows, config)
+    grpo_rows = [] if in_sft else rows
+    course = _course(path, sft_rows, grpo_rows, config, running=status == "running")
+    by_step = {row["step"]: row for row in merged(grpo_rows)}
+    step = max((row["step"] for row in rows), default=0) if in_sft else reached["steps"]
     return RunView(
         name=path.resolve().name,
         status=status,
         error=visible(reached["error"] or "", 4_000),
         conclusion=reached.get("conclusion") or "",
-        step=reached["steps"],
-        steps=_sft_steps(rows) or _planned_steps(config, rows, status) or reached["steps"],
-        facts=_facts(config, sft_alone=_sft_steps(rows) is not None),
+        in_sft=in_sft,
+        sft_rows=sft_rows,
+        step=step,
+        steps=_sft_steps(rows) or _planned_steps(config, rows, status) or step,
+        facts=_facts(config, sft_alone=in_sft),
         states=tuple(read_states(path).items()) if status == "running" else (),
-        results=results(reached, evaluated),
+        accuracy=accuracy_chart(course),
+        models=model_cards(course),
+        answers=answers_over_time(course),
+        results=results(reached, by_step.get(0, {}), by_step[course.grpo_kept.step] if course.grpo_kept else {}),
         costs=costs(reached),
         stages=tuple(stage_shares(reached["seconds_by_stage"])),
-        sections=(*curves[:1], *sft_section(list(read_rows(path / SFT_METRICS))), *curves[1:]),
+        sections=(*(() if in_sft else sft_section(sft_rows)), *sections(rows)),
         events=tuple(_event(row) for row in reversed(events[-MAX_EVENTS:])),
         events_total=len(events),
         samples=samples,
         config=config_text,
         versions=tuple(reached["versions"].items()),
+    )
+
+
+def _course(path: Path, sft_rows: list[Json], rows: list[Json], config: dict[str, Any], *, running: bool) -> Course:
+    """The evaluations of both stages. `rows` are those of GRPO. Raises RecordsDamaged."""
+    sft = scores_of("SFT", sft_rows, read_evaluations(path / SFT_HELDOUT))
+    grpo = scores_of("GRPO", rows, read_evaluations(path / HELDOUT))
+    # Those who are given the folder take its best checkpoint. A running one may not have saved its evaluation yet.
+    chosen = None if running else best_checkpoint(path)
+    if chosen is not None:
+        possible = [one for one in grpo if one.step == step_of(chosen)]
+    else:
+        possible = list(grpo if config.get("checkpoint", {}).get("best") else grpo[-1:])
+    # Earlier releases kept no rows of the stage. A stage without a line to imitate is skipped, and then has no time.
+    timed = [row.get("perf/sft_s") for row in rows if "perf/check_s" in row]
+    return Course(
+        sft=sft,
+        grpo=grpo,
+        tuned=bool(sft_rows or (any(timed) if timed else config.get("sft", {}).get("enabled"))),
+        sft_kept=kept_in_sft(sft_rows, sft),
+        grpo_kept=max(reversed(possible), key=lambda one: one.accuracy, default=None),
     )
 
 
@@ -159,36 +227,9 @@ def _event(row: Json) -> tuple[str, str, str, str]:
     return visible(row["why"], 4_000), str(row["step"]), row["time"][:19].replace("T", " "), took
 
 
-_EVALUATED = {
-    "greedy_ex_after": "eval/greedy_ex",
-    "mean_at_n_after": "eval/mean_at_n",
-    "vav_ex_after": "eval/vote_ex",
-    "recall_at_n_after": "eval/recall_at_n",
-}
-
-
-def _evaluation(config: dict[str, Any]) -> dict[str, Any]:
-    return {"n": 0, "selection": VALUE_AWARE} | config.get("evaluation", {})
-
-
-def _with_latest(reached: dict[str, Any], rows: list[Json], config: dict[str, Any]) -> tuple[dict[str, Any], int]:
-    """The summary with the latest evaluation as its result after training, and the step of that evaluation."""
-    evaluated = [row for row in rows if row["step"] and any(row.get(key) is not None for key in _EVALUATED.values())]
-    if not evaluated:
-        return reached, 0
-    step = evaluated[-1]["step"]
-    latest: dict[str, float | None] = dict.fromkeys(_EVALUATED)
-    for row in evaluated:
-        if row["step"] == step:
-            latest |= {name: row[key] for name, key in _EVALUATED.items() if row.get(key) is not None}
-    if _evaluation(config)["selection"] != VALUE_AWARE:
-        latest["vav_ex_after"] = None
-    return {**reached, **latest}, step
-
-
 def _so_far(rows: list[Json], config: dict[str, Any]) -> dict[str, Any]:
     """The summary that the run would have if it ended now."""
-    evaluation = _evaluation(config)
+    evaluation = {"n": 0, "selection": VALUE_AWARE} | config.get("evaluation", {})
     elapsed = [row["perf/elapsed_s"] for row in rows if row.get("perf/elapsed_s") is not None]
     return summarise(
         rows,
@@ -215,8 +256,11 @@ def write_report(run_dir: Path) -> Path:
 def write_picture(run_dir: Path, file: Path) -> None:
     """Writes a run's main charts as an SVG file. Raises RunFolderError, RecordsDamaged."""
     run = view(run_dir)
-    charts = [chart for section in run.sections for chart in section.charts if chart.title in IN_PICTURE]
+    drawn = {chart.title: chart for section in run.sections for chart in section.charts}
+    charts = [chart for chart in (run.accuracy, *map(drawn.get, IN_PICTURE)) if chart is not None][:PICTURE_CHARTS]
     if not charts:
         raise RunFolderError(f"{run_dir} has neither an accuracy nor a reward yet: there is nothing to draw")
     facts = ", ".join(f"{label.lower()}: {value}" for label, value in run.facts)
-    write_atomically(file, picture(charts, title=f"{run.name}: {run.step} steps", note=facts, columns=len(charts)))
+    both = run.sft_rows and not run.in_sft
+    steps = f"{run.sft_rows[-1]['step']} steps of SFT, then {run.step} of GRPO" if both else f"{run.step} steps"
+    write_atomically(file, picture(charts, title=f"{run.name}: {steps}", note=facts, columns=len(charts)))

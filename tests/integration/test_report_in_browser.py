@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from records.report import write_report
+from tests.staged_run import write_staged_run
 
 pytestmark = pytest.mark.integration
 
@@ -32,19 +33,34 @@ def test_the_report_opens_and_fits(
     assert browser.problems == []
 
 
+@pytest.mark.parametrize("width", [390, 1280])
+def test_both_stages_come_first_and_only_a_sure_gain_is_green(browser, tmp_path: Path, width: int) -> None:
+    path = write_staged_run(tmp_path / "run", sft={0: 2, 20: 30}, grpo={0: 30, 15: 32}, text=ATTACK)
+    browser.open(write_report(path).as_uri(), width=width)
+    browser.js("document.querySelectorAll('details').forEach((one) => { one.open = true })")
+    assert browser.js("document.querySelector('.card h3').textContent") == "Held-out accuracy"
+    colours = "[...document.querySelectorAll('.model b'), document.body].map((one) => getComputedStyle(one).color)"
+    sure, by_chance, plain = browser.js(colours)
+    assert sure != by_chance == plain
+    assert browser.js("document.querySelector('#answers .completion .sql').textContent").endswith(ATTACK)
+    assert browser.js("document.images.length") == 0
+    assert browser.js(OVERFLOW) == 0
+    assert browser.problems == []
+
+
 def test_pointing_at_a_chart_reads_its_values(browser, make_run, tmp_path: Path) -> None:
     browser.open(write_report(make_run(tmp_path / "run", steps=40)).as_uri())
     browser.js("window.svg = document.querySelector('.chart svg'); window.box = svg.getBoundingClientRect(); 0")
     value = "document.querySelector('.chart output').textContent"
-    assert browser.js(value) == "63.0 %"
+    assert browser.js(value) == "63.0 % (57.6 to 68.1 %)"
     assert not browser.js("svg.querySelector('.cursor').checkVisibility({visibilityProperty: true})")
     browser.js("svg.dispatchEvent(new PointerEvent('pointermove', {clientX: box.left, clientY: box.top})), 0")
     assert browser.js("svg.querySelector('.at').textContent") == "step 0"
-    assert browser.js(value) == "41.0 %"
+    assert browser.js(value) == "41.0 % (35.7 to 46.5 %)"
     browser.js("svg.dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowRight'})), 0")
     assert browser.js("svg.querySelector('.at').textContent") == "step 20"
     browser.js("svg.dispatchEvent(new PointerEvent('pointerleave', {pointerType: 'mouse'})), 0")
-    assert browser.js(value) == "63.0 %"
+    assert browser.js(value) == "63.0 % (57.6 to 68.1 %)"
 
 
 def choose(browser, **choices: str) -> None:

@@ -141,7 +141,7 @@ def test_the_stage_before_grpo_has_rows_charts_and_a_sentence(tmp_path):
     assert "10.0 % before it, and 50.0 % at its best step, 20," in rows.sentence
     written = map(json.loads, (run / "sft_metrics.jsonl").read_text().splitlines())
     assert {row["step"]: row["eval/greedy_ex"] for row in written} == scores
-    assert [chart.title for one in view(run).sections for chart in one.charts] == ["Held-out accuracy in SFT"]
+    assert view(run).accuracy.readout["values"] == [["10.0 %", "50.0 %", "50.0 %", "40.0 %"]]
 
 
 class Verdicts:

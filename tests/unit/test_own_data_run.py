@@ -157,6 +157,22 @@ def test_sft_is_evaluated_on_questions_that_have_only_an_answer(train, monkeypat
     assert (after.shown[0].question, after.shown[0].gold[-3:]) == ("how many 1?", "[2]")
 
 
+@pytest.mark.parametrize("end", [KeyboardInterrupt, trainer.sft.task.SftLost])
+def test_a_stage_that_ends_early_names_the_way_on_and_has_a_report(train, monkeypatch, capsys, end):
+    async def fine_tuned(config, tasks, record, *, name):
+        record(SftProgress(step=7, steps=90, seconds=1.0, loss=2.0))
+        raise end("lost")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(trainer.run, "fine_tuned", fine_tuned)
+        with pytest.raises(end):
+            train({"sql": OLDEST})
+    assert capsys.readouterr().out.splitlines()[-1].endswith("the same command with resume=auto")
+    assert "<dt>SFT step</dt><dd>7 of 90</dd>" in (RUN / "report.html").read_text()
+    train({"sql": OLDEST}, "resume=auto", "pipeline.steps=1")
+    assert [row["step"] for row in read_rows(RUN / "ledger.jsonl")] == [1]
+
+
 def test_answers_alone_skip_sft_and_time_ends_the_run(train, capsys):
     train({"answer": 9}, "pipeline.minutes=1e-9")
     lines = capsys.readouterr().out.splitlines()

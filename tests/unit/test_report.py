@@ -26,7 +26,7 @@ from records.report.chart import (
     ticks,
 )
 from records.report.curves import merged, sections
-from records.report.headline import results, stage_shares
+from records.report.headline import stage_shares
 from records.report.run_page import view
 from records.report.samples import browser, first_and_last, highlighted, visible
 from records.run_folder import RunFolderError, is_open, read_summary
@@ -110,22 +110,23 @@ def test_sections_show_what_was_measured_and_leave_gaps_for_null() -> None:
         {"step": 1, "version": 1, "policy/entropy": 1.0, "reward/error/syntax": 0.0},
         {"step": 2, "version": 2, "policy/entropy": None},
         {"step": 3, "version": 3, "policy/entropy": 0.5},
-        {"step": 3, "version": 3, "eval/greedy_ex": 0.5},
+        {"step": 3, "version": 3, "eval/vote_ex": 0.5},
     ]
-    assert merged(rows)[-1] == {"step": 3, "version": 3, "policy/entropy": 0.5, "eval/greedy_ex": 0.5}
+    assert merged(rows)[-1] == {"step": 3, "version": 3, "policy/entropy": 0.5, "eval/vote_ex": 0.5}
     found = {chart.title: chart for section in sections(rows) for chart in section.charts}
-    assert set(found) == {"Held-out accuracy", "Entropy"}
+    assert set(found) == {"Held-out accuracy of samples", "Entropy"}
     assert found["Entropy"].readout["at"] == ["step 1", "step 3"]
     assert sections([]) == ()
 
 
 def test_headline_tiles_say_how_far_the_run_came(tmp_path: Path, make_run) -> None:
-    summary = read_summary(make_run(tmp_path / "r", steps=20))
-    assert summary is not None
-    tiles = {tile.label: tile for tile in results(summary)}
-    assert tiles["Greedy accuracy"].value == "63.0 %"
-    assert tiles["Greedy accuracy"].change == "+22.0 points"
-    assert tiles["Greedy accuracy"].before == "41.0 %"
+    run = view(make_run(tmp_path / "r", steps=20))
+    assert [(card.label, card.value, card.count, card.change, card.trend) for card in run.models] == [
+        ("Base model", "41.0 %", "131 of 320 right", "", "flat"),
+        ("GRPO", "63.0 %", "202 of 320 right", "+22.0 points", "up"),
+    ]
+    tiles = {tile.label: tile for tile in run.results}
+    assert (tiles["Mean accuracy"].trend, tiles["Training reward"].trend) == ("up", "flat")
     assert tiles["Voting accuracy"].value == "66.3 %"
     shares = stage_shares({"generate": 30.0, "train": 10.0, "sync": 0.0})
     assert [(s.stage, s.percent) for s in shares] == [("generate", 75.0), ("train", 25.0)]
@@ -261,7 +262,7 @@ def test_runs_without_end_samples_or_steps_have_a_report(tmp_path: Path, make_ru
     unfinished = make_run(tmp_path / "a", steps=25, asked=60, finished=False)
     run = view(unfinished)
     assert (run.status, run.step, run.steps) == ("unfinished", 25, 60)
-    assert {tile.label: tile.value for tile in run.results}["Greedy accuracy"] == "63.0 %"
+    assert run.models[-1].value == "63.0 %"
     empty = make_run(tmp_path / "b", steps=0, samples=False, finished=False)
     assert "No group has been written" in write_report(empty).read_text()
     (empty / "metrics.jsonl").write_text("")
@@ -308,15 +309,16 @@ def test_tiles_say_what_the_charts_end_with(tmp_path: Path, make_run) -> None:
         chart.title: {one.label: one.latest for one in chart.series} for part in run.sections for chart in part.charts
     }
     tiles = {tile.label: tile for tile in (*run.results, *run.costs)}
-    accuracy = charts["Held-out accuracy"]
+    assert run.accuracy.series[0].latest.startswith(run.models[-1].value)
+    assert run.models[-1].note.startswith("Step 40")
+    accuracy = charts["Held-out accuracy of samples"]
     for label, series in (
-        ("Greedy accuracy", "greedy"),
         ("Mean accuracy", "mean@n"),
         ("Voting accuracy", "voting"),
         ("Recall", "recall@n"),
     ):
         assert tiles[label].value == accuracy[series]
-        assert tiles[label].note.endswith(", step 40")
+        assert ", step 40" in tiles[label].note
     assert tiles["Training reward"].value.startswith(charts["Combined reward"]["mean"][:3])
     pace = [row["perf/completions_per_s"] for row in rows if "perf/completions_per_s" in row]
     said = float(tiles["Completions"].note.split()[0])

@@ -1,0 +1,113 @@
+"""A run's held-out evaluations through its stages, and the models that they stand for: base, after SFT, after GRPO."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Literal
+
+from records.heldout import Evaluated
+from records.statistics.intervals import (
+    Interval,
+    clustered_difference,
+    clustered_share,
+    gap_interval,
+    share_interval,
+)
+
+Rows = Sequence[Mapping[str, Any]]
+Stage = Literal["SFT", "GRPO"]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Score:
+    """The greedy accuracy of one evaluation.
+
+    >>> Score(stage="SFT", step=20, accuracy=0.5, count=40, answers=None).right
+    20
+    """
+
+    stage: Stage
+    step: int
+    """Counted within its stage."""
+    accuracy: float
+    count: int | None
+    """Scored questions. The SFT stages of earlier releases did not record them."""
+    answers: Evaluated | None
+    """None for runs of earlier releases."""
+
+    @property
+    def right(self) -> int:
+        return round(self.accuracy * (self.count or 0))
+
+    @property
+    def interval(self) -> Interval | None:
+        if self.answers is not None:
+            return clustered_share(list(self.answers.verdicts.values()), list(self.answers.database_of.values()))
+        return share_interval(self.accuracy, self.count) if self.count else None
+
+
+def compare_scores(before: Score, after: Score) -> Interval | None:
+    """The gain with its 95 % interval: question by question if both have verdicts on the same ones, otherwise the wider
+    one of two independent shares. None without counts.
+    """
+    if before.answers is not None and after.answers is not None:
+        first, last, database = before.answers.verdicts, after.answers.verdicts, after.answers.database_of
+        if first.keys() == last.keys():
+            return clustered_difference([float(last[id]) - first[id] for id in last], [database[id] for id in last])
+    was, now = before.interval, after.interval
+    return None if was is None or now is None else gap_interval(now, was)
+
+
+def scores_of(stage: Stage, rows: Rows, answers: Sequence[Evaluated]) -> tuple[Score, ...]:
+    """The evaluations among the metrics rows of one stage, by step."""
+    evaluated = {row["step"]: row for row in rows if row.get("eval/greedy_ex") is not None}
+    by_step = {one.step: one for one in answers if one.verdicts}
+    return tuple(
+        Score(
+            stage=stage,
+            step=step,
+            accuracy=row["eval/greedy_ex"],
+            count=int(row.get("eval/scored") or 0) or None,
+            answers=by_step.get(step),
+        )
+        for step, row in sorted(evaluated.items())
+    )
+
+
+def kept_in_sft(rows: Rows, scores: Sequence[Score]) -> Score | None:
+    """The evaluation of the policy that the SFT stage keeps. Earlier releases always kept the best after step 0."""
+    said = [row["sft/kept_step"] for row in rows if row.get("sft/kept_step") is not None]
+    possible = [one for one in scores if (one.step == said[-1] if said else one.step)]
+    return max(possible, key=lambda one: one.accuracy, default=None)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Course:
+    """All evaluations of a run."""
+
+    sft: tuple[Score, ...]
+    grpo: tuple[Score, ...]
+    tuned: bool
+    """Whether the run has an SFT stage, evaluated or not."""
+    sft_kept: Score | None
+    grpo_kept: Score | None
+    """The evaluation of the checkpoint that the run's folder stands for, or the latest one."""
+
+    @property
+    def scores(self) -> tuple[Score, ...]:
+        return (*self.sft, *self.grpo)
+
+    @property
+    def base(self) -> Score | None:
+        """The model before any training."""
+        first = self.sft if self.tuned else self.grpo
+        return first[0] if first and not first[0].step else None
+
+    @property
+    def before_grpo(self) -> Score | None:
+        """The policy from which GRPO starts: GRPO's own evaluation of it, if there is one."""
+        return self.grpo[0] if self.grpo and not self.grpo[0].step else self.sft_kept
+
+    def name(self, score: Score) -> str:
+        if score is self.base:
+            return "base model"
+        return f"{score.stage} step {score.step}" if self.tuned and self.grpo else f"step {score.step}"
