@@ -16,6 +16,7 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 
 from conf.errors import first_line
 from rewards.sql.completion import END_THINK, THINK
+from rollout.environments.arguments import read_arguments
 
 BEGIN, END = "<tool_call>", "</tool_call>"
 Malformed = Literal["no_call", "bad_json", "unknown_tool", "bad_arguments", "trailing_text"]
@@ -77,27 +78,28 @@ def read_call(text: str, tools: Mapping[str, type[Arguments]]) -> ToolCall | Bad
     function = _FUNCTION.match(rest)
     try:
         call, end = _DECODER.raw_decode(rest) if function is None else (_from_tags(function), function.end())
-        json.dumps(call, ensure_ascii=False).encode()  # "\ud800" is valid JSON, but no text
+        name = call.get("name") if isinstance(call, dict) else call
+        tool = tools.get(name) if isinstance(call, dict) and isinstance(name, str) else None
+        given = read_arguments(call.get("arguments"), tool, tagged=function is not None) if tool else None
+        json.dumps([call, given], ensure_ascii=False, default=repr, skipkeys=True).encode()  # "\ud800" is no text
     except (ValueError, RecursionError) as error:
         return BadCall(kind="bad_json", message=f"the call is no JSON: {first_line(error, otherwise='unreadable')}")
     behind = rest[end:].strip()
     more = behind.count(BEGIN)
     if not behind.startswith(END) or (behind != END and not more):
         return BadCall(kind="trailing_text", message=f"{END} must follow the call, and nothing else")
-    name = call.get("name") if isinstance(call, dict) else call
-    if not isinstance(call, dict) or not isinstance(name, str) or name not in tools:
+    if tool is None:
         return BadCall(kind="unknown_tool", message=f"there is no tool {name!r}, only {', '.join(tools)}")
     try:
-        arguments = tools[name].model_validate(call.get("arguments", {}))
+        arguments = tool.model_validate(given)
     except ValidationError as error:
         return BadCall(kind="bad_arguments", message=first_line(error, otherwise="the arguments are wrong"))
-    return ToolCall(name=name, arguments=arguments, more=more)
+    return ToolCall(name=str(name), arguments=arguments, more=more)
 
 
 def _from_tags(function: re.Match[str]) -> dict[str, Any]:
-    """The call as its JSON form would have it. Raises ValueError for a list that is no JSON."""
-    values = {name: json.loads(text) if text[:1] == "[" else text for name, text in _PARAMETER.findall(function[2])}
-    return {"name": function[1], "arguments": values}
+    """The call as its JSON form would have it, with every value as a text."""
+    return {"name": function[1], "arguments": dict(_PARAMETER.findall(function[2]))}
 
 
 def descriptions(tools: Mapping[str, type[Arguments]]) -> list[dict[str, Any]]:

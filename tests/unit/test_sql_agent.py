@@ -80,9 +80,53 @@ def test_calls_in_tags_are_read_too() -> None:
     assert call.arguments.model_dump() == {"tables": ["dog"]}
 
 
+def in_tags(name: str, **values: str) -> str:
+    parameters = "".join(f"<parameter={key}>\n{text}\n</parameter>\n" for key, text in values.items())
+    return f"<tool_call>\n<function={name}>\n{parameters}</function>\n</tool_call>"
+
+
+@pytest.mark.parametrize(
+    ("text", "arguments"),
+    [
+        (in_tags("execute_sql", sql="SELECT 2", rows="None"), {"sql": "SELECT 2"}),
+        (in_tags("execute_sql", sql="null", rows=" 7 "), {"sql": "null", "rows": 7}),
+        (in_tags("get_table_schema", tables=" ['vet', \"dog's\"]"), {"tables": ["vet", "dog's"]}),
+        (in_tags("final_answer", outcome="sql", sql="[x", options="null"), {"outcome": "sql", "sql": "[x"}),
+        (
+            in_tags("final_answer", outcome="unanswerable", missing='["a b"]', sql="null", options=""),
+            {"outcome": "unanswerable", "missing": '["a b"]'},
+        ),
+        (
+            in_tags("final_answer", outcome=' "clarify"', options="[2019, 2020]"),
+            {"outcome": "clarify", "options": ["2019", "2020"]},
+        ),
+        (written("get_table_schema", {"tables": '["vet"]'}), {"tables": ["vet"]}),
+        (written("execute_sql", {"sql": "SELECT 2", "rows": "null"}), {"sql": "SELECT 2"}),
+        (
+            written("final_answer", {"outcome": "unanswerable", "missing": "null", "options": None}),
+            {"outcome": "unanswerable", "missing": "null"},
+        ),
+        (
+            r'<tool_call>{"name": "execute_sql", "arguments": "{\"sql\": \"SELECT 2\"}"}</tool_call>',
+            {"sql": "SELECT 2"},
+        ),
+    ],
+)
+def test_a_value_is_read_by_the_type_of_its_argument(text: str, arguments: dict[str, object]) -> None:
+    call = read_call(text, TOOLS)
+    assert isinstance(call, ToolCall)
+    assert call.arguments.model_dump(exclude_unset=True) == arguments
+
+
 @pytest.mark.parametrize(
     ("text", "kind"),
     [
+        (in_tags("get_table_schema", tables="[" * 5000), "bad_arguments"),
+        (in_tags("get_table_schema", tables="[len('a')]"), "bad_arguments"),
+        (in_tags("get_table_schema", tables="null"), "bad_arguments"),
+        (in_tags("get_table_schema", tables=r"['\ud800']"), "bad_json"),
+        (in_tags("execute_sql", sql="SELECT 1", rows="many"), "bad_arguments"),
+        (written("execute_sql", {"sql": None}), "bad_arguments"),
         ("SELECT 1", "no_call"),
         ("<tool_call>{'sql': 1}</tool_call>", "bad_json"),
         ('<tool_call>{"name": "drop_all"}</tool_call>', "unknown_tool"),
