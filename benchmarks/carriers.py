@@ -93,6 +93,12 @@ class Prediction:
     """It is a second try, after a query that failed or found nothing."""
     asked: int = 0
     """Questions back that a user answered before it."""
+    cut: int = 0
+    """Completions that the token budget ended."""
+    filtered: int = 0
+    """Completions that a provider held back."""
+    unasked: str | None = None
+    """Why the model could not be asked. The candidates then only hold the places."""
 
     @property
     def texts(self) -> tuple[str, ...]:

@@ -21,6 +21,7 @@ from benchmarks.carriers import (
     Table,
 )
 from benchmarks.folder import COUNTEREXAMPLES, SCORES, held, refuse_results, write_whole
+from benchmarks.generation.incomplete import leave_out_unasked
 from benchmarks.predictions import candidate_lines, read_predictions
 from benchmarks.repair.candidates import Mender
 from benchmarks.repair.figures import both_scores, candidate_repairs, mark_question, summarise_repair
@@ -90,6 +91,7 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
         scoring = time.perf_counter()
         with benchmark.scorer(questions) as scorer:
             scored = list(_blocks(scorer, questions.questions, predictions.predictions))
+            scored = leave_out_unasked(scored, predictions.predictions, benchmark.metrics)
             rescored, repair = _repair(config, benchmark, scorer, questions, predictions, scored, output)
         if repair is not None:
             scored = [mark_question(one, benchmark.metrics, official=repair["official"]) for one in rescored]

@@ -9,6 +9,7 @@ from typing import Any
 
 from benchmarks.carried import describe_carried
 from benchmarks.carriers import Predictions, ScoredQuestion, Table
+from benchmarks.generation.incomplete import count_incomplete, describe_incomplete
 from benchmarks.repair.figures import describe_repair
 from conf.terminal import aligned, visible
 from records.statistics.intervals import clustered_share, mean_interval
@@ -50,6 +51,7 @@ def summarise(
         "requests": predictions.requests,
         "retried": sum(one.retried for one in predictions.predictions),
         "dropped_turns": sum(one.dropped_turns for one in predictions.predictions),
+        **count_incomplete(predictions.predictions),
     }
     return summary | _sampling(scored)
 
@@ -111,6 +113,7 @@ def show(summary: Summary, metrics: Sequence[str], output: Path, tables: Sequenc
         lines.append(f"{summary['incomplete']} questions lost answers: left out of recall, pass, mean@n and voters")
     if summary["gold_errors"]:
         lines.append(f"{len(summary['gold_errors'])} gold queries failed: {summary['gold_errors'][:10]}")
+    lines += describe_incomplete(summary)
     if summary["retried"]:
         lines.append(f"{summary['retried']} turns were asked a second time")
     if summary["dropped_turns"]:

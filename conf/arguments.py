@@ -44,7 +44,7 @@ def _checkpoint(to: ArgumentParser) -> None:
 def _model(to: ArgumentParser) -> None:
     to.add_argument("run", metavar="RUN", help="a run, an exported folder, a name on the hub, or an endpoint's URL")
     _checkpoint(to)
-    to.add_argument("--name", help="the model of an endpoint that has several (key: OPENAI_API_KEY)")
+    to.add_argument("--name", help="the model of an endpoint that has several")
 
 
 def _ask(to: ArgumentParser) -> None:

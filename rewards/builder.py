@@ -26,7 +26,7 @@ def check_rewards(config: RewardConfig) -> None:
     """Checks a reward configuration. Raises ConfigError, EmbedderMissing, MemoryStoreInvalid, EndpointRefused."""
     Combiner(config)
     if config.judge.api is not None:
-        from rewards.hosted.client import OpenAIEndpoint  # takes a second to import, and few runs have a judge
+        from rewards.hosted.client import OpenAIEndpoint  # slow to import, and few runs have a judge
 
         OpenAIEndpoint(config.judge)
     if config.memory.enabled:

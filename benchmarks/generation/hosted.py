@@ -15,8 +15,8 @@ from benchmarks.generation.history import rounds
 from benchmarks.generation.progress import Progress, settings, tokens, tries
 from conf.schema.benchmark import BenchmarkConfig
 from rewards.hosted.client import OpenAIEndpoint
-from rewards.hosted.endpoint import Choice, Endpoint, EndpointError
-from rewards.hosted.spending import cost_usd
+from rewards.hosted.endpoint import Choice, ContextExceeded, Endpoint, EndpointError
+from rewards.hosted.spending import LEDGER, cost_usd
 from rollout.prompt.dialog import continued
 from rollout.prompt.messages import TEMPLATES, Message
 from rollout.prompt.rows import RowReader
@@ -29,7 +29,9 @@ def ask(config: BenchmarkConfig, questions: Sequence[Question], output: Path) ->
     started = time.perf_counter()
     with Progress(output, settings(config, questions, model), len(questions)) as progress:
         spent = sum(cost_usd(config.model, *tokens(one)) for one in progress.done.values())
-        endpoint = OpenAIEndpoint(config.model, spent_usd=spent)
+        endpoint = OpenAIEndpoint(config.model, spent_usd=spent, ledger=output / LEDGER)
+        if not config.reads_own_answers:  # a refusal costs nothing, and the server may have a longer context by now
+            progress.done = {key: one for key, one in progress.done.items() if "unasked" not in tries(one)[0]}
         later = _prompts(config, questions, progress)
         if (first := next(later, None)) is not None:
             prompts = chain([first], later)  # a request costs money, so the first are rendered before it
@@ -83,18 +85,26 @@ async def _record(config: BenchmarkConfig, endpoint: Endpoint, messages: Sequenc
     """One line of generations.jsonl: n sampled completions, and the greedy one if it is on."""
     sampling = config.sampling
     ask = partial(endpoint.complete, messages, max_tokens=sampling.max_tokens, top_p=sampling.top_p)
+    completion = partial(_completion, thinking=config.prompt.thinking)
     started = time.perf_counter()
-    sampled = await ask(n=sampling.n, temperature=sampling.temperature)
-    greedy = await ask(temperature=0.0) if sampling.greedy else None
+    try:
+        sampled = await ask(n=sampling.n, temperature=sampling.temperature)
+        greedy = await ask(temperature=0.0) if sampling.greedy else None
+    except ContextExceeded as error:
+        empty = completion(Choice(text="", tokens=0))
+        places = {"completions": [empty] * sampling.n, "greedy": empty if sampling.greedy else None}
+        return places | {"prompt_tokens": 0, "requests": 1, "unasked": str(error)}
     replies = [sampled, greedy] if greedy else [sampled]
     return {
-        "completions": [_completion(choice) for choice in sampled.choices],
-        "greedy": _completion(greedy.choices[0]) if greedy else None,
+        "completions": [completion(choice) for choice in sampled.choices],
+        "greedy": completion(greedy.choices[0]) if greedy else None,
         "prompt_tokens": sum(reply.prompt_tokens for reply in replies),
         "requests": sum(reply.requests for reply in replies),
         "seconds": round(time.perf_counter() - started, 3),
     }
 
 
-def _completion(choice: Choice) -> dict[str, Any]:
-    return {"text": choice.text, "logprob": None, "tokens": choice.tokens}
+def _completion(choice: Choice, *, thinking: bool) -> dict[str, Any]:
+    """A hosted model may reason although the prompt does not ask for it."""
+    text = choice.text if thinking else choice.answer
+    return {"text": text, "logprob": None, "tokens": choice.tokens, "finish_reason": choice.finish_reason}

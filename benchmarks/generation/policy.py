@@ -174,6 +174,7 @@ def _kept(group: Group) -> list[dict[str, Any]]:
             "text": answer.text,
             "logprob": completion.logprob,
             "tokens": len(completion.token_ids),
+            "finish_reason": completion.finish_reason,
         }
         for answer, completion in zip(group.answers, group.completions, strict=True)
     ]

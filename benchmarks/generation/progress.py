@@ -18,6 +18,7 @@ from benchmarks.folder import GENERATIONS
 from conf.schema.benchmark import BenchmarkConfig
 from rewards.acts import act_of
 from rewards.cases import load_json
+from rewards.hosted.endpoint import FILTERED
 from rewards.sql.completion import NO_ANSWER, extract_sql
 
 TERMINAL_S, LOG_S = 0.2, 10.0
@@ -172,6 +173,9 @@ def _prediction(record: Mapping[str, Any], thinking: bool) -> Prediction:
         retried=any(act != "clarify" for act in before),
         asked=before.count("clarify"),
         dropped_turns=record.get("dropped_turns", 0),
+        cut=sum(completion.get("finish_reason") == "length" for completion in used),
+        filtered=sum(completion.get("finish_reason") == FILTERED for completion in used),
+        unasked=record.get("unasked"),
     )
 
 

@@ -14,6 +14,7 @@ from conf.schema.benchmark import JsonlBenchmark, ModelSource
 from conf.schema.head_to_head import HOSTED_MODEL, HeadToHeadConfig
 from conf.web.address import is_loopback
 from records.model_folder import local_folder
+from rewards.hosted.keys import choose_variable
 from rollout.models.hub import NAME
 
 
@@ -139,8 +140,9 @@ def refuse_shared_key(config: HeadToHeadConfig) -> None:
     callers = [(model, config.endpoint(model), "per_model=[NAME:key_variable=VARIABLE]") for model in config.models]
     hosts: dict[str, str | None] = {}
     for model, settings, advice in (*callers, (config.judge or "", config.judging, "judging.key_variable=VARIABLE")):
-        hosted, variable = HOSTED_MODEL.fullmatch(model), settings.key_variable
-        if hosted and not is_loopback(hosted["url"]) and os.environ.get(variable, "").strip():
+        hosted = HOSTED_MODEL.fullmatch(model)
+        variable = choose_variable(hosted["url"], settings.key_variable) if hosted else None
+        if hosted and variable and not is_loopback(hosted["url"]) and os.environ.get(variable, "").strip():
             host = urlsplit(hosted["url"]).hostname
             if hosts.setdefault(variable, host) != host:
                 raise BenchmarkError(

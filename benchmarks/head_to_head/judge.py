@@ -22,6 +22,7 @@ class Verdicts:
         """Raises BenchmarkError when the file has the verdicts of another judge."""
         self._judge, self._file = Judge(endpoint, settings), file
         self._about = {"judge": name, "votes": settings.votes, "task": hashlib.sha256(TASK.encode()).hexdigest()[:8]}
+        self._budget = settings.max_tokens
         self.known = known_verdicts(file)
         if any(line[field] != value for line in self.known.values() for field, value in self._about.items()):
             raise BenchmarkError(f"{file} holds the verdicts of another judge: choose another output=DIR")
@@ -34,16 +35,24 @@ class Verdicts:
 
         async def one(case: Case) -> None:
             async with slots:
-                self._keep({"key": case.key} | self._about | asdict(await self._judge.verdict(case)))
+                line = asdict(await self._judge.verdict(case))
+            for name in ("prompt_tokens", "completion_tokens"):  # the line replaces one that was paid for too
+                line[name] += self.known.get(case.key, {}).get(name, 0)
+            self._keep({"key": case.key, "max_tokens": self._budget} | self._about | line)
 
         try:
             async with asyncio.TaskGroup() as tasks:
-                for case in {case.key: case for case in cases if case.key not in self.known}.values():
+                for case in {case.key: case for case in cases if self._is_open(case)}.values():
                     tasks.create_task(one(case))
         except* EndpointError as errors:
             done = f"{len(self.known)} verdicts are kept, and the same command continues"
             raise BenchmarkError(f"judge: {errors.exceptions[0]}; {done}") from None
         return [self.known[case.key] for case in cases]
+
+    def _is_open(self, case: Case) -> bool:
+        """A pair on which the judge was cut off is asked again with another budget."""
+        line = self.known.get(case.key)
+        return line is None or (bool(line.get("cut")) and line["max_tokens"] != self._budget)
 
     def _keep(self, line: dict[str, Any]) -> None:
         with self._file.open("a", encoding="utf-8") as stream:

@@ -10,6 +10,7 @@ from typing import Any
 from benchmarks.carriers import BenchmarkError, Question, Table
 from benchmarks.comparison import ALPHA, Run, read_run
 from benchmarks.folder import held, write_whole
+from benchmarks.generation.incomplete import describe_incomplete
 from benchmarks.head_to_head import results
 from benchmarks.head_to_head.contestants import (
     Contestant,
@@ -32,7 +33,7 @@ from records.digests import digest_of
 from rewards.cases import load_json
 from rewards.hosted.client import OpenAIEndpoint
 from rewards.hosted.judge import Case, schema_text
-from rewards.hosted.spending import cost_usd
+from rewards.hosted.spending import LEDGER, cost_usd
 from rewards.sql.completion import NO_ANSWER
 
 DECLARED, VERDICTS = "declared.json", "judge.jsonl"
@@ -113,6 +114,9 @@ def _report(
         "Wrong for the judge, right by the results": contradictions(runs, queries, judged=False),
     }
     warnings = [f"The judge has the provider or the family of {name}." for name in related_to_judge(config)]
+    warnings += [f"{run.name}: {line}." for run in runs for line in describe_incomplete(run.scores)]
+    if config.judge and (cut := sum(line.get("cut", 0) for line in known_verdicts(output / VERDICTS).values())):
+        warnings.append(f"{cut} answers of the judge were cut off, and give no vote: raise judging.max_tokens.")
     results.write_rows(output / "rows.parquet", runs, golds)
     write_comparison(output / "report.html", result, tables, examples=examples, warnings=warnings)
     about = {
@@ -172,6 +176,9 @@ def _judged(
     for place, one in enumerate(models):
         for number, verdict in read_run(str(one.folder)).verdicts.items():
             question = questions[number]
+            if verdict["sql"] == NO_ANSWER and verdict["exec"] is None:
+                free[place, number] = None, "The question could not be scored."
+                continue
             if verdict["agreement"] in NEEDS_NO_JUDGE or verdict["sql"] == NO_ANSWER:
                 free[place, number] = verdict["sql"] != NO_ANSWER, "The judge was not asked."
                 continue
@@ -198,7 +205,9 @@ def _judge(config: HeadToHeadConfig) -> EndpointConfig:
 
 async def _ask(config: HeadToHeadConfig, cases: Sequence[Case], file: Path) -> list[results.Judged]:
     endpoint = _judge(config)
-    async with OpenAIEndpoint(endpoint, spent_usd=_judge_cost(config, file).usd) as client:
+    async with OpenAIEndpoint(
+        endpoint, spent_usd=_judge_cost(config, file).usd, ledger=file.with_name(LEDGER)
+    ) as client:
         verdicts = Verdicts(client, config.judging, file, name=config.judge or "")
         return [(line["equivalent"], line["reason"]) for line in await verdicts.compare(cases, endpoint.concurrency)]
 

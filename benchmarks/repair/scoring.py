@@ -2,11 +2,12 @@
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 from benchmarks.carriers import Prediction, Predictions, Question, ScoredQuestion
 from benchmarks.repair.candidates import Mend, Mended, Mender
 from conf.schema.benchmark import BenchmarkConfig
-from rewards.hosted.spending import cost_usd
+from rewards.hosted.spending import LEDGER, cost_usd, read_ledger
 from rewards.sql.schema import DatabaseUnreadable
 
 Score = Callable[[Sequence[Question], Sequence[Prediction]], Iterable[ScoredQuestion]]
@@ -80,6 +81,7 @@ def resampling(config: BenchmarkConfig, first: Predictions) -> BenchmarkConfig:
     model = config.model
     if model.limit_usd is not None:
         spent = sum(cost_usd(model, one.prompt_tokens, one.completion_tokens) for one in first.predictions)
+        spent = max(spent, read_ledger(Path(config.output) / LEDGER))
         model = model.model_copy(update={"limit_usd": model.limit_usd - spent})
     # With the same seed an engine might repeat the samples that failed.
     return config.model_copy(update={"sampling": sampling, "model": model, "seed": config.seed + 1})

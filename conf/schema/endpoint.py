@@ -54,14 +54,15 @@ def http_address(text: str) -> str:
 class EndpointSettings(Section):
     """How a hosted model is called."""
 
-    key_variable: Annotated[SecretVariable, HOSTED] = "OPENAI_API_KEY"
-    """Environment variable with the API key. It may be unset for a server that needs no key."""
+    key_variable: Annotated[SecretVariable | None, HOSTED] = None
+    """Environment variable with this server's API key. null: OPENAI_API_KEY for the server that it belongs to, which is
+    the one in OPENAI_BASE_URL or else https://api.openai.com, and no key for any other."""
     requests_per_minute: Annotated[PositiveFloat, HOSTED] = 60.0
     """Most requests in a minute."""
     budget_name: Annotated[Literal["max_tokens", "max_completion_tokens"], HOSTED] = "max_tokens"
-    """The server's name for the completion budget. Hosted reasoning models accept only max_completion_tokens."""
+    """The server's name for the completion budget. If the server refuses it, the other is used."""
     batch_choices: Annotated[bool, HOSTED] = True
-    """Ask for several candidates in one request (the API's `n`). Set false for servers that refuse this."""
+    """Ask for several candidates in one request (the API's `n`). false: one request for each."""
     concurrency: Annotated[PositiveInt, HOSTED] = 8
     """Most requests at the same time."""
     retries: Annotated[NonNegativeInt, HOSTED] = 8
@@ -89,10 +90,11 @@ class JudgeSettings(EndpointSettings):
 
     votes: Annotated[PositiveInt, HOSTED] = 1
     """Answers of the judge for each order of the two queries. The majority of each order counts."""
-    max_tokens: Annotated[PositiveInt, HOSTED] = 512
-    """Completion budget of one answer."""
+    max_tokens: Annotated[PositiveInt | None, HOSTED] = None
+    """Completion budget of one answer. null: 512, and 8,192 once that has cut an answer off, as with a model that
+    reasons."""
     structured: Annotated[bool, HOSTED] = True
-    """Ask for JSON by the API's response_format. Set false for servers that refuse it."""
+    """Ask for JSON by the API's response_format, unless the server refuses it."""
 
 
 class EndpointConfig(EndpointSettings):

@@ -1,14 +1,12 @@
 """Finds out which model an OpenAI-compatible endpoint serves, and what it carries if the server is `quorum serve`."""
 
-import os
-
 from pydantic import BaseModel, ValidationError
 
 from conf.errors import QuorumError, first_line
 from conf.schema.endpoint import EndpointConfig
-from conf.web.access import usable_token
 from conf.web.address import is_loopback
 from records.carried import CARRIED, Carried
+from rewards.hosted.keys import describe_denial, key_headers
 
 ANSWER_S = 30.0
 """Longest wait for an answer, seconds."""
@@ -52,7 +50,7 @@ def open_endpoint(url: str, name: str | None) -> tuple[EndpointConfig, Carried |
 def _only_model(config: EndpointConfig) -> str:
     status, body = _get(config, "models")
     if status in (401, 403):
-        raise EndpointUnusable(f"{config.api} asks for a key, or refuses the one in {config.key_variable}")
+        raise EndpointUnusable(f"{config.api} {describe_denial(config)}")
     try:
         names = [one.id for one in _Models.model_validate_json(body).data]
     except ValidationError:
@@ -66,8 +64,7 @@ def _only_model(config: EndpointConfig) -> str:
 def _get(config: EndpointConfig, path: str) -> tuple[int, bytes]:
     import httpx
 
-    key, url = usable_token(config.key_variable, os.environ), f"{config.api}/{path}"
-    headers = {"Authorization": f"Bearer {key}"} if key else {}
+    url, headers = f"{config.api}/{path}", key_headers(config)
     try:
         # The loopback address of a proxy would be another machine.
         reply = httpx.get(url, headers=headers, timeout=ANSWER_S, trust_env=not is_loopback(url))

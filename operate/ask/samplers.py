@@ -5,13 +5,15 @@ import threading
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from operator import attrgetter
 from typing import Any, Generic, Protocol, TypeVar
 
 from conf.schema.rollout import PromptConfig, SamplingConfig
-from conf.terminal import visible
+from conf.terminal import say, visible
 from operate.ask.model import AskedModel
 from rewards.carriers import SqlTask
 from rewards.hosted.endpoint import EndpointError
+from rewards.hosted.fields import RequestFields
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import DatabaseSchema
 from rollout.carriers import Completion, Prompt
@@ -128,6 +130,7 @@ class ChatSampler:
     def __init__(self, model: AskedModel) -> None:
         assert model.endpoint is not None
         self._endpoint, self._config, self._plain = model.endpoint, model.carried.prompt, model.plain
+        self._fields = RequestFields(model.endpoint)
         self._readers = UntilMigration(lambda: (SchemaReader(self._config.example_values), RowReader()))
 
     def sample(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:
@@ -139,18 +142,21 @@ class ChatSampler:
         return TEMPLATES[self._config.template](self._config, task, schema)
 
     async def _sample(self, chats: Sequence[list[Message]], n: int, sampling: SamplingConfig) -> list[Sampled]:
-        from rewards.hosted.client import OpenAIEndpoint  # it takes a second
+        from rewards.hosted.client import OpenAIEndpoint  # slow to import
 
         options: dict[str, Any] = sampling.model_dump(exclude={"top_k"})
         if not self._plain:  # the server is vLLM's, and other servers refuse these
             options |= {"top_k": sampling.top_k, "chat_template_kwargs": {"enable_thinking": self._config.thinking}}
         try:
-            async with OpenAIEndpoint(self._endpoint) as endpoint, asyncio.TaskGroup() as group:
+            async with OpenAIEndpoint(self._endpoint, fields=self._fields) as endpoint, asyncio.TaskGroup() as group:
                 replies = [group.create_task(endpoint.complete(chat, n=n, **options)) for chat in chats]
         except* EndpointError as errors:
             raise errors.exceptions[0] from None
+        if cut := sum(one.cut for reply in replies for one in reply.result().choices):
+            say(f"{cut} answers were cut off after {sampling.max_tokens:,} tokens")
+        text = attrgetter("text" if self._config.thinking else "answer")  # a hosted model may reason unasked
         return [
-            Sampled(completions=tuple(as_completion(one.text, one.finish_reason) for one in reply.result().choices))
+            Sampled(completions=tuple(as_completion(text(one), one.finish_reason) for one in reply.result().choices))
             for reply in replies
         ]
 

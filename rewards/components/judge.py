@@ -9,6 +9,7 @@ the spend limit is reached, no later group has any.
 """
 
 import asyncio
+import logging
 from collections.abc import Sequence
 from functools import cached_property
 
@@ -17,6 +18,8 @@ from rewards.carriers import SqlTask
 from rewards.components.component import Facts, Role
 from rewards.hosted.endpoint import EndpointMalformed, EndpointUnavailable, SpendLimitReached
 from rewards.hosted.judge import Case, Judge, schema_text
+
+logger = logging.getLogger(__name__)
 
 RIGHT = 2
 """The execution level of a gold query's result."""
@@ -33,7 +36,7 @@ class JudgeComponent:
         self._slots = asyncio.Semaphore(config.concurrency)
         self._known: dict[str, bool | None] = {}
         """Verdicts by `Case.key`."""
-        self._spent = False
+        self._spent = self._cut = False
 
     async def fetch(self, facts: Sequence[Facts]) -> list[float | None]:
         """See RemoteComponent. Raises EndpointRefused."""
@@ -67,11 +70,15 @@ class JudgeComponent:
         case = Case(question=task.question, schema=schema_text(task), gold=gold, answer=sql)
         async with self._slots:
             if case.key not in self._known:
-                self._known[case.key] = (await self._judge.verdict(case)).equivalent
+                verdict = await self._judge.verdict(case)
+                self._known[case.key] = verdict.equivalent
+                if verdict.cut and not self._cut:
+                    logger.warning("the judge was cut off, which gives no vote: raise reward.judge.max_tokens")
+                self._cut |= bool(verdict.cut)
             return self._known[case.key]
 
     @cached_property
     def _judge(self) -> Judge:
-        from rewards.hosted.client import OpenAIEndpoint  # takes a second to import, and few runs have a judge
+        from rewards.hosted.client import OpenAIEndpoint  # slow to import, and few runs have a judge
 
         return Judge(OpenAIEndpoint(self._config), self._config)

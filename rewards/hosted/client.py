@@ -1,29 +1,48 @@
-"""`OpenAIEndpoint`: calls a hosted model through the `openai` package, and repeats requests that may succeed later.
+"""`OpenAIEndpoint`: the one client of hosted models. It repeats requests that may succeed later.
 
-The key comes from an environment variable. It is never written to a file, log line or error message. All requests,
-including repeated ones, keep the configured rate. This module imports `openai`, which takes a second, so import it only
-where a model is called.
+The key comes from an environment variable (keys.py). It is never written to a file, log line or error message. All
+requests, including repeated ones, keep the configured rate and the spend limit. An answer that the provider broke off
+is never returned. This module imports an HTTP client, so import it only where a model is called.
 """
 
 import asyncio
-import os
+import json
+import random
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from email.utils import parsedate_to_datetime
+from pathlib import Path
 from typing import Any
 
 import httpx
-import openai
 
 from conf.schema.endpoint import EndpointConfig
+from conf.terminal import say
 from conf.web.address import is_loopback
-from rewards.hosted.endpoint import Choice, EndpointMalformed, EndpointRefused, EndpointUnavailable, Reply
+from rewards.hosted.endpoint import (
+    FILTERED,
+    Choice,
+    ContextExceeded,
+    EndpointMalformed,
+    EndpointRefused,
+    EndpointUnavailable,
+    Reply,
+)
+from rewards.hosted.fields import RequestFields
+from rewards.hosted.keys import describe_denial, key_headers, read_key, warn_of_plain_http
+from rewards.hosted.replies import Failure, read_choice, read_failure, read_usage
 from rewards.hosted.spending import Spending
 
 QUOTED = 300
 """Longest quotation of a server's message, in characters."""
-
-FILTERED = "content_filter"
-"""The protocol's word for an answer that the server holds back."""
+FIRST_PAUSE_S, LONGEST_PAUSE_S = 0.5, 8.0
+"""The pause before a request is repeated doubles from the first to the longest."""
+LONGEST_ASKED_PAUSE_S = 120.0
+"""A server that asks for a longer pause counts as unavailable."""
+GARBLED_RETRIES = 2
+"""How often an unreadable reply is asked for again. It may be a gateway's hiccup, but more often a wrong address."""
 
 
 class Pace:
@@ -41,159 +60,180 @@ class Pace:
         await asyncio.sleep(at - now)
 
 
+class _Transient(Exception):
+    """A try failed, and the next may succeed."""
+
+    def __init__(self, reason: str, *, pause_s: float | None = None, garbled: bool = False) -> None:
+        super().__init__(reason)
+        self.pause_s, self.garbled = pause_s, garbled
+
+
+@dataclass(kw_only=True, slots=True)
+class _Call:
+    """What the requests of one call of `complete` have brought and cost."""
+
+    choices: list[Choice] = field(default_factory=list)
+    prompt_tokens: int = 0
+    unshared_tokens: int = 0
+    """Completion tokens that are billed, and in no choice yet."""
+    requests: int = 0
+
+    def add(self, choices: Sequence[Choice]) -> None:
+        share, rest = divmod(self.unshared_tokens, len(choices))
+        self.choices += [replace(one, tokens=share + (place < rest)) for place, one in enumerate(choices)]
+        self.unshared_tokens = 0
+
+
 class OpenAIEndpoint:
     """One model at one URL. Use it as an asynchronous context manager."""
 
-    def __init__(self, config: EndpointConfig, *, spent_usd: float = 0.0) -> None:
-        """`spent_usd`: what earlier answers cost, which counts for the limit. Raises EndpointRefused for an unusable
-        key, or an unusable proxy in the environment.
+    def __init__(
+        self,
+        config: EndpointConfig,
+        *,
+        spent_usd: float = 0.0,
+        ledger: Path | None = None,
+        fields: RequestFields | None = None,
+    ) -> None:
+        """`spent_usd`: what earlier answers cost, which counts for the limit. `ledger`: a file that keeps that sum for
+        the next process. `fields`: what an earlier client has learnt of the model. Raises EndpointRefused for an
+        unusable key, or an unusable proxy in the environment.
         """
         assert config.api is not None
         self._config = config
-        self._spending = Spending(config, spent_usd=spent_usd)
-        self._key = _key(config)
+        self._spending = Spending(config, spent_usd=spent_usd, ledger=ledger)
+        self._fields = fields or RequestFields(config)
+        self._pace = Pace(config.requests_per_minute)
+        self._key, self._warning = read_key(config), warn_of_plain_http(config)
         self._url = f"{config.api.rstrip('/')}/chat/completions"
-        self._client = openai.AsyncOpenAI(
-            api_key=self._key or "none",  # the package wants one; `_post` sends none
-            base_url=config.api,
-            max_retries=config.retries,
-            timeout=config.timeout_s,
-            http_client=_http_client(config),
-        )
+        self._client = _http_client(config)
 
     async def __aenter__(self) -> "OpenAIEndpoint":
         return self
 
     async def __aexit__(self, *exc: object) -> None:
-        await self._client.close()
+        await self._client.aclose()
 
     async def complete(
         self, messages: Sequence[Mapping[str, Any]], *, n: int = 1, max_tokens: int, **options: Any
     ) -> Reply:
         """See `Endpoint.complete`. A server that returns too few choices is asked again."""
-        choices: list[Choice] = []
-        prompt_tokens = requests = 0
-        while len(choices) < n:
-            missing = n - len(choices) if self._config.batch_choices else 1
-            body = {self._config.budget_name: max_tokens} | options | ({"n": missing} if missing > 1 else {})
-            reserved = self._spending.reserve(messages, max_tokens=missing * max_tokens)
-            reply, sent = await self._post(messages, body)
-            self._spending.settle(reserved, _tokens(reply, "prompt_tokens"), _tokens(reply, "completion_tokens"))
-            choices += self._choices(reply)
-            prompt_tokens += _tokens(reply, "prompt_tokens")
-            requests += sent
-        return Reply(choices=tuple(choices[:n]), prompt_tokens=prompt_tokens, requests=requests)
+        if self._warning:
+            say(self._warning)
+            self._warning = None
+        call, failures = _Call(), 0
+        while (missing := n - len(call.choices)) > 0:
+            body = self._fields.body(messages, n=missing, max_tokens=max_tokens, options=options)
+            try:
+                if choices := self._read(body, *await self._post(body, max_tokens, call)):
+                    call.add(choices[:missing])
+                    failures = 0
+            except _Transient as failure:
+                failures += 1
+                await asyncio.sleep(self._pause_s(failure, failures))
+        return Reply(choices=tuple(call.choices), prompt_tokens=call.prompt_tokens, requests=call.requests)
 
-    async def _post(self, messages: Sequence[Mapping[str, Any]], body: Mapping[str, Any]) -> tuple[object, int]:
-        """The JSON of the reply, and the number of requests that were needed."""
-        ask = self._client.chat.completions.with_raw_response.create
-        headers = {} if self._key else {"Authorization": openai.omit}
+    async def _post(self, body: Mapping[str, Any], max_tokens: int, call: _Call) -> tuple[httpx.Response, Any]:
+        """Sends one request and counts its cost. Returns the response with its JSON, which is None if it has none."""
+        async with self._spending.request(body["messages"], n=body.get("n", 1), max_tokens=max_tokens) as bill:
+            await self._pace.turn()
+            call.requests += 1
+            bill.prompt_tokens = bill.completion_tokens = None  # a server also bills an answer that nobody waits for
+            try:
+                response = await self._client.post(self._url, content=json.dumps(body).encode())
+            except httpx.HTTPError as error:
+                if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout | httpx.PoolTimeout | httpx.ProxyError):
+                    bill.prompt_tokens = bill.completion_tokens = 0
+                raise _Transient(self._quoted(f"{type(error).__name__} {error}")) from None
+            reply = None
+            with suppress(ValueError, RecursionError):
+                reply = response.json()
+            read, written = read_usage(reply)
+            refused = read_failure(response.status_code, reply, "") is not None
+            bill.prompt_tokens, bill.completion_tokens = (read or 0, written or 0) if refused else (read, written)
+        call.prompt_tokens += read or 0
+        call.unshared_tokens += written or 0
+        return response, reply
+
+    def _read(self, body: Mapping[str, Any], response: httpx.Response, reply: Any) -> list[Choice]:
+        """The whole answers in a reply; none if the request must be written in another way."""
+        if failure := read_failure(response.status_code, reply, response.text):
+            return self._recover(body, failure, response)
+        if reply is None:
+            raise _Transient(f"JSON expected, found {self._quoted(response.text)!r}", garbled=True)
+        listed = reply.get("choices") if isinstance(reply, dict) else None
+        if not isinstance(listed, list) or not listed:
+            raise _Transient(f"a reply with choices expected, found {self._quoted(reply)}", garbled=True)
         try:
-            response = await ask(
-                model=self._config.name, messages=list(messages), extra_body=body, extra_headers=headers
-            )
-        except openai.APIStatusError as error:
-            if error.code == FILTERED:
-                # Some servers refuse a filtered question. It has an answer without text, as from all others.
-                empty = {"message": {"content": None}, "finish_reason": FILTERED}
-                return {"choices": [empty] * body.get("n", 1)}, 1
-            raise self._refusal(error) from None
-        except openai.APIConnectionError as error:
-            cause = error.__cause__ or error
-            raise self._unavailable(error.request, f"{type(cause).__name__} {cause}".strip()) from None
-        try:
-            return response.http_response.json(), response.retries_taken + 1
+            whole = [choice for choice in map(read_choice, listed) if choice is not None]
         except ValueError:
-            words = self._without_key(response.http_response.text.strip())[:QUOTED]
-            raise EndpointMalformed(f"{self._url}: JSON expected, found {words!r}") from None
+            expected = "choices with a message and its text expected"
+            raise EndpointMalformed(f"{self._url}: {expected}, found {self._quoted(listed)}") from None
+        if not whole or reply.get("error"):
+            raise _Transient(f"the provider broke the answer off: {self._quoted(reply.get('error') or listed[0])}")
+        return whole
 
-    def _unavailable(self, last: httpx.Request, reason: str) -> EndpointUnavailable:
-        sent = int(last.headers.get("x-stainless-retry-count", 0)) + 1
-        return EndpointUnavailable(
-            f"{self._url} did not answer after {sent} requests, the last: {self._without_key(reason)}"
-        )
-
-    def _refusal(self, error: openai.APIStatusError) -> EndpointRefused | EndpointUnavailable:
-        status, wait = error.status_code, error.response.headers.get("retry-after")
-        reason = f"status {status}: {self._without_key(error.response.text.strip())[:QUOTED]}"
-        if status in (408, 409, 429) or status >= 500:
-            pause = f"; it asks for a pause of {wait} s" if wait else ""
-            return self._unavailable(error.request, f"{reason}{pause}")
-        if status in (401, 403):
-            return EndpointRefused(
-                f"{self._url} refused the key in the environment variable {self._config.key_variable} ({reason})"
-            )
+    def _recover(self, body: Mapping[str, Any], failure: Failure, response: httpx.Response) -> list[Choice]:
+        reason = f"status {response.status_code}: {self._quoted(response.text)}"
+        if failure.filtered:
+            # Some servers refuse a filtered question. It has an answer without text, as from all others.
+            return [Choice(text="", tokens=0, finish_reason=FILTERED)] * body.get("n", 1)
+        if failure.too_long:
+            raise ContextExceeded(f"the prompt and its budget do not fit the context of {self._config.name} ({reason})")
+        if failure.transient:
+            pause_s = _asked_pause_s(response.headers)
+            raise _Transient(f"{reason}; it asks for a pause of {pause_s:g} s" if pause_s else reason, pause_s=pause_s)
+        if failure.status in (401, 403):
+            raise EndpointRefused(f"{self._url} {describe_denial(self._config)} ({reason})")
+        if self._fields.adapt(body, failure):
+            return []
         hint = "; if it refuses n > 1, set batch_choices=false beside its address"
-        several = self._config.batch_choices and status == 400
-        return EndpointRefused(f"{self._url} refused the request ({reason}){hint if several else ''}")
+        several = "n" in body and failure.status == 400
+        raise EndpointRefused(f"{self._url} refused the request ({reason}){hint if several else ''}")
 
-    def _choices(self, reply: object) -> list[Choice]:
-        choices = reply.get("choices") if isinstance(reply, dict) else None
-        if not isinstance(choices, list) or not choices:
-            raise EndpointMalformed(f"{self._url}: a reply with choices expected, found {self._quoted(reply)}")
-        tokens, count = _tokens(reply, "completion_tokens"), len(choices)
-        return [self._choice(one, tokens // count + (i < tokens % count)) for i, one in enumerate(choices)]
-
-    def _choice(self, choice: object, tokens: int) -> Choice:
-        message = choice.get("message") if isinstance(choice, dict) else None
-        text = message.get("content") if isinstance(message, dict) else 0
-        if not isinstance(choice, dict) or not isinstance(text, str | None):
-            raise EndpointMalformed(
-                f"{self._url}: choices with a message and its text expected, found {self._quoted(choice)}"
-            )
-        reason = choice.get("finish_reason")
-        return Choice(text=text or "", tokens=tokens, finish_reason=reason if isinstance(reason, str) else None)
+    def _pause_s(self, failure: _Transient, failures: int) -> float:
+        """The pause after so many failures in a row. Raises EndpointError when there is no further try."""
+        if failure.garbled and failures > min(self._config.retries, GARBLED_RETRIES):
+            raise EndpointMalformed(f"{self._url}: {failure}") from None
+        if failures > self._config.retries or (failure.pause_s or 0) > LONGEST_ASKED_PAUSE_S:
+            last = f"after {failures} requests, the last: {failure}"
+            raise EndpointUnavailable(f"{self._url} did not answer {last}") from None
+        # Requests that failed together should not come back together.
+        growing = min(FIRST_PAUSE_S * 2.0 ** min(failures - 1, 16), LONGEST_PAUSE_S) * random.uniform(0.75, 1.0)
+        return failure.pause_s or growing
 
     def _quoted(self, value: object) -> str:
-        return self._without_key(str(value))[:QUOTED]
-
-    def _without_key(self, text: str) -> str:
-        """Removes the key from a message, because some servers repeat a key that they refuse."""
-        return text.replace(self._key, "...") if self._key else text
+        """The beginning of a server's words, without the key: some servers repeat a key that they refuse."""
+        text = str(value).strip()
+        return (text.replace(self._key, "...") if self._key else text)[:QUOTED]
 
 
-def _key(config: EndpointConfig) -> str | None:
-    """The key; None for a server that needs none. Messages only name the variable if it exists, because a user may have
-    written the key in its place.
-    """
-    key = os.environ.get(config.key_variable, "").strip()
-    if not key and "key_variable" in config.model_fields_set:
-        raise EndpointRefused(
-            "key_variable names an environment variable that is not set: export it with the key, or leave "
-            "key_variable out for a server that asks for none"
-        )
-    if not key.isascii() or not key.isprintable() or " " in key:
-        raise EndpointRefused(f"the key in {config.key_variable} holds characters that no header can carry")
-    return key or None
+def _asked_pause_s(headers: httpx.Headers) -> float | None:
+    """The pause in Retry-After, which is a number of seconds or a date."""
+    asked = headers.get("retry-after", "")
+    readers = (
+        lambda: float(headers.get("retry-after-ms", "")) / 1000,
+        lambda: float(asked),
+        lambda: parsedate_to_datetime(asked).timestamp() - time.time(),
+    )
+    for read in readers:
+        with suppress(ValueError, OverflowError):
+            return seconds if (seconds := read()) > 0 else None
+    return None
 
 
 def _http_client(config: EndpointConfig) -> httpx.AsyncClient:
-    """A client that keeps the rate, uses no proxy for this machine, and follows no redirects: questions go only to the
+    """A client that uses no proxy for this machine, and follows no redirects: questions and the key go only to the
     named address.
 
     Messages do not repeat the proxy settings of the environment, because an address may contain a password.
     """
-    pace = Pace(config.requests_per_minute)
-
-    async def wait(_: httpx.Request) -> None:
-        await pace.turn()
-
+    headers = {"Content-Type": "application/json", "Accept": "application/json", **key_headers(config)}
     try:
-        return httpx.AsyncClient(
-            timeout=config.timeout_s,
-            trust_env=not is_loopback(config.api or ""),
-            event_hooks={"request": [wait]},
-        )
+        return httpx.AsyncClient(headers=headers, timeout=config.timeout_s, trust_env=not is_loopback(config.api or ""))
     except (ImportError, ValueError, OSError, httpx.InvalidURL):
         raise EndpointRefused(
             "a proxy or the certificates that the environment names cannot be used: HTTPS_PROXY, HTTP_PROXY and "
             "ALL_PROXY must be addresses as http://HOST:PORT, NO_PROXY names of hosts, SSL_CERT_FILE and SSL_CERT_DIR "
             "certificates that can be read"
         ) from None
-
-
-def _tokens(reply: object, name: str) -> int:
-    """A token count from the reply; 0 when the server reports none."""
-    usage = reply.get("usage") if isinstance(reply, dict) else None
-    count = usage.get(name) if isinstance(usage, dict) else None
-    return count if isinstance(count, int) else 0

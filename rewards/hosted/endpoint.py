@@ -9,6 +9,10 @@ from dataclasses import dataclass
 from typing import Any, Protocol
 
 from conf.errors import QuorumError
+from rewards.sql.completion import END_THINK, THINK
+
+FILTERED = "content_filter"
+"""The protocol's word for an answer that the server holds back."""
 
 
 class EndpointError(QuorumError):
@@ -19,6 +23,10 @@ class EndpointRefused(EndpointError):
     """The server refuses the request, because of a wrong key, an unknown model or a setting. Another try would not
     help.
     """
+
+
+class ContextExceeded(EndpointRefused):
+    """This prompt is too long for the model. Other prompts may fit."""
 
 
 class SpendLimitReached(EndpointError):
@@ -42,9 +50,26 @@ class Choice:
     text: str
     """'' if the model only reasoned or refused."""
     tokens: int
-    """Completion tokens. The protocol only reports the sum of a reply, so this is an equal share of it."""
+    """Billed completion tokens, with reasoning. The protocol only reports the sum of a reply: an equal share of it."""
     finish_reason: str | None = None
     """As the server reports it: "stop", "length", "content_filter"."""
+
+    @property
+    def cut(self) -> bool:
+        """Whether the token budget ended it."""
+        return self.finish_reason == "length"
+
+    @property
+    def answer(self) -> str:
+        """The text without the reasoning before it. The server's chat template may have opened the tag.
+
+        >>> Choice(text="<think>Count.</think> SELECT '</think>'", tokens=9).answer
+        "SELECT '</think>'"
+        """
+        if self.text.lstrip().startswith(THINK):
+            return self.text.partition(END_THINK)[2].lstrip()
+        thoughts, ended, rest = self.text.partition(END_THINK)
+        return rest.lstrip() if ended and (thoughts[-1:] in ("", "\n") or rest[:1] == "\n") else self.text
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -75,6 +100,6 @@ class Endpoint(Protocol):
         """`n` completions of at most `max_tokens` tokens each.
 
         `options` are further fields of the request, with the names of the protocol: temperature, top_p,
-        response_format. Raises EndpointError.
+        response_format. Those that the model refuses are left out. Raises EndpointError.
         """
         ...

@@ -14,7 +14,8 @@ from dataclasses import dataclass
 from conf.schema.endpoint import JudgeSettings
 from rewards.carriers import SqlTask
 from rewards.cases import load_json
-from rewards.hosted.endpoint import Endpoint
+from rewards.hosted.endpoint import Choice, ContextExceeded, Endpoint
+from rewards.hosted.short_answers import ShortAnswers
 from rewards.sql.dialect import dialect_of
 
 TASK = (
@@ -24,6 +25,7 @@ TASK = (
 )
 FORM = 'Answer with one JSON object and nothing else: {"reason": "one or two sentences", "equivalent": true or false}'
 REPAIR = f"This answer could not be read. {FORM}"
+CUT = "The judge's answer was cut off at its token budget."
 TAGGED = re.compile(r"<answer>\s*(yes|no|true|false)\s*</answer>", re.IGNORECASE)
 """The form in which models without structured output often answer."""
 VOTE_TEMPERATURE = 0.7
@@ -59,6 +61,8 @@ class Verdict:
     reason: str
     prompt_tokens: int
     completion_tokens: int
+    cut: int = 0
+    """Answers that the token budget ended before they could be read."""
 
 
 class Judge:
@@ -68,16 +72,20 @@ class Judge:
     """
 
     def __init__(self, endpoint: Endpoint, settings: JudgeSettings) -> None:
-        self._endpoint, self._settings = endpoint, settings
+        self._answers, self._settings = ShortAnswers(endpoint, max_tokens=settings.max_tokens), settings
 
     async def verdict(self, case: Case) -> Verdict:
         """Raises EndpointError when the model cannot be asked."""
         orders = []
-        tokens: Counter[str] = Counter(prompt_tokens=0, completion_tokens=0)
+        tokens: Counter[str] = Counter(prompt_tokens=0, completion_tokens=0, cut=0)
         reasons: dict[bool | None, str] = {}
         for first, second in ((case.gold, case.answer), (case.answer, case.gold)):
+            try:
+                found = await self._votes(case, first, second, tokens)
+            except ContextExceeded as error:
+                return Verdict(equivalent=None, reason=str(error), **tokens)
             votes = []
-            for vote, why in await self._votes(case, first, second, tokens):
+            for vote, why in found:
                 votes.append(vote)
                 reasons[vote] = reasons.get(vote) or why
             orders.append(majority(votes))
@@ -86,7 +94,7 @@ class Judge:
         return Verdict(equivalent=equivalent, reason=reason, **tokens)
 
     async def _votes(self, case: Case, first: str, second: str, tokens: Counter[str]) -> list[tuple[bool | None, str]]:
-        """The answers for one order. One that cannot be read is asked for again, once."""
+        """The answers for one order. One that cannot be read is asked for again, once, unless it was cut."""
         data = {"question": case.question, "schema": case.schema, "first": first, "second": second}
         messages = [
             {"role": "system", "content": f"{TASK}\n{FORM}"},
@@ -94,29 +102,28 @@ class Judge:
         ]
         count = self._settings.votes
         found: list[tuple[bool | None, str]] = []
-        for text in await self._ask(messages, tokens, n=count, temperature=VOTE_TEMPERATURE if count > 1 else 0.0):
-            vote = read_vote(text)
-            if vote is None:
+        for choice in await self._ask(messages, tokens, n=count, temperature=VOTE_TEMPERATURE if count > 1 else 0.0):
+            vote = read_vote(choice.answer)
+            if vote is None and not choice.cut:
                 again = [
                     *messages,
-                    {"role": "assistant", "content": _sendable(text)},
+                    {"role": "assistant", "content": _sendable(choice.answer) or "(no answer)"},
                     {"role": "user", "content": REPAIR},
                 ]
-                (text,) = await self._ask(again, tokens, n=1, temperature=0.0)
-                vote = read_vote(text)
-            found.append(vote or (None, ""))
+                (choice,) = await self._ask(again, tokens, n=1, temperature=0.0)
+                vote = read_vote(choice.answer)
+            tokens["cut"] += vote is None and choice.cut
+            found.append(vote or (None, CUT if choice.cut else ""))
         return found
 
     async def _ask(
         self, messages: Sequence[dict[str, str]], tokens: Counter[str], *, n: int, temperature: float
-    ) -> list[str]:
+    ) -> Sequence[Choice]:
         form = {"response_format": {"type": "json_object"}} if self._settings.structured else {}
-        reply = await self._endpoint.complete(
-            messages, n=n, max_tokens=self._settings.max_tokens, temperature=temperature, **form
-        )
+        reply = await self._answers.complete(messages, n=n, temperature=temperature, **form)
         tokens["prompt_tokens"] += reply.prompt_tokens
         tokens["completion_tokens"] += sum(choice.tokens for choice in reply.choices)
-        return [choice.text for choice in reply.choices]
+        return reply.choices
 
 
 def _sendable(text: str) -> str:

@@ -20,6 +20,7 @@ class Server:
     def __init__(self, reply: Callable[[int, dict[str, Any]], Reply]) -> None:
         self.bodies: list[dict[str, Any]] = []
         self.keys: list[str | None] = []
+        self.headers: list[dict[str, str]] = []
         self.times: list[float] = []
         self.pages: dict[str, Any] = {}
         lock = threading.Lock()
@@ -32,6 +33,7 @@ class Server:
                     number = len(server.bodies)
                     server.bodies.append(body)
                     server.keys.append(self.headers["authorization"])
+                    server.headers.append(dict(self.headers))
                     server.times.append(time.monotonic())
                 self.answer(*reply(number, body))
 

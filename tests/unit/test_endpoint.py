@@ -19,11 +19,12 @@ KEY = "sk-hunter2"
 @pytest.fixture(autouse=True)
 def key(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("OPENAI_API_KEY", KEY)
-    monkeypatch.setattr("openai._base_client.INITIAL_RETRY_DELAY", 0.01)
+    monkeypatch.setattr("rewards.hosted.client.FIRST_PAUSE_S", 0.01)
 
 
 def ask(server: Server, n: int = 1, **settings: Any) -> Reply:
-    config = EndpointConfig(api=server.url, name="big", **{"requests_per_minute": 60000, "retries": 2} | settings)
+    usual = {"requests_per_minute": 60000, "retries": 2, "key_variable": "OPENAI_API_KEY"}
+    config = EndpointConfig(api=server.url, name="big", **usual | settings)
 
     async def once() -> Reply:
         async with OpenAIEndpoint(config) as endpoint:
@@ -62,8 +63,8 @@ def test_a_pause_that_is_too_long_ends_the_call(serve: Serve) -> None:
         ((401, {"error": f"bad key {KEY}"}, {}), EndpointRefused, "variable OPENAI_API_KEY .*bad key [.]{3}", 1),
         ((404, {"error": "no model big"}, {}), EndpointRefused, "refused the request .status 404: .*no model big", 1),
         ((307, b"", {"location": "http://127.0.0.1:9/v1"}), EndpointRefused, "refused the request .status 307", 1),
-        ((200, b'{"choices": [', {"content-type": "application/json"}), EndpointMalformed, "JSON expected, found", 1),
-        ((200, b"<html>busy</html>", {}), EndpointMalformed, "JSON expected, found '<html>busy", 1),
+        ((200, b'{"choices": [', {"content-type": "application/json"}), EndpointMalformed, "JSON expected, found", 3),
+        ((200, b"<html>busy</html>", {}), EndpointMalformed, "JSON expected, found '<html>busy", 3),
         ((200, {"choices": [{"message": {}, "x": KEY}]}, {}), None, "", 1),
         ((200, {"choices": [{"x": KEY}]}, {}), EndpointMalformed, "choices with a message .*[.]{3}", 1),
     ],
@@ -117,5 +118,5 @@ def test_silence_is_unavailable(serve: Serve) -> None:
 def test_a_server_that_asks_for_no_key_gets_none(serve: Serve, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("OPENAI_API_KEY")
     server = serve(lambda number, body: choices(body))
-    ask(server)
+    ask(server, key_variable=None)
     assert server.keys == [None]

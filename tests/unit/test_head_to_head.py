@@ -130,7 +130,7 @@ def test_a_judge_that_fails_has_its_earlier_verdicts_kept(tmp_path: Path, serve:
         async with OpenAIEndpoint(config) as endpoint:
             return await Verdicts(endpoint, JudgeSettings(), tmp_path / "judge.jsonl", name="wise").compare(cases, 1)
 
-    with pytest.raises(BenchmarkError, match="refused the key.*1 verdicts are kept, and the same command continues"):
+    with pytest.raises(BenchmarkError, match="asks for a key.*1 verdicts are kept, and the same command continues"):
         asyncio.run(ask())
     assert [line["equivalent"] for line in asyncio.run(ask())] == [True] * 3
     assert len(judging.bodies) == 2 + 2 + 4  # the order that had been answered is asked for again
@@ -263,10 +263,11 @@ def test_a_missing_model_shows_before_another_is_paid(name: str, message: str, q
 def test_a_key_goes_to_one_provider(questions: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("OPENAI_API_KEY", "sk-of-the-first")
     first, second = "api:big@https://one.example/v1", "api:wise@https://two.example/v1"
+    named = "hosted.key_variable=OPENAI_API_KEY"
     with pytest.raises(BenchmarkError, match="sent to one.example and two.example: set judging.key_variable"):
-        run(questions, f"models=[{first},a]", f"judge={second}")
+        run(questions, f"models=[{first},a]", f"judge={second}", named, "judging.key_variable=OPENAI_API_KEY")
     with pytest.raises(BenchmarkError, match="sent to one.example and two.example: set per_model"):
-        run(questions, f"models=[{first},{second}]")
+        run(questions, f"models=[{first},{second}]", named)
 
 
 def test_the_scripted_model_makes_its_share_of_mistakes(questions: Path, tmp_path: Path) -> None:
@@ -287,6 +288,7 @@ def test_hosted_models_have_their_own_keys_prices_and_violations(
     monkeypatch.setenv("OPENAI_API_KEY", "first")
     monkeypatch.setenv("OTHER_KEY", "second")
     big, small = serve(model), serve(lambda number, body: answer("SELECT\n1" if number else "```sql\nSELECT 1\n```"))
+    monkeypatch.setenv("OPENAI_BASE_URL", big.url)
     found = run(
         questions,
         *(f"models=[api:big@{big.url},api:small:1b@{small.url}]", "hosted.requests_per_minute=60000"),

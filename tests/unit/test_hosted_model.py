@@ -72,7 +72,7 @@ def test_candidates_greedy_and_costs(
 ) -> None:
     monkeypatch.setenv("OPENAI_API_KEY", "secret")
     server = serve(lambda number, body: choices(body))
-    answers = run(server, questions, tmp_path / "out")
+    answers = run(server, questions, tmp_path / "out", "model.key_variable=OPENAI_API_KEY")
     assert [a.candidates for a in answers.predictions] == [("SELECT 0", "SELECT 1", "SELECT 2", "SELECT 3")] * 3
     assert [a.greedy for a in answers.predictions] == ["SELECT 0"] * 3
     assert (answers.requests, answers.predictions[0].prompt_tokens, answers.predictions[0].completion_tokens) == (
@@ -103,7 +103,7 @@ def test_a_server_that_gives_fewer_choices_is_asked_again(
 def test_transient_failures_are_repeated(
     serve: Serve, questions: tuple[Question, ...], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("openai._base_client.INITIAL_RETRY_DELAY", 0.01)
+    monkeypatch.setattr("rewards.hosted.client.FIRST_PAUSE_S", 0.01)
     failures = [(429, {"error": "slow down"}, {"retry-after": "0.2"}), (503, {"error": "busy"}, {})]
     server = serve(lambda number, body: failures[number] if number < 2 else choices(body))
     answers = run(server, questions[:1], tmp_path / "out", "sampling.greedy=false")
@@ -114,7 +114,7 @@ def test_transient_failures_are_repeated(
 def test_a_lasting_failure_ends_the_run_and_the_same_command_continues(
     serve: Serve, questions: tuple[Question, ...], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("openai._base_client.INITIAL_RETRY_DELAY", 0.01)
+    monkeypatch.setattr("rewards.hosted.client.FIRST_PAUSE_S", 0.01)
     settings = ("sampling.greedy=false", "model.concurrency=1", "model.retries=1")
     broken = serve(lambda number, body: choices(body) if number < 2 else (500, {"error": "down"}, {}))
     with pytest.raises(BenchmarkError, match=r"did not answer after 2 requests.*continues after 2 questions"):
@@ -160,6 +160,7 @@ def test_no_failure_loses_an_answer_or_writes_the_key(
 
     server, output = serve(fails_once), tmp_path / "out"
     settings = ("sampling.greedy=false", "model.concurrency=1", "model.retries=0", "model.timeout_s=0.2")
+    monkeypatch.setenv("OPENAI_BASE_URL", server.url)
     with pytest.raises(BenchmarkError, match=f"{message}.*continues after 1 questions") as caught:
         run(server, questions, output, *settings)
     assert len(run(server, questions, output, *settings).predictions) == 3
@@ -181,7 +182,7 @@ def test_a_filtered_question_has_no_answer_and_stops_nothing(
 @pytest.mark.parametrize(
     ("status", "message"),
     [
-        (401, "refused the key in the environment variable OPENAI_API_KEY"),
+        (401, "asks for a key, .* set key_variable=VARIABLE"),
         (400, "set batch_choices=false"),
         (404, "refused the request"),
     ],
@@ -204,7 +205,7 @@ def test_requests_keep_their_distance(serve: Serve, questions: tuple[Question, .
 @pytest.mark.parametrize(
     ("reply", "message"),
     [
-        ({"error": {"message": "overloaded"}}, "a reply with choices expected, found .*overloaded"),
+        ({"error": {"message": "overloaded"}}, "did not answer after 1 requests.*overloaded"),
         ({"choices": []}, "a reply with choices expected"),
         ({"choices": ["SELECT 1"]}, "choices with a message and its text expected"),
         ({"choices": [{"message": {"content": 7}}]}, "choices with a message and its text expected"),
@@ -216,7 +217,7 @@ def test_replies_of_another_protocol(
 ) -> None:
     server = serve(lambda number, body: (200, reply, {}))
     with pytest.raises(BenchmarkError, match=message):
-        run(server, questions, tmp_path / "out", "model.concurrency=1")
+        run(server, questions, tmp_path / "out", "model.concurrency=1", "model.retries=0")
 
 
 def test_silence_and_missing_counts_are_no_errors(
@@ -294,7 +295,7 @@ def test_ctrl_c_and_the_same_command_again(serve: Serve, questions: tuple[Questi
         "model.concurrency=1 sampling.n=2 sampling.greedy=false execution.executors=1"
     )
     command = [sys.executable, "-m", "benchmarks.bird", *settings.split()]
-    environment = {**os.environ, "OPENAI_API_KEY": "a-secret-key"}
+    environment = {**os.environ, "OPENAI_API_KEY": "a-secret-key", "OPENAI_BASE_URL": server.url}
     repository = Path(__file__).resolve().parents[2]
     # A test run in the background passes on that SIGINT is ignored.
     first = subprocess.Popen(

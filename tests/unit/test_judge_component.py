@@ -96,7 +96,7 @@ def test_nothing_is_asked_beyond_the_limit(serve: Serve, facts: list[Facts]) -> 
 
 
 def test_a_wrong_key_ends_the_run(serve: Serve, facts: list[Facts]) -> None:
-    with pytest.raises(EndpointRefused, match="refused the key"):
+    with pytest.raises(EndpointRefused, match="asks for a key"):
         values(judge(serve(lambda number, body: (401, {}, {}))), facts)
 
 

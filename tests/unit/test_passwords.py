@@ -16,8 +16,8 @@ from conf.schema.root import TrainConfig
 from conf.terminal import tell
 from operate.jobs.client import JobsClient
 from operate.jobs.settings import take_address
-from rewards.hosted import client
 from rewards.hosted.endpoint import EndpointRefused
+from rewards.hosted.keys import read_key
 
 SECRET = "hunter2"
 URL = f"https://me:{SECRET}@host/v1"
@@ -115,13 +115,13 @@ def test_a_key_is_taken_from_its_variable_alone(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.delenv("SOME_KEY", raising=False)
     monkeypatch.delenv("OPENAI_API_KEY", raising=False)
     with pytest.raises(EndpointRefused, match="names an environment variable that is not set") as caught:
-        client._key(source)
+        read_key(source)
     assert "SOME_KEY" not in str(caught.value)
-    assert client._key(EndpointConfig(api="https://host/v1", name="m")) is None
+    assert read_key(EndpointConfig(api="https://host/v1", name="m")) is None
     monkeypatch.setenv("SOME_KEY", f"{SECRET}\n")
-    assert client._key(source) == SECRET
+    assert read_key(source) == SECRET
     for key in (f"{SECRET}\nx", f"é{SECRET}", f"{SECRET} x"):
         monkeypatch.setenv("SOME_KEY", key)
         with pytest.raises(EndpointRefused, match="the key in SOME_KEY holds characters") as caught:
-            client._key(source)
+            read_key(source)
         assert SECRET not in str(caught.value)

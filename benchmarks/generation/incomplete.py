@@ -1,0 +1,50 @@
+"""Answers that a model could not give in full: cut off, held back by a filter, or never asked for because the prompt
+was too long. The first two count as they are. A question that was not asked is in no mean.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from benchmarks.carriers import Prediction, ScoredQuestion
+
+_SENTENCES = {
+    "cut": "{} answers were cut off at the token budget, and count as they are: raise sampling.max_tokens",
+    "filtered": "{} answers were held back by the provider's content filter, and count as wrong",
+    "unasked": "{} questions were not asked: prompt and sampling.max_tokens do not fit the model's context",
+}
+
+
+def leave_out_unasked(
+    scored: Sequence[ScoredQuestion], predictions: Sequence[Prediction], metrics: Sequence[str]
+) -> list[ScoredQuestion]:
+    """The scores, in which the questions that were not asked are unscorable."""
+    return [
+        replace(
+            one,
+            verdict=one.verdict | dict.fromkeys(metrics) | {"error": prediction.unasked},
+            rights=(),
+            greedy_right=None,
+            error_kinds=(),
+            unscorable=True,
+            lost=len(prediction.candidates),
+            incomplete=True,
+            exhibit={},
+        )
+        if prediction.unasked
+        else one
+        for one, prediction in zip(scored, predictions, strict=True)
+    ]
+
+
+def count_incomplete(predictions: Sequence[Prediction]) -> dict[str, int]:
+    """The entries of scores.json."""
+    return {
+        "cut": sum(one.cut for one in predictions),
+        "filtered": sum(one.filtered for one in predictions),
+        "unasked": sum(one.unasked is not None for one in predictions),
+    }
+
+
+def describe_incomplete(counts: Mapping[str, int]) -> Iterator[str]:
+    """A sentence for each kind that occurred. Scores of earlier releases have no counts."""
+    return (sentence.format(counts[kind]) for kind, sentence in _SENTENCES.items() if counts.get(kind))
