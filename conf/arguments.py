@@ -77,6 +77,41 @@ def _ask(to: ArgumentParser) -> None:
     to.add_argument("--seed", type=int, default=0, help="seed of sampling (default: 0)")
 
 
+def _session(to: ArgumentParser) -> None:
+    _model(to)
+    to.add_argument(
+        "--train",
+        metavar="FILE",
+        type=Path,
+        help="the file that right answers extend (default: the run's own training file, or else chat.jsonl)",
+    )
+    to.add_argument(
+        "--heldout",
+        metavar="FILE",
+        type=Path,
+        action="append",
+        default=[],
+        help="more questions that must not reach the training file; may be repeated",
+    )
+    to.add_argument("--server", metavar="URL", help="let `quorum serve RUN` sample, as for `quorum ask`")
+    to.add_argument("--n", type=int, help="candidates; 1 is the greedy answer (default: as in the run's evaluation)")
+    to.add_argument("--no-repair", dest="repair", action="store_const", const=False, help="repair no query that fails")
+
+
+def _chat(to: ArgumentParser) -> None:
+    to.add_argument("--db", metavar="FILE", required=True, help="the database (docs/data.md); it is only read")
+    to.add_argument("--web", action="store_true", help="serve a local web page instead of using the terminal")
+    to.add_argument("--port", type=int, default=8421, help="port of the web page (default: 8421; 0: a free one)")
+    _session(to)
+
+
+def _mcp(to: ArgumentParser) -> None:
+    to.add_argument(
+        "--db", metavar="NAME=FILE", action="append", required=True, help="a database, only read; may be repeated"
+    )
+    _session(to)
+
+
 def _explain(to: ArgumentParser) -> None:
     to.add_argument("--db", metavar="FILE", type=Path, required=True, help="SQLite or DuckDB file; it is only read")
     to.add_argument("--gold", metavar="SQL", required=True, help="the query that is right")
@@ -204,6 +239,8 @@ def _completion(to: ArgumentParser) -> None:
 ARGUMENTS: Mapping[str, Callable[[ArgumentParser], None]] = MappingProxyType(
     {
         "operate.ask": _ask,
+        "operate.chat": _chat,
+        "operate.chat.mcp_server": _mcp,
         "operate.doctor": _doctor,
         "operate.explain": _explain,
         "operate.export": _export,

@@ -30,6 +30,8 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
     },
     "Use a model": {
         ("ask",): ("operate.ask", "ask a model questions about a database"),
+        ("chat",): ("operate.chat", "chat about a database, in the terminal or as a local page"),
+        ("mcp",): ("operate.chat.mcp_server", "offer the chat to an assistant, as an MCP server on stdio"),
         ("serve",): ("operate.serve", "answer questions over HTTP, also as vLLM's OpenAI server"),
         ("export",): ("operate.export", "write a trained policy as a Hugging Face folder"),
         ("models",): ("operate.models", "list and fetch pretrained models"),

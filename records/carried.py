@@ -11,7 +11,7 @@ from pydantic import NonNegativeInt, ValidationError
 
 from conf.errors import first_line
 from conf.schema.base import Section
-from conf.schema.data import Denotation
+from conf.schema.data import Denotation, Observations
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.reward import BudgetConfig, FormatReward
 from conf.schema.rollout import PromptConfig, SamplingConfig
@@ -47,6 +47,8 @@ class Carried(Section):
     budget: BudgetConfig = BudgetConfig()
     """The limits of one query."""
     environment: EnvironmentConfig = PlainAnswer()
+    history: Observations | None = None
+    """For a model that was trained on conversations: what a comment behind each earlier query says."""
 
 
 def read_carried(place: Path) -> Carried | None:
@@ -80,6 +82,7 @@ def carried_by_run(settings: RunSettings) -> Carried:
         "format": settings.format,
         "budget": settings.budget,
         "environment": settings.environment,
+        "history": settings.history,
     }
     return Carried.model_validate(values)
 

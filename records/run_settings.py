@@ -13,7 +13,7 @@ from pydantic import ValidationError, create_model
 from conf.explain import explain_validation
 from conf.schema.algo import AlgoConfig
 from conf.schema.base import Section
-from conf.schema.data import Denotation, MixData
+from conf.schema.data import Denotation, MixData, Observations, Taught
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.learner import LearnerConfig, ModelConfig
 from conf.schema.reward import BudgetConfig, FormatReward, ServerConfig
@@ -61,6 +61,14 @@ class RunSettings:
         if self.saved("data.type") == "mix":
             return self._checked("data", MixData, {}).denotation
         return self._checked("data.denotation", Denotation, None)
+
+    @property
+    def history(self) -> Observations | None:
+        """What prompts say about earlier queries; None if the run was not trained on conversations."""
+        if self.saved("data.arm") is None:
+            return None
+        arm, observations = self._field("data.arm", Taught), self._field("data.observations", Taught)
+        return Taught(arm=arm, observations=observations).observed
 
     @property
     def prompt(self) -> PromptConfig:

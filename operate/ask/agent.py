@@ -2,19 +2,27 @@
 
 import asyncio
 import sys
+from collections.abc import Callable
+from functools import partial
 
-from conf.schema.reward import PRESENT
+from conf.errors import QuorumError
+from conf.schema.environment import SqlAgent
+from conf.schema.reward import PRESENT, BudgetConfig
 from conf.schema.rollout import SamplingConfig
 from conf.terminal import table, visible
 from operate.ask.engine import LocalEngine
 from operate.ask.model import AskedModel
+from operate.ask.samplers import ChatSampler, UntilMigration
 from rewards.carriers import Answer, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
-from rollout.carriers import Completion, Trajectory
-from rollout.environments.builder import open_multi_turn
+from rollout.carriers import Completion, Trajectory, Turn
+from rollout.environments.builder import open_environment, open_multi_turn
+from rollout.environments.calls import descriptions
+from rollout.environments.protocol import Environment, Text
+from rollout.environments.tools import TOOLS
 from rollout.episodes import Episodes
-from rollout.prompt import PromptRenderer
+from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import load_tokenizer
 
 SHOWN_ROWS = 20
@@ -40,7 +48,7 @@ def show_episode(model: AskedModel, task: SqlTask, *, seed: int) -> int:
 
 def result(model: AskedModel, task: SqlTask, sql: str) -> list[str]:
     """The first rows of the final query as lines, or its error."""
-    budget = model.carried.budget.model_copy(update={"clock": PRESENT})
+    budget = _budget(model)
     with ExecutorPool(1) as pool:
         [found] = pool.run([Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)])
     if found.status != "ok":
@@ -62,21 +70,84 @@ def response(answer: Answer) -> str:
 
 
 def played(model: AskedModel, task: SqlTask, *, seed: int) -> Trajectory:
-    """One greedy episode with an engine in this process."""
-    config, engine = model.carried, LocalEngine(model, seed=seed)
-    prompt = PromptRenderer(config.prompt, load_tokenizer(model.policy)).render(task)
-    engine.start()  # an episode would take a failed start for a lost turn
+    """One greedy episode. Raises QuorumError."""
+    return open_agent(model, seed=seed)(task)
 
-    class Alone:
-        """The engine as the sampler of a single episode."""
 
-        async def sample(
-            self, prompt_ids: tuple[int, ...], *, id: str, n: int, sampling: SamplingConfig
-        ) -> tuple[Completion, ...]:
-            return engine.complete([prompt_ids], n=n, sampling=sampling)[0]
+def open_agent(model: AskedModel, *, seed: int) -> Callable[[SqlTask], Trajectory]:
+    """A function that plays one greedy episode: with the model's endpoint, or with an engine that starts now in this
+    process. Both raise QuorumError.
 
-    budget = config.budget.model_copy(update={"clock": PRESENT})
-    greedy = config.sampling.model_copy(update={"temperature": 0.0})
-    with open_multi_turn(config.environment, budget, model.policy, thinking=config.prompt.thinking) as multi_turn:
-        group = asyncio.run(Episodes(Alone(), multi_turn).group(prompt, id="ask", n=1, sampling=greedy))
-    return group.trajectories[0]
+    A question back ends the episode, unless the task says what its user means (`SqlTask.meant`).
+    """
+    return _HostedAgent(model) if model.endpoint else _LocalAgent(model, seed)
+
+
+def _environment(model: AskedModel, task: SqlTask) -> SqlAgent:
+    config = model.carried.environment
+    assert isinstance(config, SqlAgent)
+    # The simulated user of training has nothing to add where it does not know the meaning. A real one has.
+    return config.model_copy(update={"interactive": config.interactive and task.meant is not None})
+
+
+def _budget(model: AskedModel) -> BudgetConfig:
+    return model.carried.budget.model_copy(update={"clock": PRESENT})
+
+
+def _greedy(model: AskedModel) -> SamplingConfig:
+    return model.carried.sampling.model_copy(update={"temperature": 0.0})
+
+
+class _LocalAgent:
+    def __init__(self, model: AskedModel, seed: int) -> None:
+        self._model, self._engine = model, LocalEngine(model, seed=seed)
+        self._renderer = UntilMigration(partial(DialogRenderer, model.carried.prompt, load_tokenizer(model.policy)))
+        self._engine.start()  # an episode would take a failed start for a lost turn
+
+    def __call__(self, task: SqlTask) -> Trajectory:
+        model, prompt = self._model, self._renderer.current(task).render(task)
+        thinking = model.carried.prompt.thinking
+        with open_multi_turn(_environment(model, task), _budget(model), model.policy, thinking=thinking) as multi_turn:
+            group = asyncio.run(Episodes(self, multi_turn).group(prompt, id="ask", n=1, sampling=_greedy(model)))
+        return group.trajectories[0]
+
+    async def sample(
+        self, prompt_ids: tuple[int, ...], *, id: str, n: int, sampling: SamplingConfig
+    ) -> tuple[Completion, ...]:
+        return self._engine.complete([prompt_ids], n=n, sampling=sampling)[0]
+
+
+class _HostedAgent:
+    """Sends messages, and reads the calls from the text of the replies. The server's chat template shows the tools."""
+
+    def __init__(self, model: AskedModel) -> None:
+        if isinstance(config := model.carried.environment, SqlAgent) and config.parser:
+            raise QuorumError(f"{model.name} has environment.parser, which needs its tokenizer: name its run or folder")
+        self._model, self._sampler = model, ChatSampler(model)
+
+    def __call__(self, task: SqlTask) -> Trajectory:
+        config = _environment(self._model, task)
+        with open_environment(config, _budget(self._model)) as make:
+            assert make is not None
+            return asyncio.run(self._play(task, make(), config.turns))
+
+    async def _play(self, task: SqlTask, environment: Environment, most_turns: int) -> Trajectory:
+        messages, greedy = self._sampler.messages(task), _greedy(self._model)
+        tools = {"tools": descriptions(TOOLS), "tool_choice": "none", "skip_special_tokens": False}
+        turns: list[Turn] = []
+        try:
+            await environment.open(task)
+            while len(turns) < most_turns:
+                [sampled] = await self._sampler.complete([messages], 1, greedy, **tools)
+                [said] = sampled.completions
+                if said.finish_reason == "length":
+                    return Trajectory(turns=(*turns, Turn(completion=said)), ended="length", answer=Answer(text=""))
+                found = await environment.step(Text(text=said.text))
+                if isinstance(found, Answer):
+                    return Trajectory(turns=(*turns, Turn(completion=said)), ended="answered", answer=found)
+                turns.append(Turn(completion=said, observation=found.content))
+                seen = {"role": found.role, "content": found.content, "tool_call_id": f"call{len(turns):05}"}
+                messages += [{"role": "assistant", "content": said.text}, seen]
+        finally:
+            await environment.close()
+        return Trajectory(turns=tuple(turns), ended="turns", answer=Answer(text=""))

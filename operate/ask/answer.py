@@ -21,6 +21,14 @@ class NoAnswer(QuorumError):
     """The model gave no query that runs. The message says why."""
 
 
+class ReplyWithoutQuery(NoAnswer):
+    """The model asks back or declines. `reply` is its act (rewards/acts.py)."""
+
+    def __init__(self, message: str, reply: str = "") -> None:
+        super().__init__(message)
+        self.reply = reply
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class VotedAnswer:
     """The query that won the vote.
@@ -65,9 +73,8 @@ def choose(
     sqls = [extract(opened + completion.text, reward.format).sql or "" for completion in completions]
     acts = [sql for sql in sqls if act_of(sql) != "sql"]
     if 2 * len(acts) > len(sqls):
-        raise NoAnswer(
-            f"{len(acts)} of {len(sqls)} candidates ask back or decline: {max(acts, key=acts.count)[:200]!r}"
-        )
+        act = max(acts, key=acts.count)
+        raise ReplyWithoutQuery(f"{len(acts)} of {len(sqls)} candidates ask back or decline: {act[:200]!r}", act)
     if not any(sqls):
         raise NoAnswer(f"none of {len(sqls)} candidates holds a query; the first said: {completions[0].text[:200]!r}")
     results = _execute(list(dict.fromkeys(filter(None, sqls))), task, reward, executors, repair=repair)

@@ -1,4 +1,4 @@
-"""The one way from a question to an answer, behind `quorum ask`, POST /ask and Python.
+"""The one way from a question to an answer, behind `quorum ask`, POST /ask, the chat and Python.
 
 Prompt, sampling, repair, execution and vote are configured by what the model carries. One candidate is the greedy
 answer; more are sampled, and vote.
@@ -36,6 +36,8 @@ class Question:
     database: Path
     """A file, or postgres:NAME."""
     evidence: str = ""
+    earlier: tuple[tuple[str, str], ...] = ()
+    """For a follow-up: the earlier questions, each with its reply, the oldest first."""
 
     def __post_init__(self) -> None:
         if not self.text.strip():
@@ -51,6 +53,7 @@ def task_of(model: AskedModel, question: Question) -> SqlTask:
         db_id=question.database.stem,
         question=question.text.strip(),
         evidence=question.evidence.strip(),
+        earlier=question.earlier,
         gold_sqls=(),
         databases=(locate_database(question.database),),
         dialect=engine_of(question.database),
@@ -70,7 +73,7 @@ def open_sampler(model: AskedModel, *, seed: int = 0, server: str | None = None)
 def check_single_turn(model: AskedModel) -> None:
     """Raises QuorumError for an agent."""
     if model.is_agent:
-        raise QuorumError(f"{model.name} is an agent, which plays episodes: ask it one question with `quorum ask`")
+        raise QuorumError(f"{model.name} is an agent, which plays episodes: use `quorum ask` or `quorum chat`")
 
 
 class Asker:
@@ -128,5 +131,6 @@ class Asker:
                 repair=repair,
             )
         except NoAnswer as error:
-            return NoAnswer("; ".join((str(error), *sampled.notes)))
+            error.args = ("; ".join((str(error), *sampled.notes)),)
+            return error
         return replace(answer, notes=sampled.notes)

@@ -17,7 +17,7 @@ from rewards.hosted.fields import RequestFields
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import DatabaseSchema
 from rollout.carriers import Completion, Prompt
-from rollout.prompt import PromptRenderer
+from rollout.prompt.dialog import DialogRenderer, continued
 from rollout.prompt.messages import TEMPLATES, Message, TemplateUnfit
 from rollout.prompt.renderer import PromptTooLong
 from rollout.prompt.rows import RowReader
@@ -89,7 +89,7 @@ class TokenSampler:
     def __init__(self, model: AskedModel, completer: Completer) -> None:
         """Raises QuorumError for a tokenizer that cannot be used."""
         self._config, self._completer = model.carried.prompt, completer
-        self._renderer = UntilMigration(partial(PromptRenderer, self._config, load_tokenizer(model.policy)))
+        self._renderer = UntilMigration(partial(DialogRenderer, self._config, load_tokenizer(model.policy)))
         self._rendering = threading.Lock()
 
     def sample(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:
@@ -106,7 +106,9 @@ class TokenSampler:
                 prompt = renderer.render(task)
         except (PromptTooLong, ControlTokenInData, TemplateUnfit) as error:
             return (), Sampled(refusal=str(error).removeprefix(f"task {task.id}: "))
-        notes = tuple(filter(None, (renderer.remark, unshown(prompt, self._config))))
+        forgotten = f"the prompt has no room for {prompt.dropped_turns} of the {len(task.earlier)} earlier questions"
+        remarks = renderer.remark, unshown(prompt, self._config), forgotten if prompt.dropped_turns else ""
+        notes = tuple(filter(None, remarks))
         return prompt.token_ids, Sampled(opened=prompt.opened, notes=notes)
 
 
@@ -134,17 +136,21 @@ class ChatSampler:
         self._readers = UntilMigration(lambda: (SchemaReader(self._config.example_values), RowReader()))
 
     def sample(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:
-        return asyncio.run(self._sample([self._messages(task) for task in tasks], n, sampling))
+        return asyncio.run(self.complete([self.messages(task) for task in tasks], n, sampling))
 
-    def _messages(self, task: SqlTask) -> list[Message]:
+    def messages(self, task: SqlTask) -> list[Message]:
+        """The prompt of a task. Raises DatabaseUnreadable."""
         schemas, rows = self._readers.current(task)
         schema = schemas.text(task, self._config.schema_format) + rows.text(task, schemas.read(task), self._config.rows)
-        return TEMPLATES[self._config.template](self._config, task, schema)
+        return continued(TEMPLATES[self._config.template], task.earlier)(self._config, task, schema)
 
-    async def _sample(self, chats: Sequence[list[Message]], n: int, sampling: SamplingConfig) -> list[Sampled]:
+    async def complete(
+        self, chats: Sequence[list[Message]], n: int, sampling: SamplingConfig, **more: Any
+    ) -> list[Sampled]:
+        """`more` are further fields of the requests. Raises EndpointError."""
         from rewards.hosted.client import OpenAIEndpoint  # slow to import
 
-        options: dict[str, Any] = sampling.model_dump(exclude={"top_k"})
+        options: dict[str, Any] = sampling.model_dump(exclude={"top_k"}) | more
         if not self._plain:  # the server is vLLM's, and other servers refuse these
             options |= {"top_k": sampling.top_k, "chat_template_kwargs": {"enable_thinking": self._config.thinking}}
         try:

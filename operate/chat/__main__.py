@@ -1,0 +1,51 @@
+"""quorum chat: chats with a model about a database, in the terminal or as a local web page.
+
+Shows the query of each answer, its rows, and a chart for two or three columns. A question may follow up on an earlier
+one, or answer the model's question back. An answer that you call right, or for which you give the right query, extends
+the training file, unless its question is held out.
+
+Examples:
+  quorum chat runs/shop --db shop.sqlite
+  quorum chat runs/shop --db shop.sqlite --web
+  quorum chat exported --db shop.sqlite --train train.jsonl --heldout heldout.jsonl
+"""
+
+import sys
+from argparse import Namespace
+from contextlib import closing
+
+from conf.arguments import parser
+from conf.errors import QuorumError
+from conf.terminal import say, tell
+from operate.chat.session import Session, open_session
+from operate.chat.terminal import TerminalChat
+
+
+def _start(session: Session, arguments: Namespace) -> None:
+    if not session.replier.model.endpoint and not arguments.server:
+        say(f"starting the engine of {session.replier.model.name}")
+    session.replier.start()
+
+
+def main() -> int:
+    arguments = parser("operate.chat").parse_args()
+    try:
+        with closing(open_session(arguments, [arguments.db], verb="chat")) as session:
+            if arguments.web:
+                from operate.chat.web import listen, serve_page  # the terminal needs no web framework
+
+                with listen(arguments.port) as listener:
+                    _start(session, arguments)
+                    serve_page(session, listener)
+            else:
+                _start(session, arguments)
+                TerminalChat(session).run()
+    except QuorumError as error:
+        return tell(error)
+    except KeyboardInterrupt:
+        return 130
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,148 @@
+"""Gets the reply to a question of a chat: by a vote of candidates, or by an episode of an agent."""
+
+from collections.abc import Callable
+from contextlib import ExitStack, closing
+from dataclasses import replace
+from functools import cached_property
+
+from conf.errors import QuorumError
+from conf.schema.environment import SqlAgent
+from conf.schema.reward import PRESENT
+from operate.ask.agent import open_agent, response
+from operate.ask.answer import NoAnswer, ReplyWithoutQuery
+from operate.ask.asker import Asker, Question, open_sampler, task_of
+from operate.ask.engine import LocalEngine
+from operate.ask.model import AskedModel
+from operate.ask.samplers import TokenSampler
+from operate.chat.exchange import Exchange, Reply, Result, Step
+from rewards.acts import act_of
+from rewards.carriers import Answer, Execution, Expected, SqlTask
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.query import Query
+from rewards.sql.schema import DatabaseUnreadable
+from rollout.carriers import Trajectory
+from rollout.environments.calls import written
+from rollout.prompt.dialog import with_outcome
+
+MOST_EARLIER = 8
+"""Most earlier questions in the prompt of a follow-up."""
+_UNFINISHED = {"length": "the agent has used up its tokens", "turns": "the agent has used up its turns"}
+
+
+class Replier:
+    """One model. Close it to end its processes. Not thread-safe."""
+
+    def __init__(self, model: AskedModel, *, n: int | None, repair: bool | None, server: str | None) -> None:
+        """`n`, `repair` and `server` are those of `quorum ask`. Nothing starts yet. Raises QuorumError."""
+        if n is not None and n < 1:
+            raise QuorumError("--n must be at least 1")
+        if model.is_agent and (n or server):
+            raise QuorumError("an agent plays episodes, without a vote: leave out --n and --server")
+        self.model, self._n, self._repair, self._server = model, n, repair, server
+        self._opened = ExitStack()
+
+    def start(self) -> None:
+        """Starts the engine now, which otherwise starts with the first question. Raises QuorumError."""
+        _ = self._agent if self.model.is_agent else self._asker
+
+    def close(self) -> None:
+        self._opened.close()
+
+    def reply(self, question: Question, follows: Exchange | None) -> Reply:
+        """Raises QuorumError if the model or the database fails."""
+        if self.model.is_agent:
+            return self._play(self._agent_task(question, follows))
+        try:
+            answer = self._asker.ask(replace(question, earlier=_history(follows)), n=self._n, repair=self._repair)
+        except ReplyWithoutQuery as error:
+            return _act(error.reply)
+        except NoAnswer as error:
+            return Reply(outcome="no_answer", message=str(error))
+        return Reply(
+            outcome="sql",
+            result=Result.of(answer.sql, answer.execution),
+            agreement=(answer.agreeing, answer.ran, answer.candidates),
+            written_sql=answer.written_sql,
+            changes=answer.changes,
+            notes=answer.notes,
+            remembered=self.remember(task_of(self.model, question), answer.sql, answer.execution),
+        )
+
+    def execute(self, task: SqlTask, sql: str) -> Execution:
+        """Runs a query read-only, within the model's budget. Raises DatabaseUnreadable."""
+        budget = self.model.carried.budget.model_copy(update={"clock": PRESENT})
+        [ran] = self._executors.run([Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)])
+        if ran.lost:
+            raise DatabaseUnreadable(f"a query could not be run: {ran.error}")
+        return ran
+
+    def remember(self, task: SqlTask, sql: str, execution: Execution) -> str:
+        """A query in the form in which the model knows its earlier replies."""
+        if self.model.is_agent:
+            return written("final_answer", {"outcome": "sql", "sql": sql})
+        return with_outcome(task, sql, execution, self.model.carried.history or "none")
+
+    @cached_property
+    def _executors(self) -> ExecutorPool:
+        return self._opened.enter_context(ExecutorPool(1))
+
+    @cached_property
+    def _agent(self) -> Callable[[SqlTask], Trajectory]:
+        return open_agent(self.model, seed=0)
+
+    @cached_property
+    def _asker(self) -> Asker:
+        if self.model.endpoint or self._server:
+            sampler = open_sampler(self.model, server=self._server)
+        else:
+            engine = LocalEngine(self.model, seed=0)
+            sampler = TokenSampler(self.model, engine)
+            engine.start()
+        return self._opened.enter_context(closing(Asker(self.model, sampler)))
+
+    def _agent_task(self, question: Question, follows: Exchange | None) -> SqlTask:
+        """The answer to a question back starts the episode anew, with what the user means."""
+        task = task_of(self.model, replace(question, earlier=_history(follows)))
+        if follows is None or follows.reply.outcome != "clarify":
+            return task
+        config = self.model.carried.environment
+        if isinstance(config, SqlAgent) and config.interactive and task.question in follows.reply.options:
+            # The episode is greedy, so it comes to the same question, and gets the answer as in training.
+            meant = Expected(outcome="sql", options=(task.question,))
+            return replace(task, question=follows.full_question, expected=meant)
+        return replace(task, question=f"{follows.full_question} ({task.question})")
+
+    def _play(self, task: SqlTask) -> Reply:
+        trajectory = self._agent(task)
+        if trajectory.ended == "lost":
+            raise QuorumError(f"the episode was lost: {trajectory.error}")
+        steps = tuple(Step(said=one.completion.text.strip(), observation=one.observation) for one in trajectory.turns)
+        answer = trajectory.answer
+        if trajectory.ended != "answered":
+            return Reply(outcome="no_answer", message=_UNFINISHED[trajectory.ended], steps=steps)
+        if answer.outcome != "sql":
+            return Reply(outcome=answer.outcome, message=response(answer), options=answer.options, steps=steps)
+        sql = answer.sql or ""
+        ran = self.execute(task, sql)
+        if ran.status != "ok":
+            return Reply(outcome="no_answer", message=f"{sql!r} failed: {ran.error}", steps=steps)
+        return Reply(outcome="sql", result=Result.of(sql, ran), steps=steps, remembered=self.remember(task, sql, ran))
+
+
+def _history(last: Exchange | None) -> tuple[tuple[str, str], ...]:
+    found: list[tuple[str, str]] = []
+    while last is not None and len(found) < MOST_EARLIER:
+        # A question back that the prompt does not show lives on in the full question of its answer.
+        shown = last.follows is not None and last.follows.remembered
+        found += [(last.question if shown else last.full_question, last.remembered)] if last.remembered else []
+        last = last.follows
+    return tuple(reversed(found))
+
+
+def _act(act: str) -> Reply:
+    outcome, said = act_of(act), act.partition(":")[2].strip()
+    if outcome == "clarify" and "|" not in said:
+        return Reply(outcome=outcome, message=said, remembered=act)
+    options = tuple(filter(None, map(str.strip, said.split("|")))) if outcome == "clarify" else ()
+    message = response(Answer(text=act, outcome=outcome, options=options, missing=said))
+    return Reply(outcome=outcome, message=message, options=options, remembered=act)

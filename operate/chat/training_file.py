@@ -1,0 +1,242 @@
+"""Extends a training file by the questions whose queries a user has confirmed or given.
+
+Guarantees: a verdict is on the disk, in a journal beside the file, before the file is touched. The file is replaced by
+one rename, and only by a version that training can read. Lines that the chat has not written stay byte for byte. No
+question is added that has nearly the words or the query of a held-out one, or that would move a held-out one into
+training. Chats on one file take turns. Not found: a held-out question in other words and with another query.
+"""
+
+import fcntl
+import json
+import os
+import shutil
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager
+from datetime import UTC, datetime
+from hashlib import sha256
+from pathlib import Path
+
+from conf.errors import QuorumError
+from conf.schema.data import DialogsData, JsonlData
+from curation.single_table.splits import find_near_copies, normalised
+from records.files import Json, RowWriter, sync_path
+from rewards.carriers import SqlTask
+from rewards.sql.files import on_server
+from rollout.tasks.carriers import TaskSet
+from rollout.tasks.dialogs import load_own
+from rollout.tasks.jsonl import load_jsonl
+from rollout.tasks.records import read_questions
+
+SUFFIX = ".jsonl"
+HELD_OUT_NAMES = ("heldout", "test")
+"""Files of these names beside the training file are held out, also if no run names them."""
+_QUESTION_SUFFIXES = (SUFFIX, ".parquet", ".csv")
+
+
+class TrainingFile:
+    """The file `data.train`, which need not exist yet. A file in another format than JSON lines is never written: its
+    questions are copied to `target` with the first new one.
+    """
+
+    def __init__(self, data: JsonlData | DialogsData, heldout: Sequence[Path] = (), file: Path | None = None) -> None:
+        """`heldout`: more files of held-out questions. `file` is extended in place of `data.train`; what `data` holds
+        out stays held out.
+        """
+        self._data, self.source = data, file or Path(data.train)
+        self._is_other = os.path.realpath(self.source) != os.path.realpath(data.train)
+        own_format = self.source.suffix.lower() == SUFFIX
+        self.target = self.source if own_format else self.source.with_name(f"{self.source.stem}.chat{SUFFIX}")
+        self.journal = self.source.with_name(f"{self.source.stem}.verdicts.log")
+        folders = dict.fromkeys((self.source.parent, Path(data.train).parent))
+        beside = (one / (name + ending) for one in folders for name in HELD_OUT_NAMES for ending in _QUESTION_SUFFIXES)
+        self._heldout = [*heldout, *([Path(data.heldout)] if data.heldout else []), *filter(os.path.isfile, beside)]
+
+    def describe(self) -> str:
+        """Where right answers go, as a sentence."""
+        if self.target == self.source:
+            return f"Right answers extend {self.target}."
+        return (
+            f"{self.source.name} is no JSON lines, and stays as it is. Right answers extend a copy of it: train with "
+            f"data.train={self.target}"
+        )
+
+    def check(self) -> None:
+        """Raises QuorumError if no question could be added."""
+        if any(os.path.realpath(file) == os.path.realpath(self.source) for file in self._heldout):
+            raise QuorumError(f"{self.source} holds held-out questions: name a training file with --train")
+        if self.source.suffix.lower() != SUFFIX and not os.path.lexists(self.source):
+            raise QuorumError(f"there is no {self.source}, and the name of a new training file must end with {SUFFIX}")
+        folder = self.target.absolute().parent
+        if not os.path.isdir(folder) or not os.access(folder, os.W_OK):
+            raise QuorumError(f"{self.target} cannot be written: no such folder, or it is read-only")
+        if os.path.lexists(self.target) and not (os.path.isfile(self.target) and os.access(self.target, os.W_OK)):
+            raise QuorumError(f"{self.target} is no file that can be written")
+        self._read_heldout(self._load_present())
+
+    def record(
+        self,
+        task: SqlTask,
+        *,
+        right: str | None,
+        wrong: str | None,
+        source: str,
+        withheld: str = "",
+        reworded: tuple[str, str] | None = None,
+    ) -> str:
+        """Files a verdict on the queries of a question, and says what became of it. `withheld` is a reason not to train
+        on `right`. `reworded` is the question and query of an earlier verdict that this one replaces. Raises
+        QuorumError if not even the journal can be written.
+        """
+        line = self._line(task, right or "", source)
+        verdict = {"time": datetime.now(UTC).isoformat(timespec="seconds"), "question": task.question}
+        verdict |= {key: line[key] for key in ("database", "source")}
+        taken_back = [(task.question, wrong), *([reworded] if reworded else [])]
+        try:
+            with _locked(self.journal.absolute().parent):
+                with closing(RowWriter(self.journal)) as journal:
+                    journal.append(verdict | {"right": right, "wrong": wrong})
+                    journal.sync()
+                try:
+                    self.check()
+                    removed = [self._remove(_id(line["database"], text), sql) for text, sql in taken_back]
+                    told = f"Not added: {withheld}. " if withheld else ""
+                    told = self._add(task, line) if right and not withheld else f"{told}Noted in {self.journal.name}."
+                except (QuorumError, OSError) as error:
+                    return f"Only noted in {self.journal.name}: {error}"
+        except OSError as error:
+            raise QuorumError(f"{self.journal} cannot be written: {error.strerror}") from error
+        return f"The earlier line was taken out of {self.target.name}. {told}" if any(removed) else told
+
+    def _line(self, task: SqlTask, sql: str, source: str) -> Json:
+        database = task.databases[0]
+        if not on_server(database):
+            file, folder = Path(database).resolve(), self.target.absolute().parent.resolve()
+            database = str(file.relative_to(folder) if file.is_relative_to(folder) else file)
+        id = _id(database, task.question)
+        turn = {"dialog": id, "turn": 1} if isinstance(self._data, DialogsData) else {}
+        return {"id": id, **turn, "question": task.question, "database": database, "sql": sql, "source": source}
+
+    def _add(self, task: SqlTask, line: Json) -> str:
+        before, sql = self._load_present(), _query(line["sql"])
+        questions, queries = self._read_heldout(before)
+        if find_near_copies([normalised(task.question)], map(normalised, questions))[0] or sql.casefold() in queries:
+            return f"Not added: it is a held-out question, or nearly one. Noted in {self.journal.name}."
+        same = [one for one in before.train if _is_same_question(one, task)]
+        if any(sql == _query(gold) for one in same for gold in one.gold_sqls):
+            return f"{self.target.name} already has this question and query."
+        lines = self._read_lines()
+        kept = [one for one in lines if _own_sql(one, line["id"]) is None]
+        ending = b"\r\n" if lines and lines[0].endswith(b"\r\n") else b"\n"
+        gap = ending if kept and not kept[-1].endswith(b"\n") else b""
+        content = b"".join((*kept, gap, json.dumps(line, ensure_ascii=False).encode(), ending))
+        after = self._load_trial(content)
+        if not {one.question for one in before.heldout} <= {one.question for one in after.heldout}:
+            return f"Not added: it would move a held-out question into training. Noted in {self.journal.name}."
+        self._replace(content)
+        told = f"{'Added to' if len(kept) == len(lines) else 'Replaced in'} {self.target.name}."
+        if any(_is_same_question(one, task) for one in after.heldout):
+            told += " It falls into the held-out part."
+        if sum(one.has_gold for one in same) > len(lines) - len(kept):
+            told += " The file also has this question with another query: remove that line if it is wrong."
+        return told if self.target == self.source else f"{told} {self.describe()}"
+
+    def _remove(self, id: str, sql: str | None) -> bool:
+        """Takes back the line that an earlier verdict has added with this query."""
+        if sql is None or not self.target.exists():
+            return False
+        lines = self._read_lines()
+        kept = [one for one in lines if _own_sql(one, id) != sql]
+        if len(kept) < len(lines):
+            self._replace(b"".join(kept))
+        return len(kept) < len(lines)
+
+    def _read_lines(self) -> list[bytes]:
+        if self.target.exists():
+            return self.target.read_bytes().splitlines(keepends=True)
+        records = read_questions(self.source) if self.source.exists() else []
+        return [f"{json.dumps(one.fields, ensure_ascii=False, default=str)}\n".encode() for one in records]
+
+    def _read_heldout(self, loaded: TaskSet) -> tuple[list[str], set[str]]:
+        """The held-out questions, and their queries in lower case."""
+        records = [record for file in self._heldout for record in read_questions(file)]
+        tasks, data = loaded.heldout, self._data
+        if self._is_other and isinstance(data, JsonlData) and (data.heldout_share or data.heldout_databases):
+            tasks = load_jsonl(data.model_copy(update={"heldout_size": None})).heldout
+        golds = [gold for one in tasks for gold in one.gold_sqls]
+        for written in (record.fields.get("sql") for record in records):
+            golds += [one for one in (written if isinstance(written, list) else [written]) if isinstance(one, str)]
+        questions = [*(record.text("question") for record in records), *(one.question for one in tasks)]
+        return questions, {_query(gold).casefold() for gold in golds}
+
+    def _load_present(self) -> TaskSet:
+        file = next(filter(os.path.exists, (self.target, self.source)), None)
+        return TaskSet(sft=(), train=(), heldout=()) if file is None else self._load(file)
+
+    def _load_trial(self, content: bytes) -> TaskSet:
+        """Beside the file, because its relative paths start there."""
+        with tempfile.NamedTemporaryFile(dir=self.target.parent, prefix=".", suffix=SUFFIX) as trial:
+            trial.write(content)
+            trial.flush()
+            return self._load(Path(trial.name))
+
+    def _load(self, file: Path) -> TaskSet:
+        """All of the file, as training reads and splits it."""
+        alone = {"train": str(file), "heldout": None}
+        if isinstance(self._data, DialogsData):
+            return load_own(self._data.model_copy(update=alone))
+        whole = dict.fromkeys(("sft", "train_size", "heldout_size"))
+        unsplit = dict.fromkeys(("heldout_share", "heldout_databases") if self._is_other else ())
+        return load_jsonl(self._data.model_copy(update=alone | whole | unsplit))
+
+    def _replace(self, content: bytes) -> None:
+        """Unlike `write_atomically`, this keeps a link and who may read the user's file."""
+        file = self.target.resolve()
+        temporary = file.with_name(f".{file.name}.{os.getpid()}.tmp")
+        try:
+            with temporary.open("wb") as stream:
+                if (original := next(filter(os.path.exists, (file, self.source)), None)) is not None:
+                    shutil.copymode(original, temporary)
+                    temporary.chmod(temporary.stat().st_mode | 0o200)  # the copy of a read-only file is ours to extend
+                stream.write(content)
+                stream.flush()
+                os.fsync(stream.fileno())
+            temporary.replace(file)
+        finally:
+            temporary.unlink(missing_ok=True)
+        sync_path(file.parent)
+
+
+@contextmanager
+def _locked(folder: Path) -> Iterator[None]:
+    opened = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(opened, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(opened)
+
+
+def _id(database: str, question: str) -> str:
+    """One id for a question, so that a later verdict finds its line."""
+    return "chat-" + sha256(f"{database}\n{_words(question)}".encode()).hexdigest()[:12]
+
+
+def _own_sql(line: bytes, id: str) -> object:
+    """The query of the line that has this id; None for any other line."""
+    fields = json.loads(line) if f'"{id}"'.encode() in line else {}
+    return fields.get("sql") if fields.get("id") == id else None
+
+
+def _words(question: str) -> str:
+    return " ".join(question.casefold().split()).rstrip("?. ")
+
+
+def _query(sql: str) -> str:
+    return " ".join(sql.split()).rstrip("; ")
+
+
+def _is_same_question(one: SqlTask, other: SqlTask) -> bool:
+    if _words(one.question) != _words(other.question):
+        return False
+    return os.path.realpath(one.databases[0]) == os.path.realpath(other.databases[0])
