@@ -181,6 +181,7 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
 
 def _course(path: Path, sft_rows: list[Json], rows: list[Json], config: dict[str, Any], *, running: bool) -> Course:
     """The evaluations of both stages. `rows` are those of GRPO. Raises RecordsDamaged."""
+    saved = dict(flat(config))
     sft = scores_of("SFT", sft_rows, read_evaluations(path / SFT_HELDOUT))
     grpo = scores_of("GRPO", rows, read_evaluations(path / HELDOUT))
     # Those who are given the folder take its best checkpoint. A running one may not have saved its evaluation yet.
@@ -188,13 +189,13 @@ def _course(path: Path, sft_rows: list[Json], rows: list[Json], config: dict[str
     if chosen is not None:
         possible = [one for one in grpo if one.step == step_of(chosen)]
     else:
-        possible = list(grpo if config.get("checkpoint", {}).get("best") else grpo[-1:])
+        possible = list(grpo if saved.get("checkpoint.best") else grpo[-1:])
     # Earlier releases kept no rows of the stage. A stage without a line to imitate is skipped, and then has no time.
     timed = [row.get("perf/sft_s") for row in rows if "perf/check_s" in row]
     return Course(
         sft=sft,
         grpo=grpo,
-        tuned=bool(sft_rows or (any(timed) if timed else config.get("sft", {}).get("enabled"))),
+        tuned=bool(sft_rows or (any(timed) if timed else saved.get("sft.enabled"))),
         sft_kept=kept_in_sft(sft_rows, sft),
         grpo_kept=max(reversed(possible), key=lambda one: one.accuracy, default=None),
     )
