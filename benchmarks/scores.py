@@ -1,5 +1,6 @@
 """scores.json: totals, scores by level, sampling metrics, voters, errors and cost. Also the summary in the terminal."""
 
+import re
 import sys
 from collections import Counter
 from collections.abc import Sequence
@@ -53,7 +54,18 @@ def summarise(
         "dropped_turns": sum(one.dropped_turns for one in predictions.predictions),
         **count_incomplete(predictions.predictions),
     }
+    if quoted := sum(_quotes_text(one.verdict) for one in scored):
+        summary["quoted_texts"] = quoted
     return summary | _sampling(scored)
+
+
+def _quotes_text(verdict: Summary) -> bool:
+    """Whether the chosen query fails because it compares with a text in double quotes, which only SQLite allows."""
+    unknown = re.search(r'column ("[^"]+") (?:not found|does not exist)', str(verdict.get("error")))
+    if unknown is None:
+        return False
+    compared = rf"(?i)(?:[=<>]|\bI?LIKE|\bBETWEEN|\bIN\s*\((?:[^()]*,)?)\s*{re.escape(unknown[1])}"
+    return re.search(compared, str(verdict.get("sql"))) is not None
 
 
 def _interval(values: Sequence[float], clusters: Sequence[str] = ()) -> dict[str, float] | None:
@@ -114,6 +126,8 @@ def show(summary: Summary, metrics: Sequence[str], output: Path, tables: Sequenc
     if summary["gold_errors"]:
         lines.append(f"{len(summary['gold_errors'])} gold queries failed: {summary['gold_errors'][:10]}")
     lines += describe_incomplete(summary)
+    if quoted := summary.get("quoted_texts"):
+        lines.append(f"{quoted} answers failed for a text in double quotes, which this SQL engine reads as a name")
     if summary["retried"]:
         lines.append(f"{summary['retried']} turns were asked a second time")
     if summary["dropped_turns"]:

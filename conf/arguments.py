@@ -56,7 +56,7 @@ def _ask(to: ArgumentParser) -> None:
     source = to.add_mutually_exclusive_group(required=True)
     source.add_argument("--db", metavar="FILE", type=Path, help="the database (docs/data.md); it is only read")
     source.add_argument(
-        "--table", metavar="FILE", type=Path, help="one table, as CSV, TSV or Parquet; queries call it df"
+        "--table", metavar="FILE", type=Path, help="one table, as CSV, TSV, xlsx or Parquet; queries call it df"
     )
     to.add_argument("--evidence", metavar="TEXT", default="", help="external knowledge, as in BIRD")
     to.add_argument("--format", choices=("json", "jsonl", "csv"), help="default: text, and json for --questions")

@@ -13,11 +13,12 @@ from pydantic import BaseModel
 
 from conf.about import help_words, parts
 from conf.errors import ConfigError, QuorumError, Terminated
+from conf.events import showing_file_notes
 from conf.load import needed, to_yaml
 from conf.options import summaries
 from conf.own_files import CommandLine, read_command_line
 from conf.paths import absolute
-from conf.terminal import tell
+from conf.terminal import say, tell
 
 FIRST = "quorum train experiment=quickstart"
 MULTIRUN = ("--multirun", "-m")
@@ -75,7 +76,7 @@ def run_entrypoint(
         if not overrides and not show:
             sys.stderr.write(what_to_choose(primary, about))
             return 2
-        with _terminable():
+        with _terminable(), showing_file_notes(say):
             if several and training is not None:
                 return training.sweep(overrides, here, None if show else command)
             line = read_command_line(overrides, primary)

@@ -41,6 +41,9 @@ EventKind = Literal[
 ]
 """Every kind of event; docs/operations.md explains them."""
 
+FILE_NOTES = "rewards.tables"
+"""The logger that says how a user's file was read."""
+
 _EVENT = "quorum_event"
 """The attribute of a log record that holds its event."""
 
@@ -107,3 +110,20 @@ def listening(*handlers: logging.Handler) -> Iterator[None]:
                 each.removeHandler(handler)
             each.setLevel(level)
             each.propagate = propagate
+
+
+@contextmanager
+def showing_file_notes(show: Callable[[str], None]) -> Iterator[None]:
+    """Passes what the readers of users' files log to `show`, at times when no console listens.
+
+    A file is read whenever a command first needs it, and a guess about its content must never be silent.
+    """
+    readers, package = logging.getLogger(FILE_NOTES), logging.getLogger(FILE_NOTES.partition(".")[0])
+    handler = Lines(show)
+    handler.addFilter(lambda _: not any(isinstance(other, Lines) for other in package.handlers))
+    if not any(isinstance(other, Lines) for other in readers.handlers):
+        readers.addHandler(handler)
+    try:
+        yield
+    finally:
+        readers.removeHandler(handler)

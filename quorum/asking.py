@@ -44,7 +44,7 @@ class Model:
 
         Args:
             db: a database file, or postgres:NAME. It is only read.
-            table: instead of `db`, one table as CSV, TSV or Parquet. Queries call it df.
+            table: instead of `db`, one table as CSV, TSV, xlsx or Parquet. Queries call it df.
             evidence: knowledge that the question needs.
             n: candidates that vote; 1 is the greedy answer. None: as in the run's evaluation.
             repair: whether a query that fails is repaired. None: what the model carries, usually True.

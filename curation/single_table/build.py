@@ -20,6 +20,7 @@ from curation.single_table.carriers import SPLITS, Example, Left
 from curation.single_table.databases import writing
 from curation.single_table.demo import demo_examples
 from curation.single_table.execution import CONSTANT, NO_MADE_ROWS, returning_rows, with_databases
+from curation.single_table.numbers import type_numbers
 from curation.single_table.report import Outcome
 from curation.single_table.schema import create_table, schema_digest
 from curation.single_table.source import examples, input_files
@@ -39,7 +40,8 @@ def build(config: BuildConfig) -> Outcome:
     made = demo_examples(config.demo, config.seed) if config.demo is not None else ()
     read = [*examples(files, config.columns), *made]
     left = [one for one in read if isinstance(one, Left)]
-    distinct, repeated = _distinct([one for one in read if isinstance(one, Example)], config)
+    typed, retyped = type_numbers([one for one in read if isinstance(one, Example)])
+    distinct, repeated = _distinct(typed, config)
     with whole(output) as folder, ExecutorPool(config.executors) as pool:
         folder.mkdir()
         placed, unusable = with_databases(distinct, folder / DATABASES, config)
@@ -69,6 +71,7 @@ def build(config: BuildConfig) -> Outcome:
             dropped=dict(Counter(one.reason for one in left).most_common()),
             splits={split: (len(own), len({row["schema"] for row in own})) for split, own in rows.items()},
             made=(returning, returning + empty),
+            retyped=sum(one.id in retyped for one in kept),
             personal=sum(one.id in personal for one in kept),
             leaks=found,
             digest=sha256(json.dumps(rows, sort_keys=True).encode()).hexdigest(),

@@ -4,8 +4,10 @@ The databases have small blocks, so that a small table takes 50 KiB on the disk 
 """
 
 import json
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
@@ -13,8 +15,8 @@ import duckdb
 
 from curation.single_table.schema import create_table
 from rewards.sql.duckdb.files import readable
-from rewards.sql.duckdb.schema import identifier, read_schema
-from rewards.sql.schema import DatabaseUnreadable, Table, fold
+from rewards.sql.duckdb.schema import identifier
+from rewards.sql.schema import Column, DatabaseUnreadable, Table, fold
 
 BLOCK_BYTES = 16384
 
@@ -42,18 +44,28 @@ class DatabaseWriter:
         """Writes rows of an input file. Raises TableUnusable."""
         names = _names(table, dict.fromkeys(name for row in rows for name in row))
         columns = [[row.get(name) for row in rows] for name in names]
+        for column, cells in zip(table.columns, columns, strict=True):
+            if "INT" in column.type:
+                _refuse_fraction(column, next((cell for cell in cells if _is_fraction(cell)), None))
         self._fill(file, table, f"SELECT {', '.join(['unnest(?)'] * len(names))}", columns)
 
     def copied(self, file: Path, table: Table, source: Path) -> None:
-        """Writes the rows of a CSV or Parquet file. Raises TableUnusable."""
+        """Writes the rows of a table's file. Columns that are declared as text keep 1.50 and NA as they are written.
+        Raises TableUnusable.
+        """
         try:
-            names = _names(table, [column.name for column in read_schema(str(source)).tables[0].columns])
-            self._connection.execute(f"ATTACH '{_escaped(readable(source))}' AS given (READ_ONLY)")
+            loaded = readable(source, text=[column.name for column in table.columns if column.type == "VARCHAR"])
         except DatabaseUnreadable as error:
             raise TableUnusable(str(error)) from error
+        self._connection.execute(f"ATTACH '{_escaped(loaded)}' AS given (READ_ONLY)")
         try:
-            listed = ", ".join(map(identifier, names))
-            self._fill(file, table, f"SELECT {listed} FROM given.{identifier(source.stem)}", [])
+            given = f"given.{identifier(source.stem)}"
+            names = [*map(identifier, _names(table, self._connection.sql(f"FROM {given}").columns))]
+            for column, name in zip(table.columns, names, strict=True):
+                if "INT" in column.type:
+                    fractions = f"SELECT min({name}) FROM {given} WHERE TRY_CAST({name} AS DOUBLE) % 1 <> 0"
+                    _refuse_fraction(column, self._connection.execute(fractions).fetchall()[0][0])
+            self._fill(file, table, f"SELECT {', '.join(names)} FROM {given}", [])
         finally:
             self._connection.execute("DETACH given")
 
@@ -77,6 +89,21 @@ class DatabaseWriter:
             raise TableUnusable(f"the rows do not fit the schema: {str(error).partition(chr(10))[0]}") from error
         finally:
             self._connection.execute("DETACH made")
+
+
+def _is_fraction(cell: object) -> bool:
+    """Also for the text 1.000, which may be a thousand."""
+    if isinstance(cell, str):
+        return bool(re.search(r"\.(\d*[1-9]|000\s*$)", cell))
+    return isinstance(cell, float | Decimal) and cell == cell and cell % 1 != 0
+
+
+def _refuse_fraction(column: Column, cell: object) -> None:
+    """Raises TableUnusable unless `cell` is None. DuckDB would round it."""
+    if cell is not None:
+        raise TableUnusable(
+            f"the rows do not fit the schema: {column.name} is {column.type}, and {cell!r} is no whole number"
+        )
 
 
 def _names(table: Table, given: Iterable[str]) -> list[str]:

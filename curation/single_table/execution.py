@@ -19,7 +19,7 @@ from rewards.sql.duckdb.files import content_key
 from rewards.sql.equality import is_trivial
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
-from rewards.sql.schema import DatabaseUnreadable
+from rewards.sql.schema import DatabaseUnreadable, fold
 
 NO_MADE_ROWS, CONSTANT = "no rows on made content", "constant"
 _UNKNOWN = re.compile(r'column (?:named )?"([^"]+)"')
@@ -120,7 +120,8 @@ def _fault(one: Example, runs: Sequence[_Run]) -> tuple[str, str] | None:
     failure = next((run.failure for run in runs if run.failure is not None), None)
     if failure is not None:
         unknown = _UNKNOWN.search(failure[1])
-        hint = nearest(unknown[1], [column.name for column in one.table.columns]) if unknown else ""
+        names = [column.name for column in one.table.columns]
+        hint = nearest(unknown[1], names) if unknown and fold(unknown[1]) not in map(fold, names) else ""
         return failure[0], failure[1] + hint
     made = one.content is None
     if runs[0].trivial if made else runs[0].empty:

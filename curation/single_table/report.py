@@ -21,6 +21,8 @@ class Outcome:
     """(questions, tables) of each split."""
     made: tuple[int, int]
     """Of the questions whose table came without rows and whose gold query runs: those whose gold returns rows, all."""
+    retyped: int = 0
+    """Questions in the splits whose table has a number type where the input declares text."""
     personal: int
     """Questions with personal data in the splits."""
     leaks: Leaks
@@ -41,6 +43,10 @@ class Outcome:
                 lines.append(
                     "  fewer than the expected 97 %: give the real rows in the column `table` to keep the others"
                 )
+        if self.retyped:
+            lines.append(
+                f"{self.retyped} questions have a text column that gold queries use as a number: it got a number type"
+            )
         sizes = (
             f"{name} {questions} ({tables} tables)" for name, (questions, tables) in self.splits.items() if questions
         )
@@ -66,6 +72,7 @@ class Outcome:
             "dropped": dict(self.dropped),
             "splits": {name: {"questions": size[0], "tables": size[1]} for name, size in self.splits.items()},
             "made_content": {"returning_rows": self.made[0], "of": self.made[1]},
+            "retyped": self.retyped,
             "personal_data": self.personal,
             "leaks": {
                 "heldout": self.leaks.heldout,

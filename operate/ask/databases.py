@@ -6,6 +6,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.events import showing_file_notes
+from conf.terminal import say
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import TABLE_SUFFIXES, engine_of, on_server
 from rewards.sql.schema import DatabaseUnreadable
@@ -27,7 +29,8 @@ def check_database(file: Path) -> None:
     if not on_server(file) and not file.is_file():
         raise QuorumError(f"--db {file}: no such file")
     try:
-        schema = dialect_named(engine_of(file)).schema(str(file))
+        with showing_file_notes(say):
+            schema = dialect_named(engine_of(file)).schema(str(file))
     except DatabaseUnreadable as error:
         raise QuorumError(f"--db: {error}") from error
     if not schema.tables:

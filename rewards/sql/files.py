@@ -21,7 +21,7 @@ SUFFIXES = (*SQLITE, ".duckdb", SCRIPT_SUFFIX)
 """Possible endings of database files. If a folder has several, the first counts."""
 SERVER = "postgres:"
 """What stands before the name of a database on the user's PostgreSQL server."""
-TABLE_SUFFIXES = (".csv", ".tsv", ".parquet")
+TABLE_SUFFIXES = (".csv", ".tsv", ".parquet", ".xlsx")
 """Endings of files with one table, which DuckDB reads."""
 DUCKDB_MARK = slice(8, 12), b"DUCK"
 """The place in a DuckDB file that identifies it."""

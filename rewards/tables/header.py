@@ -1,4 +1,4 @@
-"""Finds the row that names the columns, below titles and blank rows."""
+"""Finds the row that names the columns, below titles and blank rows, and gives each column a name of its own."""
 
 import re
 from collections import Counter
@@ -61,3 +61,41 @@ def _ends_titles(head: Sequence[Row], filled: Sequence[int], index: int) -> bool
         return False
     padded = len(titles[0]) == len(names) and filled[index] > 2
     return padded or any(_VALUE.fullmatch(cell.strip()) for cells in below for cell in cells)
+
+
+def is_data(first: Sequence[str], below: Sequence[Sequence[str]]) -> bool:
+    """Whether the first row of a table is like those below it: it has a number or date wherever they have one.
+
+    >>> is_data(["Peru", "7"], [["Chile", "8"]]), is_data(["country", "2023"], [["Chile", "8"]])
+    (True, False)
+    """
+    found = [(_kind(cell), {_kind(row[place]) for row in below} - {""}) for place, cell in enumerate(first)]
+    typed = [(own, others) for own, others in found if others and "text" not in others]
+    fits = [own in others or (own, others) == ("number", {"period"}) for own, others in typed if own]
+    return bool(fits) and all(fits) and (len(fits) == len(typed) or bool(first[0]))
+
+
+def _kind(cell: str) -> str:
+    cell = cell.strip()
+    if _PERIOD.fullmatch(cell):
+        return "period"
+    if _VALUE.fullmatch(cell):
+        return "date" if re.match(r"\d+([-/.])\d\d?\1\d", cell) else "number"
+    return "text" if cell else ""
+
+
+def name_columns(header: Sequence[str]) -> list[str]:
+    """Names that differ in any letter case, as DuckDB's `read_csv` gives them.
+
+    >>> name_columns(["", "a", "A", "a"])
+    ['column0', 'a', 'A_1', 'a_2']
+    """
+    names, used = [], Counter[str]()
+    for place, written in enumerate(header):
+        name = written or f"column{place:0{len(str(len(header) - 1))}}"
+        while count := used[name.lower()]:
+            used[name.lower()] += 1
+            name = f"{name}_{count}"
+        used[name.lower()] = 1
+        names.append(name)
+    return names

@@ -1,4 +1,4 @@
-"""What a file with a table may hold, and the error for one that cannot be read."""
+"""What a file with a table may hold, where its settings are, and the error for one that cannot be read."""
 
 import os
 import stat
@@ -40,3 +40,8 @@ def check_width(path: Path, columns: int) -> None:
     """Raises FileUnreadable."""
     if columns > MAX_COLUMNS:
         raise FileUnreadable(f"{path} has {columns:,} columns, and at most {MAX_COLUMNS:,} are read")
+
+
+def settings_file(table: str | Path) -> Path:
+    """Where the settings of a table are, if it has any. Those of a link are beside the file that it points to."""
+    return Path(f"{os.path.realpath(table)}.yaml")

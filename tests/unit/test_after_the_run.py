@@ -243,7 +243,7 @@ def test_a_file_with_one_table_is_asked_as_df(run, tmp_path, monkeypatch, capsys
     assert main() == 1
     (table,) = seen
     assert (table.name, [column.name for column in table.columns]) == ("df", ["month", "sold"])
-    monkeypatch.setattr("sys.argv", ["ask", str(run), "--table", str(tmp_path / "sales.xlsx"), "how many?"])
+    monkeypatch.setattr("sys.argv", ["ask", str(run), "--table", str(tmp_path / "sales.ods"), "how many?"])
     assert main() == 1
     assert "a file expected whose name ends in .csv, .tsv, .parquet" in capsys.readouterr().err
 

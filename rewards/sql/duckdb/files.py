@@ -1,37 +1,55 @@
-"""Finds the database files that DuckDB can read: its own, and CSV and Parquet files. Each CSV or Parquet file becomes a
-table in a DuckDB file.
+"""Finds the database files that DuckDB can read: its own, and files with one table (CSV, TSV, xlsx, Parquet). Each of
+those becomes a table in a DuckDB file.
 
 An open database has no access to other files (settings.py), so a table must be loaded before. It is loaded once for
 each content, into a folder of this user in the system's temporary files, and published by rename. The originals are
 only read.
 """
 
+import json
+import logging
 import os
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import cache
+from hashlib import blake2b
 from pathlib import Path
 
 import duckdb
 
+from conf.events import FILE_NOTES
 from rewards.sql import files
 from rewards.sql.duckdb.settings import closed
 from rewards.sql.files import TABLE_SUFFIXES, Stamp, digest
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.tables.limits import FileUnreadable, check_size, settings_file
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
+READER_VERSION = 1
+"""Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
 
 
 State = tuple[Stamp, Stamp | None]
-"""The state of a file and of its log, which contains rows that DuckDB has not merged yet."""
+"""The state of a file and of its log, which contains rows that DuckDB has not merged yet. A table has its
+settings in place of a log."""
+
+_refused: dict[tuple[str, State, tuple[str, ...]], str] = {}
+"""Why tables were refused. Each question about one would otherwise read it again."""
+
+logger = logging.getLogger(FILE_NOTES)
 
 
 def located(database: str | Path) -> tuple[str, State]:
     """A file's absolute path and its state. Raises DatabaseUnreadable."""
     path, stamp = files.located(database)
-    log = f"{path}.wal"
+    log = _companion(path)
     return path, (stamp, files.located(log)[1] if os.path.exists(log) else None)
+
+
+def _companion(path: str) -> str:
+    return str(settings_file(path)) if _is_table(path) else f"{path}.wal"
 
 
 def content_key(database: str | Path) -> str:
@@ -40,14 +58,16 @@ def content_key(database: str | Path) -> str:
     """
     path, (stamp, log) = located(database)
     if _is_table(path):
-        return f"table-{digest(path, stamp)}-{Path(path).stem}"
+        return f"table-{_table_key(path, (stamp, log))}-{Path(path).stem}"
     return f"duckdb-{digest(path, stamp)}" + ("" if log is None else f"-wal-{digest(f'{path}.wal', log)}")
 
 
-def readable(database: str | Path) -> str:
-    """The DuckDB file to open for a database. Raises DatabaseUnreadable."""
-    path, (stamp, _) = located(database)
-    return _loaded(path, stamp) if _is_table(path) else path
+def readable(database: str | Path, *, text: Sequence[str] = ()) -> str:
+    """The DuckDB file to open for a database. `text`: columns of a table's file that are known to hold texts. Raises
+    DatabaseUnreadable.
+    """
+    path, state = located(database)
+    return _loaded(path, state, tuple(text)) if _is_table(path) else path
 
 
 @contextmanager
@@ -64,33 +84,59 @@ def _is_table(path: str) -> bool:
     return path.lower().endswith(TABLE_SUFFIXES)
 
 
-def _loaded(path: str, stamp: Stamp) -> str:
-    """The DuckDB file with the rows of a CSV or Parquet file. The table has the file's name without its ending."""
-    name = Path(path).stem
+def _loaded(path: str, state: State, text: tuple[str, ...]) -> str:
+    """The DuckDB file with the rows of a table's file. The table has the file's name without its ending."""
+    if (path, state, text) in _refused:
+        raise DatabaseUnreadable(_refused[path, state, text])
+    name, suffix = Path(path).stem, Path(path).suffix.lower()
+    real = Path(path).resolve()
+    # Messages name the user's file, not the link by which `ask` calls it df.
+    file = real if os.path.islink(path) and real.suffix.lower() == suffix else Path(path)
     try:
-        target = _own_folder() / f"{digest(path, stamp)}-{duckdb.__version__}" / f"{name}.duckdb"
-        if not target.is_file():
+        key = repr((_table_key(path, state), file.name, text, duckdb.__version__, READER_VERSION))
+        target = _own_folder() / blake2b(key.encode(), digest_size=16).hexdigest() / f"{name}.duckdb"
+        told = target.with_suffix(".json")
+        if not (target.is_file() and told.is_file()):
             target.parent.mkdir(exist_ok=True)
             with tempfile.TemporaryDirectory(prefix=".loading-", dir=target.parent) as scratch:
-                _load(path, name, Path(scratch))
+                load_file(file, name, Path(scratch), text)
+                os.replace(Path(scratch) / "told", told)
                 os.replace(Path(scratch) / "loaded", target)
+        _tell(file, told)
         return str(target)
+    except FileUnreadable as error:
+        _refused[path, state, text] = str(error)
+        raise DatabaseUnreadable(str(error)) from error
     except (OSError, duckdb.Error) as error:
-        raise DatabaseUnreadable(f"{path} cannot be loaded as a table: {_first_line(error)}") from error
+        raise DatabaseUnreadable(f"{file} cannot be loaded as a table: {_first_line(error)}") from error
 
 
-def _load(path: str, name: str, scratch: Path) -> None:
-    """Loads the file through a link with a plain name, because DuckDB treats `*` and `?` in a path as a pattern."""
-    link = scratch / f"table{Path(path).suffix.lower()}"
-    link.symlink_to(path)
-    with duckdb.connect(
-        str(scratch / "loaded"), config={"threads": "1", "memory_limit": f"{READ_MIB}MiB"}
-    ) as connection:
-        parquet = link.suffix == ".parquet"
-        # All rows decide on a column's type, so that no later one breaks it.
-        source = f"read_parquet('{link}')" if parquet else f"read_csv('{link}', sample_size=-1)"
+def load_file(file: Path, name: str, scratch: Path, text: Sequence[str] = ()) -> None:
+    """Writes the database `loaded` with the table `name` into an empty folder, and `told`, the lines for the user."""
+    from rewards.tables.load import load_table  # most processes only open databases
+
+    config = {"threads": "1", "memory_limit": f"{READ_MIB}MiB"}
+    with duckdb.connect(str(scratch / "loaded"), config={**config}) as connection:
         escaped = name.replace('"', '""')
-        connection.execute(f'CREATE TABLE "{escaped}" AS FROM {source}')
+        loaded = load_table(connection, file, f'"{escaped}"', scratch, text=text)
+    (scratch / "told").write_text(json.dumps([loaded.summary, *loaded.notes]), encoding="utf-8")
+
+
+@cache
+def _tell(file: Path, told: Path) -> None:
+    """Logs how a table was read, once in a process, also if an earlier command has loaded it."""
+    for line in json.loads(told.read_text(encoding="utf-8")):
+        logger.warning("%s %s", file, line)
+
+
+def _table_key(path: str, state: State) -> str:
+    stamp, settings = state
+    if not path.lower().endswith(".parquet"):
+        try:
+            check_size(Path(path))  # before the digest reads all of it
+        except FileUnreadable as error:
+            raise DatabaseUnreadable(str(error)) from error
+    return digest(path, stamp) + ("" if settings is None else f"-{digest(_companion(path), settings)}")
 
 
 def _own_folder() -> Path:

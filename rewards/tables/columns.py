@@ -1,0 +1,184 @@
+"""Decides the type of each column, and how its cells are read, from the forms that they have (forms.py).
+
+An ambiguous column follows the user's setting, or else the other columns of its file. Without either, dates stay text
+and numbers have a decimal point, each with a note that names the setting; where the file speaks against a decimal
+point, it is refused.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from rewards.tables.forms import SLOT, WIDTH, Family, Form, Meaning
+from rewards.tables.limits import FileUnreadable
+from rewards.tables.settings import TableSettings, advise
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Seen:
+    """The cells of a column that have one form."""
+
+    form: Form | None
+    """None: they are texts."""
+    example: str
+    count: int
+
+
+@dataclass(kw_only=True, slots=True)
+class Profile:
+    """What a column holds, empty cells aside."""
+
+    name: str
+    seen: list[Seen] = field(default_factory=list)
+    missing: bool = False
+    """Whether it has cells such as NA."""
+    dressed: str = ""
+    """An example of a number with a currency or the like."""
+
+    def family(self) -> Family | None:
+        """None for a column of texts, a mixed one, and an empty one."""
+        families = {one.form.family if one.form else None for one in self.seen}
+        return families.pop() if len(families) == 1 and not self.dressed else None
+
+    def forms(self) -> list[Form]:
+        """The commonest first."""
+        return [one.form for one in sorted(self.seen, key=lambda one: -one.count) if one.form]
+
+    def conventions(self) -> set[str]:
+        """The decimal marks, or orders of dates, under which all cells have a meaning."""
+        return set.intersection(*(set(form.meanings) for form in self.forms()))
+
+    def example(self) -> str:
+        """A cell, if possible one whose meaning depends on the convention."""
+        return min((one.form.is_plain(), one.example) for one in self.seen if one.form)[1]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Reading:
+    """How a column is read."""
+
+    type: str = "VARCHAR"
+    forms: tuple[tuple[Form, Meaning], ...] | None = None
+    """The forms on which the decision rests, with their meanings. None: it is text whatever else the column holds."""
+    note: str = ""
+
+
+_AS_WRITTEN = Meaning(type="VARCHAR", sql=SLOT)
+_CODES = frozenset(("grouped by points", "grouped by spaces"))
+"""Phone numbers and IP addresses have these forms too."""
+
+
+def decide_columns(path: Path, profiles: Sequence[Profile], settings: TableSettings, separator: str) -> list[Reading]:
+    """A reading for each column. Raises FileUnreadable for numbers that need a setting."""
+    texts = {name.lower() for name in settings.text}
+    decided = [
+        (one.family(), left.pop())
+        for one in profiles
+        if one.family() and one.name.lower() not in texts and len(left := one.conventions()) == 1 and not _is_code(one)
+    ]
+    marks, orders = ({choice for family, choice in decided if family == own} for own in ("number", "date"))
+    if "point" in marks and separator != ";":
+        marks = {"point"}  # beside such numbers, 1,2 is more likely a list
+    readings = []
+    for one in profiles:
+        if one.name.lower() in texts:
+            readings.append(Reading())
+        elif not one.seen and not one.dressed:
+            readings.append(Reading(forms=()))
+        elif one.family() is None or not one.conventions():
+            readings.append(Reading(note=_explain_text(one)))
+        elif one.family() == "number":
+            readings.append(_decide_number(path, one, settings.decimal, marks, separator))
+        elif one.family() == "date":
+            readings.append(_decide_date(path, one, settings.dates, orders))
+        else:
+            readings.append(_typed(one, ""))
+    return readings
+
+
+def _is_code(column: Profile) -> bool:
+    return all(form.name in _CODES for form in column.forms())
+
+
+def _is_plain(column: Profile) -> bool:
+    return all(form.is_plain() for form in column.forms())
+
+
+def _typed(column: Profile, convention: str, note: str = "") -> Reading:
+    forms = tuple((form, form.meanings[convention]) for form in column.forms())
+    return Reading(type=max((meaning.type for _, meaning in forms), key=WIDTH.index), forms=forms, note=note)
+
+
+def _undecided(column: Profile, why: str) -> Reading:
+    forms = tuple((form, _AS_WRITTEN) for form in column.forms())
+    return Reading(forms=forms, note=f"keeps column {column.name!r} as text, because {why}")
+
+
+def _decide_number(path: Path, column: Profile, given: str | None, others: set[str], separator: str) -> Reading:
+    left, example = column.conventions(), column.example()
+    names = {form.name for form in column.forms()}
+    if given in left:
+        return _typed(column, given)
+    if _is_code(column) and not left == others == {"comma"}:
+        return _undecided(column, f"{example!r} may be a code: for numbers, {advise(path, f'decimal: {max(left)}')}")
+    if _is_plain(column) or left == {"point"}:
+        return _typed(column, "point")
+    if left == {"comma"}:
+        if "point" in (given, *others) and separator != ";":
+            why = f"{example!r} has a comma and other numbers a point: for numbers, {advise(path, 'decimal: comma')}"
+            return _undecided(column, why)
+        return _typed(column, "comma", f"has decimal commas in column {column.name!r}")
+    choice = advise(path, "decimal: point", "decimal: comma")
+    if (
+        others == {"point"}
+        and "comma or thousands" not in names
+        and not {"whole", "point or thousands, round"} <= names
+    ):
+        return _typed(column, "point")
+    if len(others) == 1:
+        (mark,) = others
+        note = f"has {example!r} in column {column.name!r}, read with a decimal {mark} like its other numbers"
+        return _typed(column, mark, f"{note}: to decide it, {choice}")
+    # A program that writes 3 writes 1.5, not 1.500. And semicolons separate cells where commas are decimal marks.
+    if "comma or thousands" in names:
+        doubtful = separator != ","
+    else:
+        doubtful = "whole" in names and (separator == ";" or "point or thousands, round" in names)
+    if doubtful or others:
+        raise FileUnreadable(f"{path}: {example!r} in column {column.name!r} may be a fraction or thousands: {choice}")
+    note = f"has {example!r} in column {column.name!r}, read with a decimal point: to decide it, {choice}"
+    return _typed(column, "point", note)
+
+
+def _decide_date(path: Path, column: Profile, given: str | None, others: set[str]) -> Reading:
+    left, example = column.conventions(), column.example()
+    if given in left:
+        return _typed(column, given)
+    choice = advise(path, *(f"dates: {order}" for order in sorted(left)))
+    if any(form.name == "month name" for form in column.forms()):
+        return _undecided(column, f"it has names of months: for dates, {advise(path, f'dates: {min(left)}')}")
+    if _is_plain(column):
+        return _typed(column, min(left))
+    if len(left) > 1 and (len(others) != 1 or not others <= left):
+        return _undecided(column, f"the order of day and month in {example!r} is open: {choice}")
+    (order,) = left if len(left) == 1 else others
+    reason = "the only one that fits" if len(left) == 1 else "like its other dates"
+    return _typed(column, order, f"has dates such as {example!r} in column {column.name!r}, read as {order}, {reason}")
+
+
+def _explain_text(column: Profile) -> str:
+    """A note on a column of texts that a user may take for one of numbers or dates; '' for any other."""
+    start = f"keeps column {column.name!r} as text, because"
+    if column.family() is not None:
+        examples = [one.example for one in column.seen if one.form and len(one.form.meanings) == 1] or [
+            column.example()
+        ]
+        return f"{start} its cells are written in different ways, such as {' and '.join(map(repr, examples[:3]))}"
+    texts = sum(one.count for one in column.seen if one.form is None)
+    if column.dressed and not texts:
+        return f"{start} {column.dressed!r} is no plain number"
+    for family in ("number", "date"):
+        others = [one for one in column.seen if one.form is None or one.form.family != family]
+        if others and 2 * sum(one.count for one in others) <= sum(one.count for one in column.seen):
+            return f"{start} {others[0].example[:40]!r} is no {family}"
+    return ""

@@ -1,0 +1,171 @@
+"""Loads a CSV, TSV, .xlsx or Parquet file as a table of DuckDB, and says what it did.
+
+Guarantees: no row is dropped and no cell is changed without a note, except that blank lines are skipped and empty
+cells are NULL. A plain file gets the names and types that DuckDB's `read_csv` gives it.
+"""
+
+import re
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import partial
+from itertools import islice
+from pathlib import Path
+
+import duckdb
+from duckdb.sqltypes import DuckDBPyType
+
+from rewards.tables.cells import Cells, open_cells
+from rewards.tables.columns import decide_columns
+from rewards.tables.convert import Converted, Source, convert_table
+from rewards.tables.forms import quote_text
+from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
+from rewards.tables.limits import MAX_DEPTH, FileUnreadable, check_width
+from rewards.tables.scan import scan_copy, scan_directly
+from rewards.tables.settings import TableSettings, advise, read_settings
+
+_CHANGES = {
+    "blank": "has rows of empty cells, which were left out",
+    "repeated": "repeats its header in rows that were left out",
+    "missing": "has cells such as NA among numbers or dates, which were read as NULL",
+    "padded": "has texts with spaces around them, which were removed",
+}
+_TOTAL = r"(?i)(grand |sub-?)?(totals?|totale|sum|summe|gesamt|gesamtsumme|soma|suma|totaal)( geral| general)?:?"
+_LAST_ROWS = 1000
+"""So many rows at the end are searched for totals."""
+_SHOWN_COLUMNS = 40
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Loaded:
+    """What a user is told of a table. Each text continues a sentence that begins with the file's name."""
+
+    summary: str
+    """Rows, columns and types."""
+    notes: Sequence[str]
+
+
+def load_table(
+    connection: duckdb.DuckDBPyConnection, path: Path, table: str, scratch: Path, *, text: Sequence[str] = ()
+) -> Loaded:
+    """Creates `table`, a quoted name, with the rows of a file. Raises FileUnreadable, duckdb.Error and OSError.
+
+    `scratch`: an empty folder. `text`: columns that the caller knows to be texts.
+    """
+    if path.suffix.lower() == ".parquet":
+        _load_parquet(connection, path, table, scratch)
+        notes = []
+    else:
+        notes = _load_cells(connection, path, table, scratch, text)
+    made = connection.sql(f"FROM {table}")
+    columns = [f"{name} {kind}" for name, kind in zip(made.columns, made.types, strict=True)]
+    shown = ", ".join(columns[:_SHOWN_COLUMNS]) + (", ..." if len(columns) > _SHOWN_COLUMNS else "")
+    return Loaded(summary=f"has {_count(len(made), 'row')} and {_count(len(columns), 'column')}: {shown}", notes=notes)
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"
+
+
+def _load_parquet(connection: duckdb.DuckDBPyConnection, path: Path, table: str, scratch: Path) -> None:
+    link = scratch / "given.parquet"  # DuckDB treats `*` and `?` in a path as a pattern
+    link.symlink_to(path.absolute())
+    rows = f"FROM read_parquet({quote_text(str(link))})"
+    types = connection.sql(rows).types
+    check_width(path, len(types))
+    for _ in range(MAX_DEPTH + 1):
+        nested = (kind for kind in types if kind.id in ("list", "array", "struct", "map"))
+        inner = [child for kind in nested for _, child in kind.children if isinstance(child, DuckDBPyType)]
+        if not (types := inner):
+            connection.execute(f"CREATE TABLE {table} AS {rows}")
+            return
+    raise FileUnreadable(f"{path} has a column that is nested more than {MAX_DEPTH} levels deep")
+
+
+def _load_cells(
+    connection: duckdb.DuckDBPyConnection, path: Path, table: str, scratch: Path, text: Sequence[str]
+) -> list[str]:
+    """Returns the notes."""
+    settings = read_settings(path)
+    cells = _open(path, settings)
+    names = name_columns(cells.header)
+    unknown = next((name for name in settings.text if name.lower() not in map(str.lower, names)), None)
+    if unknown is not None:
+        raise FileUnreadable(f"{path} has no column {unknown!r}, which its setting `text` names")
+    written = {name.lower() for name in settings.text}
+    settings = settings.model_copy(update={"text": (*settings.text, *text)})
+    quoted = _quotes_spaces(cells)
+    verbatim = [quoted or name.lower() in written for name in names]
+    source = Source(scan="", header=cells.header, names=names, verbatim=verbatim, workbook=cells.layout is None)
+    decide = partial(decide_columns, path, settings=settings, separator=cells.layout.separator if cells.layout else "")
+    converted: Converted | None = None
+    if not settings.footer and (scan := scan_directly(cells, scratch)) is not None:
+        with suppress(duckdb.InvalidInputException):  # the copy then succeeds, or names the line
+            converted = convert_table(connection, table, replace(source, scan=scan), decide)
+    if converted is None:
+        scan, blank = scan_copy(cells, scratch)
+        converted = convert_table(connection, table, replace(source, scan=scan), decide)
+        converted.counts["blank"] += blank
+    changes = [f"{_CHANGES[name]} ({count:,})" for name, count in converted.counts.items() if count]
+    return [*cells.notes, *changes, *converted.notes, *_find_totals(connection, path, table)]
+
+
+def _open(path: Path, settings: TableSettings) -> Cells:
+    """The cells, without the footer, and with the first row among them if that is no header."""
+    cells = open_cells(
+        path,
+        encoding=settings.encoding,
+        separator=settings.separator,
+        sheet=settings.sheet,
+        header_line=settings.header,
+    )
+    if not cells.header:
+        raise FileUnreadable(f"{path} holds no table: it is empty")
+    if settings.footer:
+        cells = replace(cells, source=partial(_drop_footer, cells.source, settings.footer))
+    if settings.header is not None:
+        return cells
+    below = [row for line, row in islice(cells.source(), HEAD_ROWS) if line > cells.line]
+    if not is_data(cells.header, [row for row in below if len(row) == len(cells.header)]):
+        return cells
+    note = (
+        f"has no header, since line {cells.line} looks like data: if it is one, {advise(path, f'header: {cells.line}')}"
+    )
+    return replace(cells, header=[""] * len(cells.header), line=cells.line - 1, notes=(*cells.notes, note))
+
+
+def _drop_footer(source: Callable[[], Iterable[Row]], count: int) -> Iterator[Row]:
+    held: deque[Row] = deque()
+    for row in source():
+        if count_filled(row[1]):
+            held.append(row)
+        if len(held) > count:
+            yield held.popleft()
+
+
+def _quotes_spaces(cells: Cells) -> bool:
+    """Whether the first rows have a cell with spaces around it within its quotes. Such a file means its spaces."""
+    if cells.layout is None:
+        return False
+    with cells.path.open(encoding=cells.layout.encoding) as file:
+        head = file.read(2**20)
+    mark = re.escape(cells.layout.separator)
+    quoted = re.findall(f'(?:^|(?<=[{mark}\n]))"((?:[^"]|"")*+)"', head) if '" ' in head or ' "' in head else []
+    return any(cell != cell.strip(" ") for cell in quoted)
+
+
+def _find_totals(connection: duckdb.DuckDBPyConnection, path: Path, table: str) -> list[str]:
+    made = connection.sql(f"FROM {table}")
+    texts = [f"#{place}" for place, kind in enumerate(made.types, 1) if kind.id == "varchar"][:3]
+    if not texts or len(made.types) < 2:
+        return []
+    last = f"SELECT {', '.join(texts)} FROM {table} OFFSET {max(0, len(made) - _LAST_ROWS)}"
+    rows = connection.execute(last).fetchall()
+    found = [(place, cell) for place, row in enumerate(rows) for cell in row if cell and re.fullmatch(_TOTAL, cell)]
+    if not found:
+        return []
+    place, label = found[-1]
+    ends = len(found) == 1 and len(rows) - place <= 3
+    advice = advise(path, f"footer: {len(rows) - place}") if ends else "remove such rows"
+    return [f"has a row {label!r}, which counts as data: if it sums up other rows, {advice}"]

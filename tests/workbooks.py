@@ -1,0 +1,44 @@
+"""Writes small .xlsx workbooks as spreadsheet programs do: dates are numbers with a format."""
+
+import zipfile
+from collections.abc import Mapping, Sequence
+from datetime import date
+from pathlib import Path
+from xml.sax.saxutils import escape
+
+MAIN = 'xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main"'
+OFFICE = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
+LINKS = '<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">{}</Relationships>'
+
+
+def write_workbook(file: Path, sheets: Mapping[str, Sequence[Sequence[object]]], *, corner: str = "") -> Path:
+    """At most 26 columns. `corner`: the XML of further rows."""
+    numbered = list(enumerate(sheets, 1))
+    listed = "".join(f'<sheet name="{name}" sheetId="{at}" r:id="r{at}"/>' for at, name in numbered)
+    links = (f'<Relationship Id="r{at}" Type="{OFFICE}/worksheet" Target="worksheets/{at}.xml"/>' for at, _ in numbered)
+    with zipfile.ZipFile(file, "w") as book:
+        root = f'<Relationship Id="r" Type="{OFFICE}/officeDocument" Target="xl/workbook.xml"/>'
+        book.writestr("_rels/.rels", LINKS.format(root))
+        book.writestr("xl/workbook.xml", f'<workbook {MAIN} xmlns:r="{OFFICE}"><sheets>{listed}</sheets></workbook>')
+        book.writestr("xl/_rels/workbook.xml.rels", LINKS.format("".join(links)))
+        formats = '<cellXfs><xf numFmtId="0"/><xf numFmtId="14"/></cellXfs>'
+        book.writestr("xl/styles.xml", f"<styleSheet {MAIN}>{formats}</styleSheet>")
+        for at, name in numbered:
+            rows = "".join(_row(line, row) for line, row in enumerate(sheets[name], 1)) + corner
+            book.writestr(f"xl/worksheets/{at}.xml", f"<worksheet {MAIN}><sheetData>{rows}</sheetData></worksheet>")
+    return file
+
+
+def _row(line: int, row: Sequence[object]) -> str:
+    cells = (f'<c r="{chr(65 + at)}{line}"{_cell(value)}</c>' for at, value in enumerate(row) if value is not None)
+    return f'<row r="{line}">{"".join(cells)}</row>'
+
+
+def _cell(value: object) -> str:
+    if isinstance(value, bool):
+        return f' t="b"><v>{int(value)}</v>'
+    if isinstance(value, date):
+        return f' s="1"><v>{(value - date(1899, 12, 30)).days}</v>'
+    if isinstance(value, str):
+        return f' t="inlineStr"><is><t xml:space="preserve">{escape(value)}</t></is>'
+    return f"><v>{value}</v>"
