@@ -131,6 +131,7 @@ class _DialogChat(Chat):
             return super().render(messages)
         if system and self._refusal is None:  # a single question shows whether the template takes a system message
             super().render([*system, said[0]])
+        system = [message | {"content": message["content"] + self._described} for message in system]
         texts = {f"quorumsaid{place}x": message["content"].strip() for place, message in enumerate(said)}
         held = [message | {"content": name} for message, name in zip(said, texts, strict=True)]
         if system and self._refusal:

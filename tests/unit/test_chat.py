@@ -12,16 +12,22 @@ import yaml
 from mcp import Client, StdioServerParameters
 
 from conf.arguments import parser
+from conf.schema.data import JsonlData
 from conf.schema.environment import SqlAgent
 from conf.schema.rollout import PromptConfig
+from operate.ask.model import AskedModel
+from operate.ask.samplers import as_completion
 from operate.chat.__main__ import main
 from operate.chat.chart import choose_bars, choose_lines
 from operate.chat.exchange import Result
-from operate.chat.session import open_session
+from operate.chat.replies import Replier
+from operate.chat.session import Session, open_session
+from operate.chat.training_file import TrainingFile
 from records.carried import Carried, read_carried
 from rollout.environments.calls import written
 from tests.shop_chat import BY_CITY, CARRIED, COUNT, LAMPS, carrying, reply, said, write_shop
 from tests.unit.test_after_the_run import run  # noqa: F401 (a fixture)
+from tests.unit.test_think_tags import PLAIN, tokenizer_of
 
 ROOT = Path(__file__).parents[2]
 
@@ -127,6 +133,35 @@ def test_an_agent_shows_its_turns_and_gets_the_answer_to_its_question(interactiv
     assert "    CREATE TABLE sale" in shown
     assert "What do you mean: year or price?\n  1  year\n  2  price\n" in shown
     assert "       110\n" in shown
+
+
+@pytest.mark.parametrize("agent", [False, True])
+def test_a_folder_gets_its_follow_up_as_tokens_from_one_engine(agent, tmp_path, monkeypatch):
+    tokenizer, prompts, engines = tokenizer_of(PLAIN), [], []
+    text = written("final_answer", {"outcome": "sql", "sql": COUNT}) if agent else COUNT
+
+    class Engine:
+        def __init__(self, model, *, seed):
+            engines.append(self)
+
+        def start(self): ...
+
+        def complete(self, asked, *, n, sampling):
+            prompts.extend(map(tokenizer.decode, asked))
+            return [(as_completion(text, "stop"),) * n]
+
+    monkeypatch.setattr("operate.ask.agent.LocalEngine", Engine)
+    monkeypatch.setattr("operate.chat.replies.LocalEngine", Engine)
+    tokenizer.save_pretrained(tmp_path / "model")
+    prompt = PromptConfig(template="agent", schema_format="names", thinking=False, max_tokens=9000)
+    carried = Carried(prompt=prompt, environment=SqlAgent(executors=1)) if agent else CARRIED
+    model = AskedModel(name="shop", folder=tmp_path / "model", carried=carried)
+    with closing(Replier(model, n=None, repair=None, server=None)) as replier:
+        session = Session(replier, {"shop": Path("shop.sqlite")}, TrainingFile(JsonlData(train="t.jsonl")), verb="chat")
+        answer = session.ask("And now?", follows=session.ask("How many?").id).reply
+    assert (answer.result.rows, len(answer.steps), len(engines)) == (((12,),), int(agent), 1)
+    assert prompts[1].startswith(prompts[0] + text)
+    assert "And now?" in prompts[1]
 
 
 @pytest.mark.parametrize(
