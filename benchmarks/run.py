@@ -30,6 +30,7 @@ from benchmarks.report.page import write_report
 from benchmarks.scores import Summary, show, summarise
 from benchmarks.scoring.audit import audit_lines, with_problems
 from benchmarks.scoring.refutation import Compared, refuted_share, with_counterexamples
+from benchmarks.unscored import say_unscored, too_many_unscored
 from conf.load import to_yaml
 from conf.schema.benchmark import BenchmarkConfig
 from conf.terminal import say, visible
@@ -75,7 +76,7 @@ class Benchmark:
 
 def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
     """Writes all files of the run to config.output and prints the scores. Returns the exit code: 1 when gold queries
-    are audited and do not all answer their own questions.
+    are audited and do not all answer their own questions, or when too many questions could not be scored.
 
     Raises BenchmarkError, DataError and RerankerUnusable before anything is generated.
     """
@@ -125,7 +126,9 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
         if config.audit == "gold":
             sys.stdout.writelines(f"{visible(line)}\n" for line in audit_lines(scored, benchmark.metrics[0]))
             return 0 if all(one.verdict[benchmark.metrics[0]] for one in scored) else 1
-    return 0
+    if reason := too_many_unscored(summary["unscorable"], summary["questions"]):
+        say(reason)
+    return 1 if reason else 0
 
 
 def _settle(config: BenchmarkConfig) -> tuple[BenchmarkConfig, Summary | None]:
@@ -205,7 +208,9 @@ def _blocks(
         while end < len(questions) and (end == start or candidates < BLOCK_CANDIDATES):
             candidates += len(predictions[end].candidates)
             end += 1
-        yield from scorer.score(questions[start:end], predictions[start:end])
+        block = list(scorer.score(questions[start:end], predictions[start:end]))
+        say_unscored(block)
+        yield from block
         start = end
 
 

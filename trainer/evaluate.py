@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from statistics import fmean
 from typing import Literal
 
+from conf.events import report
 from conf.schema.endpoint import JudgeReward
 from conf.schema.reward import RemoteReward, RewardConfig
 from conf.schema.rollout import SamplingConfig
@@ -25,6 +26,7 @@ from rollout.episodes import Episodes
 from rollout.tasks.records import evenly_spaced
 from selection.candidate import scored_candidates
 from selection.voters import VOTERS
+from trainer.pipeline.loop import TooManyUnscorable
 from trainer.pipeline.producer import Scoring, score
 
 CONCURRENT_TASKS = 64
@@ -53,6 +55,8 @@ class _Outcome:
     causes: Counter[Cause]
     """Candidates without a reward, by cause."""
     tokens: int
+    reason: str | None
+    """Why the infrastructure lost a candidate."""
 
     @property
     def scored(self) -> bool:
@@ -90,12 +94,14 @@ async def evaluate(
     config: EvaluationConfig,
     sampling: SamplingConfig,
     answers: list[GreedyAnswer] | None = None,
+    max_unscorable_share: float = 1.0,
 ) -> dict[str, float]:
     """Metrics by registered key (eval/...). The token budget comes from `sampling`, the temperature of the candidates
     from `config`.
 
     With config.n=0 only greedy answers are sampled, and only their metrics are returned. Agents have no vote.
-    `answers` gets the greedy answer to each question.
+    `answers` gets the greedy answer to each question. Raises TooManyUnscorable when the infrastructure lost more of the
+    candidates than `max_unscorable_share`.
     """
     slots = asyncio.Semaphore(CONCURRENT_TASKS)
     greedy_sampling = sampling.model_copy(update={"temperature": 0.0, "top_p": 1.0, "top_k": 0})
@@ -119,9 +125,11 @@ async def evaluate(
             voted=voted,
             causes=Counter(result.cause or "infrastructure" for result in results if result.status == "unscorable"),
             tokens=groups[-1].sampled_tokens,
+            reason=next((result.error for result in results if result.lost), None),
         )
 
     outcomes = await asyncio.gather(*(one(number, prompt) for number, prompt in enumerate(prompts)))
+    _check_losses(outcomes, len(outcomes) * (config.n + 1), max_unscorable_share)
     if answers is not None:
         answers += (
             GreedyAnswer(task=prompt.task, text=outcome.text, right=outcome.greedy if outcome.scored else None)
@@ -151,6 +159,18 @@ def record_answers(step: int, answers: Sequence[GreedyAnswer]) -> Evaluated:
             if one.right is not None
         ),
     )
+
+
+def _check_losses(outcomes: Sequence[_Outcome], candidates: int, most: float) -> None:
+    """Reports the questions that the infrastructure lost. Raises TooManyUnscorable."""
+    lost = [outcome for outcome in outcomes if outcome.causes["infrastructure"]]
+    if not lost:
+        return
+    what = f"{len(lost)} of {len(outcomes)} held-out tasks could not be scored by the infrastructure"
+    why = f"the last reason: {lost[-1].reason or 'unknown'}"
+    if sum(outcome.causes["infrastructure"] for outcome in lost) > most * candidates:
+        raise TooManyUnscorable(f"{what} (reward.max_unscorable_share={most:g}); {why}")
+    report("evaluation_unscored", "evaluation", f"{what} and are in no accuracy; {why}")
 
 
 def nothing_scored(metrics: Mapping[str, float]) -> str | None:

@@ -247,6 +247,7 @@ class Training:
                     config=self.config.evaluation,
                     sampling=self.config.rollout.sampling,
                     answers=answers,
+                    max_unscorable_share=self.config.reward.max_unscorable_share,
                 )
             )
         self.ending.evaluation_s = time.monotonic() - began

@@ -25,11 +25,12 @@ from benchmarks.answers import floor_figures
 from benchmarks.carriers import BenchmarkError
 from benchmarks.folder import SCORES, held, refuse_results, write_whole
 from benchmarks.questions import load_jsonl
+from benchmarks.unscored import too_many_unscored
 from conf.cli import run_entrypoint
 from conf.load import to_yaml
 from conf.schema.agent import AgentBenchmark
 from conf.schema.reward import AtomicReward, ExecutionReward, FormatReward, MemoryReward, RewardConfig
-from conf.terminal import aligned, visible
+from conf.terminal import aligned, say, visible
 from records.report.page import interval, share
 from records.run_folder import CONFIG
 from records.run_settings import read_settings
@@ -68,7 +69,9 @@ def measure(config: AgentBenchmark) -> int:
         write_whole(output / "report.html", page(found, scored, records, title=title))
         write_whole(output / SCORES, json.dumps(about | found, indent=1) + "\n")
     _show(found, output)
-    return 0
+    if reason := too_many_unscored(found["lost"], len(tasks)):
+        say(reason)
+    return 1 if reason else 0
 
 
 def _as_trained(config: AgentBenchmark) -> AgentBenchmark:

@@ -10,12 +10,13 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from benchmarks.carriers import Table
+from benchmarks.carriers import BenchmarkError, Table
 from benchmarks.comparison import ALPHA, Comparison, Run, compare, read_run
 from benchmarks.head_to_head.clauses import different_clauses
 from benchmarks.head_to_head.contestants import Contestant
 from benchmarks.head_to_head.costs import Cost
 from benchmarks.predictions import parses
+from benchmarks.unscored import too_many_unscored
 from records.statistics.intervals import Z95, Interval, clustered_difference, clustered_share, design_effect
 from records.statistics.significance import clustered_mcnemar, holm, kappa, questions_needed
 
@@ -35,6 +36,9 @@ def scored_run(one: Contestant, dialects: Sequence[str], judged: Sequence[Judged
     entry for each question. Raises BenchmarkError.
     """
     run = read_run(str(one.folder))
+    unscored = sum(verdict["exec"] is None for verdict in run.verdicts.values())
+    if reason := too_many_unscored(unscored, len(run.verdicts)):
+        raise BenchmarkError(f"{one.name}: {reason}; remove {one.folder} to score it again")
     found = {}
     for place, verdict in run.verdicts.items():
         level, right = verdict["agreement"], verdict["exec"]

@@ -11,7 +11,7 @@ from graphlib import CycleError, TopologicalSorter
 from conf.errors import QuorumError
 from rewards.sql.examples import MAX_VALUE_CHARS
 from rewards.sql.reader import Reader
-from rewards.sql.schema import DatabaseSchema, fold
+from rewards.sql.schema import DatabaseSchema, Qualified, fold
 from rollout.semantic.model import Dimension, Entity, Join, SemanticModel
 
 LISTED = 12
@@ -78,8 +78,17 @@ def _cycles(joins: Iterable[Join]) -> list[str]:
 
 def measured(model: SemanticModel, reader: Reader) -> SemanticModel:
     """The model with cardinalities, values and orphans. Raises QuorumError, also for a key that is not unique."""
-    entities = tuple(_entity(entity, reader) for entity in model.entities)
-    return SemanticModel(entities=entities, joins=tuple(_join(join, reader) for join in model.joins))
+    tables = reader.dialect.schema(reader.database).tables
+    qualified = {fold(table.name): table.name for table in tables if isinstance(table.name, Qualified)}
+
+    def named(**names: str) -> dict[str, str]:
+        """A model has plain texts, which do not tell a schema from a dot in a name."""
+        return {field: qualified.get(fold(name), name) for field, name in names.items()}
+
+    return SemanticModel(
+        entities=tuple(_entity(one.model_copy(update=named(table=one.table)), reader) for one in model.entities),
+        joins=tuple(_join(one.model_copy(update=named(table=one.table, to=one.to)), reader) for one in model.joins),
+    )
 
 
 def _entity(entity: Entity, reader: Reader) -> Entity:

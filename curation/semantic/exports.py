@@ -11,7 +11,7 @@ from unicodedata import normalize
 
 from conf.terminal import say
 from rewards.sql.dialect import Dialect
-from rewards.sql.schema import fold
+from rewards.sql.schema import fold, name_parts
 from rollout.semantic.model import GRAINS, Entity, Join, SemanticModel, spoken
 
 Document = dict[str, Any]
@@ -74,11 +74,11 @@ def _flow_model(entity: Entity, joins: Sequence[Join], name: Names, dialect: Dia
         dimensions.append(dimension(one.column, one.label, dialect.quoted(one.column), grain))
     if all(one.type != "time" for one in entity.dimensions):
         dimensions.append(dimension("no time", "a constant", NO_TIME, "day"))
-    schema = "public" if dialect.name == "postgres" else "main"
+    *_, schema, table = ("public" if dialect.name == "postgres" else "main", *name_parts(entity.table))
     return {
         "name": name(entity.table, "", "model"),
         "description": entity.label,
-        "node_relation": {"alias": dialect.quoted(entity.table), "schema_name": schema},
+        "node_relation": {"alias": dialect.quoted(table), "schema_name": dialect.quoted(schema)},
         "defaults": {"agg_time_dimension": next(one["name"] for one in dimensions if one["type"] == "time")},
         **({} if entity.key else {"primary_entity": name(entity.table, "", "row")}),
         "entities": _flow_entities(entity, joins, name, dialect),
@@ -124,7 +124,7 @@ def _cube(entity: Entity, joins: Sequence[Join], cubes: Names, dialect: Dialect)
 
     return {
         "name": cubes(entity.table),
-        "title": entity.label or entity.table,
+        "title": entity.label or str(entity.table),
         "sql_table": dialect.quoted(entity.table),
         "joins": [
             {

@@ -44,6 +44,8 @@ def results(summary: Json, first: Json, kept: Json) -> tuple[Tile, ...]:
     `first` and `kept` are the metrics of step 0 and of the step of the run's model.
     """
     n, at = summary["n"], f", step {kept.get('step')}"
+    if "eval/scored" in kept and (unscored := kept.get("eval/tasks", 0) - kept["eval/scored"]) > 0:
+        at += f", {unscored:.0f} of {kept['eval/tasks']:.0f} questions not scored"
     tiles = [_mean_accuracy(first, kept, f"of {n} samples{at}")] if kept.get(_MEAN) is not None else []
     for label, key, note in (
         ("Voting accuracy", "eval/vote_ex", f"chosen among {n} samples{at}"),

@@ -46,10 +46,20 @@ def duration(seconds: float) -> str:
 def headline(row: Mapping[str, Number]) -> list[tuple[str, str]]:
     """The headline numbers in the row, as (label, formatted value). null is shown as "not finite"."""
     return [
-        (label, "not finite" if (value := row[key]) is None else form(value))
+        (label, "not finite" if (value := row[key]) is None else form(value) + _unscored(row, key))
         for label, key, form in HEADLINE
         if key in row
     ]
+
+
+def _unscored(row: Mapping[str, Number], key: str) -> str:
+    """What an accuracy leaves out; '' if nothing."""
+    tasks, scored = row.get("eval/tasks"), row.get("eval/scored")
+    if key == "eval/greedy_ex" and tasks and scored is not None and scored < tasks:
+        return f" ({tasks - scored:.0f} of {tasks:.0f} not scored)"
+    if key == "reward/accuracy" and (lost := row.get("reward/unscorable")):
+        return f" ({lost:.0f} not scored)"
+    return ""
 
 
 def stage_shares(row: Mapping[str, Number]) -> list[tuple[str, float]]:

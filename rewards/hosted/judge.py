@@ -140,10 +140,7 @@ def schema_text(task: SqlTask) -> str:
         parts = [f"{quoted(column.name)} {column.type}".rstrip() for column in table.columns]
         primary = ", ".join(quoted(column.name) for column in table.columns if column.primary_key)
         parts += [f"PRIMARY KEY ({primary})"] if primary else []
-        parts += [
-            f"FOREIGN KEY ({quoted(key.column)}) REFERENCES {quoted(key.other_table)} ({quoted(key.other_column)})"
-            for key in table.foreign_keys
-        ]
+        parts += [key.declaration(quoted) for key in table.whole_keys]
         lines.append(f"CREATE TABLE {quoted(table.name)} ({', '.join(parts)});")
     return "\n".join(lines)
 

@@ -10,17 +10,18 @@ from threading import Lock
 
 from rewards.instances.stores import Examples, Filled, Insert, Row, Store, examples_of, first_rows, written
 from rewards.instances.typed_rows import typed_literal
+from rewards.sql.declarations import by_name
 from rewards.sql.duckdb import made
 from rewards.sql.duckdb.files import READ_MIB, State, located, opened
-from rewards.sql.duckdb.schema import identifier
+from rewards.sql.duckdb.schema import table_name
 from rewards.sql.duckdb.settings import closed
-from rewards.sql.schema import Table, fold
+from rewards.sql.schema import Table, identifier, name_parts
 
 
 @dataclass(frozen=True, slots=True)
 class _DuckdbStore:
     tables: tuple[str, ...]
-    """They make the tables and unique indexes."""
+    """They make the schemas, tables and unique indexes."""
     views: Mapping[str, str]
     """By folded name."""
     examples: Examples
@@ -84,22 +85,15 @@ def _values(row: Row) -> str:
     return f"({', '.join(map(typed_literal, row))})"
 
 
-_TABLES = (
-    "SELECT table_name, sql FROM duckdb_tables() WHERE schema_name = 'main' AND NOT internal AND table_name IN "
-    "(SELECT unnest(?)) ORDER BY table_oid"
-)
-_INDEXES = (
-    "SELECT table_name, sql FROM duckdb_indexes() WHERE schema_name = 'main' AND is_unique AND table_name IN "
-    "(SELECT unnest(?))"
-)
-_VIEWS = (
-    "SELECT view_name, sql FROM duckdb_views() WHERE schema_name = 'main' AND NOT internal AND view_name NOT IN "
-    "(SELECT unnest(?)) ORDER BY view_oid"
-)
+_PLACE = "database_name, schema_name"
+_TABLES = f"SELECT {_PLACE}, table_name, sql FROM duckdb_tables() WHERE NOT internal ORDER BY table_oid"
+_INDEXES = f"SELECT {_PLACE}, table_name, sql FROM duckdb_indexes() WHERE is_unique"
+_VIEWS = "SELECT view_name, sql FROM duckdb_views() WHERE NOT internal ORDER BY view_oid"
+_SCHEMAS = "SELECT schema_name FROM duckdb_schemas() WHERE NOT internal AND schema_name <> 'main' ORDER BY oid"
 
 _NAME = r'(?:\w+|"(?:[^"]|"")*")'
 _NAMES = rf"\({_NAME}(, {_NAME})*\)"
-_FOREIGN_KEY = re.compile(rf", FOREIGN KEY {_NAMES} REFERENCES ({_NAME}){_NAMES}")
+_FOREIGN_KEY = re.compile(rf", FOREIGN KEY {_NAMES} REFERENCES (?:{_NAME}\.)?({_NAME}){_NAMES}")
 """As DuckDB writes it. The first group is empty for a key of one column."""
 
 
@@ -113,16 +107,18 @@ def _cached(source: str, state: State, tables: tuple[Table, ...]) -> Store:
     """`state` is part of the cache's key."""
     names = [table.name for table in tables]
     with opened(source) as connection:
-        made_by, indexes, views = (
-            connection.execute(listed, [names]).fetchall() for listed in (_TABLES, _INDEXES, _VIEWS)
+        made_by, indexes, views, schemas = (
+            connection.execute(listed).fetchall() for listed in (_TABLES, _INDEXES, _VIEWS, _SCHEMAS)
         )
         examples = {
             table.name: examples_of(table, connection.execute(first_rows(table, identifier)).fetchall())
             for table in tables
         }
-    statements = [_replacing(sql, {*names} - {name}) for name, sql in made_by]
-    statements += [sql for _, sql in indexes if sql]
-    return _DuckdbStore(tuple(statements), {fold(name): sql for name, sql in views}, examples)
+    statements = [f"CREATE SCHEMA IF NOT EXISTS {identifier(name)}" for (name,) in schemas]
+    declared = {table_name(*place): sql for *place, sql in made_by}
+    statements += [_replacing(sql, {*names} - {name}) for name, sql in declared.items() if name in names]
+    statements += [sql for *place, sql in indexes if sql and table_name(*place) in names]
+    return _DuckdbStore(tuple(statements), by_name(views), examples)
 
 
 def _replacing(sql: str, kept: Collection[str]) -> str:
@@ -132,6 +128,7 @@ def _replacing(sql: str, kept: Collection[str]) -> str:
     (small.py), and with them DuckDB replaces no table. One to the table itself would refuse rows that come before their
     parent.
     """
-    named = {text for name in kept for text in (name, identifier(name))}
+    bare = [name_parts(name)[-1] for name in kept]
+    named = {*bare, *map(identifier, bare)}
     sql = sql.replace("CREATE TABLE", "CREATE OR REPLACE TABLE", 1)
     return _FOREIGN_KEY.sub(lambda found: found[0] if found[1] and found[2] in named else "", sql)

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from sqlglot import exp
 
+from rewards.sql.declarations import table_key
 from rewards.sql.dialect import dialect_named
 from rewards.sql.schema import DatabaseSchema
 
@@ -181,7 +182,7 @@ def _column(node: exp.Expr, columns: Columns) -> Iterator[_Edit]:
     if not isinstance(node, exp.Column) or isinstance(node.this, exp.Star) or select is None:
         return
     for table in _tables(select):
-        names = columns.get(table.name.lower(), ())
+        names = columns.get(table_key(table, columns).lower(), ())
         lowered = [name.lower() for name in names]
         if node.table and node.table.lower() != table.alias_or_name.lower():
             continue
@@ -210,7 +211,7 @@ def _table(node: exp.Expr, columns: Columns) -> Iterator[_Edit]:
         return
     own = {name.lower() for name in columns[node.name.lower()]}
     used = {c.name.lower() for c in select.find_all(exp.Column)} & own
-    fitting = [name for name in others if used <= {column.lower() for column in columns[name]}]
+    fitting = [name for name in others if "." not in name and used <= {column.lower() for column in columns[name]}]
     if not fitting:
         return
     new = exp.to_identifier(fitting[0], quoted=True)

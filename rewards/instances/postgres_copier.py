@@ -11,13 +11,13 @@ from pathlib import Path
 from typing import Any
 
 import psycopg
-from psycopg.types.string import TextLoader
 
 from rewards.carriers import Value
 from rewards.instances.copiers import Change, Copy, InstanceImpossible
 from rewards.instances.typed_rows import TypedRows, typed_literal
 from rewards.sql.postgres.databases import first_line, forget, writable
-from rewards.sql.postgres.sandbox import AS_TEXT
+from rewards.sql.postgres.loaders import register_loaders
+from rewards.sql.postgres.script import KEPT_SETTINGS
 from rewards.sql.postgres.server import programs
 from rewards.sql.schema import Table
 
@@ -27,6 +27,11 @@ REFUSED = (
     *(psycopg.IntegrityError, psycopg.DataError, psycopg.ProgrammingError, psycopg.NotSupportedError),
     psycopg.InternalError,  # the code of many extensions' messages
 )
+_SETTINGS = """
+SELECT name, CASE name WHEN 'search_path' THEN setting ELSE quote_literal(setting) END FROM pg_settings
+WHERE source = 'database' AND lower(name) = ANY($1) ORDER BY name
+"""
+"""The database's own settings, which pg_dump writes only together with its name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,12 +63,14 @@ class PostgresCopier:
             try:
                 with psycopg.connect(settings, autocommit=True, cursor_factory=psycopg.RawCursor) as connection:
                     connection.execute(f"SET statement_timeout = '{STATEMENT_S}s'".encode())
-                    for name in AS_TEXT:
-                        connection.adapters.register_loader(name, TextLoader)
+                    register_loaders(connection)
                     yield _PostgresCopy(connection)
+                    own = connection.execute(_SETTINGS, (list(KEPT_SETTINGS),)).fetchall()
             except psycopg.Error as error:
                 raise InstanceImpossible(first_line(error)) from error
             _dump(settings, file)
+            with open(file, "a", encoding="utf-8") as script:
+                script.writelines(f"ALTER DATABASE copy SET {name} TO {value};\n" for name, value in own)
 
     def remove(self, file: Path) -> None:
         forget(file)

@@ -16,7 +16,7 @@ from rewards.instances.literals import neighbourhood
 from rewards.instances.perturb import read_hints
 from rewards.instances.stores import store_for, written
 from rewards.sql.dialect import Dialect, dialect_named
-from rewards.sql.schema import Column, Table, fold
+from rewards.sql.schema import Column, Table, fold, name_parts
 
 Rows = tuple[tuple[Value, ...], ...]
 Content = Mapping[str, Rows]
@@ -50,9 +50,9 @@ class SmallDatabases:
 
     def __init__(self, source: str, sqls: Sequence[str], *, dialect: str = "sqlite") -> None:
         engine = dialect_named(dialect)
-        known = engine.schema(source).tables
+        known = engine.schema(source).require_tables(source).tables
         tables = {fold(table.name): table for table in known if table.kind == "table"}
-        views = {fold(table.name) for table in known if table.kind == "view"}
+        views = {fold(name_parts(table.name)[-1]) for table in known if table.kind == "view"}
         self.tables = tuple(tables[name] for name in _used(engine, source, sqls, tables, views))
         if dialect == "sqlite":
             names = {fold(name) for table in known for name in (table.name, *_names(table))}
@@ -219,6 +219,7 @@ def _used(
     is_all = None not in texts and named.isdisjoint(views)
     reads = [] if is_all else [engine.columns_read(source, sql) for sql in sqls]
     named |= {table for columns in reads for table, _ in columns or ()}
+    named |= {name for name, table in tables.items() if fold(name_parts(table.name)[-1]) in named}
     left = [name for name in tables if name in named or None in reads]
     ordered: list[str] = []
     while left:

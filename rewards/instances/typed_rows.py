@@ -10,7 +10,7 @@ from typing import Any
 
 from rewards.carriers import Value
 from rewards.instances.copiers import SAMPLED_ROWS, Key
-from rewards.sql.schema import Table
+from rewards.sql.schema import Table, identifier
 
 Run = Callable[[str, Sequence[Value]], list[tuple[Any, ...]]]
 """Runs a statement with values for $1, $2 and so on, as a transaction of its own, and returns its rows."""
@@ -34,20 +34,20 @@ class TypedRows:
     @cached_property
     def keys(self) -> list[Key]:
         key = ", ".join(self._key)
-        return self.run(f"SELECT {key} FROM {quoted(self.table.name)} ORDER BY {key} LIMIT {SAMPLED_ROWS}", ())
+        return self.run(f"SELECT {key} FROM {identifier(self.table.name)} ORDER BY {key} LIMIT {SAMPLED_ROWS}", ())
 
     def read(self, key: Key, columns: list[str]) -> tuple[Value, ...] | None:
-        listed = ", ".join(map(quoted, columns))
-        found = self.run(f"SELECT {listed} FROM {quoted(self.table.name)} WHERE {self._where(1)}", key)
+        listed = ", ".join(map(identifier, columns))
+        found = self.run(f"SELECT {listed} FROM {identifier(self.table.name)} WHERE {self._where(1)}", key)
         return found[0] if found else None
 
     def update(self, key: Key, column: str, value: Value) -> None:
-        sql = f"UPDATE {quoted(self.table.name)} SET {quoted(column)} = $1 WHERE {self._where(2)}"
+        sql = f"UPDATE {identifier(self.table.name)} SET {identifier(column)} = $1 WHERE {self._where(2)}"
         self._attempt(sql, (value, *key))
 
     def insert(self, values: Mapping[str, Value]) -> None:
-        listed, marks = ", ".join(map(quoted, values)), ", ".join(f"${n}" for n in range(1, len(values) + 1))
-        sql = f"INSERT INTO {quoted(self.table.name)} ({listed}) {self.overriding} VALUES ({marks})"
+        listed, marks = ", ".join(map(identifier, values)), ", ".join(f"${n}" for n in range(1, len(values) + 1))
+        sql = f"INSERT INTO {identifier(self.table.name)} ({listed}) {self.overriding} VALUES ({marks})"
         self._attempt(sql, tuple(values.values()))
 
     def fresh_key(self, column: str, value: Value, rng: Random) -> Value:
@@ -56,13 +56,15 @@ class TypedRows:
         if not isinstance(value, int | float | Decimal):
             return value  # the row is then refused
         if column not in self._highest:
-            ((self._highest[column],),) = self.run(f"SELECT max({quoted(column)}) FROM {quoted(self.table.name)}", ())
+            ((self._highest[column],),) = self.run(
+                f"SELECT max({identifier(column)}) FROM {identifier(self.table.name)}", ()
+            )
         self._highest[column] += 1
         return self._highest[column]
 
     @property
     def _key(self) -> list[str]:
-        return [quoted(column.name) for column in self.table.columns if column.primary_key] or [self.row_id]
+        return [identifier(column.name) for column in self.table.columns if column.primary_key] or [self.row_id]
 
     def _where(self, first: int) -> str:
         return " AND ".join(f"{name} = ${number}" for number, name in enumerate(self._key, first))
@@ -72,12 +74,6 @@ class TypedRows:
             self.run(sql, values)
         except self.refused:
             return
-
-
-def quoted(name: str) -> str:
-    """A name in double quotes."""
-    escaped = name.replace('"', '""')
-    return f'"{escaped}"'
 
 
 def typed_literal(value: Value) -> str:

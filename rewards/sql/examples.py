@@ -2,16 +2,21 @@
 prompt.
 """
 
+import re
 import zlib
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Sequence
 from datetime import date, datetime, time
 from decimal import Decimal
 from math import isfinite
+
+from rewards.sql.schema import Table, identifier
 
 MAX_VALUE_CHARS = 40
 """Longer values are left out, because a shortened value would teach a wrong literal."""
 SAMPLED_ROWS = 1000
 """Number of rows from which values are taken, so that a table of millions of rows costs no more than a small one."""
+_PLAIN = re.compile(r"(?:(?:BIG|SMALL|TINY)?INT|TEXT|VARCHAR|CHARACTER|BOOLEAN|NUMERIC|DECIMAL)")
+"""Types in which a value always equals its literal."""
 
 
 def drawn(literals: Iterable[str], count: int) -> tuple[str, ...]:
@@ -20,11 +25,35 @@ def drawn(literals: Iterable[str], count: int) -> tuple[str, ...]:
     return tuple(sorted(sorted(short, key=lambda text: (zlib.crc32(text.encode()), text))[:count]))
 
 
+def table_examples(
+    table: Table, count: int, run: Callable[[str], Sequence[Sequence[object]] | None]
+) -> tuple[tuple[str, ...], ...]:
+    """`Dialect.examples` of a typed engine. `run` gives the rows of a query, or None if it fails by its own fault. A
+    column that cannot be read has no examples.
+    """
+
+    def sample(names: Iterable[str]) -> str:
+        return f"SELECT {', '.join(map(identifier, names))} FROM {identifier(table.name)} LIMIT {SAMPLED_ROWS}"
+
+    rows = run(sample(column.name for column in table.columns))
+    found = []
+    for place, column in enumerate(table.columns):
+        own = sample([column.name])
+        cells = [row[0] for row in run(own) or ()] if rows is None else [row[place] for row in rows]
+        texts = drawn((text for cell in cells if (text := literal(cell)) is not None), count)
+        if texts and not _PLAIN.match(column.type):
+            tests = ", ".join(f"bool_or({identifier(column.name)} = {text})" for text in texts)
+            (finds,) = run(f"SELECT {tests} FROM ({own}) AS sampled") or [[False] * len(texts)]
+            texts = tuple(text for text, is_found in zip(texts, finds, strict=True) if is_found)
+        found.append(texts)
+    return tuple(found)
+
+
 def literal(cell: object) -> str | None:
     """A cell as a literal that finds its row; None where no short one does."""
     if isinstance(cell, bool):
         return str(cell).lower()
-    if isinstance(cell, int | Decimal) or (isinstance(cell, float) and isfinite(cell)):
+    if isinstance(cell, int) or (isinstance(cell, float | Decimal) and isfinite(cell)):
         return str(cell)
     if isinstance(cell, datetime):
         cell = cell.isoformat(sep=" ")

@@ -20,9 +20,8 @@ from types import NoneType
 from typing import NamedTuple, TypeGuard
 
 from rewards.carriers import Value
-from rewards.sql.sums import NUMBERS
+from rewards.sql.sums import NUMBERS, QUOTIENT_GAP, Number, is_quotient
 
-Number = int | float | Decimal
 Numbers = tuple[Number, ...]
 PAIRS = 1_000_000
 """Most pairs of near rows in one class. With more, the results count as different. This only happens if thousands of
@@ -140,7 +139,7 @@ def _near(left: Numbers, right: Numbers, rules: Sequence[Closeness]) -> bool:
 
 
 def close(left: Number, right: Number, rule: Closeness) -> bool:
-    """Whether two numbers count as the same value. Integers and decimals must be equal.
+    """Whether two numbers count as the same value. Integers and decimals must be equal, except for quotients.
 
     >>> close(2**53, 2**53 + 1, Closeness(1e-6, 1e-6)), close(0.5, Decimal("0.5000001"), Closeness(1e-6, 1e-6))
     (False, True)
@@ -149,6 +148,9 @@ def close(left: Number, right: Number, rule: Closeness) -> bool:
         return True
     if type(left) is float or type(right) is float:
         return math.isclose(left, right, rel_tol=rule.relative, abs_tol=max(rule.absolute, rule.rounding))
+    if (is_quotient(left) or is_quotient(right)) and abs(Decimal(left) - Decimal(right)) <= QUOTIENT_GAP:
+        if math.isclose(left, right, rel_tol=rule.relative, abs_tol=rule.absolute):
+            return True
     if not rule.rounding or (type(left) is int and type(right) is int):
         return False
     return abs(Decimal(left) - Decimal(right)) <= rule.rounding

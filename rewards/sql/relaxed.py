@@ -9,7 +9,7 @@ import math
 import re
 import unicodedata
 from collections.abc import Sequence
-from datetime import datetime
+from datetime import datetime, time
 from decimal import Decimal
 from itertools import chain
 
@@ -126,7 +126,7 @@ def _plain(cell: Value) -> Value:
         text = unicodedata.normalize("NFC", cell).strip()
         midnight = _MIDNIGHT.fullmatch(text)
         return midnight[1] if midnight else text
-    if isinstance(cell, datetime) and cell.tzinfo is None and cell == datetime(cell.year, cell.month, cell.day):
+    if isinstance(cell, datetime) and cell.time() == time.min:  # in the zone of the session, if it has one
         return cell.date()
     if isinstance(cell, tuple):
         return tuple(map(_plain, cell))

@@ -18,10 +18,10 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.results import BoundedCache
-from rewards.sql.schema import DatabaseUnreadable, Table, fold
+from rewards.sql.schema import DatabaseUnreadable, Table, fold, name_parts
 from rollout.environments.protocol import EpisodeLost
 from rollout.prompt.results import result_text
-from rollout.prompt.schema import SERIALISERS, DescribedColumn, SchemaReader, by_table
+from rollout.prompt.schema import SERIALISERS, DescribedColumn, SchemaReader, by_table, without_comments
 
 KEPT = 20_000
 """Replies that are remembered."""
@@ -59,8 +59,10 @@ class Lookup:
         quoted = dialect_of(task).quoted
 
         def known(name: str) -> str:
-            """Prompts and descriptions show some names in quotes."""
-            return next((plain for plain, own in tables.items() if fold(quoted(own[0].table)) == name), name)
+            """Prompts and descriptions show some names in quotes. A table that one schema has needs no schema."""
+            shown = [plain for plain, own in tables.items() if fold(quoted(own[0].table)) == name]
+            bare = [plain for plain, own in tables.items() if fold(name_parts(own[0].table)[-1]) == name]
+            return shown[0] if shown else bare[0] if len(bare) == 1 else name
 
         wanted = dict.fromkeys(name if name in tables else known(name) for name in map(fold, names))
         found = [tables[name] for name in wanted if name in tables]
@@ -75,7 +77,8 @@ class Lookup:
         quoted, table = dialect_of(task).quoted, self._declared[_place(task)][columns[0].table]
         sql = f"SELECT count(*) FROM {quoted(table.name)}"
         count = await self._once(("count", *_place(task), table.name), lambda: self._run(task, sql, _count))
-        return f"{SERIALISERS[self._config.schema_format](columns, quoted)}\n{count}{_comments(table)}"
+        shown = without_comments(columns)  # they follow in full
+        return f"{SERIALISERS[self._config.schema_format](shown, quoted)}\n{count}{_comments(table)}"
 
     async def _once(self, key: tuple[str, ...], make: Callable[[], Awaitable[str]]) -> str:
         """Makes the reply for this key, unless it is known or being made. A lost one is made again."""

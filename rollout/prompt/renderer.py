@@ -1,9 +1,9 @@
 """Turns a task into the policy's prompt, within a token budget.
 
 Guarantees: the text comes from the tokenizer's own chat template. Names of control tokens in the data are text. Rows
-are left out first, then whole columns: plain columns before primary and foreign keys, less relevant ones first. The
-Prompt reports these columns, and a <think> that the template opens. The question and the evidence are never shortened:
-if they alone exceed the budget, PromptTooLong is raised.
+are left out first, then comments, then whole columns: plain columns before primary and foreign keys, less relevant ones
+first. The Prompt reports these columns, and a <think> that the template opens. The question and the evidence are never
+shortened: if they alone exceed the budget, PromptTooLong is raised.
 """
 
 from collections.abc import Sequence
@@ -21,7 +21,15 @@ from rollout.prompt.cut import least_relevant_first, least_relevant_tables_first
 from rollout.prompt.messages import TEMPLATES, TemplateUnfit
 from rollout.prompt.parsers import VllmParser
 from rollout.prompt.rows import RowReader
-from rollout.prompt.schema import SERIALISERS, Described, DescribedColumn, SchemaReader, Schemas, by_table
+from rollout.prompt.schema import (
+    SERIALISERS,
+    Described,
+    DescribedColumn,
+    SchemaReader,
+    Schemas,
+    by_table,
+    without_comments,
+)
 from rollout.prompt.tokens import ControlTokenInData, TextEncoder
 
 
@@ -80,7 +88,11 @@ class PromptRenderer:
                 break
         whole = len(prompt.token_ids)
         if whole > self._config.max_tokens:
-            prompt = self._shortened(task, columns)
+            plain = without_comments(columns)
+            if plain != columns:
+                prompt = self._prompt(task, plain)
+            if len(prompt.token_ids) > self._config.max_tokens:
+                prompt = self._shortened(task, plain)
         return replace(prompt, whole_tokens=whole)
 
     def _shortened(self, task: SqlTask, columns: Described) -> Prompt:

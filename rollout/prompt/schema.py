@@ -3,16 +3,18 @@
 The engine's dialect reads the schema, chooses example values and quotes names (rewards/sql/dialect.py).
 """
 
+import re
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
-from rewards.sql.schema import DatabaseSchema, fold
+from rewards.sql.schema import DatabaseSchema, WholeKey, fold, write_parts
 
 Quoted = Callable[[str], str]
 """Writes a name as a query needs it: `Dialect.quoted`."""
+MAX_COMMENT_CHARS = 200
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -29,6 +31,11 @@ class DescribedColumn:
     """The table is a view."""
     examples: tuple[str, ...] = ()
     """SQL literals."""
+    keys: tuple[WholeKey, ...] = ()
+    """All foreign keys of its table, where `references` cannot tell them: one has several columns, or two share one."""
+    comment: str = ""
+    table_comment: str = ""
+    """The texts of COMMENT ON, in one line."""
 
     @property
     def is_key(self) -> bool:
@@ -58,6 +65,28 @@ def foreign_keys(columns: Iterable[DescribedColumn]) -> list[tuple[DescribedColu
             if other is not None:
                 pairs.append((column, other))
     return pairs
+
+
+def whole_keys(columns: Sequence[DescribedColumn]) -> dict[str, list[WholeKey]]:
+    """The foreign keys of each table of which all columns are shown, on both sides."""
+    shown = {(fold(c.table), fold(c.name)) for c in columns}
+    found: dict[str, list[WholeKey]] = {column.table: [] for column in columns}
+    for a, b in foreign_keys(columns):
+        found[a.table].append(WholeKey(columns=(a.name,), other_table=b.table, other_columns=(b.name,)))
+    for table, own in by_table(columns).items():
+        if own[0].keys:
+            found[table] = [
+                key
+                for key in own[0].keys
+                if all((fold(table), fold(name)) in shown for name in key.columns)
+                and all((fold(key.other_table), fold(name)) in shown for name in key.other_columns)
+            ]
+    return found
+
+
+def without_comments(columns: Iterable[DescribedColumn]) -> Described:
+    """The same columns without the texts of COMMENT ON."""
+    return tuple(replace(c, comment="", table_comment="") if c.comment or c.table_comment else c for c in columns)
 
 
 class Schemas(Protocol):
@@ -91,7 +120,7 @@ class SchemaReader:
 
     def _describe(self, task: SqlTask) -> Described:
         dialect, database = dialect_of(task), task.databases[0]
-        schema = dialect.schema(database)
+        schema = dialect.schema(database).require_tables(database)
         shown = [
             example for table in schema.tables for example in dialect.examples(database, table, self._example_values)
         ]
@@ -106,6 +135,14 @@ def _columns(schema: DatabaseSchema) -> Described:
     for table in schema.tables:
         references = {fold(key.column): (key.other_table, key.other_column) for key in table.foreign_keys}
         targets.update((fold(a), fold(b)) for a, b in references.values())
+        keys = table.whole_keys
+        is_simple = len(keys) == len(references) == len(table.foreign_keys)
+        if is_simple or table.foreign_keys[0].number is None:
+            keys = ()
+        for key in keys:
+            targets.update((fold(key.other_table), fold(name)) for name in key.other_columns)
+            if len(key.columns) == 1:  # the forms that show one key of a column show the one that holds alone
+                references[fold(key.columns[0])] = key.other_table, key.other_columns[0]
         columns.extend(
             DescribedColumn(
                 table=table.name,
@@ -114,42 +151,64 @@ def _columns(schema: DatabaseSchema) -> Described:
                 primary_key=column.primary_key,
                 references=references.get(fold(column.name)),
                 view=table.kind == "view",
+                keys=keys,
+                comment=_one_line(column.comment),
+                table_comment=_one_line(table.comment),
             )
             for column in table.columns
         )
     return tuple(replace(c, referenced=(fold(c.table), fold(c.name)) in targets) for c in columns)
 
 
+def _one_line(comment: str) -> str:
+    text = " ".join("".join(letter if letter.isprintable() else " " for letter in comment).split())
+    return text if len(text) <= MAX_COMMENT_CHARS else f"{text[:MAX_COMMENT_CHARS]}..."
+
+
+def _comment_lines(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
+    """For the forms without a place for comments: a line break and `-- table.column: text` for each."""
+    comments = []
+    for table, own in by_table(columns).items():
+        comments.append((quoted(table), own[0].table_comment))
+        comments += [(f"{quoted(table)}.{quoted(c.name)}", c.comment) for c in own if c.comment]
+    return "".join(f"\n-- {name}: {text}" for name, text in comments if text)
+
+
 def serialise_ddl(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
     """CREATE TABLE statements with one line for each column, and example values in comments. Foreign keys come last in
     their table, and only if both columns are shown. A view is shown as a table, with a note that it is a view.
     """
-    keys = foreign_keys(columns)
-    return "\n".join(
-        _statement(members, [pair for pair in keys if pair[0].table == table], quoted)
-        for table, members in by_table(columns).items()
-    )
+    keys = whole_keys(columns)
+    return "\n".join(_statement(members, keys[table], quoted) for table, members in by_table(columns).items())
 
 
-def _statement(
-    members: Sequence[DescribedColumn], keys: Sequence[tuple[DescribedColumn, DescribedColumn]], quoted: Quoted
-) -> str:
+def _statement(members: Sequence[DescribedColumn], keys: Sequence[WholeKey], quoted: Quoted) -> str:
     # The comment follows the comma, so that the statement stays valid SQL.
     entries = [(f"  {quoted(c.name)} {c.type}".rstrip(), _comment(c)) for c in members]
     primary = [quoted(c.name) for c in members if c.primary_key]
     if primary:
         entries.append((f"  PRIMARY KEY ({', '.join(primary)})", ""))
-    entries.extend(
-        (f"  FOREIGN KEY ({quoted(a.name)}) REFERENCES {quoted(b.table)} ({quoted(b.name)})", "") for a, b in keys
-    )
+    entries.extend((f"  {key.declaration(quoted)}", "") for key in keys)
     last = len(entries) - 1
     lines = [text + ("," if index < last else "") + comment for index, (text, comment) in enumerate(entries)]
-    opening = f"CREATE TABLE {quoted(members[0].table)} (" + (" -- a view" if members[0].view else "")
+    first = members[0]
+    opening = f"CREATE TABLE {quoted(first.table)} (" + _remark("a view" if first.view else "", first.table_comment)
     return "\n".join([opening, *lines, ");"])
 
 
 def _comment(column: DescribedColumn) -> str:
-    return f" -- e.g. {', '.join(column.examples)}" if column.examples else ""
+    return _remark(column.comment, f"e.g. {', '.join(column.examples)}" if column.examples else "")
+
+
+def _remark(*parts: str) -> str:
+    return f" -- {'; '.join(filter(None, parts))}" if any(parts) else ""
+
+
+def _lower_type(kind: str) -> str:
+    """The case of what a type has in quotes matters. SQLite's types have none that does, and are all in upper case."""
+    if kind == kind.upper():
+        return kind.lower()
+    return re.sub(r"""("[^"]*"|'[^']*')|[^"']+""", lambda found: found[1] or found[0].lower(), kind)
 
 
 def serialise_columns(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
@@ -161,14 +220,22 @@ def serialise_columns(columns: Sequence[DescribedColumn], quoted: Quoted) -> str
         return f"{quoted(column.table)}.{quoted(column.name)}"
 
     def line(column: DescribedColumn) -> str:
-        facts = [column.type.lower()] if column.type else []
+        facts = [_lower_type(column.type)] if column.type else []
         if column.primary_key:
             facts.append("primary key")
         if column.examples:
             facts.append(f"examples {', '.join(column.examples)}")
         return f"{name(column)}: {'; '.join(facts)}" if facts else name(column)
 
-    return "\n".join((*map(line, columns), *(f"{name(a)} = {name(b)}" for a, b in foreign_keys(columns))))
+    joins = (
+        " AND ".join(
+            f"{quoted(table)}.{quoted(own)} = {quoted(key.other_table)}.{quoted(other)}"
+            for own, other in zip(key.columns, key.other_columns, strict=True)
+        )
+        for table, keys in whole_keys(columns).items()
+        for key in keys
+    )
+    return "\n".join((*map(line, columns), *joins)) + _comment_lines(columns, quoted)
 
 
 def serialise_compact(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
@@ -182,7 +249,8 @@ def serialise_compact(columns: Sequence[DescribedColumn], quoted: Quoted) -> str
         text = quoted(column.name) if other is None else f"{quoted(column.name)} -> {quoted(other.table)}"
         return f"{text} {'|'.join(column.examples)}" if column.examples else text
 
-    return "\n".join(f"{quoted(table)}({', '.join(map(entry, own))})" for table, own in by_table(columns).items())
+    lines = (f"{quoted(table)}({', '.join(map(entry, own))})" for table, own in by_table(columns).items())
+    return "\n".join(lines) + _comment_lines(columns, quoted)
 
 
 def serialise_spaced(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
@@ -203,7 +271,8 @@ def serialise_spaced(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
                 words += [".", written(other.name)]
         return " ".join([*words, "|".join(column.examples)]).rstrip()
 
-    return "\n".join(f"# {written(table)}: {', '.join(map(entry, own))}" for table, own in by_table(columns).items())
+    lines = (f"# {written(table)}: {', '.join(map(entry, own))}" for table, own in by_table(columns).items())
+    return "\n".join(lines) + _comment_lines(columns, written)
 
 
 def serialise_qualified(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
@@ -220,7 +289,8 @@ def serialise_qualified(columns: Sequence[DescribedColumn], quoted: Quoted) -> s
         names = " = ".join(f"{written(one.table)} . {written(one.name)}" for one in joined)
         return f"{names} {'|'.join(column.examples)}".rstrip()
 
-    return "\n".join(f"# {', '.join(map(entry, own))}" for own in by_table(columns).values())
+    lines = (f"# {', '.join(map(entry, own))}" for own in by_table(columns).values())
+    return "\n".join(lines) + _comment_lines(columns, written)
 
 
 def lower_case(quoted: Quoted) -> Quoted:
@@ -229,7 +299,7 @@ def lower_case(quoted: Quoted) -> Quoted:
     >>> lower_case(str)("Pet_Type")
     'pet_type'
     """
-    return lambda name: fold(name) if quoted(name) == name else quoted(name)
+    return lambda name: write_parts(name, lambda part: fold(part) if quoted(part) == part else quoted(part))
 
 
 def serialise_names(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:

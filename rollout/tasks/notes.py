@@ -18,6 +18,7 @@ from sqlglot import exp
 from rewards.acts import query_before
 from rewards.carriers import SqlTask
 from rewards.sql.clauses import CLAUSES, clauses
+from rewards.sql.declarations import table_key
 from rewards.sql.dialect import Dialect, dialect_of
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import fold
@@ -65,9 +66,10 @@ def notes_of(task: SqlTask) -> Notes:
         kept, changed = _compared(before, gold, task.dialect) if before else ((), ())
     except ParseFailure:
         return Notes()
-    named = {fold(table.name) for table in tree.find_all(exp.Table)}
+    known = {fold(table.name): table for table in dialect.schema(task.databases[0]).tables}
+    named = {table_key(table, known) for table in tree.find_all(exp.Table)}
     read = dialect.columns_read(task.databases[0], gold) or frozenset()
-    tables = [table for table in dialect.schema(task.databases[0]).tables if fold(table.name) in named]
+    tables = [table for key, table in known.items() if key in named]
     return Notes(
         tables=tuple(dialect.quoted(table.name) for table in tables),
         columns=tuple(

@@ -58,8 +58,8 @@ def reward(*settings: str) -> RewardConfig:
 
 
 def test_the_schema_is_what_queries_can_read(kennel: str) -> None:
-    owner, dog, old = DUCKDB.schema(kennel).tables
-    assert (owner.name, dog.name, old.name, old.kind) == ("owner", "dog", "old", "view")
+    owner, dog, cat, old = DUCKDB.schema(kennel).tables
+    assert (owner.name, dog.name, cat.name, old.name, old.kind) == ("owner", "dog", "attic.cat", "old", "view")
     assert owner.columns == (
         Column(name="id", type="INTEGER", primary_key=True),
         Column(name="full name", type="VARCHAR"),
@@ -70,7 +70,7 @@ def test_the_schema_is_what_queries_can_read(kennel: str) -> None:
 
 
 def test_example_values_are_literals_that_find_their_row(kennel: str) -> None:
-    owner, dog, old = DUCKDB.schema(kennel).tables
+    owner, dog, _, old = DUCKDB.schema(kennel).tables
     assert DUCKDB.examples(kennel, owner, 2)[1] == ("'Li'", "'O''Hara'")
     assert DUCKDB.examples(kennel, old, 2) == ((), ())
     queries = [

@@ -8,10 +8,12 @@ import pytest
 from conf.schema.rollout import SamplingConfig
 from conf.schema.stages import EvaluationConfig
 from records.metrics import StepMetrics
+from records.sinks.console import headline
 from rewards.carriers import Answer, Cause, Expected, RewardResult, SqlTask
 from rollout.carriers import Completion, Prompt
 from rollout.episodes import Episodes
 from trainer.evaluate import evaluate, nothing_scored
+from trainer.pipeline.loop import TooManyUnscorable
 
 RIGHT = RewardResult(status="scored", total=1.0, correct=True, result_digest="a")
 WRONG = RewardResult(status="scored", total=0.0, result_digest="b")
@@ -42,7 +44,11 @@ class Results:
 
 
 def figures(
-    sources: Sequence[str] = (), /, expected: Expected | None = None, **results: tuple[RewardResult, ...]
+    sources: Sequence[str] = (),
+    /,
+    expected: Expected | None = None,
+    most: float = 1.0,
+    **results: tuple[RewardResult, ...],
 ) -> dict[str, float]:
     """`sources`: of the tasks, in the order of `results`; none without a mix."""
     tasks = [
@@ -64,6 +70,7 @@ def figures(
             scoring=Results(results),
             config=EvaluationConfig(n=2),
             sampling=SamplingConfig(),
+            max_unscorable_share=most,
         )
     )
     StepMetrics(step=1, version=1).update(found)  # registered, all of them
@@ -120,3 +127,13 @@ def test_an_evaluation_that_could_score_nothing_says_so_and_has_no_accuracy(resu
 
 def test_an_evaluation_of_no_task_says_so() -> None:
     assert nothing_scored(figures()) == "the evaluation of 0 held-out tasks could score none: there are no tasks"
+
+
+def test_lost_tasks_are_shown_beside_the_accuracy_and_too_many_end_the_run(caplog: pytest.LogCaptureFixture) -> None:
+    right, lost = (RIGHT,) * 3, (unscorable("infrastructure"),) * 3
+    found = figures(most=0.4, a=right, b=right, c=lost)
+    assert headline(found) == [("greedy EX", "100.0 % (1 of 3 not scored)")]
+    assert "1 of 3 held-out tasks could not be scored" in caplog.text
+    with pytest.raises(TooManyUnscorable, match="2 of 3 held-out tasks could not be scored"):
+        figures(most=0.4, a=right, b=lost, c=lost)
+    assert figures(most=0.0, a=right, b=(unscorable("data"),) * 3)["eval/greedy_ex"] == 1

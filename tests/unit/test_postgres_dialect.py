@@ -75,8 +75,8 @@ def reward(*settings: str) -> RewardConfig:
 
 
 def test_the_schema_is_what_queries_can_read(kennel: str) -> None:
-    owner, dog, old = POSTGRES.schema(kennel).tables
-    assert (owner.name, dog.name, old.name, old.kind) == ("owner", "dog", "old", "view")
+    owner, dog, cat, old = POSTGRES.schema(kennel).tables
+    assert (owner.name, dog.name, cat.name, old.name, old.kind) == ("owner", "dog", "attic.cat", "old", "view")
     assert owner.columns == (
         Column(name="id", type="INTEGER", primary_key=True),
         Column(name="full name", type="TEXT"),
@@ -87,7 +87,7 @@ def test_the_schema_is_what_queries_can_read(kennel: str) -> None:
 
 
 def test_example_values_are_literals_that_find_their_row(kennel: str) -> None:
-    owner, dog, old = POSTGRES.schema(kennel).tables
+    owner, dog, _, old = POSTGRES.schema(kennel).tables
     assert POSTGRES.examples(kennel, owner, 2)[1] == ("'Li'", "'O''Hara'")
     assert POSTGRES.examples(kennel, old, 2) == ((), ())
     queries = [

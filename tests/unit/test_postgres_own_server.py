@@ -13,7 +13,7 @@ from conf.schema.benchmark import JsonlBenchmark
 from conf.schema.data import JsonlData
 from conf.schema.reward import BudgetConfig
 from conf.schema.root import TrainConfig
-from rewards.carriers import Answer
+from rewards.carriers import Answer, Execution
 from rewards.scorer import Scorer
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
@@ -127,3 +127,61 @@ def test_a_change_on_the_server_is_noticed(shop: psycopg.Connection, monkeypatch
     databases._state.cache_clear()
     assert POSTGRES.content_key("postgres:shop") != before
     assert len(POSTGRES.schema("postgres:shop").tables[0].columns) == 2
+
+
+def answer(sql: str, database: str = "postgres:shop") -> Execution:
+    with ExecutorPool(1) as pool:
+        return pool.run([Query(database=database, sql=sql, budget=BudgetConfig(), dialect="postgres")])[0]
+
+
+def test_names_and_days_mean_what_they_mean_to_the_role(shop: psycopg.Connection) -> None:
+    shop.execute(
+        "CREATE SCHEMA store; CREATE SCHEMA vault; CREATE TABLE store.item AS SELECT 'ink' AS name;"
+        "CREATE TABLE vault.gold (a integer); GRANT USAGE ON SCHEMA store TO clerk;"
+        "GRANT SELECT ON store.item, vault.gold TO clerk; ALTER ROLE clerk SET search_path = store, public;"
+        "ALTER DATABASE shop SET timezone = 'Asia/Tokyo'; ANALYZE"
+    )
+    assert [table.name for table in POSTGRES.schema("postgres:shop").tables] == ["public.item", "item"]
+    assert answer("SELECT name, (timestamptz '2020-01-01 20:00Z')::date::text FROM item").rows == (
+        ("ink", "2020-01-02"),
+    )
+
+
+def test_a_table_that_cannot_be_read_whole_costs_only_itself(shop: psycopg.Connection) -> None:
+    shop.execute(
+        "CREATE TABLE wage AS SELECT 1 AS a; ALTER TABLE wage ENABLE ROW LEVEL SECURITY;"
+        "CREATE FOREIGN DATA WRAPPER idle; CREATE SERVER away FOREIGN DATA WRAPPER idle;"
+        "CREATE FOREIGN TABLE far (a integer) SERVER away; GRANT SELECT ON wage, far TO clerk; ANALYZE item, wage"
+    )
+    assert [table.name for table in POSTGRES.schema("postgres:shop").tables] == ["item"]
+    refused = answer("SELECT count(*) FROM wage")
+    assert refused.status == "unscorable"
+    assert 'row-level security policy for table "wage"' in str(refused.error)
+
+
+@pytest.mark.parametrize("encoding", ["LATIN9", "SQL_ASCII"])
+def test_a_database_in_another_encoding(shop: psycopg.Connection, encoding: str) -> None:
+    name = f"shop_{encoding.lower()}"
+    shop.execute(f"CREATE DATABASE {name} ENCODING '{encoding}' LOCALE 'C' TEMPLATE template0".encode())
+    try:
+        with psycopg.connect(
+            host=server.socket_folder(), user=server.OWNER, dbname=name, client_encoding="UTF8"
+        ) as own:
+            own.execute("CREATE TABLE item AS SELECT 'œuf' AS name; GRANT SELECT ON item TO PUBLIC; ANALYZE")
+        assert answer("SELECT name FROM item WHERE name = 'œuf'", f"postgres:{name}").rows == (("œuf",),)
+    finally:
+        shop.execute(f"DROP DATABASE {name} WITH (FORCE)".encode())
+
+
+def test_a_benchmark_without_its_database_says_so_and_fails(
+    shop: psycopg.Connection, tmp_path: Path, capfd: pytest.CaptureFixture[str]
+) -> None:
+    names = ("shop", "closed", "closed")
+    asked = ({"question": "What?", "database": f"postgres:{name}", "sql": "SELECT name FROM item"} for name in names)
+    (tmp_path / "questions.jsonl").write_text("\n".join(map(json.dumps, asked)))
+    (tmp_path / "p.txt").write_text("SELECT name FROM item\n" * 3)
+    places = [f"data.questions={tmp_path}/questions.jsonl", f"predictions={tmp_path}/p.txt", f"output={tmp_path}/new"]
+    assert jsonl.measure(load(JsonlBenchmark, "benchmark_jsonl", [*places, "execution.executors=1"])) == 1
+    told = "".join(capfd.readouterr())
+    assert 'database "closed" does not exist' in told
+    assert "2 of 3 questions could not be scored, more than 20 %" in told

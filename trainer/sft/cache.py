@@ -41,6 +41,8 @@ CONTINUED = "-continued"
 own."""
 
 _DROPPED, HISTORY = "dropped.json", "history.json"
+_OPTIONAL = ("keys", "comment", "table_comment")
+"""Fields of a column that leave the name as it is without them, where they are empty."""
 _LIBRARIES = ("torch", "transformers", "trl", "tokenizers")
 
 
@@ -74,7 +76,8 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
     add(stage | {name: limit for name, limit in limits.items() if limit is not None})
     add(config.learner.model_dump(mode="json", include={"dtype", "lora"}))
     for task in {task.databases[0]: task for task in tasks.sft}.values():
-        add([asdict(column) for column in schemas.read(task)])
+        columns = (asdict(column).items() for column in schemas.read(task))
+        add([{name: value for name, value in own if value or name not in _OPTIONAL} for own in columns])
         if prompt.rows:
             add(dialect_of(task).content_key(task.databases[0]))
     for task in tasks.sft:

@@ -18,7 +18,7 @@ from zlib import crc32
 
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
-from rewards.sql.schema import fold
+from rewards.sql.schema import WholeKey, fold
 from rollout.prompt.schema import Described, SchemaReader, by_table
 
 _WORDS = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
@@ -102,8 +102,13 @@ def _respelled(columns: Described, quoted: Callable[[str], str], style: Style, d
         if name in tables and words and draw.random() < NUMBER:
             words[-1] = words[-1].removesuffix("s") if words[-1].endswith("s") else f"{words[-1]}s"
         new = style(words) if words else name
-        # A quoted name stays as it is, and two names never become one.
-        if quoted(name) == name and quoted(new) == new and (fold(new) == fold(name) or fold(new) not in taken):
+        # A quoted or qualified name stays as it is, and two names never become one.
+        if (
+            "." not in name
+            and quoted(name) == name
+            and quoted(new) == new
+            and (fold(new) == fold(name) or fold(new) not in taken)
+        ):
             taken.add(fold(new))
             names[fold(name)] = new
 
@@ -118,6 +123,14 @@ def _respelled(columns: Described, quoted: Callable[[str], str], style: Style, d
                 table=now(column.table),
                 name=now(column.name),
                 references=column.references and (now(column.references[0]), now(column.references[1])),
+                keys=tuple(
+                    WholeKey(
+                        columns=tuple(map(now, key.columns)),
+                        other_table=now(key.other_table),
+                        other_columns=tuple(map(now, key.other_columns)),
+                    )
+                    for key in column.keys
+                ),
             )
             for own in order
             for column in own

@@ -169,7 +169,7 @@ class _Accuracy:
         self._services: Measured | None = None
 
     async def of(self, due: Due, publish: Callable[[int, Sequence[Incarnation]], Awaitable[Any]]) -> Evaluated:
-        """Raises QuorumError when no answer could be scored."""
+        """Raises QuorumError when no answer could be scored, or the infrastructure lost too many."""
         config = self._config
         if self._services is None:
             renderer = DialogRenderer(config.prompt, load_tokenizer(due.base))
@@ -186,10 +186,13 @@ class _Accuracy:
             config=config.evaluation.model_copy(update={"n": 0}),
             sampling=config.rollout.sampling,
             answers=answers,
+            max_unscorable_share=config.reward.max_unscorable_share,
         )
         nothing = nothing_scored(metrics)
         if nothing is not None:
             raise SftLost(f"SFT step {due.step}: {nothing}; the same command goes on from the last checkpoint")
+        if unscored := metrics["eval/tasks"] - metrics["eval/scored"]:
+            logger.warning(f"SFT step {due.step}: {unscored:.0f} of {metrics['eval/tasks']:.0f} tasks are not scored")
         return record_answers(due.step, answers)
 
 

@@ -178,7 +178,7 @@ class _QueryReader(ExpressionReader):
             add_all(found, block.operations)
             return Source(fold(item.alias), derived("D", block.columns, block.complete), body=block.form)
         name, database = fold(item.name), fold(item.text("db"))
-        relation = relations.get(name) if database in ("", "main") else None
+        relation = relations.get(name if database in ("", "main", "public") else f"{database}.{name}")
         if relation is None:
             relation = Relation(quoted(f"{database}.{name}" if database else name), {}, False)
         call = item.this if isinstance(item.this, exp.Anonymous) else None

@@ -18,8 +18,8 @@ are inserted."""
 
 
 _OBJECTS = (
-    "SELECT 'VIEW', replace(view_name, '\"', '\"\"'), view_oid FROM duckdb_views() WHERE NOT internal UNION ALL "
-    "SELECT 'TABLE', replace(table_name, '\"', '\"\"'), table_oid FROM duckdb_tables() ORDER BY 3 DESC"
+    "SELECT 'VIEW', schema_name, view_name, view_oid FROM duckdb_views() WHERE NOT internal UNION ALL "
+    "SELECT 'TABLE', schema_name, table_name, table_oid FROM duckdb_tables() ORDER BY 4 DESC"
 )
 """Views and tables, the latest first, because the earlier ones may not be dropped before it."""
 
@@ -44,8 +44,9 @@ class Memory:
         # Mostly the tables are those of the last one, and each statement replaces one. DuckDB refuses that where others
         # depend on it.
         if self._made != (tables, views) or not all(map(self.accepts, tables)):
-            for kind, name, _ in self._instance.execute(_OBJECTS).fetchall():
-                self._instance.execute(f'DROP {kind} "{name}"')
+            for kind, *parts, _ in self._instance.execute(_OBJECTS).fetchall():
+                schema, name = (part.replace('"', '""') for part in parts)
+                self._instance.execute(f'DROP {kind} "{schema}"."{name}"')
             for statement in (*tables, *views.values()):
                 self.accepts(statement)
         self._made = tables, views
@@ -81,7 +82,7 @@ class Memory:
 
 
 def write(file: Path, tables: Sequence[str], views: Mapping[str, str], rows: Sequence[Insertion]) -> None:
-    """`tables`: statements for tables and indexes. `views`: a statement for each folded name."""
+    """`tables`: statements for schemas, tables and indexes. `views`: a statement for each folded name."""
     file.write_text(json.dumps([tables, views, rows]))
 
 

@@ -1,35 +1,34 @@
 """Schema, example values and declarations of a DuckDB database, and how its names are written.
 
-Only the schema `main` counts, since other tables need their schema's name. Views are left out when DuckDB cannot bind
-them without reading other files. Nothing that a view computes runs here.
+A table outside of the schema `main` is named with its schema. Views are left out when DuckDB cannot bind them without
+reading other files. Nothing that a view computes runs here.
 """
 
-from functools import lru_cache
+from collections.abc import Sequence
+from functools import cache, lru_cache, partial
 
 import duckdb
 
-from rewards.sql.declarations import columns_of
+from rewards.sql.declarations import by_name, columns_of
 from rewards.sql.duckdb import made
 from rewards.sql.duckdb.files import State, located, opened
-from rewards.sql.examples import SAMPLED_ROWS, drawn, literal
-from rewards.sql.schema import Column, DatabaseSchema, ForeignKey, Table, fold
+from rewards.sql.examples import table_examples
+from rewards.sql.schema import Column, DatabaseSchema, ForeignKey, Qualified, Table, fold, identifier, write_parts
 
+_OWN = "database_name = current_database()"
 _COLUMNS = (
-    "SELECT table_name, column_name, data_type, is_generated, comment FROM duckdb_columns() "
-    "WHERE database_name = current_database() AND schema_name = 'main' AND NOT internal "
-    "ORDER BY table_oid, column_index"
+    "SELECT database_name, schema_name, table_name, column_name, data_type, is_generated, comment "
+    f"FROM duckdb_columns() WHERE {_OWN} AND NOT internal ORDER BY schema_name <> 'main', table_oid, column_index"
 )
 _CONSTRAINTS = (
-    "SELECT table_name, constraint_type, constraint_column_names, referenced_table, referenced_column_names "
-    "FROM duckdb_constraints() WHERE database_name = current_database() AND schema_name = 'main' "
+    "SELECT database_name, schema_name, table_name, constraint_type, constraint_column_names, referenced_table, "
+    f"referenced_column_names FROM duckdb_constraints() WHERE {_OWN} "
     "AND constraint_type IN ('PRIMARY KEY', 'FOREIGN KEY') ORDER BY table_oid, constraint_index"
 )
-_VIEWS = (
-    "SELECT view_name, sql FROM duckdb_views() "
-    "WHERE database_name = current_database() AND schema_name = 'main' AND NOT internal"
-)
-_COMMENTS = (
-    "SELECT table_name, comment FROM duckdb_tables() WHERE database_name = current_database() AND schema_name = 'main'"
+_VIEWS = f"SELECT view_name, sql FROM duckdb_views() WHERE {_OWN} AND NOT internal"
+_RELATIONS = (
+    f"SELECT database_name, schema_name, table_name, false, comment FROM duckdb_tables() WHERE {_OWN} UNION ALL "
+    f"SELECT database_name, schema_name, view_name, true, comment FROM duckdb_views() WHERE {_OWN} AND NOT internal"
 )
 _MACROS = "SELECT function_name, macro_definition FROM duckdb_functions() WHERE NOT internal"
 _RESERVED = frozenset(
@@ -45,16 +44,31 @@ _RESERVED = frozenset(
 """Words that DuckDB refuses as bare names of a column or a table somewhere in a query, or reads as something else."""
 
 
-def identifier(name: str) -> str:
-    """A name in double quotes."""
-    escaped = name.replace('"', '""')
-    return f'"{escaped}"'
+@cache
+def _reserved() -> frozenset[str]:
+    """With the words that this version of DuckDB says it reserves."""
+    with duckdb.connect(config={"threads": "1"}) as connection:
+        listed = connection.execute(
+            "SELECT keyword_name FROM duckdb_keywords() WHERE keyword_category IN ('reserved', 'type_function')"
+        )
+        return _RESERVED | {word for (word,) in listed.fetchall()}
 
 
 def quoted(name: str) -> str:
     """A name as SQL needs it: in double quotes unless it is a plain word that DuckDB does not reserve."""
-    plain = name.isidentifier() and name.isascii() and name.lower() not in _RESERVED
+    return write_parts(name, _quote_part)
+
+
+def _quote_part(name: str) -> str:
+    plain = name.isidentifier() and name.isascii() and name.lower() not in _reserved()
     return name if plain else identifier(name)
+
+
+def table_name(database: str, schema: str, table: str) -> str:
+    """The name by which a query finds a table. A schema with the name of its file would be ambiguous alone."""
+    if schema == "main":
+        return table
+    return Qualified(database, schema, table) if fold(schema) == fold(database) else Qualified(schema, table)
 
 
 def read_schema(database: str) -> DatabaseSchema:
@@ -71,21 +85,27 @@ def _schema(path: str, state: State) -> DatabaseSchema:
 def _tables(connection: duckdb.DuckDBPyConnection) -> tuple[Table, ...]:
     keys: dict[str, set[str]] = {}
     foreign: dict[str, list[ForeignKey]] = {}
-    for table, kind, own, other, others in connection.execute(_CONSTRAINTS).fetchall():
+    for number, row in enumerate(connection.execute(_CONSTRAINTS).fetchall()):
+        database, schema, bare, kind, own, other, others = row
+        table = table_name(database, schema, bare)
         if kind == "PRIMARY KEY":
             keys.setdefault(table, set()).update(own)
         else:
-            pairs = zip(own, others, strict=True)
-            found = [ForeignKey(column=column, other_table=other, other_column=there) for column, there in pairs]
-            foreign.setdefault(table, []).extend(found)
+            parent = table_name(database, schema, other)  # DuckDB has no keys between schemas
+            foreign.setdefault(table, []).extend(
+                ForeignKey(column=column, other_table=parent, other_column=there, number=number)
+                for column, there in zip(own, others, strict=True)
+            )
     columns: dict[str, list[Column]] = {}
-    for table, name, kind, generated, comment in connection.execute(_COLUMNS).fetchall():
+    for *place, name, kind, generated, comment in connection.execute(_COLUMNS).fetchall():
+        table = table_name(*place)
         key = name in keys.get(table, ())
         columns.setdefault(table, []).append(
             Column(name=name, type=kind, primary_key=key, generated=bool(generated), comment=comment or "")
         )
-    views = {name for name, _ in connection.execute(_VIEWS).fetchall()}
-    comments = dict(connection.execute(_COMMENTS).fetchall())
+    relations = connection.execute(_RELATIONS).fetchall()
+    views = {table_name(*place) for *place, is_view, _ in relations if is_view}
+    comments = {table_name(*place): comment for *place, _, comment in relations}
     found_tables = [
         Table(
             name=name,
@@ -116,11 +136,16 @@ def examples(database: str, table: Table, count: int) -> tuple[tuple[str, ...], 
     """For each column of a table at most `count` of its values, as SQL literals. Raises DatabaseUnreadable."""
     if table.kind == "view" or not count:
         return ((),) * len(table.columns)
-    names = ", ".join(identifier(column.name) for column in table.columns)
     with opened(database) as connection:
-        rows = connection.execute(f"SELECT {names} FROM {identifier(table.name)} LIMIT {SAMPLED_ROWS}").fetchall()
-    cells = zip(*rows, strict=True) if rows else ((),) * len(table.columns)
-    return tuple(drawn((text for cell in column if (text := literal(cell)) is not None), count) for column in cells)
+        return table_examples(table, count, partial(_rows, connection))
+
+
+def _rows(connection: duckdb.DuckDBPyConnection, sql: str) -> Sequence[Sequence[object]] | None:
+    """None for a failure that the query would have at any time."""
+    try:
+        return connection.execute(sql).fetchall()
+    except (duckdb.DataError, duckdb.ProgrammingError, duckdb.NotSupportedError):
+        return None
 
 
 def declarations(database: str) -> dict[str, str]:
@@ -134,7 +159,7 @@ def _declarations(path: str, state: State) -> dict[str, str]:
         return made.views_of(path)
     with opened(path) as connection:
         found = connection.execute(_VIEWS).fetchall() + connection.execute(_MACROS).fetchall()
-    return {fold(name): sql or "" for name, sql in found}
+    return by_name(found)
 
 
 def columns_read(database: str, sql: str) -> frozenset[tuple[str, str]] | None:

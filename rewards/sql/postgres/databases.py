@@ -18,12 +18,16 @@ from psycopg import conninfo, pq
 from psycopg.sql import SQL, Identifier
 
 from rewards.sql.files import SERVER, Stamp, digest, located, on_server
-from rewards.sql.postgres.script import run_script
+from rewards.sql.postgres.loaders import JSON, register_loaders
+from rewards.sql.postgres.script import postgis_schema, run_script
 from rewards.sql.postgres.server import LOADER, OWNER, READER, socket_folder, started
 from rewards.sql.postgres.settings import READ_S, session
+from rewards.sql.postgres.statements import ScriptUnfit
 from rewards.sql.schema import DatabaseUnreadable
 
 VARIABLE = "QUORUM_POSTGRES"
+ENCODING = "UTF8"
+"""Of every connection. The server converts from and to that of the database."""
 CONNECT_S = 10
 """Longest wait for the user's server, seconds."""
 KEY_S = 5
@@ -82,7 +86,8 @@ def readable(database: str) -> str:
         return _on_server(database.removeprefix(SERVER), os.environ.get(VARIABLE, ""))
     path, stamp = located(database)
     folder = socket_folder()
-    return conninfo.make_conninfo(host=folder, user=READER, dbname=_loaded(path, stamp, folder, started(folder)))
+    name = _loaded(path, stamp, folder, started(folder))
+    return conninfo.make_conninfo(host=folder, user=READER, dbname=name, client_encoding=ENCODING)
 
 
 def content_key(database: str) -> str:
@@ -100,6 +105,7 @@ def opened(database: str) -> Iterator[psycopg.Connection]:
         with psycopg.connect(settings) as connection:
             connection.execute(session(memory_mib=64, statement_s=READ_S))
             connection.commit()
+            register_loaders(connection, JSON)
             yield connection
     except psycopg.Error as error:
         raise DatabaseUnreadable(f"{database} cannot be read: {first_line(error)}") from None
@@ -130,7 +136,7 @@ def _on_server(name: str, server: str) -> str:
         option.keyword.decode(): option.val.decode() for option in pq.Conninfo.get_defaults() if option.val is not None
     }
     merged: dict[str, str | int | None] = {"connect_timeout": CONNECT_S, **environment, **given, "dbname": name}
-    settings = conninfo.make_conninfo("", **merged)
+    settings = conninfo.make_conninfo("", **merged | {"client_encoding": ENCODING})
     try:
         with psycopg.connect(settings) as connection:
             found = connection.execute(WRITES).fetchone()
@@ -179,7 +185,7 @@ def writable(script: str | Path) -> Iterator[str]:
     """
     path, folder = str(script), socket_folder()
     with _server(path, folder) as server, _filled(path, server, folder) as name:
-        yield conninfo.make_conninfo(host=folder, user=LOADER, dbname=name)
+        yield conninfo.make_conninfo(host=folder, user=LOADER, dbname=name, client_encoding=ENCODING)
 
 
 def forget(script: str | Path) -> None:
@@ -196,7 +202,7 @@ def _server(path: str, folder: str) -> Iterator[psycopg.Connection]:
     try:
         with psycopg.connect(host=folder, user=OWNER, dbname="postgres", autocommit=True) as server:
             yield server
-    except (OSError, UnicodeDecodeError, psycopg.Error) as error:
+    except (OSError, ScriptUnfit, psycopg.Error) as error:
         raise DatabaseUnreadable(f"{path} cannot be loaded into PostgreSQL: {first_line(error)}") from error
 
 
@@ -208,20 +214,25 @@ def _filled(path: str, server: psycopg.Connection, folder: str) -> Iterator[str]
     name = f"loading_{secrets.token_hex(8)}"
     server.execute(SQL("CREATE DATABASE {} TEMPLATE template0 OWNER {}").format(Identifier(name), Identifier(LOADER)))
     try:
-        with psycopg.connect(host=folder, user=LOADER, dbname=name) as connection:
-            run_script(path, connection, lambda: _install_postgis(folder, name))
+        if (schema := postgis_schema(path)) is not None:
+            _install_postgis(folder, name, schema)
+        with psycopg.connect(host=folder, user=LOADER, dbname=name, client_encoding=ENCODING) as connection:
+            run_script(path, connection)
         yield name
     finally:
         server.execute(SQL("DROP DATABASE IF EXISTS {} WITH (FORCE)").format(Identifier(name)))
 
 
-def _install_postgis(folder: str, database: str) -> None:
-    """Nothing of the script is in the database yet for others, so it cannot take part. Its role may add reference
-    systems, as dumps do.
+def _install_postgis(folder: str, database: str, schema: str) -> None:
+    """Nothing of the script is in the database yet, so it cannot take part. Its role may add reference systems, as
+    dumps do.
     """
+    statements = SQL(
+        "CREATE SCHEMA IF NOT EXISTS {schema} AUTHORIZATION {loader}; CREATE EXTENSION postgis SCHEMA {schema}; "
+        "GRANT INSERT ON {schema}.spatial_ref_sys TO {loader}"
+    )
     with psycopg.connect(host=folder, user=OWNER, dbname=database, autocommit=True) as connection:
-        connection.execute("CREATE EXTENSION IF NOT EXISTS postgis")
-        connection.execute(SQL("GRANT INSERT ON spatial_ref_sys TO {}").format(Identifier(LOADER)))
+        connection.execute(statements.format(schema=Identifier(schema), loader=Identifier(LOADER)))
 
 
 def _statements(database: str) -> tuple[bytes, ...]:

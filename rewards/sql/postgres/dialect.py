@@ -18,6 +18,10 @@ class Postgres(ParsedDialect):
     def declarations(self, database: str) -> dict[str, str]:
         return schema.declarations(database)
 
+    def is_inexact(self, sql: str, database: str | None) -> bool:
+        """Also for a division, because the number of digits of a `numeric` quotient depends on its operands."""
+        return super().is_inexact(sql, database) or any(token.text == "/" for token in self.lex(sql) or ())
+
     def executor(self, size: int) -> ProcessExecutor:
         return postgres_executor(size)
 

@@ -20,8 +20,8 @@ from collections import OrderedDict
 from collections.abc import Iterator
 
 import psycopg
-from psycopg.types.string import TextLoader
 
+from rewards.sql.postgres.loaders import register_loaders
 from rewards.sql.postgres.settings import session
 from rewards.sql.postgres.tokens import CLOCK, at_moment, called, parts, words
 from rewards.sql.processes.cells import sent_rows
@@ -56,10 +56,6 @@ SELECT DISTINCT proname FROM pg_proc WHERE (provolatile = 'v' AND (prolang IN (1
 """Functions of PostgreSQL and its extensions that may do more than compute. The last ones only claim not to: they take
 a number for the transaction, or run text. Those of the database itself are trusted: what they write is refused."""
 CHANCE = frozenset(("random", "tablesample"))
-AS_TEXT = (
-    "json jsonb uuid inet cidr int4range int8range numrange daterange tsrange tstzrange int4multirange int8multirange "
-    "nummultirange datemultirange tsmultirange tstzmultirange"
-).split()
 COST = re.compile(r"\.\.(\d+\.\d+) rows=\d+ width=\d+\)$")
 LOST = ("08", "57P", "58", "XX001", "XX002", "53100", "53300", "55P03")
 """How the codes of failures begin that are not the query's (https://www.postgresql.org/docs/15/errcodes-appendix.html):
@@ -70,6 +66,8 @@ TOO_LARGE = ("53200", "53400", "54")
 SIZE_HEADS = ("invalid memory alloc request size", "memory exhausted")
 """How PostgreSQL's messages about a value or a text that is too large begin, where their code says something else."""
 FORBIDDEN = ("25006", "42501", "0LP01")
+ROW_SECURITY = "check_enable_rls"
+"""Where PostgreSQL refuses a query that a policy would filter. The code is that of any missing privilege."""
 
 
 class ServerLost(Exception):
@@ -79,27 +77,25 @@ class ServerLost(Exception):
 class Session:
     """A connection, and what its server can do."""
 
-    def __init__(self, settings: str, memory_mib: int) -> None:
+    def __init__(self, settings: str, memory_mib: int, recovery_s: float) -> None:
         try:
-            self.connection = connected(settings)
+            self.connection = connected(settings, recovery_s)
             self.connection.execute(session(memory_mib=memory_mib, statement_s=STATEMENT_S))
             self.volatile = frozenset(name for (name,) in self.connection.execute(VOLATILE))
         except psycopg.Error as error:
             raise ServerLost(f"no connection to PostgreSQL: {first_line(error)}") from error
-        for name in AS_TEXT:
-            if self.connection.adapters.types.get(name) is not None:
-                self.connection.adapters.register_loader(name, TextLoader)
+        register_loaders(self.connection)
         self.pid = self.connection.info.backend_pid if self.connection.info.host.startswith("/") else None
 
 
-def connected(settings: str) -> psycopg.Connection:
+def connected(settings: str, recovery_s: float) -> psycopg.Connection:
     """A new connection. A server that has crashed accepts none until it has recovered. Raises psycopg.Error."""
-    deadline = time.monotonic() + RECOVERY_S
+    deadline = time.monotonic() + recovery_s
     while True:
         try:
             return psycopg.connect(settings, autocommit=True, prepare_threshold=None)
         except psycopg.OperationalError:
-            if time.monotonic() > deadline:
+            if time.monotonic() >= deadline:
                 raise
             time.sleep(LOOK_S)
 
@@ -155,6 +151,8 @@ class Executor:
     def __init__(self, memory_mib: int) -> None:
         self._memory_mib = memory_mib
         self._sessions: OrderedDict[str, Session] = OrderedDict()
+        self._gone: set[str] = set()
+        """Databases that did not come back. Their queries do not wait for them again."""
         self._watch = Watch()
 
     def answer(self, request: Request) -> Answer:
@@ -191,7 +189,10 @@ class Executor:
         if found is None or found.connection.closed:
             while len(self._sessions) >= OPEN_SESSIONS:
                 self._sessions.popitem(last=False)[1].connection.close()
-            found = Session(settings, self._memory_mib)
+            recovery_s = 0.0 if settings in self._gone else RECOVERY_S
+            self._gone.add(settings)
+            found = Session(settings, self._memory_mib, recovery_s)
+            self._gone.remove(settings)
         self._sessions[settings] = found
         return found
 
@@ -277,6 +278,8 @@ def classify(error: Exception, sql: str) -> tuple[str, str | None, str]:
     code = getattr(error, "sqlstate", None) or ""
     if code.startswith(LOST) and code != NO_ARGUMENT:
         return "unscorable", None, f"server failure: {message}"
+    if isinstance(error, psycopg.Error) and error.diag.source_function == ROW_SECURITY:
+        return "unscorable", None, f"{message}: a verdict needs all rows, so use a role with BYPASSRLS"
     if code.startswith(TOO_LARGE) or message.startswith(SIZE_HEADS):
         return "error", "too_large", message
     if code in FORBIDDEN or message.startswith("DECLARE CURSOR must not"):

@@ -1,42 +1,63 @@
 """Schema, example values and declarations of a PostgreSQL database, and how its names are written.
 
-Only the schema `public` counts, since other tables need their schema's name, and only what the role may read. What an
-extension brings along is left out.
+The tables of all schemas count, as far as the role can read all their rows. One that the role's search path does not
+find is named with its schema. What an extension brings along is left out.
 """
 
-from functools import lru_cache
+import logging
+import re
+from collections.abc import Sequence
+from functools import lru_cache, partial
 
 import psycopg
 
-from rewards.sql.declarations import columns_of
-from rewards.sql.examples import SAMPLED_ROWS, drawn, literal
-from rewards.sql.postgres.databases import content_key, opened
-from rewards.sql.schema import Column, DatabaseSchema, ForeignKey, Table, fold
+from rewards.sql.declarations import by_name, columns_of
+from rewards.sql.examples import table_examples
+from rewards.sql.postgres.databases import CONNECT_S, content_key, first_line, opened
+from rewards.sql.schema import (
+    Column,
+    DatabaseSchema,
+    DatabaseUnreadable,
+    ForeignKey,
+    Qualified,
+    Table,
+    identifier,
+    write_parts,
+)
 
-_OWN = "NOT EXISTS (SELECT FROM pg_depend d WHERE d.objid = c.oid AND d.deptype = 'e')"
-_COLUMNS = f"""
-SELECT c.relname, c.relkind IN ('v', 'm'), a.attname, format_type(a.atttypid, a.atttypmod), a.attgenerated <> '',
-  coalesce(a.attnum = ANY(k.conkey), false), col_description(c.oid, a.attnum), obj_description(c.oid, 'pg_class')
-FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
-LEFT JOIN pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p'
-WHERE c.relnamespace = 'public'::regnamespace AND c.relkind IN ('r', 'p', 'f', 'v', 'm') AND NOT c.relispartition
-  AND has_column_privilege(c.oid, a.attnum, 'SELECT') AND {_OWN}
-ORDER BY c.relkind IN ('v', 'm'), c.oid, a.attnum
+logger = logging.getLogger(__name__)
+
+_OWN = """n.nspname !~ '^pg_' AND n.nspname <> 'information_schema' AND has_schema_privilege(n.oid, 'USAGE')
+  AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.objid IN (c.oid, n.oid) AND d.deptype = 'e')"""
+_TABLES = f"""
+SELECT c.oid, n.nspname, c.relname, pg_table_is_visible(c.oid), c.relkind IN ('v', 'm'),
+  obj_description(c.oid, 'pg_class'), c.relkind = 'f' OR NOT c.relispopulated OR row_security_active(c.oid)
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND NOT c.relispartition AND has_any_column_privilege(c.oid, 'SELECT')
+  AND {_OWN}
+ORDER BY c.relkind IN ('v', 'm'), c.oid
+"""
+"""The last column: whether reading it may fail in spite of the privilege."""
+_COLUMNS = """
+SELECT a.attrelid, a.attname, format_type(a.atttypid, a.atttypmod), a.attgenerated <> '',
+  coalesce(a.attnum = ANY(k.conkey), false), col_description(a.attrelid, a.attnum)
+FROM pg_attribute a LEFT JOIN pg_constraint k ON k.conrelid = a.attrelid AND k.contype = 'p'
+WHERE a.attrelid = ANY(%s::oid[]) AND a.attnum > 0 AND NOT a.attisdropped
+  AND has_column_privilege(a.attrelid, a.attnum, 'SELECT')
+ORDER BY a.attrelid, a.attnum
 """
 _FOREIGN_KEYS = """
-SELECT own.relname, a.attname, other.relname, b.attname
-FROM pg_constraint k JOIN pg_class own ON own.oid = k.conrelid JOIN pg_class other ON other.oid = k.confrelid
-CROSS JOIN unnest(k.conkey, k.confkey) AS pair(here, there)
-JOIN pg_attribute a ON a.attrelid = own.oid AND a.attnum = here
-JOIN pg_attribute b ON b.attrelid = other.oid AND b.attnum = there
-WHERE k.contype = 'f' AND own.relnamespace = 'public'::regnamespace AND other.relnamespace = own.relnamespace
-  AND NOT own.relispartition ORDER BY k.oid, array_position(k.conkey, here)
+SELECT k.oid, k.conrelid, a.attname, k.confrelid, b.attname
+FROM pg_constraint k CROSS JOIN unnest(k.conkey, k.confkey) AS pair(here, there)
+JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = here
+JOIN pg_attribute b ON b.attrelid = k.confrelid AND b.attnum = there
+WHERE k.contype = 'f' ORDER BY k.oid, array_position(k.conkey, here)
 """
 _DECLARATIONS = f"""
-SELECT c.relname, pg_get_viewdef(c.oid) FROM pg_class c
-WHERE c.relnamespace = 'public'::regnamespace AND c.relkind IN ('v', 'm') AND {_OWN}
-UNION ALL SELECT c.proname, pg_get_functiondef(c.oid) FROM pg_proc c
-WHERE c.pronamespace = 'public'::regnamespace AND c.prokind = 'f' AND {_OWN}
+SELECT c.relname, pg_get_viewdef(c.oid) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE c.relkind IN ('v', 'm') AND {_OWN}
+UNION ALL SELECT c.proname, pg_get_functiondef(c.oid) FROM pg_proc c JOIN pg_namespace n ON n.oid = c.pronamespace
+WHERE c.prokind = 'f' AND {_OWN}
 """
 _RESERVED = frozenset(
     "all analyse analyze and any array as asc asymmetric authorization binary both case cast check collate collation "
@@ -50,14 +71,12 @@ _RESERVED = frozenset(
 """Words that PostgreSQL refuses as bare names of a column or a table."""
 
 
-def identifier(name: str) -> str:
-    """A name in double quotes."""
-    escaped = name.replace('"', '""')
-    return f'"{escaped}"'
-
-
 def quoted(name: str) -> str:
     """A name as SQL needs it: in double quotes unless it is a plain word in lower case that is not reserved."""
+    return write_parts(name, _quote_part)
+
+
+def _quote_part(name: str) -> str:
     plain = name.isidentifier() and name.isascii() and name == name.lower() and name not in _RESERVED
     return name if plain else identifier(name)
 
@@ -70,37 +89,79 @@ def read_schema(database: str) -> DatabaseSchema:
 @lru_cache(maxsize=512)
 def _schema(database: str, key: str) -> DatabaseSchema:
     with opened(database) as connection:
-        foreign: dict[str, list[ForeignKey]] = {}
-        for table, column, other, there in connection.execute(_FOREIGN_KEYS):
-            foreign.setdefault(table, []).append(ForeignKey(column=column, other_table=other, other_column=there))
-        columns: dict[tuple[str, bool, str], list[Column]] = {}
-        for table, is_view, name, kind, generated, in_key, comment, about in connection.execute(_COLUMNS):
-            made = Column(name=name, type=kind.upper(), primary_key=in_key, generated=generated, comment=comment or "")
-            columns.setdefault((table, is_view, about or ""), []).append(made)
+        listed: dict[int, tuple[str, bool, str]] = {}
+        left_out = []
+        for oid, schema, table, visible, is_view, about, doubtful in connection.execute(_TABLES).fetchall():
+            name = table if visible else Qualified(schema, table)
+            if doubtful and (why := _unreadable(connection, name)):
+                left_out.append(f"{name} ({why})")
+            else:
+                listed[oid] = name, is_view, about or ""
+        foreign: dict[int, list[ForeignKey]] = {oid: [] for oid in listed}
+        for number, own, column, other, there in connection.execute(_FOREIGN_KEYS):
+            if own in listed and other in listed:  # not the copies of a key for each partition
+                foreign[own].append(
+                    ForeignKey(column=column, other_table=listed[other][0], other_column=there, number=number)
+                )
+        columns: dict[int, list[Column]] = {oid: [] for oid in listed}
+        for oid, name, kind, generated, in_key, comment in connection.execute(_COLUMNS, (list(listed),)):
+            columns[oid].append(
+                Column(name=name, type=_upper(kind), primary_key=in_key, generated=generated, comment=comment or "")
+            )
+    if left_out and not listed:
+        raise DatabaseUnreadable(f"{database} holds no table that can be read: {', '.join(left_out[:3])}")
+    if left_out:
+        logger.warning("%s: %d tables are left out: %s", database, len(left_out), ", ".join(left_out[:3]))
     return DatabaseSchema(
         tables=tuple(
             Table(
                 name=name,
-                columns=tuple(own),
-                foreign_keys=tuple(foreign.get(name, ())),
+                columns=tuple(columns[oid]),
+                foreign_keys=tuple(foreign[oid]),
                 kind="view" if is_view else "table",
                 comment=about,
             )
-            for (name, is_view, about), own in columns.items()
+            for oid, (name, is_view, about) in listed.items()
+            if columns[oid]
         )
     )
+
+
+def _upper(kind: str) -> str:
+    """A type in upper case, except for names in quotes."""
+    return re.sub(r'("[^"]*")|[^"]+', lambda found: found[1] or found[0].upper(), kind)
+
+
+def _unreadable(connection: psycopg.Connection, table: str) -> str | None:
+    """Why no row of a table can be read; None if one can. Raises psycopg.Error when the connection is lost."""
+    try:
+        connection.execute(f"SET LOCAL statement_timeout = '{CONNECT_S}s'".encode())
+        connection.execute(f"SELECT FROM {identifier(table)} LIMIT 1".encode())
+    except psycopg.DatabaseError as error:
+        if connection.broken:
+            raise
+        return first_line(error)
+    finally:
+        if not connection.broken:
+            connection.rollback()
+    return None
 
 
 def examples(database: str, table: Table, count: int) -> tuple[tuple[str, ...], ...]:
     """For each column of a table at most `count` of its values, as SQL literals. Raises DatabaseUnreadable."""
     if table.kind == "view" or not count:
         return ((),) * len(table.columns)
-    names = ", ".join(identifier(column.name) for column in table.columns)
     with opened(database) as connection:
-        sql = f"SELECT {names} FROM {identifier(table.name)} LIMIT {SAMPLED_ROWS}"
-        rows = connection.execute(sql.encode()).fetchall()
-    cells = zip(*rows, strict=True) if rows else ((),) * len(table.columns)
-    return tuple(drawn((text for cell in column if (text := literal(cell)) is not None), count) for column in cells)
+        return table_examples(table, count, partial(_rows, connection))
+
+
+def _rows(connection: psycopg.Connection, sql: str) -> Sequence[Sequence[object]] | None:
+    """None for a failure that the query would have at any time."""
+    try:
+        return connection.execute(sql.encode()).fetchall()
+    except (psycopg.DataError, psycopg.ProgrammingError, psycopg.NotSupportedError):
+        connection.rollback()
+        return None
 
 
 def declarations(database: str) -> dict[str, str]:
@@ -111,7 +172,7 @@ def declarations(database: str) -> dict[str, str]:
 @lru_cache(maxsize=512)
 def _declarations(database: str, key: str) -> dict[str, str]:
     with opened(database) as connection:
-        return {fold(name): sql or "" for name, sql in connection.execute(_DECLARATIONS)}
+        return by_name(connection.execute(_DECLARATIONS))
 
 
 def columns_read(database: str, sql: str) -> frozenset[tuple[str, str]] | None:

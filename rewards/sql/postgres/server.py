@@ -46,6 +46,7 @@ full_page_writes = off
 wal_level = minimal
 max_wal_senders = 0
 autovacuum = off
+timezone = 'UTC'
 log_min_messages = fatal
 log_min_error_statement = panic
 temp_file_limit = {TEMPORARY_MIB}MB

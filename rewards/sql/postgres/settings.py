@@ -1,4 +1,5 @@
 """The settings of every session that reads: read-only, in one process, and the same plans and texts everywhere.
+The search path and the time zone stay those of the role and its database, as in psql.
 
 Only the standard library is imported here, because the executor's child reads this module.
 """
@@ -13,7 +14,7 @@ def session(*, memory_mib: int, statement_s: float) -> str:
     """
     values = {
         "default_transaction_read_only": "on",
-        "search_path": "public",
+        "row_security": "off",  # a query that a policy would filter fails, and does not read a part of the rows
         "statement_timeout": f"{statement_s:.0f}s",
         "lock_timeout": "5s",
         "idle_in_transaction_session_timeout": f"{statement_s:.0f}s",
@@ -23,7 +24,6 @@ def session(*, memory_mib: int, statement_s: float) -> str:
         "max_parallel_workers_per_gather": "0",
         "synchronize_seqscans": "off",
         "cursor_tuple_fraction": "1",
-        "timezone": "UTC",
         "datestyle": "ISO",
         "intervalstyle": "postgres",
         "extra_float_digits": "1",

@@ -26,13 +26,13 @@ and texts with backslashes that continue on another line. It takes the rest of t
 _NAME = re.compile(r"[^\W\d][\w$]*")
 _MOMENTS = frozenset("now transaction_timestamp statement_timestamp clock_timestamp".split())
 _WORDS = {
-    "current_date": "DATE '{0:%Y-%m-%d}'",
-    "current_timestamp": "TIMESTAMPTZ '{0:%Y-%m-%d %H:%M:%S.%f}+00'",
-    "localtimestamp": "TIMESTAMP '{0:%Y-%m-%d %H:%M:%S.%f}'",
-    "current_time": "TIMETZ '{0:%H:%M:%S.%f}+00'",
-    "localtime": "TIME '{0:%H:%M:%S.%f}'",
+    "current_date": "date",
+    "current_timestamp": "timestamptz",
+    "localtimestamp": "timestamp",
+    "current_time": "timetz",
+    "localtime": "time",
 }
-"""Keywords that read the clock, and what they are at a given moment."""
+"""Keywords that read the clock, and their types. The cast of a moment to them follows the session's time zone."""
 CLOCK = _MOMENTS | _WORDS.keys() | {"age"}
 
 
@@ -75,7 +75,7 @@ def at_moment(sql: str, tokens: list[Part], milliseconds: int) -> str:
     """The text with a fixed moment (since 1970, UTC) in place of everything in it that reads the clock. Views and
     functions of the database, and texts such as 'today', are not changed.
     """
-    moment = datetime.fromtimestamp(milliseconds / 1000, UTC)
+    moment = f"TIMESTAMPTZ '{datetime.fromtimestamp(milliseconds / 1000, UTC):%Y-%m-%d %H:%M:%S.%f}+00'"
     texts = [token.text.lower() if token.kind == "word" else token.text for token in tokens]
     made: list[str] = []
     place = skip = 0
@@ -83,18 +83,23 @@ def at_moment(sql: str, tokens: list[Part], milliseconds: int) -> str:
         if index < skip or token.kind != "word" or name not in CLOCK:
             continue
         behind = texts[index + 1 : index + 4]
-        new, last = "", index
+        before = texts[max(index - 2, 0) : index]
+        new, first, last = "", index, index
+        if before == ["pg_catalog", "."]:
+            first -= 2
+        elif before[-1:] in (["."], ["as"]):  # the name of a column, or a function of another schema
+            continue
         if name in _WORDS:
             last += 3 if behind[:1] == ["("] and behind[2:] == [")"] else 0  # a number of digits
-            new = f"({_WORDS[name].format(moment)})"
+            new = f"({moment}::{_WORDS[name]})"
         elif name in _MOMENTS and behind[:2] == ["(", ")"]:
             last += 2
-            new = f"({_WORDS['current_timestamp'].format(moment)})"
+            new = f"({moment})"
         elif name == "age" and behind[:1] == ["("] and _arguments(texts, index + 1) == 1:
             last += 1
-            new = f"age(TIMESTAMP '{moment:%Y-%m-%d}', "
+            new = f"age({moment}::date::timestamp, "
         if new:
-            made += [sql[place : token.start], new]
+            made += [sql[place : tokens[first].start], new]
             place, skip = tokens[last].end, last + 1
     return "".join((*made, sql[place:]))
 

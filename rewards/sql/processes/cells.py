@@ -40,7 +40,7 @@ def packed(cell: object) -> Any:
     if isinstance(cell, float):
         return cell if cell == cell else ["nan", ""]
     if isinstance(cell, Decimal):
-        return ["decimal", str(cell)]
+        return ["nan", ""] if cell.is_nan() else ["decimal", str(cell)]
     if isinstance(cell, datetime | date | time):
         return [type(cell).__name__, cell.isoformat()]
     if isinstance(cell, timedelta):
