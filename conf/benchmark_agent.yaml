@@ -6,7 +6,7 @@ defaults:
 data:
   questions: ???
 model:
-  path: ???
+  path: null
 sampling: {n: 4, max_tokens: 4096}
 engine: {dtype: auto}
 output: ???

@@ -2,6 +2,7 @@
 
   data.questions=FILE  questions with `expected` responses, such as those of `quorum data twins` (docs/agents.md)
   model.path=RUN       the policy; an agent's run plays with the prompt, environment and token budget of its training
+  model.api=URL        or a hosted model that speaks the OpenAI protocol; model.name=NAME
   output=DIR           receives scores.json, report.html with all episodes, and generations.jsonl
 
 The accuracies are those of greedy episodes. `sampling.n` further episodes of each question show how reliable the agent
@@ -49,6 +50,8 @@ def measure(config: AgentBenchmark) -> int:
             f"constrained=true allows calls in the JSON form, and environment.parser={config.environment.parser} reads "
             "another: leave constrained out"
         )
+    if config.model.api is not None and (config.constrained or config.environment.parser):
+        raise BenchmarkError("a hosted model's server writes its calls: leave constrained and environment.parser out")
     refuse_results(config.output, generates=True)
     questions = load_jsonl(config.data, config.limit, agents=True, budget=config.execution.budget)
     if not config.environment.interactive and any(one.task.meant for one in questions.questions):
@@ -61,10 +64,12 @@ def measure(config: AgentBenchmark) -> int:
         scored = _scored(config, tasks, records)
         found = summary(scored, floors(tasks))
         found["episodes_per_s"] = per_second
+        episodes = (one for record in records for one in (record["greedy"], *record["episodes"]) if one)
+        found["cut"] = sum(one["ended"] == "length" for one in episodes)
         found |= floor_figures(questions)[0]
-        about = {"benchmark": "agent", "data": questions.name, "source": config.model.path}
+        about = {"benchmark": "agent", "data": questions.name, "source": config.model.source}
         found["constrained"] = config.constrained
-        title = f"{config.model.path} as an agent{', with constrained calls' if config.constrained else ''}"
+        title = f"{config.model.source} as an agent{', with constrained calls' if config.constrained else ''}"
         write_whole(output / "config.yaml", to_yaml(config))
         write_whole(output / "report.html", page(found, scored, records, title=title))
         write_whole(output / SCORES, json.dumps(about | found, indent=1) + "\n")
@@ -78,8 +83,7 @@ def _as_trained(config: AgentBenchmark) -> AgentBenchmark:
     """The run of an agent plays with its own prompt and environment, and with at most its own token budget. Raises
     RecordsDamaged.
     """
-    run = Path(config.model.path)
-    if not (run / CONFIG).is_file():
+    if config.model.path is None or not ((run := Path(config.model.path)) / CONFIG).is_file():
         return config
     trained = read_settings(run)
     if trained.saved("environment.type") != "sql_agent":  # its prompt would show no tools
@@ -162,8 +166,10 @@ def _show(found: Mapping[str, Any], output: Path) -> None:
         sys.stdout.write(f"of the questions, {visible(AnswerFloor(**found['answers']).sentence)}\n")
     if found["without_twin"]:
         sys.stdout.write(f"{found['without_twin']} questions lack their twin, and do not count for both twins\n")
+    if found.get("cut"):
+        sys.stdout.write(f"{found['cut']} episodes were cut off by sampling.max_tokens or the model's context\n")
     if found["lost"]:
-        sys.stdout.write(f"{found['lost']} questions were lost by the infrastructure and are left out\n")
+        sys.stdout.write(f"{found['lost']} questions were lost and are left out: generations.jsonl says why\n")
     sys.stdout.write(f"{visible(str(output / 'report.html'))}\n")
 
 

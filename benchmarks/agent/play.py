@@ -2,8 +2,9 @@
 
 import asyncio
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 
 from benchmarks.agent.metrics import Record
@@ -32,12 +33,9 @@ from rollout.prompt.tokenizer import load_tokenizer
 def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) -> tuple[list[Record], float | None]:
     """The records of all questions, and how many episodes were played in a second. Raises BenchmarkError."""
     try:
-        with listening(Lines(say)):
-            folder = model_folder(PretrainedModel(path=config.model.path, revision=config.model.revision))
-        length = config.engine.max_model_len or config.prompt.max_tokens + config.sampling.max_tokens
-        check_context(folder, check_model_folder(folder), length)
+        identity, play_missing = _choose_player(config)
         made_with = {
-            "model": folder_identity(folder),
+            "model": identity,
             "sampling": config.sampling.model_dump(),
             "prompt": config.prompt.model_dump(),
             "environment": config.environment.model_dump(exclude={"executors", "call_timeout_s"}),
@@ -47,11 +45,24 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
         }
         with Progress(output, made_with, len(questions)) as progress:
             missing = [question for question in questions if question.position not in progress.done]
-            seconds = _play_missing(config, folder, missing, progress, output, length) if missing else 0.0
+            seconds = play_missing(missing, progress, output) if missing else 0.0
             records = [progress.done[question.position] for question in questions]
             return records, speed([progress.done[question.position] for question in missing], seconds)
     except RolloutError as error:
         raise BenchmarkError(f"{error}; the same command continues") from error
+
+
+def _choose_player(config: AgentBenchmark) -> tuple[str, Callable[[Sequence[Question], Progress, Path], float]]:
+    """What identifies the model, and the function that lets it play and returns the seconds."""
+    if config.model.path is None:
+        from benchmarks.agent.hosted import play_hosted  # a policy needs no HTTP client
+
+        return config.model.source, partial(play_hosted, config)
+    with listening(Lines(say)):
+        folder = model_folder(PretrainedModel(path=config.model.path, revision=config.model.revision))
+    length = config.engine.max_model_len or config.prompt.max_tokens + config.sampling.max_tokens
+    check_context(folder, check_model_folder(folder), length)
+    return folder_identity(folder), partial(_play_missing, config, folder, length=length)
 
 
 def speed(played: Sequence[Record], seconds: float) -> float | None:

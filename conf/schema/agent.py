@@ -1,23 +1,37 @@
 """Settings of `quorum bench agent`."""
 
-from typing import Annotated
+from typing import Annotated, Self
 
-from pydantic import NonNegativeInt, PositiveInt
+from pydantic import NonNegativeInt, PositiveInt, model_validator
 
 from conf.schema.base import ModelText, Needs, PathText, Section, Word
 from conf.schema.benchmark import BenchmarkExecution, BenchmarkSampling, JsonlQuestions
+from conf.schema.endpoint import EndpointConfig
 from conf.schema.environment import SqlAgent
 from conf.schema.rollout import EngineConfig, PromptConfig
 from conf.schema.stages import ClusterConfig
 
 
-class AgentModel(Section):
-    """The policy that plays."""
+class AgentModel(EndpointConfig):
+    """The policy or the hosted model that plays."""
 
-    path: ModelText
+    path: ModelText | None = None
     """A run's folder, a Hugging Face folder, a .gguf file or a model's name, as in training (docs/models.md)."""
     revision: Annotated[Word | None, Needs()] = None
     """Branch, tag or commit of a model on the hub."""
+
+    @model_validator(mode="after")
+    def _one_source(self) -> Self:
+        if (self.path is None) == (self.api is None):
+            raise ValueError("give exactly one of model.path=FOLDER and model.api=URL")
+        if self.api is not None and not self.name:
+            raise ValueError("model.api needs model.name=NAME, the hosted model's name")
+        return self
+
+    @property
+    def source(self) -> str:
+        """The model's name in reports."""
+        return self.path or f"{self.api} {self.name}"
 
 
 class AgentBenchmark(Section):

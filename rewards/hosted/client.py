@@ -29,8 +29,9 @@ from rewards.hosted.endpoint import (
     EndpointRefused,
     EndpointUnavailable,
     Reply,
+    ToolsRefused,
 )
-from rewards.hosted.fields import RequestFields
+from rewards.hosted.fields import RequestFields, refuses_tools
 from rewards.hosted.keys import describe_denial, key_headers, read_key, warn_of_plain_http
 from rewards.hosted.replies import Failure, read_choice, read_failure, read_usage
 from rewards.hosted.spending import Spending
@@ -135,7 +136,8 @@ class OpenAIEndpoint:
 
     async def _post(self, body: Mapping[str, Any], max_tokens: int, call: _Call) -> tuple[httpx.Response, Any]:
         """Sends one request and counts its cost. Returns the response with its JSON, which is None if it has none."""
-        async with self._spending.request(body["messages"], n=body.get("n", 1), max_tokens=max_tokens) as bill:
+        prompt = [*body["messages"], *body.get("tools", ())]
+        async with self._spending.request(prompt, n=body.get("n", 1), max_tokens=max_tokens) as bill:
             await self._pace.turn()
             call.requests += 1
             bill.prompt_tokens = bill.completion_tokens = None  # a server also bills an answer that nobody waits for
@@ -187,6 +189,8 @@ class OpenAIEndpoint:
             raise EndpointRefused(f"{self._url} {describe_denial(self._config)} ({reason})")
         if self._fields.adapt(body, failure):
             return []
+        if refuses_tools(body, failure):
+            raise ToolsRefused(f"{self._url} refused the tools ({reason})")
         hint = "; if it refuses n > 1, set batch_choices=false beside its address"
         several = "n" in body and failure.status == 400
         raise EndpointRefused(f"{self._url} refused the request ({reason}){hint if several else ''}")

@@ -5,7 +5,7 @@ the same method. This module imports no HTTP client.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from conf.errors import QuorumError
@@ -29,6 +29,10 @@ class ContextExceeded(EndpointRefused):
     """This prompt is too long for the model. Other prompts may fit."""
 
 
+class ToolsRefused(EndpointRefused):
+    """The server does not take `tools` for this model."""
+
+
 class SpendLimitReached(EndpointError):
     """The next request could cost more than `limit_usd` leaves. It was not sent."""
 
@@ -44,6 +48,16 @@ class EndpointMalformed(EndpointError):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class Call:
+    """A call of one of the request's `tools`."""
+
+    id: str
+    name: str
+    arguments: Any
+    """As the server gives them: by the protocol a text of JSON."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Choice:
     """One completion."""
 
@@ -53,6 +67,9 @@ class Choice:
     """Billed completion tokens, with reasoning. The protocol only reports the sum of a reply: an equal share of it."""
     finish_reason: str | None = None
     """As the server reports it: "stop", "length", "content_filter"."""
+    calls: tuple[Call, ...] = ()
+    message: Mapping[str, Any] = field(default_factory=dict)
+    """With `calls`, the message for the next request. It keeps the provider's own fields, such as signed reasoning."""
 
     @property
     def cut(self) -> bool:

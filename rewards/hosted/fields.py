@@ -73,6 +73,12 @@ class RequestFields:
         return True
 
 
+def refuses_tools(body: Mapping[str, Any], failure: Failure) -> bool:
+    """Whether the server refuses the `tools` in a request. Only the caller can do without them."""
+    named = failure.field == "tools" or re.search(r"\btools?\b|function.call", failure.words, re.IGNORECASE)
+    return "tools" in body and bool(named) and all(one["role"] != "tool" for one in body["messages"])
+
+
 def _blames(failure: Failure, name: str) -> bool:
     pattern = "|".join(filter(None, (name, _OTHER_NAMES.get(name))))
     named = failure.field == name or re.search(rf"(?<![\w\\])({pattern})(?!\w)", failure.words, re.IGNORECASE)

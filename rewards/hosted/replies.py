@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import Any
 
-from rewards.hosted.endpoint import FILTERED, Choice
+from rewards.hosted.endpoint import FILTERED, Call, Choice
 from rewards.sql.completion import END_THINK, THINK
 
 _BROKEN_OFF = ("error", "abort", "aborted", "network_error", "insufficient_system_resource")
@@ -81,7 +81,16 @@ def read_choice(choice: Any) -> Choice | None:
     message = choice.get("message")
     if not isinstance(message, dict):
         raise ValueError("no message")
-    return Choice(text=_with_usual_tags(_read_text(message.get("content"))), tokens=0, finish_reason=reason)
+    text, listed = _with_usual_tags(_read_text(message.get("content"))), message.get("tool_calls") or ()
+    try:
+        calls = tuple(
+            Call(id=one.get("id", ""), name=one["function"]["name"], arguments=one["function"].get("arguments"))
+            for one in listed
+        )
+    except (KeyError, TypeError, AttributeError):
+        raise ValueError("no calls") from None
+    kept = {name: value for name, value in message.items() if value is not None} | {"role": "assistant"}
+    return Choice(text=text, tokens=0, finish_reason=reason, calls=calls, message=kept if calls else {})
 
 
 def _read_text(content: Any) -> str:

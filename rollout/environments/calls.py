@@ -49,7 +49,7 @@ class BadCall:
     """What is wrong, for the policy."""
 
 
-def written(name: str, arguments: Mapping[str, Any]) -> str:
+def written(name: str, arguments: Mapping[str, Any] | str) -> str:
     """A call as text.
 
     >>> written("execute_sql", {"sql": "SELECT 1"})
