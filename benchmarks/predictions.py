@@ -91,6 +91,8 @@ def candidate_lines(
             line["logprobs"] = prediction.logprobs
         if prediction.greedy is not None:
             line["greedy"] = prediction.greedy
+        if prediction.unasked is not None:
+            line["unasked"] = prediction.unasked
         yield line | {name: n for name, n in (("retried", int(prediction.retried)), ("asked", prediction.asked)) if n}
 
 
@@ -220,6 +222,7 @@ def _prediction(where: str, entry: Mapping[str, Any]) -> Prediction:
         candidates=tuple(candidates),
         logprobs=tuple(map(float, logprobs)) if logprobs is not None else None,
         greedy=greedy,
+        unasked=str(entry["unasked"]) if entry.get("unasked") else None,
         retried=bool(counts.pop("retried")),
         **counts,
     )

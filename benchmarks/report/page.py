@@ -122,6 +122,7 @@ def _tiles(summary: Mapping[str, Any], metrics: Sequence[str]) -> list[Tile]:
         ("could not be scored", summary["unscorable"], "left out of every mean"),
         ("questions that lost answers", summary["incomplete"], "left out of recall, pass, mean@n and voters"),
         ("gold queries failed", len(summary["gold_errors"]), "counted as wrong"),
+        ("answers cut off", summary.get("cut", 0), "at sampling.max_tokens; scored as they are"),
     )
     return tiles + [Tile(label=label, value=str(count), note=note) for label, count, note in counts if count]
 

@@ -216,7 +216,7 @@ def bench(tmp_path: Path) -> Callable[..., dict[str, Any]]:
     return run
 
 
-def test_a_benchmark_counts_cut_answers_and_leaves_out_a_long_prompt(bench, serve: Serve, capsys) -> None:
+def test_a_benchmark_counts_cut_answers_and_leaves_out_a_long_prompt(bench, serve, capsys, tmp_path: Path) -> None:
     def model(number: int, body: dict[str, Any]) -> chat_server.Reply:
         special = {"0": TOO_LONG, "1": says(None, "length")}
         return special.get(body["messages"][1]["content"][-2], says(f"<think>Count.</think>{RIGHT}"))
@@ -227,6 +227,9 @@ def test_a_benchmark_counts_cut_answers_and_leaves_out_a_long_prompt(bench, serv
     printed = capsys.readouterr().out
     assert "2 answers were cut off at the token budget, and count as they are: raise sampling.max_tokens" in printed
     assert "1 questions were not asked" in printed
+    saved = [f"predictions={tmp_path / 'out' / 'candidates.jsonl'}", f"data.questions={tmp_path / 'boats.jsonl'}"]
+    jsonl.measure(load(JsonlBenchmark, "benchmark_jsonl", [*saved, f"output={tmp_path / 'again'}"]))
+    assert json.loads((tmp_path / "again" / "scores.json").read_text())["totals"] == scores["totals"]
 
 
 @pytest.mark.parametrize(
