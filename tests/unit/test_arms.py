@@ -211,7 +211,7 @@ def test_a_query_that_finds_nothing_gets_one_more_try_also_after_a_break(tmp_pat
     said = (WRONG, None, NAMES, WRONG, WRONG)
     server = serve(lambda number, body: answered(f"<think>x</think>{said[number]}") if said[number] else (401, {}, {}))
     settings = hosted(server.url, tmp_path, "retry=true")
-    with pytest.raises(BenchmarkError, match="refused the key"):
+    with pytest.raises(BenchmarkError, match="asks for a key"):
         measure(settings)
     assert measure(settings) == 0
     shown = [[one["content"] for one in body["messages"] if one["role"] == "assistant"] for body in server.bodies]

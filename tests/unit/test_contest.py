@@ -68,11 +68,11 @@ def test_samples_come_first_and_a_wrong_key_shows_before_the_training(
     with pytest.raises(QuorumError, match="absent.json"):  # what GRPO needs is looked at before the fine-tuning
         run(config(output, *settings, "grpo=[rollout.lengths=absent.json]"))
     assert not server.bodies
-    with pytest.raises(BenchmarkError, match="refused the key"):
+    with pytest.raises(BenchmarkError, match="asks for a key"):
         run(config(output, *settings))
     assert len(server.bodies) >= 1
     assert not (output / "tuned").exists()
-    with pytest.raises(BenchmarkError, match="refused the key"):  # no training has begun, so tune may change
+    with pytest.raises(BenchmarkError, match="asks for a key"):  # no training has begun, so tune may change
         run(config(output, *settings, "tune=[sft.steps=3]"))
     with pytest.raises(QuorumError, match="data was begun with other settings"):
         run(config(output, *settings[:-1]))

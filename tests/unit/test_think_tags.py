@@ -140,7 +140,7 @@ def test_the_format_counts_what_the_prompt_has_opened(
     group = Group.of(id="0.0", prompt=rendered(template, database), completions=(completion(text),))
     found = extract(group.answers[0].text, FormatReward())
     assert (format_reward(found, FormatReward()), found.sql) == (form, sql)
-    assert _kept(group) == [{"text": group.answers[0].text, "logprob": -1.0, "tokens": 1}]
+    assert _kept(group) == [{"text": group.answers[0].text, "logprob": -1.0, "tokens": 1, "finish_reason": "stop"}]
 
 
 class OneText:
