@@ -83,6 +83,8 @@ def open_cells(
     else:
         layout = find_layout(path, find_encoding(path, encoding), separator)
         notes = [AS_WINDOWS] if layout.encoding == WINDOWS and encoding is None else []
+        if layout.quote == "'":
+            notes.append("has cells in single quotes, which were read without them")
         source = partial(read_rows, path, layout)
     head = list(islice((row for row in source() if row[0] >= (header_line or 0)), HEAD_ROWS))
     if head:

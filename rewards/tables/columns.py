@@ -117,6 +117,8 @@ def _undecided(column: Profile, why: str) -> Reading:
 def _decide_number(path: Path, column: Profile, given: str | None, others: set[str], separator: str) -> Reading:
     left, example = column.conventions(), column.example()
     names = {form.name for form in column.forms()}
+    if names == {"infinite"}:  # a word, until a number joins it
+        return Reading(forms=tuple((form, _AS_WRITTEN) for form in column.forms()))
     if given in left:
         return _typed(column, given)
     if _is_code(column) and not left == others == {"comma"}:

@@ -15,7 +15,10 @@ Family = Literal["number", "date", "time", "boolean"]
 SLOT = "{0}"
 STORED = "\x1f"
 """Follows a fraction that a workbook stores as a number."""
-MISSING = ("na", "n/a", "n.a.", "#n/a", "<na>", "nan", "nat", "null", "none", "nil", r"\n", "-", "--", "–", "—", "?")
+MISSING = (
+    *("na", "n/a", "n.a.", "<na>", "nan", "nat", "null", "none", "nil", r"\n", "-", "--", "–", "—", "?"),
+    *("#n/a", "#div/0!", "#value!", "#ref!", "#num!", "#name?", "#null!"),
+)
 """What stands for NULL among numbers, dates, times and truth values, in lower case. Among texts NA is Namibia."""
 WIDTH = ("BOOLEAN", "TIME", "DATE", "TIMESTAMP", "TIMESTAMPTZ", "BIGINT", "HUGEINT", "BIGNUM", "DOUBLE")
 """Of two types of one family, the later holds the values of both."""
@@ -92,6 +95,7 @@ def _numbers() -> Iterator[Form]:
     yield _number("point or thousands", rf"{lead}\.\d{{3}}", point="DOUBLE", comma="BIGINT")
     yield _plain("point", "number", rf"-?(?:{whole}\.\d*|\.\d+){power}?", "DOUBLE", ("point",))
     yield _plain("power", "number", f"-?{whole}{power}", "DOUBLE", MARKS)
+    yield _plain("infinite", "number", "(?i)-?inf(?:inity)?", "DOUBLE", MARKS)
     yield _plain("stored", "number", f".+{STORED}", "DOUBLE", MARKS, f"rtrim({SLOT}, '{STORED}')")
     yield _number("comma or thousands", rf"{lead},\d{{3}}", point="BIGINT", comma="DOUBLE")
     yield _number("comma", rf"{whole},\d+{power}?|{lead}(?:\.\d{{3}})+,\d+|{spaced},\d+", comma="DOUBLE")
@@ -124,6 +128,7 @@ def _dates() -> Iterator[Form]:
     yield _plain("dotted", "date", r"\d{4}\.\d\d\.\d\d", "DATE", ORDERS, f"replace({SLOT}, '.', '-')")
     yield _plain("time", "time", clock, "TIME", ("",))
     start = r"(?:\d\d?[-/]\d\d?[-/]|\d\d?\.\d\d?\.)"
+    hours = r"\d\d?:\d\d(?::\d\d)?(?: [AP]M)?"
     times = (" %H:%M", " %H:%M:%S", " %I:%M %p", " %I:%M:%S %p")
     for name, year, days in (
         ("long year", r"\d{4}", {"dmy": "%d/%m/%Y", "mdy": "%m/%d/%Y"}),
@@ -131,10 +136,12 @@ def _dates() -> Iterator[Form]:
     ):
         yield from _ordered(name, start + year, "DATE", {order: [one] for order, one in days.items()})
         timed = {order: [one + time for time in times] for order, one in days.items()}
-        yield from _ordered(f"{name}, timed", rf"{start}{year} \d\d?:\d\d(?::\d\d)?(?: [AP]M)?", "TIMESTAMP", timed)
+        yield from _ordered(f"{name}, timed", f"{start}{year} {hours}", "TIMESTAMP", timed)
     named = [one.replace("%b", month) for one in ("%d %b %Y", "%b %d %Y") for month in ("%b", "%B")]
-    text = f"try_strptime({_replace({'-': ' ', ',': ''})}, {named})"
-    yield _plain("month name", "date", r"(?:\d\d?[ -][A-Za-z]+|[A-Za-z]+ \d\d?),?[ -]\d{4}", "DATE", ORDERS, text)
+    words, text = r"(?:\d\d?[ -][A-Za-z]+|[A-Za-z]+ \d\d?),?[ -]\d{4}", _replace({"-": " ", ",": ""})
+    yield _plain("month name", "date", words, "DATE", ORDERS, f"try_strptime({text}, {named})")
+    text = f"try_strptime({text}, {[one + time for one in named for time in times]})"
+    yield _plain("month name", "date", f"{words},? {hours}", "TIMESTAMP", ORDERS, text)
 
 
 FORMS = (*_numbers(), *_dates(), _plain("boolean", "boolean", "(?i)true|false|t|f|yes|no", "BOOLEAN", ("",)))

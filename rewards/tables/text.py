@@ -53,7 +53,7 @@ def find_encoding(path: Path, given: str | None = None) -> str:
     if declared is None and _is_western(path):
         return WINDOWS
     name = (declared or "utf-8").removesuffix("-sig").upper()
-    raise FileUnreadable(f"{path} line {line}: not {name} text: save the file as UTF-8")
+    raise FileUnreadable(f"{path} line {line}: not {name} text: save the file as UTF-8, without null characters")
 
 
 def _wide(head: bytes) -> str | None:

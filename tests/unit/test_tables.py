@@ -178,6 +178,8 @@ def test_all_rows_decide_on_a_type(tmp_path: Path, usual: str, late: str, first:
         ("k;v\n0,5;2.750\n1;8\n", "", [2750, 8], "read with a decimal comma"),
         ("k,v\na,2.750\n", "", [2.75], "`decimal: comma`"),
         ("k;v\na;2.5\nb;2,5\n", "", ["2.5", "2,5"], "written in different ways"),
+        ("k,v\na,1.5\nb,inf\nc,#DIV/0!\n", "", [1.5, float("inf"), None], "read as NULL (1)"),
+        ('k,v\na,"2 Jun 2021 13:05"\n', "dates: dmy", [datetime(2021, 6, 2, 13, 5)], "v TIMESTAMP"),
         ("k,v\na,$5\nb,$6\n", "", ["$5", "$6"], "'$5' is no plain number"),
         ("k,v\na,5\nb,6\nc,soon\n", "", ["5", "6", "soon"], "'soon' is no number"),
         ("k,v\na,1.10\nb,NA\n", "text: [v]", ["1.10", "NA"], "v VARCHAR"),
