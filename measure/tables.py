@@ -37,6 +37,7 @@ def write_table(file: Path, rows: int, *, german: bool = False) -> Path:
     amount = f"replace({_AMOUNT}, '.', ',')" if german else _AMOUNT
     units = f"if(i % 100 = 99, 'NA', {_UNITS})" if german else _UNITS
     with duckdb.connect(config={"threads": "1"}) as connection:
+        connection.execute("SET enable_progress_bar = false")
         made = connection.sql(_ROWS.format(rows=rows, amount=amount, units=units))
         made.write_csv(str(file), sep=";" if german else ",")
     return file
@@ -48,6 +49,7 @@ def _load_ours(file: Path, scratch: Path) -> None:
 
 def _load_theirs(options: str, file: Path, scratch: Path) -> None:
     with duckdb.connect(str(scratch / "loaded"), config={"threads": "1", "memory_limit": f"{READ_MIB}MiB"}) as database:
+        database.execute("SET enable_progress_bar = false")
         database.execute(f"CREATE TABLE sales AS FROM read_csv({quote_text(str(file))}{options})")
 
 

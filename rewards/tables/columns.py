@@ -123,6 +123,9 @@ def _decide_number(path: Path, column: Profile, given: str | None, others: set[s
         return _typed(column, given)
     if _is_code(column) and not left == others == {"comma"}:
         return _undecided(column, f"{example!r} may be a code: for numbers, {advise(path, f'decimal: {max(left)}')}")
+    if names <= {"grouped by gaps", *_CODES} and _is_plain(column):
+        codes = advise(path, f"text: [{column.name}]")
+        return _typed(column, "point", f"has {example!r} in column {column.name!r}, read as a number: if not, {codes}")
     if _is_plain(column) or left == {"point"}:
         return _typed(column, "point")
     if left == {"comma"}:

@@ -11,7 +11,7 @@ from itertools import groupby
 import duckdb
 
 from rewards.tables.columns import Profile, Reading, Seen
-from rewards.tables.forms import DRESSED, FORMS, MISSING, QUICK, SLOT, STORED, quote_text
+from rewards.tables.forms import DRESSED, FORMS, MISSING, NO_FORM, QUICK, SLOT, STORED, quote_text
 from rewards.tables.limits import FileUnreadable
 
 SAMPLE_ROWS = 2048
@@ -91,7 +91,7 @@ def _examine(
         own = " ".join(f"WHEN {form.condition} THEN {number}" for number, form in group)
         cases.append(f"CASE WHEN {matches} THEN CASE {own} END END")
     form = (
-        f"CASE WHEN {_IS_MISSING} THEN {_MISSING} ELSE coalesce({', '.join(cases)}, "
+        f"CASE WHEN {_IS_MISSING} THEN {_MISSING} WHEN {NO_FORM} THEN {_TEXT} ELSE coalesce({', '.join(cases)}, "
         f"CASE WHEN regexp_full_match({SLOT}, {quote_text(DRESSED)}) THEN {_DRESSED} ELSE {_TEXT} END) END"
     ).replace(SLOT, "cell")
     limit = "" if rows is None else f"LIMIT {rows}"

@@ -75,7 +75,7 @@ def _plain(name: str, family: Family, pattern: str, kind: str, conventions: tupl
 
 def _number(name: str, pattern: str, **types: str) -> Form:
     """A number whose marks must be replaced. `types`: its type under each decimal mark that it allows."""
-    gaps = dict.fromkeys(_GAPS if _GAPS in pattern else "", "")
+    gaps = dict.fromkeys((gap for gap in _GAPS if gap in pattern), "")
     changes = {"point": {",": ""} if "," in pattern else {}, "comma": {".": "", ",": "."}}
     meanings = {
         mark: Meaning(type=kind, sql=f"TRY_CAST({_replace({'−': '-', **gaps, **changes[mark]})} AS {kind})")
@@ -101,7 +101,8 @@ def _numbers() -> Iterator[Form]:
     yield _number("comma", rf"{whole},\d+{power}?|{lead}(?:\.\d{{3}})+,\d+|{spaced},\d+", comma="DOUBLE")
     yield _number("grouped by commas", commas, point="BIGINT")
     yield _number("grouped by points", rf"{lead}(?:\.\d{{3}}){{2,5}}", comma="BIGINT")
-    yield _number("grouped by spaces", spaced, point="BIGINT", comma="BIGINT")
+    yield _number("grouped by spaces", rf"{lead}(?: \d{{3}}){{2,5}}", point="BIGINT", comma="BIGINT")
+    yield _number("grouped by gaps", spaced, point="BIGINT", comma="BIGINT")
     yield _number("grouped, with point", rf"(?:{commas}|{spaced})\.\d+", point="DOUBLE")
     yield _number("point, with a long minus", rf"{whole}\.\d+", point="DOUBLE")
     yield _number("with a long minus", r"[1-9]\d{0,17}", point="BIGINT", comma="BIGINT")
@@ -145,6 +146,9 @@ def _dates() -> Iterator[Form]:
 
 
 FORMS = (*_numbers(), *_dates(), _plain("boolean", "boolean", "(?i)true|false|t|f|yes|no", "BOOLEAN", ("",)))
+_WORDS = "true|false|inf|jan|feb|mar|apr|jun|jul|aug|sep|oct|nov|dec"
+NO_FORM = f"regexp_matches({SLOT}, '^[A-Za-z]{{4}}') AND NOT regexp_matches({SLOT}, '(?i)^({_WORDS})')"
+"""A short cut for most texts, which would otherwise be tried against every pattern."""
 _PLAIN_START = f"{SLOT} >= '1' AND {SLOT} < ':' AND NOT contains({SLOT}, '_')"
 QUICK = {
     "whole": f"TRY_CAST({SLOT} AS BIGINT)::VARCHAR = {SLOT}",

@@ -31,7 +31,9 @@ _CHANGES = {
     "missing": "has cells such as NA among numbers or dates, which were read as NULL",
     "padded": "has texts with spaces around them, which were removed",
 }
-_TOTAL = r"(?i)(grand |sub-?)?(totals?|totale|sum|summe|gesamt|gesamtsumme|soma|suma|totaal)( geral| general)?:?"
+_TOTAL = re.compile(
+    r"(?i)(grand |sub-?)?(totals?|totale|sum|summe|gesamt|gesamtsumme|soma|suma|totaal)( geral| general)?:?"
+)
 _LAST_ROWS = 1000
 """So many rows at the end are searched for totals."""
 _SHOWN_COLUMNS = 40
@@ -157,12 +159,13 @@ def _quotes_spaces(cells: Cells) -> bool:
 
 def _find_totals(connection: duckdb.DuckDBPyConnection, path: Path, table: str) -> list[str]:
     made = connection.sql(f"FROM {table}")
-    texts = [f"#{place}" for place, kind in enumerate(made.types, 1) if kind.id == "varchar"][:3]
+    texts = [f"c{place}" for place, kind in enumerate(made.types) if kind.id == "varchar"][:3]
     if not texts or len(made.types) < 2:
         return []
-    last = f"SELECT {', '.join(texts)} FROM {table} OFFSET {max(0, len(made) - _LAST_ROWS)}"
+    renamed = f"{table} AS t({', '.join(f'c{place}' for place in range(len(made.types)))})"  # one may be called rowid
+    last = f"SELECT {', '.join(texts)} FROM {renamed} WHERE rowid >= {len(made) - _LAST_ROWS} ORDER BY rowid"
     rows = connection.execute(last).fetchall()
-    found = [(place, cell) for place, row in enumerate(rows) for cell in row if cell and re.fullmatch(_TOTAL, cell)]
+    found = [(place, cell) for place, row in enumerate(rows) for cell in row if cell and _TOTAL.fullmatch(cell)]
     if not found:
         return []
     place, label = found[-1]

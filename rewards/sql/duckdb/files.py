@@ -117,6 +117,7 @@ def load_file(file: Path, name: str, scratch: Path, text: Sequence[str] = ()) ->
 
     config = {"threads": "1", "memory_limit": f"{READ_MIB}MiB"}
     with duckdb.connect(str(scratch / "loaded"), config={**config}) as connection:
+        connection.execute("SET enable_progress_bar = false")  # it would be drawn among a command's results
         escaped = name.replace('"', '""')
         loaded = load_table(connection, file, f'"{escaped}"', scratch, text=text)
     (scratch / "told").write_text(json.dumps([loaded.summary, *loaded.notes]), encoding="utf-8")
