@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from sqlglot import exp
 
 from rewards.carriers import SqlTask
+from rewards.sql.declarations import table_key
 from rewards.sql.dialect import Dialect, dialect_of
 from rewards.sql.schema import fold
 from rollout.prompt.schema import Described
@@ -164,7 +165,8 @@ def _choice(rng: random.Random, query: exp.Select, schema: Described, dialect: D
     first = query.expressions[0].find(exp.Column)
     table = next((one for one in tables if first and fold(one.alias_or_name) == fold(first.table)), tables[0])
     used = {fold(column.name) for column in query.find_all(exp.Column)}
-    own = tuple(one for one in schema if fold(one.table) == fold(table.name))
+    key = table_key(table, {fold(one.table) for one in schema})
+    own = tuple(one for one in schema if fold(one.table) == key)
     if not (free := [one for one in own if one.examples and not one.is_key and fold(one.name) not in used]):
         return None
     chosen, owner = rng.choice(free), f"{dialect.quoted(table.alias_or_name)}." * (len(tables) > 1)

@@ -15,8 +15,7 @@ import duckdb
 
 from curation.single_table.schema import create_table
 from rewards.sql.duckdb.files import readable
-from rewards.sql.duckdb.schema import identifier
-from rewards.sql.schema import Column, DatabaseUnreadable, Table, fold
+from rewards.sql.schema import Column, DatabaseUnreadable, Table, fold, identifier
 
 BLOCK_BYTES = 16384
 

@@ -196,6 +196,7 @@ ALTER DATABASE office SET "TimeZone" TO 'Pacific/Honolulu';
 SET SESSION AUTHORIZATION 'ida';
 CREATE SCHEMA public;
 CREATE EXTENSION IF NOT EXISTS pg_buffercache WITH SCHEMA public;
+CREATE EXTENSION IF NOT EXISTS pg_cron WITH SCHEMA pg_catalog;
 CREATE VIEW public.buffers AS SELECT bufferid FROM public.pg_buffercache;
 CREATE FUNCTION public.twice(a integer) RETURNS integer LANGUAGE sql
 BEGIN ATOMIC
@@ -222,6 +223,10 @@ COPY memo FROM stdin;
 COPY public.memo (id, body, mood, share, extra, loose, score) FROM stdin;
 4	Щи 'a;	Calm	0.1	"tag"	"tag"	NaN
 \.
+COPY cron.job (jobid, command) FROM stdin;
+1	it's of an extension;
+\.
+SELECT pg_catalog.setval('cron.jobid_seq', 1, true);
 SELECT * FROM pg_catalog.pg_restore_relation_stats(
 	'version', '180000'::integer
 );

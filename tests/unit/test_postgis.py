@@ -73,3 +73,12 @@ def test_instances_keep_geometries(places: str, tmp_path: Path) -> None:
     (found,) = run(str(target), "SELECT count(*), count(ST_AsText(at)) > 2 FROM place")
     assert found.rows[0][0] > 2
     assert found.rows[0][1]
+
+
+def test_postgis_in_a_schema_of_its_own(places: str, tmp_path: Path) -> None:
+    text = (
+        "CREATE SCHEMA gis;\nCREATE EXTENSION IF NOT EXISTS postgis WITH SCHEMA gis;\n"
+        "CREATE TABLE public.well (place gis.geometry);\n"
+    )
+    (well,) = dialect_named("postgres").schema(write_script(tmp_path / "wells.pgsql", text)).tables
+    assert (well.name, well.columns[0].type) == ("well", "GIS.GEOMETRY")

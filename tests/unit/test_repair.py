@@ -242,3 +242,15 @@ def test_a_query_over_its_limits_or_without_a_database_is_not_repaired(tmp_path:
     lost = Query(database=str(tmp_path / "absent.sqlite"), sql=sql, budget=BudgetConfig(), dialect="sqlite")
     found = [(one.execution.status, one.repairs) for one in repair_queries([large, lost], pool)]
     assert found == [("error", ()), ("unscorable", ())]
+
+
+@pytest.mark.parametrize("engine", ["duckdb", "postgres"])
+def test_tables_of_another_schema(engine: str, tmp_path: Path, pool: ExecutorPool) -> None:
+    script = """
+    CREATE SCHEMA farm; CREATE TABLE farm.barn (id INTEGER PRIMARY KEY, roof TEXT);
+    CREATE TABLE farm.cow (bell TEXT, barn_id INTEGER REFERENCES farm.barn(id));
+    INSERT INTO farm.barn VALUES (1, 'red'); INSERT INTO farm.cow VALUES ('tin', 1);
+    """
+    mend = mender(tmp_path, engine, script, pool)
+    assert mend("SELECT roof FROM farm.cow WHERE cow.bell = 'tin'").execution.rows == (("red",),)
+    assert mend("SELECT bell FROM cow").execution.rows == (("tin",),)

@@ -11,6 +11,7 @@ from functools import lru_cache, partial
 
 import psycopg
 
+from conf.events import FILE_NOTES
 from rewards.sql.declarations import by_name, columns_of
 from rewards.sql.examples import table_examples
 from rewards.sql.postgres.databases import CONNECT_S, content_key, first_line, opened
@@ -25,7 +26,7 @@ from rewards.sql.schema import (
     write_parts,
 )
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger(FILE_NOTES)
 
 _OWN = """n.nspname !~ '^pg_' AND n.nspname <> 'information_schema' AND has_schema_privilege(n.oid, 'USAGE')
   AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.objid IN (c.oid, n.oid) AND d.deptype = 'e')"""
@@ -111,7 +112,9 @@ def _schema(database: str, key: str) -> DatabaseSchema:
     if left_out and not listed:
         raise DatabaseUnreadable(f"{database} holds no table that can be read: {', '.join(left_out[:3])}")
     if left_out:
-        logger.warning("%s: %d tables are left out: %s", database, len(left_out), ", ".join(left_out[:3]))
+        logger.warning(
+            "%s: left out %d tables that cannot be read: %s", database, len(left_out), ", ".join(left_out[:3])
+        )
     return DatabaseSchema(
         tables=tuple(
             Table(

@@ -16,9 +16,10 @@ import psycopg
 from psycopg import errors
 from psycopg.sql import SQL, Identifier
 
+from conf.events import FILE_NOTES
 from rewards.sql.postgres.statements import Script, ScriptUnfit, Statement
 
-logger = logging.getLogger(__name__)
+logger = logging.getLogger(FILE_NOTES)
 
 KEPT_SETTINGS = ("search_path", "timezone")
 """Settings of a database that change what a query means. `pg_dump --create` writes them."""
@@ -47,7 +48,7 @@ _CLEANING = _pattern("DROP |ALTER .* DROP ")
 _ACCESSORY = _pattern(
     r"(?:CREATE (?:OR REPLACE )?|ALTER )(?:EXTENSION|FOREIGN|SERVER|(?:MATERIALIZED )?VIEW|FUNCTION|PROCEDURE|AGGREGATE"
     r"|INDEX|TRIGGER|CAST|OPERATOR|TEXT SEARCH|ACCESS METHOD|TRANSFORM|(?:TRUSTED )?(?:PROCEDURAL )?LANGUAGE)\b"
-    r"|COMMENT ON |REFRESH |ALTER TABLE .* (?:DIS|EN)ABLE TRIGGER ALL"
+    r"|COMMENT ON |REFRESH |SELECT pg_catalog\.setval\b|ALTER TABLE .* (?:DIS|EN)ABLE TRIGGER ALL"
 )
 _NOT_HERE = errors.InsufficientPrivilege, errors.FeatureNotSupported, errors.UndefinedFile
 _MISSING = errors.UndefinedObject, errors.UndefinedTable, errors.UndefinedFunction, errors.InvalidSchemaName
@@ -95,8 +96,8 @@ def run_script(path: str | Path, connection: psycopg.Connection) -> None:
     with open(path, "rb") as file, connection.transaction():
         loader = _Loader(Script(file), connection)
         loader.run()
-    if loader.left_out:
-        logger.warning("%s: %d statements that hold no rows are left out, first %s", path, *loader.lacks)
+    if left_out := loader.left_out:
+        logger.warning("%s: left out %d statements that no table needs, first %s", path, len(left_out), left_out[0])
 
 
 class _Loader:
@@ -106,10 +107,6 @@ class _Loader:
         self._created = False
         self.left_out: list[str] = []
         """Place and error of each statement that was tried in vain."""
-
-    @property
-    def lacks(self) -> tuple[int, str]:
-        return len(self.left_out), self.left_out[0]
 
     def run(self) -> None:
         for statement in self._script.statements():
@@ -148,9 +145,7 @@ class _Loader:
             return
         self._created |= not code.upper().startswith(("SET", "SELECT PG_CATALOG."))
         if _COPY.match(code):
-            with self._connection.cursor() as cursor, cursor.copy(text.encode()) as rows:
-                for row in self._script.rows():
-                    rows.write(row)
+            self._copy(statement)
         elif _READING.match(code):
             self._read_as(text)
         elif schema := _SCHEMA.match(text):  # `public` and that of PostGIS exist
@@ -161,6 +156,19 @@ class _Loader:
             self._execute(_before_18(statement))
         else:
             self._execute(text)
+
+    def _copy(self, statement: Statement) -> None:
+        """A dump also has the rows of some extensions' own tables, which are gone with their extension."""
+        rows = self._script.rows()
+        try:
+            with self._connection.transaction(), self._connection.cursor() as cursor:
+                with cursor.copy(statement.text.encode()) as copy:
+                    for row in rows:
+                        copy.write(row)
+        except (errors.UndefinedTable, errors.InvalidSchemaName) as error:
+            self._leave_out(statement, error)
+            for _ in rows:
+                pass
 
     def _read_as(self, setting: str) -> None:
         """The server tells what a setting means for the lines that follow. They are decoded here and sent as UTF-8."""
@@ -178,9 +186,12 @@ class _Loader:
             with self._connection.transaction():
                 self._execute(statement.text)
         except (*_NOT_HERE, *_MISSING) as error:
-            if isinstance(error, _MISSING) and not self.left_out:  # a fault of the script
-                raise
-            self.left_out.append(_described(f"line {statement.line}", error))
+            self._leave_out(statement, error)
+
+    def _leave_out(self, statement: Statement, error: psycopg.Error) -> None:
+        if isinstance(error, _MISSING) and not self.left_out:  # a fault of the script
+            raise error
+        self.left_out.append(_described(f"line {statement.line}", error))
 
     def _execute(self, text: str) -> None:
         self._connection.execute(text.encode(), prepare=False)

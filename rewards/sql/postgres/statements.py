@@ -42,8 +42,8 @@ class Script:
         """Whether a backslash escapes in every text: standard_conforming_strings is off."""
         self._file = file
         self._number = 0
-        self._rest = ""
-        """What is left of the current line."""
+        self._text, self._at = "", 0
+        """The current line, and how much of it is read."""
 
     def statements(self) -> Iterator[Statement]:
         """Without psql's own commands. The last one may lack its semicolon."""
@@ -65,7 +65,7 @@ class Script:
 
     def rows(self) -> Iterator[str]:
         """The lines behind a COPY."""
-        self._rest = ""
+        self._text, self._at = "", 0
         while (line := self._line()) and line.rstrip() != "\\.":
             yield line
 
@@ -85,20 +85,30 @@ class Script:
                 "SET client_encoding, such as 'LATIN1'"
             ) from None
 
+    def _has_more(self) -> bool:
+        """Goes to the next line when this one is read."""
+        if self._at == len(self._text):
+            self._text, self._at = self._line(), 0
+        return bool(self._text)
+
+    def _take(self, end: int | None = None) -> str:
+        """Reads the current line up to `end`, or all of it."""
+        start, self._at = self._at, len(self._text) if end is None else end
+        return self._text[start : self._at]
+
     def _pieces(self) -> Iterator[tuple[str, str]]:
         """(text, code) of each part. A semicolon is a part of its own."""
-        while rest := self._rest or self._line():
-            found = _MARK.search(rest)
-            if found is None:
-                self._rest = ""
-                yield rest, rest
-                continue
-            mark, before, self._rest = found[0], rest[: found.start()], rest[found.end() :]
+        while self._has_more():
+            found = _MARK.search(self._text, self._at)
+            before = self._take(found.start() if found else None)
             yield before, before
+            if found is None:
+                continue
+            mark = self._take(found.end())
             if mark == ";":
                 yield mark, mark
             elif mark in ("--", "\\"):
-                self._rest = ""
+                self._take()
                 yield "\n", "\n"
             elif mark == "/*":
                 self._skip_comment()
@@ -111,25 +121,23 @@ class Script:
         """What follows an opening mark, with the closing one. A doubled quote reads as an end and a beginning."""
         escapes = mark in ("e'", "E'") or (mark == "'" and self.escapes)
         begun, lines = self._number, []
-        while rest := self._rest or self._line():
+        while self._has_more():
             if escapes:
-                end = found.end() if (found := _ESCAPED_END.match(rest)) else 0
+                end = found.end() if (found := _ESCAPED_END.match(self._text, self._at)) else None
             else:
-                end = place + len(mark) if (place := rest.find(mark)) >= 0 else 0
-            lines.append(rest[:end] if end else rest)
-            self._rest = rest[end:] if end else ""
-            if end:
+                end = place + len(mark) if (place := self._text.find(mark, self._at)) >= 0 else None
+            lines.append(self._take(end))
+            if end is not None:
                 return "".join(lines)
         raise ScriptUnfit(f"the {mark} in line {begun} is never closed")
 
     def _skip_comment(self) -> None:
         begun, depth = self._number, 1
         while depth:
-            rest = self._rest or self._line()
-            if not rest:
+            if not self._has_more():
                 raise ScriptUnfit(f"the comment in line {begun} is never closed")
-            found = _COMMENT_MARK.search(rest)
-            self._rest = rest[found.end() :] if found else ""
+            found = _COMMENT_MARK.search(self._text, self._at)
+            self._take(found.end() if found else None)
             if found:
                 depth += 1 if found[0] == "/*" else -1
 

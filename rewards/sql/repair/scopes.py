@@ -9,9 +9,10 @@ from dataclasses import dataclass
 
 from sqlglot import exp
 
+from rewards.sql.declarations import table_key
 from rewards.sql.dialect import Dialect
 from rewards.sql.repair.text import Text
-from rewards.sql.schema import DatabaseSchema, Table, fold
+from rewards.sql.schema import DatabaseSchema, Table, fold, name_parts
 
 _IMPLICIT = frozenset(("*", "rowid"))
 """Names that a table has without declaring them."""
@@ -55,7 +56,7 @@ class Source:
     @property
     def misnamed(self) -> bool:
         """Whether the query wrote another form of the table's name."""
-        return self.table is not None and self.node is not None and fold(self.node.name) != fold(self.table.name)
+        return self.table is not None and isinstance(self.node, exp.Table) and not _is_named(self.node, self.table)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -66,9 +67,9 @@ class Catalog:
     dialect: Dialect
 
     def table(self, name: str) -> Table | None:
-        """The table with this name, or else the only one with this stem."""
+        """The table with this name, or else the only one with this stem, in whichever schema."""
         found = [table for table in self.schema.tables if fold(table.name) == fold(name)]
-        found = found or [table for table in self.schema.tables if stem(table.name) == stem(name)]
+        found = found or [table for table in self.schema.tables if stem(name_parts(table.name)[-1]) == stem(name)]
         return found[0] if len(found) == 1 else None
 
     def source(self, table: Table, beside: Sequence[Source]) -> Source:
@@ -126,11 +127,11 @@ def _source(node: exp.Expr, join: exp.Join | None, catalog: Catalog, text: Text)
     if isinstance(node, exp.Table) and isinstance(node.this, exp.Identifier):
         if (named := _named_query(node)) is not None:
             columns = _results(named)
-        elif (table := catalog.table(node.name)) is not None:
+        elif (table := catalog.table(table_key(node, {fold(one.name) for one in catalog.schema.tables}))) is not None:
             columns = column_names(table)
         elif not node.db:
             columns = frozenset()
-        if label is None and table is not None and fold(table.name) != fold(node.name):
+        if label is None and table is not None and not _is_named(node, table):
             written = catalog.dialect.quoted(table.name)
             return Source(name=fold(table.name), written=written, columns=columns, table=table, node=node, join=join)
         label = label or node.this
@@ -140,6 +141,10 @@ def _source(node: exp.Expr, join: exp.Join | None, catalog: Catalog, text: Text)
         table, columns = None, None
     name, written = ("", "") if label is None else (fold(label.name), text.written(label))
     return Source(name=name, written=written, columns=columns, table=table, node=node, join=join)
+
+
+def _is_named(node: exp.Table, table: Table) -> bool:
+    return table_key(node, {fold(table.name)}) == fold(table.name)
 
 
 def _named_query(table: exp.Table) -> exp.CTE | None:
