@@ -2,7 +2,7 @@
 
 The answers are a file of predictions, or come from a policy or a hosted model:
 
-  data.questions=FILE  JSON lines or .parquet with question, database, and sql or answer (docs/data.md, "jsonl")
+  data.questions=FILE  JSON, CSV, .xlsx or Parquet with question, database, and sql or answer (docs/data.md, "jsonl")
   data.databases=DIR   the databases of lines that give a db_id
   predictions=FILE     one SQL a line, or JSON lines {"index" or "question_id", "candidates": [..]}
   model.path=FOLDER    a policy, which vLLM samples

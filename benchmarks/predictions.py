@@ -1,16 +1,16 @@
 """Reads existing predictions: Spider's format with one query a line, that of SParC with an empty line after each
-conversation, BIRD's JSON object, JSON lines with several candidates, or a Parquet file with the columns `question` and
-`prediction`.
+conversation, BIRD's JSON object, JSON lines with several candidates, or rows with a query each (prediction_tables.py).
 
-The file shows its format. A name that ends in .parquet or .jsonl means Parquet or JSON lines. A name that ends in
-.json, or a first character `{`, means BIRD's object. Everything else is one query a line. Every question needs exactly
-one entry. With `limit`, a file for the whole set may be used for its first questions. benchmarks/pairing.py finds the
-question for each entry.
+The file shows its format. A name that ends in .parquet, .xlsx or .jsonl means that format. A name that ends in .json,
+or a first character `{`, means BIRD's object or a list. Everything else is one query a line, unless its lines have
+cells. Every question needs exactly one entry, and a file without any query is refused. With `limit`, a file for the
+whole set may be used for its first questions. benchmarks/pairing.py finds the question for each entry.
 """
 
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import groupby
 from pathlib import Path
 from typing import Any
@@ -18,32 +18,77 @@ from typing import Any
 from benchmarks.carriers import BenchmarkError, Prediction, Predictions, Question, QuestionSet
 from benchmarks.metrics.spider.execution import read_prediction
 from benchmarks.pairing import BIRD_MARK, Line, line_predictions, object_names, strange_databases
-from rewards.cases import load_json
+from benchmarks.prediction_tables import QUOTED, holds_table, is_query, read_cell_rows, row_predictions
+from conf.errors import DataError
+from conf.notice import warn_once
+from conf.terminal import visible
+from rewards.sql.completion import unfenced
 from rewards.sql.dialect import dialect_named
 from rewards.sql.query import ParseFailure
-from rollout.tasks.records import read_parquet
+from rewards.tables.cells import CELL_SUFFIXES
+from rewards.tables.records import holds_list, load_json, read_lines_text, read_records
 from selection.candidate import logprobs_fault
 
 KEYS = ("index", "question_id")
-QUOTED = 80
-"""Longest quotation of a question, characters."""
+_OWN = re.compile(r'"task": \{"db_id"')
+"""What only the lines of `candidate_lines` have."""
 
 
 def read_predictions(path: str, questions: QuestionSet) -> Predictions:
     """One prediction for each question, in order. Raises BenchmarkError, which says what was expected."""
     file = Path(path)
-    if file.suffix == ".parquet":
-        return Predictions(source=str(path), predictions=tuple(_rows(file, questions)))
-    text = read_text(file, f"predictions={path}")
+    try:
+        found, text = _read(file, questions)
+    except DataError as error:
+        raise BenchmarkError(str(error)) from error
+    # What a benchmark wrote is read as it is: its model may have written no query at all.
+    if _OWN.search(text):
+        return Predictions(source=str(path), predictions=tuple(found))
+    first_few = len(found) < questions.whole and _holds_query(text)
+    if not first_few and not any(is_query(sql) for one in found for sql in one.texts):
+        first = next((sql for one in found for sql in one.texts if sql.strip()), None)
+        shown = "all are empty" if first is None else f"the first is {first[:QUOTED]!r}"
+        raise BenchmarkError(f"{file}: SQL queries expected, but no entry is one ({shown})")
+    plain = tuple(map(_unfence, found))
+    if fenced := sum(one != other for one, other in zip(found, plain, strict=True)):
+        warn_once(visible(f"{file}: back quotes were removed in {fenced} entries; the official scripts would not"))
+    return Predictions(source=str(path), predictions=plain)
+
+
+def _read(file: Path, questions: QuestionSet) -> tuple[list[Prediction], str]:
+    """The predictions, and the text of the file if it has one. Raises BenchmarkError and DataError."""
+    suffix = file.suffix.lower()
+    if suffix in (".parquet", ".xlsx"):
+        return row_predictions(file, read_cell_rows(file) if suffix == ".xlsx" else read_records(file), questions), ""
+    text = read_text(file, f"predictions={file}")
     if not text.strip():
         raise BenchmarkError(f"{file} is empty: predictions for {len(questions.questions)} questions expected")
-    if file.suffix == ".jsonl":
-        found = line_predictions(file, read_lines(file, text), questions)
-    elif file.suffix == ".json" or text.lstrip().startswith("{"):
-        found = _bird(file, text, questions)
-    else:
-        found = _lines(file, text, questions)
-    return Predictions(source=str(path), predictions=tuple(found))
+    listed = holds_list(text) and suffix in (".json", ".jsonl")
+    if listed or (suffix == ".jsonl" and '"candidates"' not in text and _holds_query(text)):
+        records = read_records(file)
+        if any("candidates" in record.fields for record in records):
+            return line_predictions(file, [_entry(one.where, one.fields) for one in records], questions), text
+        return row_predictions(file, records, questions), text
+    if suffix == ".jsonl":
+        return line_predictions(file, read_lines(file, text), questions), text
+    if suffix == ".json" or text.lstrip().startswith("{"):
+        return _bird(file, text, questions), text
+    if holds_table(text, questions, quoting=suffix in CELL_SUFFIXES):
+        return row_predictions(file, read_cell_rows(file), questions), text
+    return _lines(file, text, questions), text
+
+
+def _holds_query(text: str) -> bool:
+    """Whether a line of a file, or a text in quotes, begins like a query."""
+    return any(map(is_query, re.split(r'[\n"]', text)))
+
+
+def _unfence(prediction: Prediction) -> Prediction:
+    def plain(sql: str) -> str:
+        return unfenced(sql) or "" if sql.lstrip().startswith(("`", "~~~")) else sql
+
+    greedy = prediction.greedy and plain(prediction.greedy)
+    return replace(prediction, candidates=tuple(map(plain, prediction.candidates)), greedy=greedy)
 
 
 def parses(sql: str, dialect: str) -> bool:
@@ -62,11 +107,9 @@ def parses(sql: str, dialect: str) -> bool:
 def read_text(file: Path, setting: str) -> str:
     """The text of a file. Raises BenchmarkError, which names the setting."""
     try:
-        return file.read_text(encoding="utf-8-sig")
-    except OSError as error:
-        raise BenchmarkError(f"{setting} cannot be read ({error.strerror}); a file expected there") from error
-    except UnicodeDecodeError as error:
-        raise BenchmarkError(f"{setting}: UTF-8 text expected (byte {error.start})") from error
+        return read_lines_text(file)
+    except DataError as error:
+        raise BenchmarkError(f"{setting}{str(error).removeprefix(str(file))}") from error
 
 
 def candidate_lines(
@@ -94,31 +137,6 @@ def candidate_lines(
         if prediction.unasked is not None:
             line["unasked"] = prediction.unasked
         yield line | {name: n for name, n in (("retried", int(prediction.retried)), ("asked", prediction.asked)) if n}
-
-
-def _rows(file: Path, questions: QuestionSet) -> Iterator[Prediction]:
-    """A file with all questions in their order is read by place. In any other, rows are found by the text of their
-    question, so it may have more of them.
-    """
-    records = read_parquet(file)
-    if not any("prediction" in one.fields for one in records):  # all answers would seem to be empty
-        raise BenchmarkError(f"{file}: the columns question and prediction expected")
-    rows = [(one.optional_text("question"), one.optional_text("prediction")) for one in records]
-    asked = [(one.position, one.task.question.strip()) for one in questions.questions]
-    if len(rows) == questions.whole and all(rows[place][0] == text for place, text in asked):
-        yield from (Prediction(candidates=(rows[place][1],)) for place, _ in asked)
-        return
-    answers: dict[str, set[str]] = {}
-    for text, answer in rows:
-        answers.setdefault(text, set()).add(answer)
-    for question in questions.questions:
-        found = answers.get(question.task.question.strip(), set())
-        if len(found) != 1:
-            name = f"{question.task.question[:QUOTED]!r}"
-            raise BenchmarkError(
-                f"{file}: one row with question and prediction expected for {name}, found {len(found)}"
-            )
-        yield Prediction(candidates=tuple(found))
 
 
 def _lines(file: Path, text: str, questions: QuestionSet) -> list[Prediction]:
@@ -157,9 +175,17 @@ def _bird(file: Path, text: str, questions: QuestionSet) -> list[Prediction]:
         ) from error
     except (ValueError, RecursionError) as error:
         raise BenchmarkError(f"{file}: BIRD's JSON object expected: {error}") from error
+    if isinstance(entries, list) and all(isinstance(one, str) for one in entries):
+        entries = {str(place): one for place, one in enumerate(entries)}
+        questions = replace(
+            questions, keys=(), questions=tuple(replace(q, key=q.position) for q in questions.questions)
+        )
     if not isinstance(entries, dict):
         raise BenchmarkError(f"{file}: BIRD's JSON object expected, found a {type(entries).__name__}")
     names = object_names(file, entries, questions)
+    if not any(isinstance(one, str) for one in entries.values()):
+        found = json.dumps(entries[names[0]])[:QUOTED]
+        raise BenchmarkError(f"{file}: a query as text expected for each question, but no entry is a text ({found})")
     strange, marked = strange_databases(entries, names, questions)
     if strange * 2 > marked:
         raise BenchmarkError(
@@ -196,6 +222,10 @@ def _line(where: str, line: str) -> Line:
         raise BenchmarkError(f"{where}: a JSON object expected: {error.msg}") from error
     except (ValueError, RecursionError) as error:
         raise BenchmarkError(f"{where}: a JSON object expected: {error}") from error
+    return _entry(where, entry)
+
+
+def _entry(where: str, entry: Any) -> Line:
     place, key = (entry.get(name) for name in KEYS) if isinstance(entry, dict) else (None, None)
     known = isinstance(place, int) or (place is None and isinstance(key, int | str))
     if not known or isinstance(place, bool) or isinstance(key, bool) or not isinstance(key, int | str | None):

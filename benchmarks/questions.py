@@ -83,7 +83,11 @@ def load_jsonl(
     """
     file = Path(data.questions)
     source = JsonlData(
-        train=data.questions, database=data.database, databases=data.databases, denotation=data.denotation
+        train=data.questions,
+        database=data.database,
+        databases=data.databases,
+        columns=data.columns,
+        denotation=data.denotation,
     )
     loaded, _ = read_split(source, file, "heldout", None)
     if loaded.dropped:

@@ -5,7 +5,7 @@ quickly.
 """
 
 import shutil
-from argparse import ArgumentParser, RawDescriptionHelpFormatter
+from argparse import ArgumentParser, ArgumentTypeError, RawDescriptionHelpFormatter
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from types import MappingProxyType
@@ -47,14 +47,51 @@ def _model(to: ArgumentParser) -> None:
     to.add_argument("--name", help="the model of an endpoint that has several")
 
 
+def _path(text: str) -> Path:
+    from conf.paths import plain_path  # it imports pydantic, which help does without
+
+    return Path(plain_path(text))
+
+
+def _column(text: str) -> tuple[str, str]:
+    from conf.schema.data import QuestionColumns
+
+    key, _, name = text.partition("=")
+    if key not in QuestionColumns.model_fields or not name.strip():
+        raise ArgumentTypeError(f"write KEY=NAME, where KEY is one of {', '.join(QuestionColumns.model_fields)}")
+    return key, name
+
+
+def _columns(to: ArgumentParser) -> None:
+    to.add_argument(
+        "--column",
+        metavar="KEY=NAME",
+        type=_column,
+        action="append",
+        default=[],
+        help="what --questions calls a column, such as question=Prompt; may be repeated",
+    )
+
+
+def _new(to: ArgumentParser) -> None:
+    to.add_argument("folder", metavar="FOLDER", type=Path, help="the new project; it also names the run")
+    to.add_argument("--db", metavar="FILE", type=_path, required=True, help="the database; it is only read")
+    to.add_argument(
+        "--questions", metavar="FILE", type=_path, help="CSV, .xlsx, JSON or Parquet with question, and sql or answer"
+    )
+    _columns(to)
+    to.add_argument("--model", help="the model to start from: a name on the hub, or a folder (default: SmolLM2-135M)")
+
+
 def _ask(to: ArgumentParser) -> None:
     _model(to)
     to.add_argument("question", metavar="QUESTION", nargs="?", help="in quotes")
     to.add_argument(
-        "--questions", metavar="FILE", type=Path, help="many questions: .txt with one a line, .jsonl or .parquet"
+        "--questions", metavar="FILE", type=_path, help="many questions: .txt with one a line, or as for training"
     )
+    _columns(to)
     source = to.add_mutually_exclusive_group(required=True)
-    source.add_argument("--db", metavar="FILE", type=Path, help="the database (docs/data.md); it is only read")
+    source.add_argument("--db", metavar="FILE", type=_path, help="the database (docs/data.md); it is only read")
     source.add_argument(
         "--table", metavar="FILE", type=Path, help="one table, as CSV, TSV, xlsx or Parquet; queries call it df"
     )
@@ -241,6 +278,7 @@ ARGUMENTS: Mapping[str, Callable[[ArgumentParser], None]] = MappingProxyType(
         "operate.ask": _ask,
         "operate.chat": _chat,
         "operate.chat.mcp_server": _mcp,
+        "operate.new": _new,
         "operate.doctor": _doctor,
         "operate.explain": _explain,
         "operate.export": _export,

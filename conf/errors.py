@@ -27,6 +27,10 @@ class ConfigError(QuorumError):
     exit_code: ClassVar[int] = 2
 
 
+class DataError(QuorumError):
+    """A data file cannot be used. The message names the file, the place in it and what to write instead."""
+
+
 class Terminated(KeyboardInterrupt):
     """SIGTERM arrived and there was nothing to save. Handlers of errors do not catch it, as with Ctrl-C."""
 

@@ -6,7 +6,8 @@
 
 A file may begin with a `defaults` list, which chooses options of groups and names other files that it extends. Since
 the result is a command line, it is checked like one, and a Ray job needs none of the files. Unlike in Hydra, an option
-of the user's changes the group's present option instead of replacing it.
+of the user's changes the group's present option instead of replacing it. ${here} in a value is the folder of its
+file.
 """
 
 import re
@@ -26,6 +27,7 @@ from conf.settings_file import NAME, read_yaml, settings
 FOLDER_FLAGS = ("--config-dir", "-cd", "--config-path", "-cp")
 NAME_FLAGS = ("--config-name", "-cn")
 SELF = "_self_"
+HERE = "${here}"
 _PACKAGE = re.compile(r"^#\s*@package\s+(\S+)", re.MULTILINE)
 
 
@@ -132,7 +134,7 @@ class _Files:
         """The settings of a file, and of those in its `defaults`."""
         if file.resolve() in self._open:
             raise ConfigError(f"{file} extends itself, through its `defaults`")
-        values = read_yaml(file, resolve=False)
+        values = _fill_here(read_yaml(file, resolve=False), file.absolute().parent)
         if "hydra" in values:
             raise ConfigError(f"{file}: `hydra` is not a setting: run.dir and run.name say where a run goes")
         defaults = values.pop("defaults", None) or []
@@ -163,6 +165,14 @@ class _Files:
         other = file.with_name(_with_ending(option))
         ours = option == self._primary and (not other.is_file() or other.resolve() in self._open)
         return [] if ours else self.read(other)
+
+
+def _fill_here(value: Any, folder: Path) -> Any:
+    if isinstance(value, dict):
+        return {name: _fill_here(one, folder) for name, one in value.items()}
+    if isinstance(value, list):
+        return [_fill_here(one, folder) for one in value]
+    return value.replace(HERE, str(folder).replace("${", "\\${")) if isinstance(value, str) else value
 
 
 def _prefix(file: Path, group: str) -> str:

@@ -7,6 +7,7 @@ path exists, except for a model.
 """
 
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, TypeVar, get_args
@@ -18,6 +19,18 @@ from conf.errors import ConfigError
 from conf.schema.base import Kind
 
 Config = TypeVar("Config", bound=BaseModel)
+_FILE_URL = re.compile(r"(sqlite3?|duckdb)(\+\w+)?:///(?P<path>[^?]+)(\?.*)?", re.IGNORECASE)
+
+
+def plain_path(text: str) -> str:
+    """A path without `~`, and without the form of SQLAlchemy's URLs, in which a fourth slash begins an absolute path.
+
+    >>> plain_path("sqlite:///shop.db"), plain_path("sqlite:////data/shop.db?mode=ro")
+    ('shop.db', '/data/shop.db')
+    """
+    url = _FILE_URL.fullmatch(text)
+    path = url["path"] if url else text
+    return path if "\0" in path else os.path.expanduser(path)
 
 
 def kinds(field: FieldInfo) -> set[Kind]:
@@ -61,7 +74,7 @@ def _absolute(value: Any, marks: set[Kind], base: Path) -> Any:
 
 
 def _at_home(path: str) -> str:
-    found = os.path.expanduser(path)
+    found = plain_path(path)
     if found.startswith("~"):
         raise ConfigError(f"{path}: there is no such user: write ./{path} for a folder of that name")
     return found

@@ -2,6 +2,8 @@
 
 import json
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from math import isfinite
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +16,13 @@ from conf.errors import ConfigError
 from conf.load import quoted
 
 NAME = "config="
+
+
+@dataclass(frozen=True, slots=True)
+class _Typed:
+    """A number or a truth value as the file writes it, such as 2024.10 or no. A text setting takes this text."""
+
+    text: str
 
 
 def expanded(arguments: Sequence[str], *, lists: Collection[str]) -> list[str]:
@@ -50,6 +59,8 @@ def settings(values: Mapping[str, Any], prefix: str = "", *, references: bool = 
 
 
 def _written(value: Any, references: bool) -> str:
+    if isinstance(value, _Typed):
+        return value.text
     if isinstance(value, list):
         return f"[{','.join(_written(one, references) for one in value)}]"
     if isinstance(value, dict):
@@ -64,6 +75,7 @@ def read_yaml(file: Path, *, resolve: bool) -> dict[str, Any]:
     try:
         # OmegaConf reads 2e-4 as a number and a date as text, as the command line does.
         values = OmegaConf.to_container(OmegaConf.load(file), resolve=resolve)
+        values = _keep_spelling(values, yaml.compose(file.read_text(encoding="utf-8"), yaml.SafeLoader))
     except OSError as error:
         raise ConfigError(f"{NAME}{file} cannot be read: {error.strerror or error}") from error
     except (yaml.YAMLError, OmegaConfBaseException, UnicodeDecodeError) as error:
@@ -71,3 +83,16 @@ def read_yaml(file: Path, *, resolve: bool) -> dict[str, Any]:
     if not isinstance(values, dict) or not values:
         raise ConfigError(f"{NAME}{file}: lines of the form `name: value` expected")
     return {str(name): value for name, value in values.items()}
+
+
+def _keep_spelling(value: Any, node: yaml.Node | None) -> Any:
+    """`value` with what YAML has converted as it stands in `node`. Only the schema knows which settings are texts."""
+    if isinstance(value, dict) and isinstance(node, yaml.MappingNode):
+        nodes = {key.value: inner for key, inner in node.value}
+        return {name: _keep_spelling(one, nodes.get(name)) for name, one in value.items()}
+    if isinstance(value, list) and isinstance(node, yaml.SequenceNode):
+        return [_keep_spelling(one, inner) for one, inner in zip(value, node.value, strict=True)]
+    converted = isinstance(value, int) or (isinstance(value, float) and isfinite(value))
+    if converted and isinstance(node, yaml.ScalarNode) and "${" not in node.value and node.value != json.dumps(value):
+        return _Typed(node.value)
+    return value

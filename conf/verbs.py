@@ -9,6 +9,7 @@ if TYPE_CHECKING:
 Verb = tuple[str, ...]
 GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
     "Train a model": {
+        ("new",): ("operate.new", "start a project from your database and questions"),
         ("train",): ("trainer", "train a policy with GRPO"),
         ("sft",): ("trainer.sft", "run only supervised fine-tuning"),
         ("plan",): ("trainer.plan", "show what a run will need and cost"),
@@ -93,6 +94,7 @@ ELSEWHERE = {
     **dict.fromkeys(("predict", "infer", "generate", "query"), "ask"),
     **dict.fromkeys(("check", "env", "info"), "doctor"),
     **dict.fromkeys(("list", "ls"), "runs list"),
+    **dict.fromkeys(("init", "create", "start"), "new"),
     "deploy": "serve",
     "help": "--help",
     "version": "--version",

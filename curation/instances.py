@@ -23,7 +23,7 @@ from conf.schema.data import Denotation
 from conf.schema.reward_commands import InstancesConfig
 from conf.terminal import visible
 from curation.folders import new_folder, whole
-from rewards.cases import BadLine, read_cases
+from rewards.cases import BadLine, read_case_file
 from rewards.instances.copiers import InstanceImpossible
 from rewards.instances.maker import InstanceMaker, Outcome
 from rewards.sql.executor import ExecutorPool
@@ -46,13 +46,12 @@ class _Database:
 
 def _databases(config: InstancesConfig) -> dict[str, _Database]:
     found: dict[str, _Database] = {}
-    with open(config.input, "rb") as lines:
-        for item in read_cases(lines, Path(config.databases), golds_only=True):
-            if isinstance(item, BadLine):
-                raise QuorumError(f"{config.input} line {item.number}: {item.reason}")
-            task = item.task
-            one = found.setdefault(task.db_id, _Database(files=task.databases, dialect=task.dialect, golds=[]))
-            one.golds.extend((sql, task.denotation) for sql in task.gold_sqls)
+    for item in read_case_file(Path(config.input), Path(config.databases), golds_only=True):
+        if isinstance(item, BadLine):
+            raise QuorumError(f"{config.input} line {item.number}: {item.reason}")
+        task = item.task
+        one = found.setdefault(task.db_id, _Database(files=task.databases, dialect=task.dialect, golds=[]))
+        one.golds.extend((sql, task.denotation) for sql in task.gold_sqls)
     return found
 
 

@@ -33,6 +33,7 @@ from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.events import Lines, listening
 from conf.installation import check_engines, hiding_environment
+from conf.paths import plain_path
 from conf.processes import new_short_folder, room_in
 from conf.terminal import say, tell
 from conf.web.access import Access, is_loopback, usable_token
@@ -127,10 +128,13 @@ def name_databases(words: Sequence[str]) -> dict[str, Path]:
     found: dict[str, Path] = {}
     for word in words:
         named = None if os.path.exists(word) else _NAMED.fullmatch(word)
-        name, file = (named[1], Path(named[2])) if named else (Path(word).stem.rpartition(":")[2], Path(word))
+        name, file = (
+            (named[1], Path(plain_path(named[2])))
+            if named
+            else (Path(word).stem.rpartition(":")[2], Path(plain_path(word)))
+        )
         if name in found:
             raise ServeRefused(f"--db {word}: two databases are called {name}; name each, as in --db NAME=FILE")
-        file = Path(os.path.expanduser(file))  # a shell leaves the ~ behind some names as it is
         check_database(file)
         found[name] = Path(locate_database(file))
     return found

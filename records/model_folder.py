@@ -10,14 +10,14 @@ from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import read_settings
 from rollout.errors import ModelFolderMissing
 from rollout.models.gguf import converted
-from rollout.models.hub import NAME, downloaded
+from rollout.models.hub import NAME, Patterns, downloaded
 
 
-def model_folder(model: PretrainedModel, files: str | None = None) -> Path:
+def model_folder(model: PretrainedModel, files: Patterns = None) -> Path:
     """The Hugging Face folder of a model: config.json, safetensors, tokenizer.
 
     `model.path` may be such a folder, the folder of a run (`local_folder` says which checkpoint), a GGUF file, which is
-    converted once, or a name on the hub, which is downloaded. `files` is a pattern of the files that are needed; None:
+    converted once, or a name on the hub, which is downloaded. `files` are patterns of the files that are needed; None:
     all. Raises ModelFolderMissing, and CheckpointInvalid for a run's damaged checkpoint.
 
     >>> model_folder(PretrainedModel(path="runs/quickstart"))  # doctest: +SKIP

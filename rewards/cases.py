@@ -1,19 +1,28 @@
-"""Reads scoring cases, one JSON object a line. They are the input of `quorum score` and of the HTTP server."""
+"""Reads scoring cases, the input of `quorum score` and of the HTTP server."""
 
 import json
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from hashlib import blake2b
-from math import isfinite
 from pathlib import Path
 from typing import Any, get_args
 
+from conf.errors import DataError
 from conf.schema.data import Denotation
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import KnownAnswer, SqlTask
 from rewards.sql.completion import THINK
 from rewards.sql.files import SUFFIXES, engine_of, expected_files
+from rewards.tables.cells import CELL_SUFFIXES
+from rewards.tables.keys import Keys, parse_cells
+from rewards.tables.records import Record, holds_list, read_lines_text, read_records
+from rewards.tables.records import load_json as load_json
 
+KEYS = frozenset(
+    {"id", "db_id", "question", "gold_sqls", "answer", "denotation", "ordered"}
+    | {"completion", "thinking", "thinking_opened"}
+)
+_HEAD_BYTES = 4096
 NAME_BYTES = 255 - len(".sqlite")
 """Longest database name, in bytes of UTF-8. File systems accept names of up to 255 bytes."""
 
@@ -44,30 +53,74 @@ class CaseInvalid(Exception):
     """The error in a case, as one clause."""
 
 
-def read_cases(lines: Iterable[bytes], root: Path, *, golds_only: bool = False) -> Iterator[Case | BadLine]:
-    """One item for each line that is not blank. With golds_only, lines need no id and no completion."""
-    defaults = {"id": None, "completion": ""} if golds_only else {}
+def read_case_file(file: Path, root: Path, *, golds_only: bool = False) -> Iterator[Case | BadLine]:
+    """One item for each line or row that is not blank. With golds_only, lines need no id and no completion.
+
+    JSON lines in UTF-8 are read one by one. Any other file is read by this call, which raises DataError or OSError.
+    """
+    if file.suffix.lower() in (".parquet", *CELL_SUFFIXES):
+        return _cases(read_records(file), root, golds_only, str(file))
+    with file.open("rb") as stream:
+        head = stream.read(_HEAD_BYTES)
+    wide = head[:2] in (b"\xff\xfe", b"\xfe\xff") or b"\0" in head[:2]
+    text = read_lines_text(file) if wide else head.decode("utf-8-sig", "replace")
+    if holds_list(text):
+        return _cases(read_records(file), root, golds_only, str(file))
+    lines = text.encode().split(b"\n") if wide else _stream_lines(file)
+    return read_cases(lines, root, golds_only=golds_only, name=str(file))
+
+
+def read_cases(
+    lines: Iterable[bytes], root: Path, *, golds_only: bool = False, name: str = "input"
+) -> Iterator[Case | BadLine]:
+    """Like `read_case_file`, for JSON lines. `name` is what a warning calls them."""
+    return _cases(_line_records(lines), root, golds_only, name)
+
+
+def _stream_lines(file: Path) -> Iterator[bytes]:
+    with file.open("rb") as lines:
+        yield from lines
+
+
+def _line_records(lines: Iterable[bytes]) -> Iterator[Record | BadLine]:
     for number, line in enumerate(lines, 1):
         if not line.strip():
             continue
         try:
-            yield parse_case(_with_defaults(load_json(line), defaults), root)
+            fields = load_json(line)
         except (ValueError, RecursionError):
             yield BadLine(number=number, reason="not valid JSON")
-        except CaseInvalid as error:
-            yield BadLine(number=number, reason=str(error))
+            continue
+        if isinstance(fields, dict):
+            yield Record(where=f"line {number}", index=number - 1, line=number, fields=fields)
+        else:
+            yield BadLine(number=number, reason="not a JSON object")
 
 
-def load_json(text: bytes) -> Any:
-    """Reads one JSON value. Raises ValueError, also for NaN and Infinity, and RecursionError."""
-    return json.loads(text, parse_constant=_number, parse_float=_number)
+def _cases(records: Iterable[Record | BadLine], root: Path, golds_only: bool, name: str) -> Iterator[Case | BadLine]:
+    keys = Keys(KEYS)
+    for record in records:
+        if isinstance(record, BadLine):
+            yield record
+            continue
+        try:
+            yield parse_case(_fields(keys.rename(record), golds_only), root)
+        except (CaseInvalid, DataError) as error:
+            yield BadLine(number=record.line or record.index + 1, reason=str(error).removeprefix(f"{record.where}: "))
+    keys.name_ignored(name)
 
 
-def _number(text: str) -> float:
-    number = float(text)
-    if not isfinite(number):
-        raise ValueError(f"{text} is no JSON number")
-    return number
+def _fields(record: Record, golds_only: bool) -> dict[str, object]:
+    """Raises DataError."""
+    parsed = parse_cells(record)
+    fields: dict[str, object] = {"id": None, "completion": ""} if golds_only else {}
+    # An id may be null, and a completion empty.
+    fields |= parsed.fields | {key: record.fields[key] for key in ("id", "completion") if key in record.fields}
+    if isinstance(fields.get("db_id"), int) and not isinstance(fields["db_id"], bool):
+        fields["db_id"] = parsed.name("db_id")
+    if record.cells and isinstance(fields.get("gold_sqls"), str):
+        fields["gold_sqls"] = [fields["gold_sqls"]]
+    return fields
 
 
 def parse_case(value: object, root: Path) -> Case:
@@ -101,10 +154,6 @@ def parse_case(value: object, root: Path) -> Case:
     )
     opened = _flag(value, "thinking_opened", default=False)
     return Case(id=value["id"], task=task, completion=(THINK if opened else "") + _text(value, "completion"))
-
-
-def _with_defaults(value: object, defaults: dict[str, Any]) -> object:
-    return {**defaults, **value} if isinstance(value, dict) else value
 
 
 def _answer(value: dict[str, Any]) -> KnownAnswer | None:

@@ -7,6 +7,8 @@ Each input line has "id", "db_id", "gold_sqls": [..], "completion" and "denotati
 "answer" (one value, a list of values, or a list of rows) may stand in place of "gold_sqls" and "denotation". Give the
 "question" with it: a query that names its own result earns 0, unless the value stands in the question.
 
+The input may also be a JSON list, or a CSV, TSV, .xlsx or Parquet file with these columns.
+
 Each output line, in the same order, has "id", "status", "components", "total", "sql", "error" and "error_kind". "flags"
 has notes. "form" is the format error, if a wrong form makes the total 0. "cause" (data, policy or infrastructure) says
 why a completion is unscorable.
@@ -35,7 +37,7 @@ from conf.schema.reward_commands import ScoreConfig
 from conf.terminal import visible
 from rewards.builder import check_rewards, open_scorer
 from rewards.carriers import RewardResult, ScoreRequest, plain_answers
-from rewards.cases import BadLine, Case, read_cases
+from rewards.cases import BadLine, Case, read_case_file
 from rewards.combine import RemoteComponents
 
 ADVICE = 'where the prompt asks for no <think>, give lines "thinking": false, or set reward.format.thinking=false'
@@ -70,15 +72,16 @@ def run(config: ScoreConfig) -> int:
     refuse_input("output", Path(config.output), {"input": source, "reward.memory.store": config.reward.memory.store})
     check_rewards(config.reward)
     try:
+        cases = read_case_file(source, root)
         # The scorer first: what it refuses costs no file that is there already.
-        with open_scorer(config.reward) as scorer, source.open("rb") as lines, asyncio.Runner() as loop:
+        with open_scorer(config.reward) as scorer, asyncio.Runner() as loop:
             remote = RemoteComponents(config.reward)
 
             def score(requests: Sequence[ScoreRequest]) -> list[tuple[RewardResult, ...]]:
                 return loop.run(remote.join_all(requests, scorer.score_batch(requests)))
 
             with open(config.output, "w", encoding="utf-8") as out:
-                bad, forms = _score(read_cases(lines, root), score, config.batch_lines, out)
+                bad, forms = _score(cases, score, config.batch_lines, out)
     except OSError as error:
         raise QuorumError(f"{error.filename or config.output}: {error.strerror}") from error
     console = sys.stderr if config.output in STDOUT else sys.stdout

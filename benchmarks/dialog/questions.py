@@ -28,7 +28,8 @@ def load_dialogs(data: DialogQuestions, limit: int | None) -> QuestionSet:
     """The turns of all conversations, or of the first `limit`. Raises BenchmarkError, DataError."""
     if isinstance(data, DialogLines):
         file = Path(data.questions)
-        return _turns(file.name, read_own_dialogs(file, data.databases, marked=data.arm == "hints"), limit)
+        dialogs = read_own_dialogs(file, data.databases, marked=data.arm == "hints", columns=data.columns)
+        return _turns(file.name, dialogs, limit)
     if isinstance(data, MadeDialogs):
         return _turns("Demo conversations", made_dialogs(data, data.heldout_size), limit)
     if isinstance(data, InteractQuestions):

@@ -5,7 +5,7 @@ from typing import Annotated, Any, Literal
 from pydantic import BeforeValidator, Field, NonNegativeInt, PositiveInt, PrivateAttr, model_validator
 
 from conf.schema.base import ModelText, Needs, PathBelow, PathText, Section, Word
-from conf.schema.data import DemoData, Denotation, MadeDialogs, Observations, Taught
+from conf.schema.data import DemoData, Denotation, DialogColumns, MadeDialogs, Observations, QuestionColumns, Taught
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.reward import PRESENT, BudgetConfig, DuckdbBudget, PostgresBudget, SqliteBudget
 from conf.schema.rollout import EngineConfig, PromptConfig
@@ -60,11 +60,12 @@ class JsonlQuestions(Section):
 
     type: Literal["jsonl"] = "jsonl"
     questions: PathText
-    """One JSON object a line, or one row of a .parquet file (docs/data.md, jsonl)."""
+    """JSON lines, a JSON list, or a CSV, TSV, .xlsx or Parquet file (docs/data.md, jsonl)."""
     database: PathText | None = None
     """The database file of all lines that name none (null: each line names its own)."""
     databases: PathText | None = None
     """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
+    columns: QuestionColumns = QuestionColumns()
     denotation: Denotation = "value"
     """When two results are equal. value: the same rows equally often, in the same order if the gold query sorts; floats
     up to 1e-6. relaxed: also with more columns, in another order, or rounded. spider: exact numbers; columns may be in
@@ -119,6 +120,7 @@ class DialogLines(Taught):
     """One turn a line, with the fields of your own questions (docs/data.md, jsonl) and `dialog` and `turn`."""
     databases: PathText | None = None
     """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
+    columns: DialogColumns = DialogColumns()
 
 
 DialogQuestions = Annotated[

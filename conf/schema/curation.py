@@ -36,13 +36,13 @@ class BuildConfig(Section):
     task: Literal["single_table"]
     """What to build. single_table: questions about one table each, answered by a query over `df`."""
     input: PathText | None = None
-    """A file of questions (.parquet, .csv, .tsv or .jsonl), or a folder with train, valid and test files."""
+    """A file of questions (Parquet, CSV, TSV, .xlsx or JSON), or a folder with train, valid and test files."""
     columns: Annotated[InputColumns, FROM_FILE] = InputColumns()
     demo: DemoTables | None = None
     output: PathText
     """New folder for the questions (train.parquet, valid.parquet and test.parquet) and the databases."""
     format: Literal["parquet", "jsonl", "csv"] = "parquet"
-    """Format of the questions. Training and benchmarks read Parquet files and JSON lines; CSV is for other programs."""
+    """Format of the questions."""
     split: Literal["schema", "given"] = "schema"
     """schema: all questions about tables with the same columns are in one split. given: each question stays in the
     split of its file, which needs a folder as input."""

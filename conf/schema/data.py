@@ -4,7 +4,7 @@ from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
 
-from conf.schema.base import Needs, PathBelow, PathText, Section
+from conf.schema.base import Needs, PathBelow, PathText, Section, Word
 
 Denotation = Literal["bird", "spider", "value", "relaxed"]
 """When two results are equal. rewards/sql/equality.py documents each rule."""
@@ -103,8 +103,36 @@ class BirdData(Section):
     another order. bird: the same set of rows."""
 
 
+class QuestionColumns(Section):
+    """Names of the columns, or of the keys in JSON, if they are not the usual ones. Letter case does not count."""
+
+    question: Word = "question"
+    """The question."""
+    sql: Word = "sql"
+    """The gold query, or a list of accepted ones."""
+    answer: Word = "answer"
+    """The expected result."""
+    evidence: Word = "evidence"
+    """A hint that is shown with the question."""
+    id: Word = "id"
+    """The name of the question."""
+    database: Word = "database"
+    """The path of its database."""
+    db_id: Word = "db_id"
+    """The name of its database in data.databases."""
+
+
+class DialogColumns(QuestionColumns):
+    """Names of the columns, or of the keys in JSON, if they are not the usual ones. Letter case does not count."""
+
+    dialog: Word = "dialog"
+    """The name of the conversation."""
+    turn: Word = "turn"
+    """The number of the turn, from 1."""
+
+
 class JsonlData(Section):
-    """Your own questions: one JSON object a line, or one row of a .parquet file (docs/data.md lists the fields)."""
+    """Your own questions, as JSON lines, a JSON list, CSV, TSV, .xlsx or Parquet (docs/data.md lists the fields)."""
 
     type: Literal["jsonl"] = "jsonl"
     train: PathText
@@ -121,6 +149,7 @@ class JsonlData(Section):
     """The database file of all lines that name none (null: each line names its own)."""
     databases: PathText | None = None
     """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
+    columns: QuestionColumns = QuestionColumns()
     train_size: PositiveInt | None = None
     """Training questions, evenly spaced over their file (null: all)."""
     heldout_size: Annotated[
@@ -183,6 +212,7 @@ class DialogsData(Conversational):
     """File of the held-out conversations, for evaluation (null: none)."""
     databases: PathText | None = None
     """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
+    columns: DialogColumns = DialogColumns()
 
 
 class MadeDialogs(Taught):

@@ -41,8 +41,7 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.reader import Reader
 from rollout.tasks.carriers import DataError
-from rollout.tasks.jsonl import read_split
-from rollout.tasks.records import read_questions
+from rollout.tasks.jsonl import read_question_records, read_split
 
 TRAIN = "train.jsonl"
 
@@ -107,7 +106,7 @@ def make_lines(own: Sequence[SqlTask], grown: Sequence[Grown], config: GrowConfi
     def locate(database: str) -> str:
         return os.path.relpath(os.path.realpath(database), os.path.realpath(config.output))
 
-    records = read_questions(Path(config.questions)) if config.questions else []
+    records = read_question_records(Path(config.questions)) if config.questions else []
     for record, task in zip(records, own, strict=True):
         fields = {name: value for name, value in record.fields.items() if name not in ("database", "databases")}
         paths = [locate(path) for path in task.databases]

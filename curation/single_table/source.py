@@ -4,8 +4,6 @@ A problem of a whole file raises DataError. A problem of one row refuses that ro
 file is read once, so all rows are of one state of it.
 """
 
-import csv
-import io
 import json
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -14,17 +12,18 @@ from math import isnan
 from pathlib import Path
 from typing import Any
 
-from conf.explain import nearest
 from conf.schema.curation import BuildConfig, InputColumns
 from curation.single_table.carriers import SPLITS, Example, Left, RowRefused, Rows, Split
 from curation.single_table.golds import over_df
 from curation.single_table.schema import TABLE, SchemaUnreadable, read_table
 from rewards.sql.files import TABLE_SUFFIXES
 from rewards.sql.schema import Table
+from rewards.tables.keys import parse_cells, read_keyed
+from rewards.tables.records import RECORD_SUFFIXES, Record
 from rollout.tasks.carriers import DataError
-from rollout.tasks.records import Record, read_questions
 
-SUFFIXES = (".parquet", ".csv", ".tsv", ".jsonl")
+SUFFIXES = RECORD_SUFFIXES
+KEYS = frozenset(("id", "question", "create_table", "sql", "table", "source"))
 NAMES: dict[str, Split] = {"train": "train", "valid": "valid", "validation": "valid", "test": "test"}
 """Names of the files in a folder, without their ending, with their split."""
 MAX_CELL_CHARS = 100_000
@@ -43,9 +42,10 @@ def input_files(config: BuildConfig) -> list[InputFile]:
     place = Path(config.input or "")
     if place.is_dir():
         found = [
-            InputFile(path=file, split=NAMES[file.name.partition(".")[0].partition("-")[0]])
+            InputFile(path=file, split=NAMES[name])
             for file in sorted(place.iterdir())
-            if file.name.endswith(SUFFIXES) and file.name.partition(".")[0].partition("-")[0] in NAMES
+            if file.suffix.lower() in SUFFIXES
+            and (name := file.name.lower().partition(".")[0].partition("-")[0]) in NAMES
         ]
         if not found:
             raise DataError(
@@ -54,7 +54,7 @@ def input_files(config: BuildConfig) -> list[InputFile]:
         return sorted(found, key=lambda one: SPLITS.index(one.split))
     if config.split == "given":
         raise DataError(f"split=given takes the splits from the files of a folder, and input={place} is none")
-    if not place.name.endswith(SUFFIXES):
+    if place.suffix.lower() not in SUFFIXES:
         raise DataError(f"input={place}: the name must end with {', '.join(SUFFIXES)}")
     if not place.is_file():
         raise DataError(f"input={place}: no such file")
@@ -62,47 +62,11 @@ def input_files(config: BuildConfig) -> list[InputFile]:
 
 
 def read_rows(file: Path, columns: InputColumns) -> list[Record]:
-    """The rows of a file. Raises DataError, also where a column is missing."""
-    text = file.name.endswith((".csv", ".tsv"))
-    records = _read_csv(file) if text else read_questions(file)
+    """The rows of a file, with the KEYS. Raises DataError, also where a column is missing."""
+    named = columns.model_dump()
+    records = read_keyed(file, KEYS, named, needed=[(key,) for key in named], setting="columns.{}=NAME")
     if not records:
         raise DataError(f"{file} holds no questions")
-    found = list(dict.fromkeys(name for record in records for name in record.fields))
-    for setting, wanted in columns.model_dump().items():
-        if wanted not in found:
-            headless = text and not {*columns.model_dump().values()} & {*found}
-            header = "; the first line of the file must name the columns" if headless else ""
-            listed = ", ".join(name[:40] for name in found[:12])
-            advice = f"{nearest(wanted, found)}: write columns.{setting}=NAME"
-            raise DataError(f"{file} has no column {wanted!r}{advice} (found: {listed}){header}")
-    return records
-
-
-def _read_csv(file: Path) -> list[Record]:
-    csv.field_size_limit(2**31 - 1)
-    try:
-        text = file.read_text(encoding="utf-8-sig")
-    except (OSError, UnicodeDecodeError) as error:
-        reason = error.strerror if isinstance(error, OSError) else f"not UTF-8 text at byte {error.start}"
-        raise DataError(f"{file}: cannot be read: {reason}") from error
-    lines = csv.reader(io.StringIO(text, newline=""), delimiter="\t" if file.suffix == ".tsv" else ",", strict=True)
-    records: list[Record] = []
-    names: list[str] = []
-    begin = 1
-    try:
-        for cells in lines:
-            if not names:
-                names = cells
-            elif cells and len(cells) != len(names):
-                raise DataError(
-                    f"{file} line {begin}: {len(cells)} cells, and the first line names {len(names)} columns"
-                )
-            elif cells:
-                fields = dict(zip(names, cells, strict=True))
-                records.append(Record(where=f"{file} line {begin}", index=len(records), fields=fields))
-            begin = lines.line_num + 1
-    except csv.Error as error:
-        raise DataError(f"{file} line {begin}: no CSV that can be read: {error}") from error
     return records
 
 
@@ -123,13 +87,14 @@ def examples(files: Sequence[InputFile], columns: InputColumns) -> Iterator[Exam
 
 def _example(record: Record, one_id: str, file: InputFile, columns: InputColumns) -> Example:
     """Raises RowRefused."""
-    question = _required(record, columns.question)
-    golds = record.fields.get(columns.sql)
-    sqls = (
-        [_required(record, columns.sql)] if not isinstance(golds, list) else [_cell(one, columns.sql) for one in golds]
-    )
+    question = _cell(record.fields.get("question"), columns.question)
     try:
-        described = read_table(_required(record, columns.create_table))
+        golds = parse_cells(record).fields.get("sql")
+    except DataError as error:
+        raise RowRefused("does not parse", str(error).removeprefix(f"{record.where}: ")) from error
+    sqls = [_cell(one, columns.sql) for one in (golds if isinstance(golds, list) and golds else [golds or None])]
+    try:
+        described = read_table(_cell(record.fields.get("create_table"), columns.create_table))
     except SchemaUnreadable as error:
         raise RowRefused("schema unusable", str(error)) from error
     return Example(
@@ -150,10 +115,6 @@ def _text(value: object) -> str:
         return ""
     text = str(value).strip()
     return "" if text.lower() in _ABSENT else text
-
-
-def _required(record: Record, name: str) -> str:
-    return _cell(record.fields.get(name), name)
 
 
 def _cell(value: object, name: str) -> str:

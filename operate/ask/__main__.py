@@ -146,7 +146,8 @@ def _check_arguments(arguments: argparse.Namespace) -> None:
 def _answer(arguments: argparse.Namespace) -> int:
     check_database(arguments.db)
     file = arguments.questions
-    questions = read_question_file(file, arguments.db, arguments.evidence) if file else [_question(arguments)]
+    columns = dict(arguments.column)
+    questions = read_question_file(file, arguments.db, arguments.evidence, columns) if file else [_question(arguments)]
     with listening(Lines(say)):
         model = open_model(arguments.run, arguments.checkpoint, arguments.name, served=arguments.server is not None)
     if model.is_agent:

@@ -5,7 +5,8 @@ import io
 import json
 import math
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from datetime import date, time, timedelta
 from decimal import Decimal
 from pathlib import Path
@@ -15,43 +16,31 @@ from operate.ask.answer import NoAnswer, VotedAnswer
 from operate.ask.asker import Question
 from records.files import Json
 from rewards.carriers import Value
-from rollout.tasks.carriers import DataError
-from rollout.tasks.records import Record, read_questions
+from rewards.tables.keys import parse_cells, read_keyed
+from rewards.tables.records import read_lines_text
+from rollout.tasks.jsonl import FIELDS
 
 COLUMNS = ("question", "answer", "sql", "repaired", "written_sql", "agreeing", "ran", "candidates", "error")
 _FORMULA = re.compile(r"""(^|[;\t\r\n])(?=[\s"]{0,64}[=+\-@＝＋－＠]|[\s"]{65})""")
 """Where a formula could begin. A spreadsheet that expects another separator also begins cells inside ours."""
 
 
-def read_question_file(file: Path, database: Path, evidence: str) -> list[Question]:
+def read_question_file(
+    file: Path, database: Path, evidence: str, columns: Mapping[str, str] | None = None
+) -> list[Question]:
     """The questions of a .txt file, one a line, or of any file that training reads. `evidence` is for those without
-    their own. Raises QuorumError.
+    their own. `columns` has the file's names for keys. Raises QuorumError.
     """
     if file.suffix.lower() == ".txt":
-        texts = [(line, "") for line in _read_text(file).split("\n") if line.strip()]
+        texts = [(line, "") for line in read_lines_text(file).split("\n") if line.strip()]
     else:
-        texts = [(record.text("question"), record.optional_text("evidence")) for record in _read_records(file)]
+        records = read_keyed(file, FIELDS, columns, needed=[("question",)], setting="--column {}=NAME")
+        read = ("question", "evidence")  # a fault in another cell does not matter here
+        asked = (parse_cells(replace(one, fields={key: one.fields.get(key) for key in read})) for one in records)
+        texts = [(record.text("question"), record.optional_text("evidence")) for record in asked]
     if not texts:
         raise QuorumError(f"--questions {file} holds no question")
     return [Question(text=text.strip(), database=database, evidence=own or evidence) for text, own in texts]
-
-
-def _read_records(file: Path) -> list[Record]:
-    try:
-        return read_questions(file)
-    except DataError as error:
-        raise QuorumError(f"{error}; --questions takes .txt with one question a line, .jsonl or .parquet") from error
-
-
-def _read_text(file: Path) -> str:
-    try:
-        with file.open("rb") as stream:
-            wide = stream.read(2) in (b"\xff\xfe", b"\xfe\xff")  # what Windows calls Unicode
-        return file.read_text(encoding="utf-16" if wide else "utf-8-sig")
-    except OSError as error:
-        raise QuorumError(f"--questions {file} cannot be read: {error.strerror}") from error
-    except UnicodeError as error:
-        raise QuorumError(f"--questions {file} is no UTF-8 text: save it as such") from error
 
 
 def json_value(value: Value) -> object:

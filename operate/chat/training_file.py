@@ -23,15 +23,15 @@ from curation.single_table.splits import find_near_copies, normalised
 from records.files import Json, RowWriter, sync_path
 from rewards.carriers import SqlTask
 from rewards.sql.files import on_server
+from rewards.tables.keys import parse_cells, read_keyed
+from rewards.tables.records import RECORD_SUFFIXES
 from rollout.tasks.carriers import TaskSet
-from rollout.tasks.dialogs import load_own
-from rollout.tasks.jsonl import load_jsonl
-from rollout.tasks.records import read_questions
+from rollout.tasks.dialogs import PLACE, load_own
+from rollout.tasks.jsonl import FIELDS, load_jsonl, read_question_records
 
 SUFFIX = ".jsonl"
 HELD_OUT_NAMES = ("heldout", "test")
 """Files of these names beside the training file are held out, also if no run names them."""
-_QUESTION_SUFFIXES = (SUFFIX, ".parquet", ".csv")
 
 
 class TrainingFile:
@@ -49,7 +49,7 @@ class TrainingFile:
         self.target = self.source if own_format else self.source.with_name(f"{self.source.stem}.chat{SUFFIX}")
         self.journal = self.source.with_name(f"{self.source.stem}.verdicts.log")
         folders = dict.fromkeys((self.source.parent, Path(data.train).parent))
-        beside = (one / (name + ending) for one in folders for name in HELD_OUT_NAMES for ending in _QUESTION_SUFFIXES)
+        beside = (one / (name + ending) for one in folders for name in HELD_OUT_NAMES for ending in RECORD_SUFFIXES)
         self._heldout = [*heldout, *([Path(data.heldout)] if data.heldout else []), *filter(os.path.isfile, beside)]
 
     def describe(self) -> str:
@@ -154,12 +154,13 @@ class TrainingFile:
     def _read_lines(self) -> list[bytes]:
         if self.target.exists():
             return self.target.read_bytes().splitlines(keepends=True)
-        records = read_questions(self.source) if self.source.exists() else []
+        records = read_question_records(self.source, self._data.columns, PLACE) if self.source.exists() else []
         return [f"{json.dumps(one.fields, ensure_ascii=False, default=str)}\n".encode() for one in records]
 
     def _read_heldout(self, loaded: TaskSet) -> tuple[list[str], set[str]]:
         """The held-out questions, and their queries in lower case."""
-        records = [record for file in self._heldout for record in read_questions(file)]
+        columns = self._data.columns.model_dump(include={"question", "sql"})
+        records = [parse_cells(one) for file in self._heldout for one in read_keyed(file, FIELDS | PLACE, columns)]
         tasks, data = loaded.heldout, self._data
         if self._is_other and isinstance(data, JsonlData) and (data.heldout_share or data.heldout_databases):
             tasks = load_jsonl(data.model_copy(update={"heldout_size": None})).heldout

@@ -3,9 +3,11 @@
 Models put think tags around their reasoning, and a code fence around the answer. Accepted are fences of three or more
 back quotes or tildes, on their own lines or on the answer's line, with or without the name of a language (LANGUAGES).
 A fence may be unclosed, because the completion may have been cut. If there is text before or after a fence, or a second
-fence, the whole text is left as it is, and does not run.
+fence, the whole text is left as it is, and does not run. A title may follow the language, as in Markdown. One or two
+back quotes on both sides of an answer are removed too.
 """
 
+import re
 from dataclasses import dataclass
 
 THINK, END_THINK = "<think>", "</think>"
@@ -21,6 +23,14 @@ LANGUAGES = ("sqlite3", "sqlite", "duckdb", "postgresql", "postgres", "pgsql", "
 MAX_COMPLETION_CHARS = 200_000
 """Longest completion that is read: about 50,000 tokens of English. This limits the time of everything that looks at its
 text."""
+LONGEST_TITLE = 200
+_QUERY = re.compile(
+    r"(?:[\s(\ufeff;]|--[^\n]*+|/\*(?:[^*]|\*(?!/))*+\*/)*+(?:select|with|values|from|table|(?:un)?pivot)\b",
+    re.IGNORECASE,
+)
+_STATEMENT = re.compile(
+    r"[ \t]*(?:explain|insert|replace|update|delete|create|drop|alter|describe|summarize)\b|.*;", re.I
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -93,10 +103,35 @@ def unfenced(text: str) -> str | None:
     mark = text[:1]
     width = _run(text, mark) if mark in ("`", "~") else 0
     if width >= SHORTEST_FENCE:
-        body = _without_end(_without_language(text[width:]), mark, width)
+        body = _without_end(_without_title(text[width:]), mark, width)
         if mark * width not in body:
             text = body.lstrip(LEADING_SPACE).rstrip(SQLITE_SPACE)
+    elif mark == "`" and (closed := text.rstrip(";.")).endswith(mark * width):
+        body = closed[width:-width].strip(SQLITE_SPACE)
+        if mark not in body or begins_query(body):  # a query may have names in back quotes
+            text = body
     return text or None
+
+
+def begins_query(text: str) -> bool:
+    """Whether the first word, after comments and brackets, is one with which a query begins.
+
+    >>> begins_query("-- all\\n(select 1)"), begins_query("1. SELECT 1")
+    (True, False)
+    """
+    return _QUERY.match(text) is not None
+
+
+def _without_title(opened: str) -> str:
+    """The text after the language and the title of an opening fence. The rest of its line is a title if the query
+    begins below it, and not in it.
+    """
+    body = _without_language(opened)
+    title, _, below = body.partition("\n")
+    marked = len(body) < len(opened.lstrip(" \t")) or any(sign in title for sign in "={.")
+    if marked and len(title) <= LONGEST_TITLE and not _STATEMENT.match(title) and not begins_query(body):
+        return below if begins_query(below) else body
+    return body
 
 
 def _run(text: str, mark: str) -> int:

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
-from conf.errors import QuorumError
+from conf.errors import DataError as DataError
 from rewards.carriers import SqlTask
 
 DropReason = Literal[
@@ -28,10 +28,6 @@ episode of an agent ends without an answer. gold order-dependent: the rows
 of the gold depend on the scan order, or the budget was too small to find out, and the reward does not score such golds.
 gold unscorable: the gold could not be executed because another instance is unreadable or the executor was lost twice.
 The query itself is never the cause. gold disagrees: its result is not the known answer of its task."""
-
-
-class DataError(QuorumError):
-    """A data file cannot be used. The message names the file, the place in it and what to write instead."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -17,6 +17,7 @@ from conf.schema.data import (
     CosqlData,
     DemoDialogsData,
     Denotation,
+    DialogColumns,
     DialogsData,
     JsonlData,
     MadeDialogs,
@@ -29,8 +30,8 @@ from rewards.sql.files import instance_files
 from rollout.tasks.carriers import DataError, TaskSet
 from rollout.tasks.demo.dialogs import demo_dialogs
 from rollout.tasks.interact import User
-from rollout.tasks.jsonl import read_split
-from rollout.tasks.records import Record, read_json_list, read_questions
+from rollout.tasks.jsonl import read_question_records, read_tasks
+from rollout.tasks.records import Record, read_json_list
 
 PLACE = frozenset(("dialog", "turn", "leakage"))
 """The keys of your own conversations beside those of single questions."""
@@ -53,7 +54,7 @@ class Dialog:
 
 def load_own(config: DialogsData) -> TaskSet:
     """The turns of your own conversations as tasks. Raises DataError."""
-    read = partial(read_own_dialogs, databases=config.databases, marked=config.arm == "hints")
+    read = partial(read_own_dialogs, databases=config.databases, marked=config.arm == "hints", columns=config.columns)
     return _task_set(config, read(Path(config.train)), [] if config.heldout is None else read(Path(config.heldout)))
 
 
@@ -145,11 +146,13 @@ def _published(record: Record, databases: Path, source: str) -> Dialog:
     return Dialog(name=record.index, turns=tuple(tasks))
 
 
-def read_own_dialogs(file: Path, databases: str | None, *, marked: bool = False) -> list[Dialog]:
+def read_own_dialogs(
+    file: Path, databases: str | None, *, marked: bool = False, columns: DialogColumns | None = None
+) -> list[Dialog]:
     """Your own conversations. The turns of one stand together and are numbered from 1. `marked`: the results will say
     that they rest on an oracle, so turns may leak. Raises DataError.
     """
-    records = read_questions(file)
+    records = read_question_records(file, columns, PLACE)
     for record in records:
         if (leakage := record.optional_text("leakage")) not in ("", "none") and not marked:
             raise DataError(
@@ -157,16 +160,16 @@ def read_own_dialogs(file: Path, databases: str | None, *, marked: bool = False)
                 "conversation, or set data.arm=hints, which marks all results"
             )
     source = JsonlData(train=str(file), databases=databases)
-    loaded, _ = read_split(source, file, "heldout", None, also=PLACE)
+    loaded, _ = read_tasks(source, file, records, "heldout")
     if loaded.dropped:
         raise DataError(loaded.dropped[0].detail)
     found: dict[str, Dialog] = {}
     for record, task in zip(records, loaded.tasks, strict=True):
-        name, number = record.text("dialog"), record.fields.get("turn")
+        name, number = record.name("dialog") or record.text("dialog"), record.fields.get("turn")
         before = found.get(name, Dialog(name=name, turns=()))
         if before.turns and name != next(reversed(found)):
             raise DataError(f"{record.where}: dialog {name} goes on here: its turns must stand together")
-        if number != len(before.turns) + 1 or isinstance(number, bool):
+        if str(number).strip().lstrip("0").removesuffix(".0") != str(len(before.turns) + 1):
             raise DataError(f"{record.where}: dialog {name}: turn {len(before.turns) + 1} expected, found {number}")
         if before.turns and task.databases != before.turns[0].databases:
             raise DataError(f"{record.where}: dialog {name}: turn {number} is about another database than turn 1")

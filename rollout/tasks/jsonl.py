@@ -1,6 +1,7 @@
-"""Your own questions: one JSON object a line, or one row of a Parquet file. docs/data.md lists the fields."""
+"""Your own questions, in any format that rewards/tables/records.py reads. docs/data.md lists the fields."""
 
 import os
+from collections.abc import Sequence
 from dataclasses import fields, replace
 from pathlib import Path
 from typing import Literal
@@ -8,19 +9,24 @@ from typing import Literal
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
-from conf.schema.data import JsonlData
+from conf.paths import plain_path
+from conf.schema.data import JsonlData, QuestionColumns
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import Expected, KnownAnswer, SqlTask
 from rewards.sql.files import SERVER, SUFFIXES, engine_of, instance_files, on_server
+from rewards.tables.keys import parse_cells, read_keyed
 from rollout.tasks.carriers import DataError, Dropped, TaskSet, Trace
 from rollout.tasks.heldout import hold_out, hold_out_share
-from rollout.tasks.records import Loaded, Record, evenly_spaced, read_questions, with_databases
+from rollout.tasks.records import Loaded, Record, evenly_spaced, with_databases
 
-_FIELDS = frozenset(
+Split = Literal["sft", "train", "heldout"]
+FIELDS = frozenset(
     {"id", "question", "database", "databases", "db_id", "sql", "ordered", "evidence", "difficulty", "trace"}
     | {"answer", "expected", "language", "schema", "source"}
 )
 """The last two are for readers: a prompt shows the schema of the database itself."""
+NEEDED = (("question",), ("sql", "answer", "expected"))
+"""A file has one key of each group."""
 
 _EXPECTED = TypeAdapter(Expected)
 _EXPECTED_FIELDS = frozenset(field.name for field in fields(Expected))
@@ -56,24 +62,32 @@ def load_jsonl(config: JsonlData) -> TaskSet:
     )
 
 
-def read_split(
-    config: JsonlData,
-    file: Path,
-    split: Literal["sft", "train", "heldout"],
-    size: int | None,
-    also: frozenset[str] = frozenset(),
-) -> tuple[Loaded, dict[str, Trace]]:
-    """The tasks of one file, and its traces by task id. `also`: further keys that the caller reads. Raises
-    DataError.
-    """
+def read_split(config: JsonlData, file: Path, split: Split, size: int | None) -> tuple[Loaded, dict[str, Trace]]:
+    """The tasks of one file, and its traces by task id. Raises DataError."""
     if config.database is not None and not os.path.isfile(config.database):
         raise DataError(f"data.database={config.database}: there is no such file")
+    return read_tasks(config, file, evenly_spaced(read_question_records(file, config.columns), size), split)
+
+
+def read_question_records(
+    file: Path, columns: QuestionColumns | None = None, also: frozenset[str] = frozenset()
+) -> list[Record]:
+    """The lines of a file with the fields of docs/data.md. `also`: further keys that the caller reads. Raises
+    DataError.
+    """
+    named = columns.model_dump() if columns else None
+    return [parse_cells(record) for record in read_keyed(file, FIELDS | also, named, needed=NEEDED)]
+
+
+def read_tasks(
+    config: JsonlData, file: Path, records: Sequence[Record], split: Split
+) -> tuple[Loaded, dict[str, Trace]]:
+    """Like `read_split`, for records of this file. Raises DataError."""
     tasks: dict[str, SqlTask] = {}
     dropped: list[Dropped] = []
     traces: dict[str, Trace] = {}
-    for record in evenly_spaced(read_questions(file), size):
-        _reject_unknown(record, _FIELDS | also)
-        task_id = record.optional_text("id") or f"jsonl-{split}-{record.index}"
+    for record in records:
+        task_id = record.name("id") or f"jsonl-{split}-{record.index}"
         if task_id in tasks:
             raise DataError(f"{record.where}: id '{task_id}' is used twice")
         expected = _expected(record)
@@ -98,7 +112,7 @@ def read_split(
             denotation=config.denotation,
             ordered=record.flag("ordered"),
             split=split,
-            difficulty=record.optional_text("difficulty") or None,
+            difficulty=record.name("difficulty") or None,
             language=record.optional_text("language") or None,
             expected=expected,
         )
@@ -160,22 +174,22 @@ def _expected(record: Record) -> Expected | None:
 
 def _databases(config: JsonlData, file: Path, record: Record) -> tuple[str, tuple[str, ...]]:
     """The db_id and the databases. Relative paths start at the folder of the question file."""
-    named = [key for key in ("database", "databases") if key in record.fields]
+    named = [key for key in ("database", "databases") if record.fields.get(key) not in (None, "")]
     if len(named) == 2:
         raise DataError(f"{record.where}: give 'database' or 'databases', not both")
     if named:
         value = record.fields[named[0]]
         places = _strings(record, named[0]) if not isinstance(value, dict) else (_path(_place(record)),)
-        paths = tuple(path if on_server(path) else str(file.parent / path) for path in places)
-        return record.optional_text("db_id") or Path(paths[0].removeprefix(SERVER)).stem, paths
+        paths = tuple(path if on_server(path) else str(file.parent / plain_path(path)) for path in places)
+        return record.name("db_id") or Path(paths[0].removeprefix(SERVER)).stem, paths
     if config.database is not None and ("db_id" not in record.fields or config.databases is None):
-        return record.optional_text("db_id") or Path(config.database).stem, (config.database,)
+        return record.name("db_id") or Path(config.database).stem, (config.database,)
     if "db_id" not in record.fields:
         raise DataError(
             f"{record.where}: a question needs 'database' (a path) or 'db_id' (with data.databases set), unless "
             "data.database names one for all"
         )
-    db_id = record.text("db_id")
+    db_id = record.name("db_id") or record.text("db_id")
     if config.databases is None:
         raise DataError(f"{record.where}: names db_id '{db_id}', so data.databases must name the folder of databases")
     return db_id, instance_files(Path(config.databases), db_id, SUFFIXES)

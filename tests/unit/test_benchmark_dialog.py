@@ -125,7 +125,7 @@ def test_predictions_have_a_query_for_every_turn(tmp_path: Path) -> None:
     ):
         with pytest.raises(BenchmarkError, match=message):
             run(tmp_path, answers)
-    _, scores = run(tmp_path, "a\nb\n\nc\n\nd\ne\nf\n", "limit=2")
+    _, scores = run(tmp_path, "SELECT 1\nb\n\nc\n\nd\ne\nf\n", "limit=2")
     assert (scores["dialogs"], scores["questions"]) == (2, 3)
 
 

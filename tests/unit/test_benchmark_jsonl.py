@@ -68,9 +68,9 @@ def test_rows_of_a_parquet_file_are_found_by_their_question(questions: Path, tmp
     parquet.write_table(pyarrow.table(columns).slice(1), tmp_path / "results.parquet")
     with pytest.raises(BenchmarkError, match="question and prediction expected for 'Who is old.', found 0"):
         run(questions, "b", f"predictions={tmp_path / 'results.parquet'}")
-    renamed = pyarrow.table({"question": columns["question"], "answer": columns["prediction"]})
+    renamed = pyarrow.table({"question": columns["question"], "a": columns["prediction"], "b": columns["prediction"]})
     parquet.write_table(renamed, tmp_path / "results.parquet")
-    with pytest.raises(BenchmarkError, match="the columns question and prediction expected"):
+    with pytest.raises(BenchmarkError, match="or one called prediction; queries are in 'a', 'b'"):
         run(questions, "c", f"predictions={tmp_path / 'results.parquet'}")
 
 

@@ -261,7 +261,7 @@ def test_wrong_predictions(name: str, text: str, message: str, spider_root: Path
 
 def test_missing_files_say_what_was_expected(spider_root: Path, tmp_path: Path) -> None:
     good = write(tmp_path, "p.txt", "SELECT 1\n" * 4)
-    with pytest.raises(BenchmarkError, match=r"predictions=.*absent.* a file expected there"):
+    with pytest.raises(BenchmarkError, match=r"predictions=.*absent.*: cannot be read: No such file"):
         run_spider(spider_root, tmp_path / "absent.txt")
     with pytest.raises(BenchmarkError, match=r"test.json or .*test_data/dev.json"):
         run_spider(spider_root, good, "data.split=test")

@@ -175,7 +175,11 @@ def test_a_run_of_repeated_ids_writes_what_can_be_read_again(tmp_path: Path) -> 
 def test_ids_may_be_texts(tmp_path: Path) -> None:
     named = whole_set(("b", "a", 5))
     assert first_numbers(write(tmp_path, "a.jsonl", rows(("a", "b", "5"))), named) == [1, 0, 2]
-    assert texts(write(tmp_path, "a.json", {"5": "x", "a": "y", "b": "z"}), named) == [("z",), ("y",), ("x",)]
+    assert texts(write(tmp_path, "a.json", {"5": "x", "a": "y", "b": "SELECT 1"}), named) == [
+        ("SELECT 1",),
+        ("y",),
+        ("x",),
+    ]
 
 
 NUMBERS = [

@@ -17,11 +17,11 @@ ROW = {"question": "Cheap?", "schema": TABLES["df"], "sql": "SELECT city FROM df
     [
         ("empty.csv", "", "empty.csv holds no questions"),
         ("empty.jsonl", "\n", "empty.jsonl holds no questions"),
-        ("own.txt", "x", r"the name must end with .parquet, .csv, .tsv, .jsonl"),
+        ("own.txt", "x", r"the name must end with .parquet, .csv, .tsv, .xlsx, .jsonl, .json"),
         (
             "own.csv",
             "questions,schema,sql\na,b,c\n",
-            r"no column 'question' \(did you mean questions\?\): write columns.question=NAME",
+            r"unknown key 'questions' \(did you mean question\?\): rename it, or write columns.question=NAME",
         ),
         ("own.csv", "How many?,x,y\nWho?,x,y\n", "the first line of the file must name the columns"),
         ("own.csv", "question,schema,sql\na,b\n", "own.csv line 2: 2 cells, and the first line names 3 columns"),

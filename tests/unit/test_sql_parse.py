@@ -67,6 +67,12 @@ def test_extraction_without_thinking_takes_the_whole_completion() -> None:
         "\ufeff```sql\nSELECT 1\n```",
         "```sql\n\ufeffSELECT 1\n```",
         "\ufeff SELECT 1",
+        "`SELECT 1`",
+        "`` SELECT 1 ``;",
+        '```sql title="one.sql"\nSELECT 1\n```',
+        "```sql:queries/one.sql\r\nSELECT 1\r\n```",
+        "~~~ {.sql .numberLines}\nSELECT 1\n~~~",
+        "```sql The first number\nSELECT 1\n```",
     ],
 )
 @pytest.mark.parametrize("thinking", [False, True])
@@ -75,7 +81,15 @@ def test_one_fence_and_a_byte_order_mark_cost_nothing(text: str, thinking: bool)
     assert (found.sql, found.well_formed) == ("SELECT 1", True)
 
 
+@pytest.mark.parametrize(
+    "sql", ["SELECT 1 UNION\nSELECT 2", "-- a=b\nSELECT 1", "DROP TABLE a\nSELECT 1", "x;\nSELECT 1"]
+)
+def test_sql_on_the_line_of_a_fence_is_no_title(sql: str) -> None:
+    assert extract_sql(f"```sql {sql}\n```", thinking=False).sql == sql
+
+
 def test_back_quotes_of_the_query_stay() -> None:
+    assert extract_sql("`SELECT `a` FROM `b``", thinking=False).sql == "SELECT `a` FROM `b`"
     assert extract_sql("```sql\nSELECT `a`````", thinking=False).sql == "SELECT `a``"
     assert extract_sql("```sql\nSELECT `a````", thinking=False).sql == "SELECT `a`"
     assert extract_sql("```sql\nSELECT `a`", thinking=False).sql == "SELECT `a`"
@@ -96,7 +110,8 @@ def test_a_fence_around_nothing_is_no_answer(text: str) -> None:
         "```sql\nSELECT 1\n```\n```sql\nSELECT 2",
         "~~~\nSELECT 1\n~~~\n~~~\nSELECT 2\n~~~",
         "SELECT 1\n```",
-        "`SELECT 1`",
+        "`SELECT 1` is it",
+        "`a` or `b`",
     ],
 )
 def test_two_fences_or_text_beside_one_are_no_answer(text: str) -> None:

@@ -147,7 +147,7 @@ def test_jsonl_fields(tmp_path):
         ({"question": "q", "sql": [], "database": "pets.sqlite"}, "'sql' must be a string or a list of non-empty"),
         ({"question": "q", "sql": ["x", "\ud800"], "database": "pets.sqlite"}, "line 2: 'sql' holds half of a surrog"),
         ({"question": "q", "sql": ["x", 3], "database": "pets.sqlite"}, "line 2: 'sql' must be a string, not int"),
-        ({"question": "q", "gold": "x", "database": "pets.sqlite"}, "line 2: unknown key 'gold'"),
+        ({"question": "q", "slq": "x", "database": "pets.sqlite"}, "line 2: unknown key 'slq'"),
         ({"question": "q", "sql": "x", "database": "pets.sqlite", "id": "one"}, "line 2: id 'one' is used twice"),
         ({"expected": {"outcome": "clarify", "options": ["x"]}}, "needs at least two 'options'"),
         ({"expected": {"outcome": "unanswerable"}}, "line 2: 'expected' with outcome unanswerable needs 'missing'"),
@@ -167,7 +167,7 @@ def test_an_absent_or_binary_file_is_one_clear_error(tmp_path):
     with pytest.raises(DataError, match="none.jsonl: cannot be read: No such file"):
         load_tasks(JsonlData(train=str(tmp_path / "none.jsonl")))
     (tmp_path / "bin.jsonl").write_bytes(b"\xff\xfe\x00")
-    with pytest.raises(DataError, match="not UTF-8 text at byte 0"):
+    with pytest.raises(DataError, match="bin.jsonl line 1: not UTF-16 text"):
         load_tasks(JsonlData(train=str(tmp_path / "bin.jsonl")))
 
 
@@ -225,7 +225,9 @@ def test_bad_parquet_files_name_the_row(tmp_path):
     assert "a.parquet row 1: key 'sql' is missing" in refusal(
         write_parquet(tmp_path / "a.parquet", good, {**good, "sql": None})
     )
-    assert "b.parquet row 0: unknown key 'gold'" in refusal(write_parquet(tmp_path / "b.parquet", {**good, "gold": 1}))
+    assert "b.parquet row 0: unknown key 'evidense'" in refusal(
+        write_parquet(tmp_path / "b.parquet", {**good, "evidense": 1})
+    )
     assert "c.parquet row 0: 'question' must be a string, not int" in refusal(
         write_parquet(tmp_path / "c.parquet", {**good, "question": 1})
     )

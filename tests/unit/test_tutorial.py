@@ -90,9 +90,9 @@ for line in re.findall(r"^    (quorum .*)|`(quorum [^`\n]+)`", text, re.MULTILIN
 
 
 def test_the_first_page_makes_a_database_and_questions_about_it(project: Path) -> None:
-    config = JsonlData(train=str(project / "train.jsonl"), heldout=str(project / "heldout.jsonl"))
+    config = JsonlData(train=str(project / "questions.csv"), database=str(project / "shop.sqlite"), heldout_share=0.15)
     tasks = load_tasks(config)
-    assert (len(tasks.train), len(tasks.heldout), tasks.dropped) == (340, 40, ())
+    assert (len(tasks.train), len(tasks.heldout), tasks.dropped) == (323, 57, ())
     assert {task.question for task in tasks.train}.isdisjoint(task.question for task in tasks.heldout)
 
 

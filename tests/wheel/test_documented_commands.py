@@ -103,7 +103,15 @@ def started(command: str, place: Path, variables: dict[str, str], *more: str) ->
     )
     with (place / "output.txt").open("w") as output:
         line = f"exec {command} {shlex.join(more)}"
-        return subprocess.Popen(["sh", "-c", line], cwd=place, env=variables, stdout=output, stderr=output, text=True)
+        return subprocess.Popen(
+            ["sh", "-c", line],
+            cwd=place,
+            env=variables,
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=output,
+            text=True,
+        )
 
 
 @pytest.mark.parametrize(

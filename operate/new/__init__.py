@@ -1,0 +1,1 @@
+"""`quorum new`: a project from a database and questions."""

@@ -1,0 +1,146 @@
+"""The files of a project, and the commands that use them.
+
+Paths in the files start at the project's folder. So its commands work from any folder, and it can be moved together
+with its database.
+"""
+
+import json
+import os
+import re
+import shlex
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from conf.errors import QuorumError
+from conf.own_files import HERE, read_command_line
+from conf.paths import absolute, plain_path
+from conf.schema.root import TrainConfig
+from curation.folders import write_lines
+from operate.new.questions import Problem, Usable
+from rollout.models.hub import NAME
+
+SETTINGS, TRAIN, HELDOUT, LEFT_OUT = "quorum.yaml", "train.jsonl", "heldout.jsonl", "left_out.txt"
+TEMPLATE = """\
+# The settings of this project. In this folder:
+#
+{commands}
+#
+# A setting on the command line wins over this file. `quorum train --help` explains all of them.
+# {here} is the folder of this file.
+defaults:
+  # SFT until held-out accuracy levels off, then GRPO. The run keeps its best checkpoint.
+  - experiment: own_data
+  # The model to start from. `quorum models list` shows others.
+  - model: {kind}
+  # With a GPU:
+  # - cluster: single_gpu
+{model}data:
+  # One question a line, with "sql", "answer" or both. More questions are the surest way to a better model.
+  train: {here}/{train}
+  # Never trained on. They choose the checkpoint, and measure it.
+  heldout: {here}/{heldout}
+  # The database of lines that name none.
+  database: {database}
+run:
+  # A second training needs another name. An interrupted one goes on with resume=auto.
+  name: {name}
+  dir: {here}/runs
+# The time limit of the whole training, if you want another:
+# pipeline: {{minutes: 60}}
+"""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Project:
+    """A project as the user named it."""
+
+    folder: Path
+    database: Path
+    model: str | None = None
+    """A name on the hub, or a path; None: the model of the recipe."""
+
+    @property
+    def name(self) -> str:
+        """The name of the run, and of the database in POST /ask."""
+        words = re.findall(r"[A-Za-z0-9]+(?:[_-][A-Za-z0-9]+)*", self.folder.resolve().name)
+        return "-".join(words)[:60] or "project"
+
+    def check(self) -> None:
+        """Raises QuorumError for a folder with content, and for a database or a model that cannot exist."""
+        if os.path.lexists(self.folder) and not (self.folder.is_dir() and _is_empty(self.folder)):
+            raise QuorumError(f"{self.folder} exists already, and nothing is overwritten: choose another name")
+        if not os.path.isfile(self.database):
+            raise QuorumError(f"--db {self.database}: no such file")
+        if self.model is not None and not os.path.exists(plain_path(self.model)) and not NAME.fullmatch(self.model):
+            raise QuorumError(f"--model {self.model}: no such folder or file, and no name on the hub")
+
+    def commands(self, question: str, *, inside: bool = False) -> list[str]:
+        """Train, ask and serve, from the working directory or from `inside` the project."""
+        folder, database = (Path(), self._locate(self.database)) if inside else (self.folder, str(self.database))
+        run = _as_argument(folder / "runs" / self.name)
+        return [
+            shlex.join(["quorum", "train", f"config={folder / SETTINGS}"]),
+            shlex.join(["quorum", "ask", run, "--db", _as_argument(database), " ".join(question.split())]),
+            shlex.join(["quorum", "serve", run, "--db", f"{self.name}={database}"]),
+        ]
+
+    def write_settings(self) -> None:
+        """Raises OSError."""
+        model = self.model
+        if model is not None:
+            model = self._setting(plain_path(model)) if os.path.exists(plain_path(model)) else json.dumps(model)
+        text = TEMPLATE.format(
+            commands="\n".join(
+                f"#   {' '.join(one.splitlines())}" for one in self.commands("A question?", inside=True)
+            ),
+            here=HERE,
+            kind="smollm2_135m" if model is None else "pretrained",
+            model="" if model is None else f"model:\n  path: {model}\n",
+            train=TRAIN,
+            heldout=HELDOUT,
+            database=self._setting(self.database),
+            name=json.dumps(self.name),
+        )
+        (self.folder / SETTINGS).write_text(text, encoding="utf-8")
+
+    def read_settings(self) -> TrainConfig:
+        """The configuration that `quorum train` makes of the file. Raises ConfigError."""
+        line = read_command_line([f"config={self.folder / SETTINGS}"], "train")
+        return absolute(line.load(TrainConfig, "train"), Path.cwd())
+
+    def write_splits(self, train: Sequence[Usable], heldout: Sequence[Usable], problems: Sequence[Problem]) -> None:
+        """Raises OSError."""
+        for name, questions in ((TRAIN, train), (HELDOUT, heldout)):
+            write_lines(self.folder / name, map(self._line, questions))
+        if problems:
+            text = "".join(f"{one.sentence}\n" for one in problems)
+            (self.folder / LEFT_OUT).write_text(text, encoding="utf-8", errors="backslashreplace")
+
+    def _line(self, question: Usable) -> dict[str, object]:
+        """Each line names its database, so that every command can read the file without a setting."""
+        fields = {key: value for key, value in question.fields.items() if key not in ("database", "databases")}
+        paths = [self._locate(path) for path in question.task.databases]
+        return fields | ({"databases": paths} if len(paths) > 1 else {"database": paths[0]})
+
+    def _locate(self, path: str | Path) -> str:
+        """A path from the project's folder if it is nearby, and otherwise from the root. A file keeps its name."""
+        place = Path(path).absolute().parent.resolve() / Path(path).name
+        relative = os.path.relpath(place, self.folder.resolve())
+        return str(place) if relative.startswith("../../../") else relative
+
+    def _setting(self, path: str | Path) -> str:
+        """A path as a value in YAML."""
+        located = self._locate(path).replace("${", "\\${")
+        return json.dumps(located if os.path.isabs(located) else f"{HERE}/{located}", ensure_ascii=False)
+
+
+def _is_empty(folder: Path) -> bool:
+    try:
+        return not any(folder.iterdir())
+    except OSError as error:
+        raise QuorumError(f"{folder} cannot be read: {error.strerror}") from error
+
+
+def _as_argument(path: str | Path) -> str:
+    return f"./{path}" if str(path).startswith("-") else str(path)

@@ -1,0 +1,174 @@
+"""The questions of a new project. Each line gets the checks of `quorum train`, and a fault costs only its line."""
+
+import os
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from conf.errors import DataError
+from conf.own_data import HELDOUT_SHARE
+from conf.schema.data import JsonlData, QuestionColumns
+from conf.schema.questions import GrowConfig
+from conf.schema.root import TrainConfig
+from curation.grow.checks import Sieve
+from curation.grow.dice import Dice
+from curation.grow.keys import find_links
+from curation.grow.profile import read_subjects
+from curation.grow.templates import draw_questions
+from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_named
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.files import engine_of
+from rewards.sql.reader import Reader
+from rewards.sql.schema import DatabaseSchema
+from rewards.tables.keys import parse_cells, read_keyed
+from rewards.tables.records import Record
+from rollout.carriers import Prompt
+from rollout.prompt import PromptRenderer
+from rollout.tasks.carriers import Dropped
+from rollout.tasks.check import check_golds, check_prompts
+from rollout.tasks.heldout import hold_out_share
+from rollout.tasks.jsonl import FIELDS, NEEDED, read_tasks
+from rollout.tasks.records import Loaded
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Usable:
+    """A question that can be trained on."""
+
+    record: Record
+    task: SqlTask
+    """Its id is the place of the record."""
+
+    @property
+    def fields(self) -> dict[str, Any]:
+        return self.record.fields
+
+
+@dataclass(frozen=True, order=True, slots=True)
+class Problem:
+    """Why a line is left out."""
+
+    index: int
+    sentence: str
+    """It begins with the file and the line."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Questions:
+    file: Path | None
+    """None if templates made them."""
+    usable: tuple[Usable, ...]
+    problems: tuple[Problem, ...] = ()
+
+    def without(self, dropped: Sequence[Dropped]) -> "Questions":
+        """Without the lines of these tasks, or of one of their gold queries."""
+        faults = {one.id.partition(" gold ")[0]: one for one in dropped}
+        problems = [
+            Problem(one.record.index, f"{one.record.where}: {fault.reason}: {' '.join(fault.detail.split())}")
+            for one in self.usable
+            if (fault := faults.get(one.task.id))
+        ]
+        usable = tuple(one for one in self.usable if one.task.id not in faults)
+        return replace(self, usable=usable, problems=tuple(sorted([*self.problems, *problems])))
+
+    def with_prompts(self, renderer: PromptRenderer) -> tuple["Questions", list[Prompt]]:
+        """The questions whose prompts fit, and these prompts."""
+        prompts, too_long = check_prompts([one.task for one in self.usable], renderer.render)
+        return self.without(too_long), prompts
+
+
+def read_schema(database: Path) -> DatabaseSchema:
+    """Raises QuorumError for a file that is no database, or has no table."""
+    schema = dialect_named(engine_of(database)).schema(str(database))
+    if not schema.tables:
+        raise DataError(f"--db {database} has no table")
+    return schema
+
+
+def check_questions(
+    file: Path, database: Path, columns: Mapping[str, str], config: TrainConfig, pool: ExecutorPool
+) -> Questions:
+    """The lines of a file whose gold queries run, and find their answers. Raises DataError for a fault of the whole
+    file, and if too few remain.
+    """
+    named = QuestionColumns(**columns).model_dump()
+    records = read_keyed(file, FIELDS, named, needed=NEEDED, setting="--column {}=NAME")
+    if not records:
+        raise DataError(f"--questions {file} holds no question: leave the option out to have some made")
+    return _check(file, records, database, config, pool)
+
+
+def make_questions(database: Path, config: TrainConfig, pool: ExecutorPool) -> Questions:
+    """Questions from templates, as `quorum data grow` makes them. Raises QuorumError."""
+    grow = GrowConfig(database=str(database), output=".")
+    reader, dice = Reader(database=str(database.absolute()), pool=pool, budget=grow.budget), Dice(grow.seed)
+    subjects, dice.links = find_links(read_subjects(reader))
+    records = [
+        Record(
+            where=f"made question {index}",
+            index=index,
+            fields={"question": one.question, "sql": one.sql, "source": one.source} | {"ordered": one.ordered or None},
+        )
+        for index, one in enumerate(draw_questions(dice, subjects, Sieve(reader, (), ()), grow.count))
+    ]
+    if not records:
+        raise DataError(f"templates need a table with rows, and --db {database} has none: give --questions FILE")
+    return _check(None, records, database, config, pool)
+
+
+def _check(
+    file: Path | None, records: Sequence[Record], database: Path, config: TrainConfig, pool: ExecutorPool
+) -> Questions:
+    source = JsonlData(train=str(file), database=str(database.absolute()), denotation=config.data.denotation)
+    usable, problems = [], []
+    ids: dict[str, Record] = {}
+    for record in records:
+        try:
+            one = _read_line(source, file or database, parse_cells(record))
+            if (name := one.record.name("id")) and ids.setdefault(name, record) is not record:
+                raise DataError(f"{record.where}: id '{name}' is used twice")
+            usable.append(one)
+        except DataError as error:
+            problems.append(Problem(record.index, str(error)))
+    dropped = check_golds([one.task for one in usable], pool=pool, reward=config.reward).dropped
+    if lost := [one for one in dropped if one.reason == "gold unscorable"]:
+        raise DataError(f"{len(lost)} gold queries could not be executed, through no fault of theirs: {lost[0].detail}")
+    found = Questions(file=file, usable=tuple(usable), problems=tuple(problems)).without(dropped)
+    _check_enough(found)
+    return found
+
+
+def _read_line(source: JsonlData, file: Path, record: Record) -> Usable:
+    """Raises DataError."""
+    loaded, _ = read_tasks(source, file, [record], "train")
+    if loaded.dropped:
+        raise DataError(loaded.dropped[0].detail)
+    (task,) = loaded.tasks
+    if not os.path.isfile(task.databases[0]) or not os.path.samefile(task.databases[0], str(source.database)):
+        raise DataError(f"{record.where}: it is about {task.databases[0]}, not about --db")
+    if not task.needs_query:
+        raise DataError(f"{record.where}: only an agent can give the response in 'expected' (docs/agents.md)")
+    return Usable(record=record, task=replace(task, id=str(record.index)))
+
+
+def _check_enough(found: Questions) -> None:
+    different = len({" ".join(one.task.question.casefold().split()) for one in found.usable})
+    if different < 2:
+        faults = "".join(f"\n  {one.sentence}" for one in found.problems[:10])
+        raise DataError(
+            f"a project needs two different questions, one to train on and one to hold out, and {different} can be "
+            f"used; without --questions some are made from the database{faults}"
+        )
+
+
+def split_questions(found: Questions) -> tuple[list[Usable], list[Usable]]:
+    """The training and the held-out questions, as data.heldout_share divides them. Raises DataError."""
+    _check_enough(found)
+    source = JsonlData(train=str(found.file), heldout_share=HELDOUT_SHARE)
+    tasks = hold_out_share(Loaded(tasks=tuple(one.task for one in found.usable)), source, {})
+    held = {task.id for task in tasks.heldout}
+    return [one for one in found.usable if one.task.id not in held], [
+        one for one in found.usable if one.task.id in held
+    ]

@@ -1,0 +1,57 @@
+"""What `quorum new` says about the database, the questions and the next steps."""
+
+import shlex
+from collections import Counter
+from collections.abc import Iterator
+
+from conf.terminal import visible
+from operate.new.project import HELDOUT, LEFT_OUT, SETTINGS, TRAIN, Project
+from operate.new.questions import Questions
+from rewards.sql.files import engine_of
+from rewards.sql.schema import DatabaseSchema
+
+FEW = 100
+"""Below this number of training questions, `quorum data grow` is advised."""
+SHOWN = 20
+"""Most problems that are printed."""
+_KINDS = {(True, False): "with SQL", (False, True): "with an answer", (True, True): "with both"}
+
+
+def describe_database(project: Project, schema: DatabaseSchema) -> str:
+    tables, columns = len(schema.tables), sum(len(table.columns) for table in schema.tables)
+    return f"{project.database}: {engine_of(project.database)}, {_count(tables, 'table')}, {_count(columns, 'column')}"
+
+
+def describe_questions(project: Project, found: Questions, train: int, heldout: int) -> Iterator[str]:
+    """What was read, what is wrong with which line, and where the rest went."""
+    usable = len(found.usable)
+    if found.file is None:
+        yield f"No questions were given, so templates made {usable:,} from the database, as `quorum data grow` does."
+    else:
+        kinds = Counter((one.task.has_gold, one.task.answer is not None) for one in found.usable)
+        counts = ", ".join(f"{kinds[kind]:,} {name}" for kind, name in _KINDS.items() if kinds[kind])
+        yield f"{found.file}: {_count(usable + len(found.problems), 'question')}; {usable:,} can be used: {counts}"
+    if found.problems:
+        yield f"{len(found.problems):,} left out ({project.folder / LEFT_OUT} lists all):"
+        yield from (f"  {visible(one.sentence)}" for one in found.problems[:SHOWN])
+    yield f"{project.folder / TRAIN}: {_count(train, 'question')} to train on"
+    yield f"{project.folder / HELDOUT}: {_count(heldout, 'question')} held out"
+
+
+def describe_next(project: Project, found: Questions, train: int, question: str) -> Iterator[str]:
+    """Advice for questions that are too few, made or without SQL, and the three commands."""
+    folder = project.folder
+    if found.file is None:
+        yield f"A score on made questions says little about real ones: put some of yours into {folder / HELDOUT}.\n"
+    elif train < FEW or not any(one.task.has_gold for one in found.usable):
+        lack = f"{_count(train, 'question')} to train on is little" if train < FEW else "No question has SQL to imitate"
+        files = (f"questions={folder / TRAIN}", f"heldout=[{folder / HELDOUT}]", f"output={folder / 'grown'}")
+        yield f"{lack}. This makes more from the database, and trains on all:"
+        yield f"  {shlex.join(['quorum', 'data', 'grow', f'database={project.database}', *files])}"
+        yield f"  {project.commands(question)[0]} {shlex.quote(f'data.train={folder}/grown/{TRAIN}')}\n"
+    yield f"Next ({folder / SETTINGS} has the settings):"
+    yield from (f"  {visible(command)}" for command in project.commands(question))
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'s' * (number != 1)}"

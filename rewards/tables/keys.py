@@ -1,0 +1,150 @@
+"""Finds the known keys of a record, however a file spells them, and gives the texts of a table their types.
+
+Letter case, spaces and hyphens in a key do not count. A null and an empty cell are a key that is left out. Other keys
+are ignored, and named once. A near miss of a known key is refused, because what it holds would be lost.
+"""
+
+import re
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from difflib import SequenceMatcher
+from pathlib import Path
+
+from conf.errors import DataError
+from conf.notice import warn_once
+from conf.terminal import visible
+from rewards.tables.records import Record, load_json, read_records
+
+NEAR = 0.82
+"""Least similarity of a near miss: `order` is one of `ordered`, and `expected_sql` none of `expected`."""
+SHOWN = 8
+"""Most keys that a message lists."""
+_FLAGS = frozenset(("ordered", "thinking", "thinking_opened"))
+_TRUTH = dict.fromkeys(("true", "yes", "y", "1", "1.0"), True) | dict.fromkeys(("false", "no", "n", "0", "0.0"), False)
+_NESTED = frozenset(("sql", "gold_sqls", "database", "databases", "expected", "trace", "candidates", "logprobs"))
+"""Keys whose cell may hold a JSON list or object."""
+_DECIMAL_COMMA = re.compile(r"[-+]?(?:[0-9]+,(?:[0-9]{1,2}|[0-9]{4,})|0,[0-9]+|[0-9]{1,3}(?:\.[0-9]{3})+,[0-9]+)")
+
+
+def fold_key(name: str) -> str:
+    """A key as it is compared.
+
+    >>> fold_key(" DB ID")
+    'db_id'
+    """
+    return "_".join(name.casefold().replace("-", " ").split())
+
+
+class Keys:
+    """The keys of one file. `columns` has the file's own name for a known key. `setting` is how the user gives
+    such a name, with {} for the key.
+    """
+
+    def __init__(self, known: Collection[str], columns: Mapping[str, str] | None = None, setting: str = "") -> None:
+        self._known = known
+        # A name that the user gave wins over the usual name of another key.
+        usual_first = sorted((columns or {}).items(), key=lambda pair: pair[0] != fold_key(pair[1]))
+        self._columns = {fold_key(name): key for key, name in usual_first}
+        self._setting = setting
+        self._plans: dict[tuple[str, ...], dict[str, str]] = {}
+        self._ignored: dict[str, None] = {}
+
+    def rename(self, record: Record) -> Record:
+        """The record with only its known keys, under their usual names. Raises DataError."""
+        names = tuple(record.fields)
+        if names not in self._plans:
+            self._plans[names] = self._plan(names, record.where)
+        return replace(record, fields={key: record.fields[name] for key, name in self._plans[names].items()})
+
+    def name_ignored(self, file: Path | str) -> None:
+        """Writes one warning with the keys that were left out, once in a process."""
+        if self._ignored:
+            warn_once(visible(f"{file}: ignored {list_keys([*self._ignored])}"))
+
+    def _plan(self, names: Sequence[str], where: str) -> dict[str, str]:
+        """The written name of each known key."""
+        chosen = {self._columns[fold_key(name)] for name in names if fold_key(name) in self._columns}
+        plan: dict[str, str] = {}
+        others = []
+        for name in names:
+            folded = fold_key(name)
+            key = self._columns.get(folded) or (folded if folded in self._known and folded not in chosen else None)
+            if key is None:
+                others.append(name)
+            elif plan.setdefault(key, name) != name:
+                raise DataError(f"{where}: {plan[key]!r} and {name!r} are both the key '{key}': remove or rename one")
+        for name in others:
+            if meant := next((key for key in sorted(self._known) if key not in plan and _is_near(name, key)), None):
+                advice = f", or write {self._setting.format(meant)}" if meant in self._columns.values() else ""
+                raise DataError(f"{where}: unknown key {name!r} (did you mean {meant}?): rename it{advice}")
+            self._ignored[name] = None
+        return plan
+
+
+def _is_near(name: str, key: str) -> bool:
+    folded = fold_key(name)
+    if len(key) < 3 or len(folded) > 2 * len(key):  # idx and uid are no slips for id
+        return False
+    return sorted(folded) == sorted(key) or SequenceMatcher(None, folded, key).ratio() >= NEAR
+
+
+def list_keys(names: Sequence[str]) -> str:
+    """Keys for a message."""
+    return ", ".join(repr(name[:40]) for name in names[:SHOWN]) + ", ..." * (len(names) > SHOWN)
+
+
+def read_keyed(
+    file: Path,
+    known: Collection[str],
+    columns: Mapping[str, str] | None = None,
+    *,
+    needed: Sequence[Sequence[str]] = (),
+    setting: str = "data.columns.{}=NAME",
+) -> list[Record]:
+    """The records of a file with their known keys; `parse_cells` gives them their types. Of each group in `needed`,
+    the file must have one key. `setting` is how the user names the column of a key. Raises DataError.
+    """
+    keys, written = Keys(known, columns, setting), read_records(file)
+    records = [keys.rename(record) for record in written]
+    found = {key for record in records for key in record.fields}
+    named = [(key,) for key, name in (columns or {}).items() if fold_key(name) != key]
+    for group in (*needed, *named) if records else ():
+        if found.isdisjoint(group):
+            wanted = " or ".join(repr((columns or {}).get(key, key)) for key in group)
+            header = "; the first line of the file must name the columns" if records[0].cells and not found else ""
+            raise DataError(
+                f"{written[0].where}: key {wanted} is missing (found: {list_keys([*written[0].fields]) or 'none'}): "
+                f"if it has another name, write {setting.format(group[0])}{header}"
+            )
+    keys.name_ignored(file)
+    return records
+
+
+def parse_cells(record: Record) -> Record:
+    """The record as JSON would hold it: without nulls and empty cells, and with lists and flags in place of their
+    texts. Raises DataError.
+    """
+    fields = {key: value for key, value in record.fields.items() if value is not None}
+    if record.cells:
+        fields = {key: _parse_cell(key, text.strip(), record.where) for key, text in fields.items() if text.strip()}
+    return replace(record, fields=fields, cells=False)
+
+
+def _parse_cell(key: str, text: str, where: str) -> object:
+    if key in _FLAGS:
+        if text.casefold() not in _TRUTH:
+            raise DataError(f"{where}: '{key}' must be true or false, not {text[:40]!r}")
+        return _TRUTH[text.casefold()]
+    if key == "answer" and _DECIMAL_COMMA.fullmatch(text):
+        point = text.replace(".", "").replace(",", ".")
+        raise DataError(
+            f"{where}: 'answer' {text} is ambiguous: write {point} for a number, or [\"{text}\"] for a text"
+        )
+    if not ((key == "answer" and text[0] == "[") or (key in _NESTED and text[0] in "[{")):
+        return text  # also a number: as a text it keeps its last zeros, and it is compared as a number
+    try:
+        return load_json(text.encode())
+    except (ValueError, RecursionError) as error:
+        raise DataError(
+            f"{where}: '{key}' begins with {text[0]} and is no JSON: write a list as [\"a\", 2], in double quotes"
+        ) from error

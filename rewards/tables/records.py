@@ -1,0 +1,210 @@
+"""Reads a file of questions, conversations or predictions as records: JSON lines, a JSON list, CSV, TSV, .xlsx or
+Parquet. Errors name the file and the place in it. Keys stay as they are written; keys.py finds the known ones.
+"""
+
+import json
+import re
+from collections import Counter
+from dataclasses import dataclass
+from io import BytesIO
+from math import isfinite
+from pathlib import Path
+from typing import Any
+
+from conf.errors import DataError, first_line
+from rewards.tables.cells import CELL_SUFFIXES, Cells, read_cells
+from rewards.tables.limits import FileUnreadable
+from rewards.tables.text import read_text
+
+RECORD_SUFFIXES = (".parquet", *CELL_SUFFIXES, ".jsonl", ".json")
+"""The endings that name a format, in any letter case. A file with another one is read as JSON."""
+_LIST = re.compile(r"\s*\[\s*[{\]]")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Record:
+    """One JSON object, or one row, of a question file."""
+
+    where: str
+    """File and place, for messages: "dev.json entry 3" and "own.parquet row 3" count from 0, "own.jsonl line 4" from
+    1."""
+    index: int
+    """Position in the file, from 0."""
+    fields: dict[str, Any]
+    line: int | None = None
+    """The line where it begins, or the row of a sheet, from 1; None where the file has no lines."""
+    cells: bool = False
+    """Whether it is a row of a CSV file or a sheet, in which every value is a text."""
+
+    def text(self, key: str) -> str:
+        """A required string that is not empty. Raises DataError."""
+        if key not in self.fields:
+            raise DataError(f"{self.where}: key '{key}' is missing (found: {', '.join(sorted(self.fields)) or 'none'})")
+        value = self.optional_text(key)
+        if not value:
+            raise DataError(f"{self.where}: '{key}' is empty")
+        return value
+
+    def optional_text(self, key: str) -> str:
+        """A string, or '' when the key is absent or null. Raises DataError for another type."""
+        value = self.fields.get(key)
+        if value is None:
+            return ""
+        if not isinstance(value, str):
+            raise DataError(f"{self.where}: '{key}' must be a string, not {type(value).__name__}")
+        if any("\ud800" <= character <= "\udfff" for character in value):
+            raise DataError(f"{self.where}: '{key}' holds half of a surrogate pair, which no UTF-8 text can")
+        return value.strip()
+
+    def flag(self, key: str) -> bool:
+        """True or false, false where the key is absent or null. Raises DataError for another type."""
+        value = self.fields.get(key)
+        if value is not None and not isinstance(value, bool):
+            raise DataError(f"{self.where}: '{key}' must be true or false, not {type(value).__name__}")
+        return bool(value)
+
+    def name(self, key: str) -> str:
+        """Like `optional_text`, for an id or a label, which may be a whole number. Raises DataError."""
+        value = self.fields.get(key)
+        if isinstance(value, float) and value.is_integer():  # pandas makes floats of a column with a gap
+            value = int(value)
+        return str(value) if isinstance(value, int) and not isinstance(value, bool) else self.optional_text(key)
+
+
+def read_records(file: Path) -> list[Record]:
+    """The records of a file, in the format that its ending names. Raises DataError."""
+    suffix = file.suffix.lower()
+    if suffix == ".parquet":
+        return read_parquet(file)
+    if suffix in CELL_SUFFIXES:
+        try:
+            return cell_records(read_cells(file))
+        except FileUnreadable as error:
+            raise DataError(str(error)) from error
+    text = read_lines_text(file)
+    if holds_list(text):
+        return _list_records(file, text)
+    if suffix not in RECORD_SUFFIXES and text.lstrip()[:1] not in ("", "{"):
+        raise DataError(
+            f"{file} holds no JSON objects, and its name does not end with {', '.join(RECORD_SUFFIXES[:-2])}"
+        )
+    if text.lstrip().partition("\n")[0].strip() == "{":
+        raise DataError(f"{file} has a JSON object of several lines: write each on one line, or all in a list, [...]")
+    return _line_records(file, text)
+
+
+def load_json(text: bytes) -> Any:
+    """Reads one JSON value. Raises ValueError, also for NaN and Infinity, and RecursionError."""
+    return json.loads(text, parse_constant=_number, parse_float=_number)
+
+
+def _number(text: str) -> float:
+    number = float(text)
+    if not isfinite(number):
+        raise ValueError(f"{text} is no JSON number")
+    return number
+
+
+def holds_list(text: str) -> bool:
+    """Whether a text begins like a JSON list of objects."""
+    return _LIST.match(text) is not None
+
+
+def cell_records(cells: Cells) -> list[Record]:
+    """A record for each row. A column without a name is called by its number. Raises DataError, FileUnreadable."""
+    names = [name or f"column {number}" for number, name in enumerate(cells.header, start=1)]
+    if twice := [name for name, count in Counter(names).items() if count > 1]:
+        raise DataError(f"{cells.path} line {cells.line}: two columns are called {twice[0][:80]!r}: rename one")
+    return [
+        Record(
+            where=f"{cells.path} line {line}",
+            index=index,
+            line=line,
+            cells=True,
+            fields={name: cell.replace("\r\n", "\n") for name, cell in zip(names, row, strict=True)},
+        )
+        for index, (line, row) in enumerate(cells.rows)
+    ]
+
+
+def read_parquet(file: Path) -> list[Record]:
+    """Reads a Parquet file. A row is treated like a JSON object, and a null like a missing field. Raises DataError."""
+    # Imported here: it takes longer than reading a file of JSON lines.
+    from pyarrow import ArrowException
+    from pyarrow.parquet import read_table
+
+    try:
+        content = BytesIO(file.read_bytes())
+    except OSError as error:
+        raise DataError(f"{file}: cannot be read: {error.strerror}") from error
+    try:
+        rows: list[dict[str, Any]] = read_table(content).to_pylist()
+    except (ArrowException, OSError, UnicodeDecodeError) as error:
+        raise DataError(
+            f"{file}: no Parquet file that can be read: {first_line(error, otherwise='damaged')}"
+        ) from error
+    return [
+        Record(
+            where=f"{file} row {index}",
+            index=index,
+            # pandas writes the numbers of rows as a column where it has left some out.
+            fields={
+                name: value
+                for name, value in row.items()
+                if value is not None and not name.startswith("__index_level_")
+            },
+        )
+        for index, row in enumerate(rows)
+    ]
+
+
+def read_json_list(file: Path) -> list[Record]:
+    """A JSON file that holds a list of objects. Raises DataError."""
+    return _list_records(file, read_lines_text(file))
+
+
+def read_json_lines(file: Path) -> list[Record]:
+    """A file with one JSON object a line; blank lines are allowed. Raises DataError."""
+    return _line_records(file, read_lines_text(file))
+
+
+def read_lines_text(file: Path) -> str:
+    """The text of a file, with a newline at the end of each line, whatever system wrote it. Raises DataError."""
+    try:
+        return read_text(file).replace("\r\n", "\n").replace("\r", "\n")
+    except FileUnreadable as error:
+        raise DataError(str(error)) from error
+
+
+def _list_records(file: Path, text: str) -> list[Record]:
+    entries = _parsed(file, text, line=1)
+    if not isinstance(entries, list):
+        raise DataError(f"{file}: a JSON list of questions is expected, not a {type(entries).__name__}")
+    return [_record(f"{file} entry {index}", index, entry) for index, entry in enumerate(entries)]
+
+
+def _line_records(file: Path, text: str) -> list[Record]:
+    records: list[Record] = []
+    for number, line in enumerate(text.split("\n"), start=1):
+        # Files that were joined have a byte order mark where each began.
+        if (written := line.lstrip("\ufeff")).strip():
+            records.append(_record(f"{file} line {number}", len(records), _parsed(file, written, line=number), number))
+    return records
+
+
+def _parsed(file: Path, text: str, *, line: int) -> object:
+    """Parses JSON. `line` is the line where `text` begins, from 1."""
+    try:
+        return load_json(text.encode())
+    except json.JSONDecodeError as error:
+        place = f"{file} line {line + error.lineno - 1} column {error.colno}"
+        raise DataError(f"{place}: not valid JSON: {error.msg}") from error
+    except (ValueError, RecursionError) as error:
+        # A number of thousands of digits, or thousands of nested brackets.
+        raise DataError(f"{file} line {line}: JSON that cannot be read: {error}") from error
+
+
+def _record(where: str, index: int, entry: object, line: int | None = None) -> Record:
+    if not isinstance(entry, dict):
+        raise DataError(f"{where}: a JSON object is expected, not a {type(entry).__name__}")
+    return Record(where=where, index=index, fields=entry, line=line)

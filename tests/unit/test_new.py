@@ -1,0 +1,129 @@
+"""`quorum new`: the project that it writes, what it says, and what it refuses."""
+
+import json
+import shlex
+import sys
+from pathlib import Path
+
+import pytest
+
+from benchmarks.questions import load_jsonl
+from conf.arguments import parser
+from conf.own_files import read_command_line
+from conf.paths import absolute
+from conf.schema.benchmark import JsonlQuestions
+from conf.schema.questions import GrowConfig
+from operate.new.__main__ import main
+from operate.new.outlook import describe_precision
+from rollout.tasks import load_tasks
+from tests.dogs import write_dogs
+from trainer.command import TrainingCommand
+from trainer.sft.base_model import train_tokenizer
+
+SHAPE = {"model_type": "qwen2", "hidden_size": 64, "intermediate_size": 128, "num_hidden_layers": 12}
+SHAPE |= {"num_attention_heads": 4, "num_key_value_heads": 2, "vocab_size": 300}
+GOOD = [f"How many are older than {age}?,SELECT count(*) FROM dog WHERE age > {age}," for age in range(18)]
+OTHER = ["Who is the oldest?,,dog 19", "How many?,SELECT count(*) FROM dog,20"]
+BAD = [
+    "Which breeds?,SELECT breed FROM dog,",
+    "All?,SELECT count(*) FROM dog,21",
+    "Nothing?,,",
+    ",SELECT 1,",
+    "List?,,[a",
+]
+
+
+@pytest.fixture
+def new(tmp_path, monkeypatch, capsys):
+    """Runs the command in a folder with a database, questions and a model; returns its exit code and its text."""
+    (tmp_path / "work").mkdir()
+    monkeypatch.chdir(tmp_path / "work")
+    write_dogs(Path("dogs.sqlite"), [(f"dog {age}", age) for age in range(20)])
+    Path("asked.csv").write_text("\n".join(["Prompt,SQL,Answer", *GOOD, *OTHER, *BAD]))
+    train_tokenizer(GOOD, 300, 2048).save_pretrained("model")
+    Path("model/config.json").write_text(json.dumps(SHAPE))
+
+    def run(*arguments: str) -> tuple[int, str]:
+        monkeypatch.setattr(sys, "argv", ["quorum new", "--db", "dogs.sqlite", "--model", "model", *arguments])
+        return main(), "".join(capsys.readouterr())
+
+    return run
+
+
+ASKED = ("--questions", "asked.csv", "--column", "question=Prompt")
+
+
+def test_a_project_trains_from_any_folder_and_after_a_move(new, tmp_path, monkeypatch):
+    code, said = new("my shop", *ASKED)
+    assert code == 0, said
+    assert "dogs.sqlite: sqlite, 1 table, 2 columns\n" in said
+    assert "asked.csv: 25 questions; 20 can be used: 18 with SQL, 1 with an answer, 1 with both\n" in said
+    left_out = Path("my shop/left_out.txt").read_text().splitlines()
+    reasons = ("gold fails: no such column: breed", "gold disagrees", "'sql' is missing", "'question'", "no JSON")
+    for number, (line, reason) in enumerate(zip(left_out, reasons, strict=True), start=22):
+        assert line.startswith(f"asked.csv line {number}: ")
+        assert reason in line
+        assert line in said
+    assert all(part in said for part in ("dog . age", "Time: ", "Memory: about ", "Precision: 3 held-out questions"))
+
+    commands = [shlex.split(line) for line in said.splitlines() if line.startswith("  quorum ")]
+    grow, _, train, ask, serve = commands
+    assert read_command_line(grow[3:], "data_grow").load(GrowConfig, "data_grow").heldout == ("my shop/heldout.jsonl",)
+    assert train == ["quorum", "train", "config=my shop/quorum.yaml"]
+    assert parser("operate.ask").parse_intermixed_args(ask[2:]).run == "my shop/runs/my-shop"
+    assert parser("operate.serve").parse_args(serve[2:]).db == ["my-shop=dogs.sqlite"]
+
+    monkeypatch.chdir(tmp_path)
+    moved = Path("work").rename("moved").resolve()
+    line = read_command_line(["config=moved/my shop/quorum.yaml"], "train")
+    config = absolute(TrainingCommand("trainer").configure(line, tmp_path), tmp_path)
+    assert (config.run.dir, config.run.name, config.checkpoint.best) == (f"{moved}/my shop/runs", "my-shop", True)
+    assert Path(config.model.path).resolve() == moved / "model"
+    tasks = load_tasks(config.data)
+    assert (len(tasks.train), len(tasks.heldout), tasks.dropped) == (17, 3, ())
+    assert {task.question for task in (*tasks.train, *tasks.heldout)} == {one.split(",")[0] for one in GOOD + OTHER}
+    assert tasks.train[0].question in said
+    assert len(load_jsonl(JsonlQuestions(questions=config.data.heldout), None).questions) == 3
+
+
+def test_without_questions_some_are_made(new):
+    code, said = new("shop")
+    assert code == 0, said
+    lines = [json.loads(line) for line in Path("shop/train.jsonl").read_text().splitlines()]
+    assert len(lines) > 20
+    assert all(line["source"].startswith("template: ") and line["database"] == "../dogs.sqlite" for line in lines)
+    assert "A score on made questions says little about real ones" in said
+
+
+def test_a_model_that_cannot_be_trained_here_gets_its_project_and_a_warning(new):
+    Path("model/config.json").write_text(json.dumps(SHAPE | {"hidden_size": 65536, "num_hidden_layers": 200}))
+    code, said = new("shop", *ASKED)
+    assert code == 0
+    assert "the training does not start on this machine" in said
+
+
+@pytest.mark.parametrize(
+    ("arguments", "told"),
+    [
+        (("model", *ASKED), "model exists already, and nothing is overwritten"),
+        (("dogs.sqlite", *ASKED), "dogs.sqlite exists already"),
+        (("shop", *ASKED, "--db", "none.sqlite"), "--db none.sqlite: no such file"),
+        (("shop", *ASKED, "--db", "model/config.json"), "config.json"),
+        (("shop", *ASKED, "--model", "./none"), "--model ./none: no such folder"),
+        (("shop", *ASKED[:2]), "write --column question=NAME"),
+        (("shop", *ASKED[2:]), "give that file too"),
+        (("shop", "--questions", "one.csv"), "and 1 can be used"),
+    ],
+)
+def test_a_refusal_changes_nothing(arguments, told, new):
+    Path("one.csv").write_text("question,sql\nOne?,SELECT 1\n")
+    before = {path: path.is_file() and path.read_bytes() for path in Path().rglob("*")}
+    code, said = new(*arguments)
+    assert (code, said.count("\n")) == (1, 1)
+    assert told in said
+    assert {path: path.is_file() and path.read_bytes() for path in Path().rglob("*")} == before
+
+
+def test_precision_follows_the_number_of_questions():
+    assert "a difference of about 9 points or more. A score of 50 % means 43 to 57 %" in describe_precision(192)
+    assert "can show no difference" in describe_precision(2)
