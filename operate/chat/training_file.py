@@ -45,7 +45,7 @@ class TrainingFile:
         """
         self._data, self.source = data, file or Path(data.train)
         self._is_other = os.path.realpath(self.source) != os.path.realpath(data.train)
-        own_format = self.source.suffix.lower() == SUFFIX
+        own_format = self.source.suffix.lower() == SUFFIX and not _holds_other_format(self.source)
         self.target = self.source if own_format else self.source.with_name(f"{self.source.stem}.chat{SUFFIX}")
         self.journal = self.source.with_name(f"{self.source.stem}.verdicts.log")
         folders = dict.fromkeys((self.source.parent, Path(data.train).parent))
@@ -57,8 +57,8 @@ class TrainingFile:
         if self.target == self.source:
             return f"Right answers extend {self.target}."
         return (
-            f"{self.source.name} is no JSON lines, and stays as it is. Right answers extend a copy of it: train with "
-            f"data.train={self.target}"
+            f"{self.source.name} is no JSON lines in UTF-8, and stays as it is. Right answers extend a copy of it: "
+            f"train with data.train={self.target}"
         )
 
     def check(self) -> None:
@@ -216,6 +216,17 @@ def _locked(folder: Path) -> Iterator[None]:
         yield
     finally:
         os.close(opened)
+
+
+def _holds_other_format(file: Path) -> bool:
+    """Whether a file that is named like JSON lines holds a JSON list, or text to which UTF-8 cannot be added."""
+    try:
+        text = file.read_text(encoding="utf-8-sig") if os.path.isfile(file) else ""
+    except UnicodeError:
+        return True
+    except OSError:  # `check` says why
+        return False
+    return "\0" in text or text.lstrip().startswith("[")
 
 
 def _id(database: str, question: str) -> str:

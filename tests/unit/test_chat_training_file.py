@@ -80,6 +80,26 @@ def test_a_file_in_another_format_is_copied_and_not_written():
     assert Path("train.parquet").read_bytes() == before
 
 
+@pytest.mark.parametrize(
+    ("name", "text", "encoding"),
+    [
+        ("train.csv", "Question;SQL\r\nHow old is Zoë?;SELECT 1\r\n", "utf-8-sig"),
+        ("train.jsonl", '{"question": "How old is Zoë?", "sql": "SELECT 1"}\n', "cp1252"),
+        ("train.jsonl", '{"question": "How old is Zoë?", "sql": "SELECT 1"}\n', "utf-16"),
+        ("train.jsonl", '[{"question": "How old is Zoë?", "sql": "SELECT 1"}]', "utf-8"),
+    ],
+)
+def test_a_file_as_other_programs_save_it_keeps_its_letters(name, text, encoding):
+    Path(name).write_bytes(text.encode(encoding))
+    Path("test.csv").write_text("QUESTION,Answer\nWho is the oldest?,Rex\n")
+    file = TrainingFile(JsonlData(train=name, database="dogs.sqlite"))
+    assert "held-out" in confirm(file, "Who is the oldest?")
+    confirm(file, "Où est Rex?")
+    copied = load_jsonl(JsonlData(train="train.chat.jsonl", database="dogs.sqlite")).train
+    assert [task.question for task in copied] == ["How old is Zoë?", "Où est Rex?"]
+    assert Path(name).read_bytes() == text.encode(encoding)
+
+
 def test_a_file_of_conversations_gets_a_conversation():
     data = DialogsData(train=write("train.jsonl", OWN | {"dialog": "a", "turn": 1}))
     confirm(TrainingFile(data), "Names?")
