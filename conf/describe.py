@@ -63,6 +63,10 @@ def _rows(
             continue
         default = getattr(given, name, field.default)
         inner = models_in(field.annotation)
+        for owner in owners:  # a variant may extend a section that another has too
+            own = models_in(owner.model_fields[name].annotation)
+            if len(own) == len(inner) == 1 and issubclass(own[0], inner[0]):
+                inner = own
         if inner:
             meaning = _meaning(owners, name) or ("" if len(inner) > 1 else _first_part(inner[0].__doc__))
             if len(owners) < len(models):

@@ -126,9 +126,9 @@ class DialogColumns(QuestionColumns):
     """Names of the columns, or of the keys in JSON, if they are not the usual ones. Letter case does not count."""
 
     dialog: Word = "dialog"
-    """The name of the conversation."""
+    """Only in conversations: the name of one."""
     turn: Word = "turn"
-    """The number of the turn, from 1."""
+    """Only in conversations: the number of the turn, from 1."""
 
 
 class JsonlData(Section):
