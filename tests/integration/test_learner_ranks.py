@@ -227,10 +227,10 @@ def test_the_divergence_in_the_reward_is_that_of_the_reference(results):
             assert kl == pytest.approx(expected[index], rel=1e-4, abs=1e-4, nan_ok=True)
 
 
-@pytest.mark.parametrize("name", ["bf16", "bf16_frozen", "bf16_zero1"])
-def test_bfloat16_stays_near_float32(results, name):
+@pytest.mark.parametrize(("name", "twin"), [("bf16", "padded"), ("bf16_frozen", "frozen"), ("bf16_zero1", "padded")])
+def test_bfloat16_stays_near_float32(results, name, twin):
     (one,) = results[1]
-    found, expected = by_sequence([one], name), by_sequence([one], "padded")
+    found, expected = by_sequence([one], name), by_sequence([one], twin)
     differences = [abs(a - b) for i, values in found.items() for a, b in zip(values, expected[i], strict=True)]
     assert 0 < sum(differences) / len(differences) < 0.05
 
