@@ -166,7 +166,7 @@ def gold_tokens(
     """
     if config.algo.unsolved != "gold":
         return {}
-    budget, shown = config.rollout.sampling.max_tokens, tuple(task for task in tasks.sft if task.has_gold)
+    budget, shown = config.rollout.sampling.max_tokens, tuple(task for task in tasks.sft if _can_show(task, tasks))
     corpus = build_corpus(
         replace(tasks, sft=shown),
         prompt=config.prompt,
@@ -184,6 +184,11 @@ def gold_tokens(
             f"rollout.sampling.max_tokens={budget}, or the tokenizer cannot write them"
         )
     return golds
+
+
+def _can_show(task: SqlTask, tasks: TaskSet) -> bool:
+    """Whether a task has a gold query, or one that gives its answer."""
+    return task.has_gold or (task.answer_only and task.id in tasks.traces)
 
 
 def restore(stream: Stream, checkpoint: Checkpoint) -> None:
@@ -212,7 +217,9 @@ def _check(tasks: Sequence[SqlTask], config: TrainConfig, reward: RewardConfig, 
     return Checked(tasks=golds.tasks, dropped=readable.dropped + golds.dropped)
 
 
-def plain_answers(tasks: Sequence[SqlTask], config: TrainConfig, pool: ExecutorPool) -> dict[str, Trace]:
+def plain_answers(
+    tasks: Sequence[SqlTask], config: TrainConfig, pool: ExecutorPool, *, say: bool = True
+) -> dict[str, Trace]:
     """With sft.answers=plain: the rewritten gold queries that still give the same result, by task id."""
     if not tasks or not config.sft.enabled or config.sft.answers != "plain":
         return {}
@@ -232,7 +239,8 @@ def plain_answers(tasks: Sequence[SqlTask], config: TrainConfig, pool: ExecutorP
         for (task, sql), found in zip(part, verdicts.compare([(task, [sql]) for task, sql in part]), strict=True):
             if found.usable and found.of(sql).executed.level == RIGHT:
                 answers[task.id] = Trace(reasoning="", sql=sql)
-    logger.info(f"{len(answers)} of {len(tasks)} gold queries are imitated in plain form")
+    if say:
+        logger.info(f"{len(answers)} of {len(tasks)} gold queries are imitated in plain form")
     return answers
 
 

@@ -49,6 +49,7 @@ from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_sft
 from trainer.preemption import Preempted, Preemption
 from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders
+from trainer.search.stage import can_search, with_found_queries
 from trainer.sft.begun import BegunStage, stage_name, stage_with
 from trainer.sft.cache import left_out
 from trainer.sft.record import SftRecord, StageRows, keep_policy
@@ -185,6 +186,9 @@ class _Session:
             self._record.leave_out(inputs.tasks.dropped)
             opened.enter_context(self._preemption.listening())
             tasks = self._checked(inputs.tasks, console)
+            if can_search(config, tasks):
+                with console.stage("searching for queries"), self._clock.stage("check"):
+                    tasks = with_found_queries(config, tasks, self._folder.path, again=self._before is None)
             if config.sft.enabled and not tasks.sft:
                 self._skip_sft()
             with self._clock.stage("start"):

@@ -59,6 +59,9 @@ class SftConfig(Section):
     """How the gold query of a question without a worked answer is written for imitation. gold: as it is. plain: with
     the names of the schema, without T1 and T2, if it then still gives the same result. A small model copies such names
     more reliably. With prompt.schema_format=spaced or qualified, they are written as the prompt shows them."""
+    search_minutes: NonNegativeFloat = 0.0
+    """Longest search, without a model, for queries that give the answers of questions without SQL. The stage imitates
+    what is found (0: no search)."""
     spellings: Annotated[PositiveInt, Needs("prompt.thinking=false")] = 1
     """In how many ways the names of each database are written, such as pet_type and PetType (1: only its own). Tables
     and columns then also change places. So a small model learns to copy names instead of remembering databases.
@@ -75,8 +78,9 @@ class SftConfig(Section):
     it, even without an SFT stage."""
 
 
-SFT_IRRELEVANT = frozenset(("enabled", "cache", "seed", "threads", "stall_timeout_s"))
-"""Settings of SftConfig that do not change the result of an SFT stage, or are recorded in another way (the seed)."""
+SFT_IRRELEVANT = frozenset(("enabled", "cache", "seed", "threads", "stall_timeout_s", "search_minutes"))
+"""Settings of SftConfig that do not change the result of an SFT stage, or are recorded in another way (the seed,
+and the search by what it found)."""
 
 
 class PipelineConfig(Section):

@@ -8,6 +8,7 @@ frozen: [embeddings, mlp]
 frozen_layers: 8
 max_tokens: 1536
 answers: plain
+search_minutes: 4.0
 every: 20
 most_checkpoints: 60
 evaluate: true

@@ -174,7 +174,7 @@ def test_a_stage_that_ends_early_names_the_way_on_and_has_a_report(train, monkey
 
 
 def test_answers_alone_skip_sft_and_time_ends_the_run(train, capsys):
-    train({"answer": 9}, "pipeline.minutes=1e-9")
+    train({"answer": 9}, "pipeline.minutes=1e-9", "sft.search_minutes=0")
     lines = capsys.readouterr().out.splitlines()
     assert "no question has SQL to imitate, so there is no SFT stage" in lines
     assert lines[-1].startswith("GRPO added nothing: ")
@@ -182,3 +182,11 @@ def test_answers_alone_skip_sft_and_time_ends_the_run(train, capsys):
     assert [entry[1:] for entry in row["dropped"]] == [["oldest", "all_wrong"]]
     (step,) = (row for row in read_rows(RUN / "metrics.jsonl") if "reward/total/mean" in row)
     assert (step["reward/total/mean"], step["reward/all_wrong_share"]) == (0.25, 0.5)
+
+
+def test_a_found_query_is_imitated_where_no_sample_is_right(train, capsys):
+    train({"question": "What is the highest age?", "answer": 9}, "pipeline.minutes=1e-9")
+    assert "a search found a query for 2 of 2 questions without SQL" in capsys.readouterr().out
+    assert read_rows(RUN / "found_queries.jsonl")[1]["sql"] == "SELECT max(dog.age) FROM dog"
+    (row,) = read_rows(RUN / "ledger.jsonl")
+    assert row["dropped"] == []

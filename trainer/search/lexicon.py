@@ -1,0 +1,149 @@
+"""Which words of a question go with which parts of a query.
+
+A query fits a question if each of its parts has a word that calls for it, and each word has a part that accounts for
+it. At first only names and a few English words count. Then the lexicon counts words and parts in the queries that
+were found, so "how big" comes to mean a column named area. A question's own query is left out of the counts by
+which it is judged, or every guess would confirm itself.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Container, Mapping, Sequence
+from math import log
+from typing import NamedTuple
+
+from trainer.search.words import stem
+
+NAMED = 0.5
+"""How likely a part is if the question has its name, and the name if the query has the part."""
+UNNAMED, UNCUED = 0.05, 0.01
+"""How likely a column, and an operation, is without any word for it."""
+IMPLIED = 0.2
+"""The same for a table, and for the column by which people call its rows."""
+DOUBT = 3.0
+"""Added to the number of questions in every share, so that a few of them prove little."""
+VALUE_GAIN = 6.0
+"""For each word of a value that the query uses, nats."""
+PART_COST = 0.5
+"""For each part, nats. One word can call for a part several times, and the shorter query is the likelier."""
+
+
+class Part(NamedTuple):
+    """A table, a column in one role, or an operation."""
+
+    name: str
+    stems: frozenset[str]
+    """The words that call for it before anything is learned."""
+    prior: float = UNNAMED
+    needs_word: bool = False
+    """A query in which no word calls for it is taken for chance."""
+
+
+def _operation(name: str, cues: str) -> Part:
+    return Part(name, frozenset(map(stem, cues.split())), UNCUED, needs_word=True)
+
+
+OPERATIONS = {
+    part.name: part
+    for part in (
+        _operation("count", "many number count"),
+        _operation("sum", "total sum combined altogether"),
+        _operation("avg", "average mean"),
+        _operation(
+            "max",
+            "most maximum top best last latest newest oldest highest largest biggest greatest longest tallest "
+            "heaviest descending",
+        ),
+        _operation(
+            "min",
+            "least minimum first top worst earliest oldest youngest lowest smallest fewest shortest cheapest lightest "
+            "ascending",
+        ),
+        _operation("group", "each per most least fewest common often"),
+        Part("distinct", frozenset(map(stem, ("different", "distinct", "unique")))),
+        _operation("same", "same also both"),
+        _operation("not", "not no never without except other besides t"),
+        _operation(">", "more over above after next exceed greater higher larger longer older bigger later"),
+        _operation("<", "less fewer under below before previous lower smaller shorter younger cheaper earlier"),
+        _operation(">=", "least since"),
+        _operation("<=", "most until"),
+    )
+}
+
+
+class Fit(NamedTuple):
+    """How well some parts fit a question, in nats."""
+
+    score: float
+    cost: float
+    """Minus the log-probability of the parts given the words, and PART_COST for each."""
+    gains: tuple[float, ...]
+    """For each word, how much likelier its best part makes it."""
+    parts: tuple[Part, ...]
+    weakest: float
+    """The lowest probability of a part that needs a word."""
+
+    def __or__(self, other: "Fit") -> "Fit":
+        """The fit of the parts of both."""
+        gains, cost = tuple(map(max, self.gains, other.gains)), self.cost + other.cost
+        return Fit(sum(gains) - cost, cost, gains, self.parts + other.parts, min(self.weakest, other.weakest))
+
+
+Shares = Mapping[str, float]
+"""For one question: the probability that its query has a part, by the part's name."""
+
+
+class Lexicon:
+    """The counts over some questions. Each is its stems, in which the words of stored values are None."""
+
+    def __init__(self, questions: Sequence[Sequence[str | None]], shares: Sequence[Shares]) -> None:
+        self.questions = len(questions)
+        self.asked: Counter[str | None] = Counter()
+        """Questions with a word."""
+        self.words: Counter[str] = Counter()
+        """Questions with a word and a query."""
+        self.parts: dict[str, float] = defaultdict(float)
+        self.pairs: dict[str, dict[str, float]] = defaultdict(lambda: defaultdict(float))
+        for stems, own in zip(questions, shares, strict=True):
+            words = [word for word in dict.fromkeys(stems) if word is not None]
+            self.asked.update(words)
+            self.words.update(words if own else ())
+            for part, share in own.items():
+                self.parts[part] += share
+                for word in words:
+                    self.pairs[part][word] += share
+
+
+class Reading:
+    """The lexicon for one question. `stems` has all its words, `counted` those that the lexicon counts, and `own` is
+    what it has contributed.
+    """
+
+    def __init__(self, lexicon: Lexicon, stems: Sequence[str], counted: Sequence[str | None], own: Shares) -> None:
+        self._lexicon, self._stems, self._counted, self._own = lexicon, stems, counted, own
+        self._usual = [
+            (lexicon.asked[word] + 0.5) / (lexicon.questions + 10 * DOUBT) for word in stems
+        ]  # shares of questions
+        self._known: dict[str, Fit] = {}
+
+    def of(self, part: Part) -> Fit:
+        """The fit of one part."""
+        if part.name not in self._known:
+            self._known[part.name] = self._fit(part)
+        return self._known[part.name]
+
+    def of_value(self, places: Container[int]) -> Fit:
+        """The fit of a value that these words name."""
+        gains = tuple(VALUE_GAIN if place in places else 0.0 for place in range(len(self._stems)))
+        return Fit(sum(gains), 0.0, gains, (), 1.0)
+
+    def _fit(self, part: Part) -> Fit:
+        lexicon, own = self._lexicon, self._own.get(part.name, 0.0)
+        pairs, others = lexicon.pairs.get(part.name, {}), lexicon.parts.get(part.name, 0.0) - own
+        likely, gains = part.prior, []
+        for word, counted, usual in zip(self._stems, self._counted, self._usual, strict=True):
+            named = NAMED * (word in part.stems)
+            together = 0.0 if counted is None else max(0.0, pairs.get(word, 0.0) - own)
+            likely = max(likely, named, together / (lexicon.words[word] - bool(self._own) + DOUBT))
+            gains.append(log(max(usual, named, together / (others + DOUBT)) / usual))
+        cost = PART_COST - log(likely)
+        return Fit(sum(gains) - cost, cost, tuple(gains), (part,), likely if part.needs_word else 1.0)

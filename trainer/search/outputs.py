@@ -1,0 +1,175 @@
+"""What a SELECT must show to give a known answer: columns, a count or another aggregate, or one for each group."""
+
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice, product
+from math import floor
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from rewards.answers.equality import Number, Plain, is_answer, plain_rows
+from rewards.carriers import KnownAnswer, Value
+from trainer.search.lexicon import Fit
+from trainer.search.selects import DIRECTIONS, Select, Selects
+from trainer.search.tables import NULL, Field, Rows, Sheet, Tables
+
+MAX_LISTS = 8
+"""Most lists of columns that are tried for one table."""
+MAX_SIDE_BY_SIDE = 4
+"""A longer list of values is not read as one row."""
+_AGGREGATES: dict[str, Callable[[NDArray[np.float64]], float]] = {
+    "sum": np.sum,
+    "avg": np.mean,
+    "max": np.max,
+    "min": np.min,
+}
+
+
+class Found(NamedTuple):
+    """A query that gives the answer in memory."""
+
+    fit: Fit
+    sql: str
+    used: frozenset[int]
+
+
+class _Columns(NamedTuple):
+    fields: tuple[Field, ...]
+    allowed: NDArray[np.bool_]
+    """The rows of which each cell is in the answer."""
+
+
+class Outputs:
+    """Completes the SELECTs of one question."""
+
+    def __init__(self, tables: Tables, selects: Selects, answer: KnownAnswer, *, ordered: bool) -> None:
+        self._tables, self._selects, self._answer, self._ordered = tables, selects, answer, ordered
+        rows = plain_rows(answer.rows)
+        self._wanted = [self._codes_of(cells) for cells in zip(*rows, strict=True)]
+        layouts = [self._wanted]
+        if answer.flat and 1 < len(rows) <= MAX_SIDE_BY_SIDE:
+            layouts.append([self._codes_of(row) for row in rows])
+        self._lists = {sheet: [one for own in layouts for one in _lists(sheet, own)] for sheet in tables.sheets}
+        alone = rows[0][0] if len(rows) == len(rows[0]) == 1 else None
+        self._number = float(alone.value) if isinstance(alone, Number) else None
+        self._verdicts: dict[tuple[tuple[Field, ...], bytes], bool | None] = {}
+
+    def __iter__(self) -> Iterator[Found]:
+        for select in self._selects:
+            yield from self._columns(select)
+            if not select.extreme:
+                yield from self._sorted(select)
+                yield from self._aggregate(select)
+                yield from self._groups(select)
+
+    def _codes_of(self, cells: Sequence[Plain]) -> NDArray[np.bool_]:
+        """The stored values that may be one of the cells."""
+        near = [floor(float(cell.value) + half) for cell in cells if isinstance(cell, Number) for half in (-0.5, 0.5)]
+        wanted = np.isin(np.floor(self._tables.numbers), np.array(near, dtype=np.float64))
+        for cell in cells:
+            if not isinstance(cell, Number):
+                wanted[self._tables.by_text.get(cell, [])] = True
+        return wanted
+
+    def _shown(self, fit: Fit, fields: tuple[Field, ...], rows: Rows) -> tuple[Fit, str] | None:
+        """The fit and the list of columns, if these rows of them are the answer."""
+        key = fields, rows.tobytes()
+        if key not in self._verdicts:
+            cells = list(zip(*(map(self._tables.values.__getitem__, one.codes[rows]) for one in fields), strict=True))
+            repeats = len(set(cells)) < len(cells) != len(self._answer.rows)
+            self._verdicts[key] = repeats if self._is_answer(cells) else None
+        if self._verdicts[key] is None:
+            return None
+        for field in fields:
+            fit |= self._selects.column("show", field)
+        return fit, "DISTINCT " * bool(self._verdicts[key]) + ", ".join(field.sql for field in fields)
+
+    def _is_answer(self, rows: Sequence[Sequence[Value]]) -> bool:
+        return is_answer(self._answer, rows, ordered=self._ordered)
+
+    def _columns(self, select: Select) -> Iterator[Found]:
+        rows = select.rows[:1] if select.tail else select.rows
+        if self._ordered and len(rows) > 1:  # without ORDER BY, the right order would be luck
+            return
+        for fields, allowed in self._lists[select.sheet]:
+            if allowed[rows].all() and all(map(select.can_show, fields)):
+                if shown := self._shown(select.fit, fields, rows):
+                    yield Found(shown[0], select.sql(shown[1]), select.used)
+
+    def _sorted(self, select: Select) -> Iterator[Found]:
+        """All rows in the order that is asked for, or as many first ones as the question says."""
+        count = len(self._answer.rows)
+        limits = [(f" LIMIT {count}", one.places) for one in self._selects.numbers if one.sql == str(count)]
+        if self._ordered and len(select.rows) == count:
+            limits = [("", range(0))]
+        if count < 2 or len(select.rows) < count:
+            return
+        for (limit, places), (fields, allowed) in product(limits, self._lists[select.sheet]):
+            for field, name in product(select.sheet.fields, DIRECTIONS):
+                if field.order is None:
+                    continue
+                rows = select.rows[np.argsort(field.order[select.rows] * (-1 if name == "max" else 1))[:count]]
+                fit = select.fit | self._selects.column("order", field) | self._selects.operation(name)
+                if allowed[rows].all() and (shown := self._shown(fit | self._selects.value(places), fields, rows)):
+                    sql = f"{select.sql(shown[1])} ORDER BY {field.sql}{DIRECTIONS[name]}{limit}"
+                    yield Found(shown[0], sql, select.used | set(places))
+
+    def _aggregates(self, sheet: Sheet) -> Iterator[tuple[Fit, str, Callable[[Rows], float | None]]]:
+        selects = self._selects
+        yield selects.operation("count"), "count(*)", len
+        for field in sheet.fields:
+            fit = selects.column("show", field)
+            if field.numeric and not field.identifies:
+                for name in _AGGREGATES:
+                    yield fit | selects.operation(name), f"{name}({field.sql})", _aggregator(name, field)
+            else:
+                fit |= selects.operation("count") | selects.operation("distinct")
+                yield fit, f"count(DISTINCT {field.sql})", _counter(field)
+
+    def _aggregate(self, select: Select) -> Iterator[Found]:
+        if self._number is None:
+            return
+        for fit, sql, compute in self._aggregates(select.sheet):
+            value = compute(select.rows) if len(select.rows) > 1 or compute is len else None
+            if value is not None and abs(value - self._number) <= 0.5 and self._is_answer([(value,)]):
+                yield Found(select.fit | fit, select.sql(sql), select.used)
+
+    def _groups(self, select: Select) -> Iterator[Found]:
+        count = len(self._answer.rows)
+        if len(self._wanted) != 2 or self._ordered or not 1 < count < len(select.rows):
+            return
+        for place, field in product((0, 1), select.sheet.fields):
+            codes = field.codes[select.rows]
+            if not self._wanted[place][codes].all() or len(distinct := np.unique(codes)) != count:
+                continue
+            groups = [(self._tables.values[code], select.rows[codes == code]) for code in distinct]
+            own, step = (
+                select.fit | self._selects.column("show", field) | self._selects.operation("group"),
+                1 - 2 * place,
+            )
+            for fit, sql, compute in self._aggregates(select.sheet):
+                if self._is_answer([(value, compute(rows))[::step] for value, rows in groups]):
+                    shown = ", ".join((field.sql, sql)[::step])
+                    yield Found(own | fit, f"{select.sql(shown)} GROUP BY {field.sql}", select.used)
+
+
+def _lists(sheet: Sheet, wanted: Sequence[NDArray[np.bool_]]) -> Iterator[_Columns]:
+    """The lists of columns that have some of the answer's values in each place."""
+    each = [[(field, mask) for field in sheet.fields if (mask := own[field.codes]).any()] for own in wanted]
+    for chosen in islice(product(*each), MAX_LISTS):
+        fields, masks = zip(*chosen, strict=True)
+        yield _Columns(fields, np.logical_and.reduce(masks))
+
+
+def _aggregator(name: str, field: Field) -> Callable[[Rows], float | None]:
+    def compute(rows: Rows) -> float | None:
+        assert field.order is not None
+        values = field.order[rows[field.codes[rows] != NULL]]
+        return float(_AGGREGATES[name](values)) if len(values) else None
+
+    return compute
+
+
+def _counter(field: Field) -> Callable[[Rows], float]:
+    return lambda rows: len(set(field.codes[rows].tolist()) - {NULL})
