@@ -187,6 +187,7 @@ def test_answers_alone_skip_sft_and_time_ends_the_run(train, capsys):
 def test_a_found_query_is_imitated_where_no_sample_is_right(train, capsys):
     train({"question": "What is the highest age?", "answer": 9}, "pipeline.minutes=1e-9")
     assert "a search found a query for 2 of 2 questions without SQL" in capsys.readouterr().out
-    assert read_rows(RUN / "found_queries.jsonl")[1]["sql"] == "SELECT max(dog.age) FROM dog"
+    _, oldest = read_rows(RUN / "found_queries.jsonl")
+    assert oldest["sql"] == "SELECT max(dog.age) FROM dog"
     (row,) = read_rows(RUN / "ledger.jsonl")
     assert row["dropped"] == []

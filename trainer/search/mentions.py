@@ -7,7 +7,8 @@ from typing import NamedTuple
 from trainer.search.tables import MAX_VALUE_WORDS, Field, Tables
 
 _NUMBER = re.compile(r"\d{1,15}(?:,\d{3}){0,4}(?:\.\d{1,15})?")
-_SPELLED = {word: number for number, word in enumerate("zero one two three four five six seven eight nine ten".split())}
+_SPELLED = {word: number for number, word in enumerate("two three four five six seven eight nine ten".split(), 2)}
+"""Not "one", which is seldom a number."""
 
 
 class StoredText(NamedTuple):

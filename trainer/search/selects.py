@@ -93,6 +93,12 @@ class Selects:
         label = role == "show" and field.stems - field.sheet.stems <= _LABELS
         return self._reading.of(Part(f"{role} {field.sql}", field.stems, IMPLIED if label else UNNAMED))
 
+    def _linked(self, role: str, field: Field) -> Fit:
+        """The fit of a column that links a subquery. Nobody names the ids by which tables are joined."""
+        if field.identifies:
+            return self._reading.of(Part(f"link {field.sql}", frozenset(), IMPLIED))
+        return self.column(role, field)
+
     def operation(self, name: str) -> Fit:
         return self._reading.of(OPERATIONS[name])
 
@@ -150,7 +156,7 @@ class Selects:
 
     def _memberships(self, level: Sequence[Select]) -> Iterator[_Condition]:
         subqueries = (
-            _Subquery(select.fit | self.column("show", field), select, field)
+            _Subquery(select.fit | self._linked("show", field), select, field)
             for select in level
             for field in select.sheet.fields
             if field.links and select.can_show(field)
@@ -161,7 +167,7 @@ class Selects:
             has_null, member[NULL] = bool(member[NULL]), False
             inner = select.sql(field.sql)
             for other in field.links:
-                mask, own = member[other.codes], fit | self.column("where", other)
+                mask, own = member[other.codes], fit | self._linked("where", other)
                 within = own | self.operation("same") if other is field else own
                 yield _Condition(within, other.sheet, f"{other.sql} IN ({inner})", mask, select.used)
                 if not has_null:  # NOT IN would keep no row
