@@ -4,7 +4,9 @@ import dataclasses
 import json
 import logging
 import re
+import sqlite3
 import sys
+from contextlib import closing
 from functools import cache
 from pathlib import Path
 
@@ -18,6 +20,7 @@ from conf.processor import choose_dtype
 from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from rollout.shape import PUBLISHED, ModelShape, ShapeUnknown, from_config, shape_of, to_config
+from rollout.tasks import load_tasks
 from trainer.plan.advice import advice, applied, build_or_advise
 from trainer.plan.build import build, rollout_of
 from trainer.plan.estimate import (
@@ -405,6 +408,27 @@ def test_a_shape_survives_its_configuration(name: str) -> None:
     kind = "qwen2" if shape.biases else "llama"
     layers = ["linear_attention"] * shape.linear_layers + ["full_attention"] * (shape.layers - shape.linear_layers)
     assert from_config({"model_type": kind, "layer_types": layers, **to_config(shape)}) == shape
+
+
+@pytest.mark.parametrize(
+    ("line", "search_minutes", "staged"),
+    [({"answer": 3}, 0, False), ({"answer": 3}, 1, True), ({"sql": "SELECT age FROM dog"}, 0, True)],
+)
+def test_a_plan_has_no_sft_stage_that_will_be_skipped(
+    tmp_path, monkeypatch, capsys, caplog, line, search_minutes, staged
+):
+    with closing(sqlite3.connect(tmp_path / "dogs.sqlite")) as database:
+        database.execute("CREATE TABLE dog AS SELECT 3 AS age")
+    (tmp_path / "train.jsonl").write_text(json.dumps({"question": "age?", "database": "dogs.sqlite", **line}))
+    data = ["data=jsonl", f"data.train={tmp_path}/train.jsonl"]
+    given = ["experiment=quickstart", *data, f"sft.search_minutes={search_minutes}"]
+    config = load(TrainConfig, "train", given)
+    caplog.set_level(logging.INFO)
+    check_plan(config, None, load_tasks(config.data))
+    assert ("SFT stage" in caplog.text) is staged
+    monkeypatch.setattr(sys, "argv", ["plan", *given])
+    assert trainer.plan.__main__.main() == 0
+    assert ("SFT stage" in capsys.readouterr().out) is staged
 
 
 def test_a_plan_of_a_model_folder_ends_with_the_check_of_the_model(tmp_path, monkeypatch, capsys):

@@ -10,9 +10,10 @@ Examples:
 
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 
 from conf.cli import run_entrypoint
-from conf.errors import ConfigError
+from conf.errors import ConfigError, QuorumError
 from conf.events import Lines, listening
 from conf.options import groups, settings_of
 from conf.own_files import read_command_line
@@ -20,17 +21,22 @@ from conf.schema.root import TrainConfig
 from conf.terminal import say
 from records.model_folder import local_folder
 from rollout.shape import shape_of
+from rollout.tasks import load_tasks
 from trainer.model_check import check_policy
 from trainer.plan.advice import build_or_advise
 from trainer.plan.duration import describe_duration
 from trainer.plan.machine import assumed
 from trainer.plan.scaling import scaled
+from trainer.plan.stages import without_skipped_sft
 from trainer.plan.text import MODELLED, cost, places, table
 
 
 def _plan(config: TrainConfig) -> int:
     with listening(Lines(say)):
         folder = local_folder(config.model.path) if config.model.type == "pretrained" else None
+    if config.sft.enabled and config.data.type == "jsonl":  # its questions may have answers alone
+        with suppress(QuorumError):  # a plan is also made without data
+            config = without_skipped_sft(config, load_tasks(config.data))
     shape, machine = shape_of(config.model, folder), assumed(config)
     plan = build_or_advise(config, shape, assumed)
     sys.stdout.write(places(plan) + "\n")

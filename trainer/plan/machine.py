@@ -17,6 +17,7 @@ from trainer.plan.advice import build_or_advise
 from trainer.plan.build import checkpoint_bytes
 from trainer.plan.duration import describe_duration
 from trainer.plan.layout import GIB, Machine, PlanImpossible
+from trainer.plan.stages import without_skipped_sft
 from trainer.plan.text import brief
 
 CGROUP_LIMIT = Path("/sys/fs/cgroup/memory.max")
@@ -79,6 +80,7 @@ def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None =
     The needs of an unusual model cannot be estimated. The run then starts, with a note. Raises PlanImpossible, unless
     plan.refuse=false.
     """
+    config = without_skipped_sft(config, tasks)
     try:
         file = policy / "config.json" if policy else None
         shape = from_config(json.loads(file.read_text(encoding="utf-8"))) if file else shape_of(config.model)
