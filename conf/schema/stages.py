@@ -49,7 +49,8 @@ class SftConfig(Section):
     """A stage that would have more checkpoints makes them less often than `every` says. So patience grows with the data
     (null: no limit)."""
     minutes: PositiveFloat | None = None
-    """The stage ends after this many minutes (null: after two thirds of pipeline.minutes, if that is set)."""
+    """The stage ends after this many minutes, and its learning rate falls to 0 by then (null: two thirds of
+    pipeline.minutes, if that is set)."""
     evaluate: Annotated[bool, Needs(".every>0", off=False)] = False
     """At every checkpoint, measure the accuracy of greedy answers to held-out questions. The best checkpoint is
     kept, or the model before the stage if that is better than all."""

@@ -30,8 +30,8 @@ ROUNDS = 3
 """How often the lexicon is counted after each search."""
 GUESSABLE = 100
 """Many queries give a whole number below this."""
-WORST_FIT = -2.0
-"""Nats."""
+WORST_FIT = -3.0
+"""A query that fits its question worse is taken for chance, nats."""
 CALLED_FOR = {False: 0.2, True: 0.4}
 """How likely the words must make each operation of a query, by whether its answer can be guessed."""
 

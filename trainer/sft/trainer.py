@@ -33,6 +33,8 @@ SAVE_EVERY_S = 120.0
 """Longest time without a checkpoint, seconds, if saving is quick."""
 SAVE_SHARE = 0.05
 """Largest share of the time that these checkpoints take."""
+COOLING_SHARE = 0.4
+"""The last part of sft.minutes, in which the learning rate falls."""
 
 Report = Callable[[SftProgress], None]
 Evaluate = Callable[[int], Evaluated]
@@ -89,6 +91,11 @@ class PackedTrainer(SFTTrainer):
         """Time since the stage began, over all its parts."""
         return time.monotonic() - self._began
 
+    def _get_learning_rate(self) -> float:
+        """The optimizer's, which the time limit may have lowered below the scheduler's."""
+        assert self.optimizer is not None
+        return float(self.optimizer.param_groups[0]["lr"])
+
     def go_on(self) -> None:
         """Adds the seconds of the earlier parts that this one continues."""
         self._began = time.monotonic() - max((entry.get("seconds", 0.0) for entry in self.state.log_history), default=0)
@@ -126,10 +133,18 @@ class _Reporting(TrainerCallback):
 
 
 class _TimeLimit(TrainerCallback):
-    """Makes the step in which sft.minutes end the last one. It is evaluated and saved like any last step."""
+    """Makes the step in which sft.minutes end the last one. It is evaluated and saved like any last step. Before,
+    the learning rate falls to 0 with the time, since the schedule by steps does not reach its end.
+    """
 
     def __init__(self, config: Settings, trainer: PackedTrainer) -> None:
         self._config, self._trainer = config, trainer
+
+    def on_step_begin(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        if self._config.minutes is not None:
+            left = max(0.0, 1 - self._trainer.seconds / (60 * self._config.minutes))
+            for group in keywords["optimizer"].param_groups:  # the scheduler sets it anew after each step
+                group["lr"] = min(group["lr"], args.learning_rate * left / COOLING_SHARE)
 
     def on_step_end(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
         if self._config.minutes is not None and self._trainer.seconds >= 60 * self._config.minutes:
