@@ -27,7 +27,7 @@ from operate.jobs.client import ARGUMENTS, CODE, FOLDER, JobsClient, JobsUnavail
 from records.index.register import CODE_VERSION, JOB_ID, code_version
 
 SUFFIXES = (".py", ".c", ".h", ".yaml", ".j2", ".css", ".js")
-NOT_SENT = ("curation", "measure", "quorum")
+NOT_SENT = ("curation", "measure", "operate", "quorum")
 """Packages that no job imports: trainings and benchmarks lie beside or below them."""
 MAX_BYTES = 20 * 2**20
 
