@@ -258,3 +258,7 @@ def test_the_page_lists_the_table_and_no_other_name():
     beside = {"warmup.steps", "bench ablation", "bench throughput", "budget"}
     listed = set().union(*(old for old, _ in rows)) - beside
     assert listed == {old for old, _ in renamings()} | dropped | set(moved.NAMES)
+
+
+def test_the_schema_of_a_module_is_found_under_its_earlier_name():
+    assert schema_of("measure.contest") == schema_of("operate.contest")
