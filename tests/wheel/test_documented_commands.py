@@ -40,9 +40,9 @@ TINY = (
     *("rollout.workers=1", "evaluation.n=4", "evaluation.every=0"),
 )
 MORE = {
+    "quorum sft experiment=smollm2_spider": (*SHORT[:5], "data.heldout_databases=2", "sft.databases=2"),
     "quorum sft": SHORT[:4],
     "quorum train experiment=quickstart": TINY,
-    "quorum train experiment=smollm2_spider": (*SHORT, "data.heldout_databases=2", "sft.databases=2"),
     "quorum train": SHORT,
     "quorum ask": ("--n", "2"),
     "quorum bench": ("workers=1", "sampling.n=2", "sampling.max_tokens=8"),
@@ -74,16 +74,19 @@ def places(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     ]
     names = [*(f"dogs_{number}" for number in range(4)), "wta_1", "baseball_1", "soccer_1"]
     files = [readme / "dogs.sqlite", *(readme / "spider/database" / name / f"{name}.sqlite" for name in names)]
-    for file in files:
+    for file in (*files, readme / "text2sql-data/database/geography/geography.sqlite"):
         file.parent.mkdir(parents=True, exist_ok=True)
         connection = sqlite3.connect(file)
         connection.execute("CREATE TABLE dog (name TEXT, age INTEGER)")
         connection.executemany("INSERT INTO dog VALUES (?, ?)", dogs)
         connection.commit()
         connection.close()
-    for name, part in (("train", questions[2:]), ("heldout", questions[:2])):
-        lines = [json.dumps({"question": asked, "database": "dogs.sqlite", "sql": sql}) for asked, sql in part]
-        (readme / f"{name}.jsonl").write_text("\n".join(lines))
+    ages = (f"What is the age of {name}?,,{age}" for name, age in dogs[:12])
+    lines = ["question,sql,answer", *(f"{asked},{sql}," for asked, sql in questions), *ages]
+    (readme / "questions.csv").write_text("\n".join(lines))
+    for name, part in (("train", questions[4:]), ("dev", questions[2:4]), ("test", questions[:2])):
+        content = [{"question": asked, "query": sql} for asked, sql in part]
+        (readme / f"text2sql-data/{name}.json").write_text(json.dumps(content))
     entries = [{"db_id": name, "question": asked, "query": sql} for name in names for asked, sql in questions]
     columns = [[-1, "*"], [0, "name"], [0, "age"]]
     tables = [
