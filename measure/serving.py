@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import cycle
 from pathlib import Path
+from random import Random
 
 import httpx
 
@@ -45,6 +46,7 @@ def main() -> None:
     arguments = parser.parse_args()
     url, users = arguments.url.rstrip("/"), arguments.users
     questions = [json.loads(line)["question"] for line in arguments.questions.read_text(encoding="utf-8").splitlines()]
+    Random(0).shuffle(questions)  # files often keep questions of one kind together
     ask_until(url, questions[-1:], 0.0)  # the first request reads the schema
     end = time.monotonic() + 60 * arguments.minutes
     with ThreadPoolExecutor(users) as threads:

@@ -42,7 +42,7 @@ from operate.ask.asker import Asker, check_single_turn, open_sampler
 from operate.ask.databases import check_database, locate_database
 from operate.ask.model import AskedModel, open_model
 from operate.ask.served import KEY
-from rollout.vllm_backend import SOCKET
+from rollout.vllm_backend import SOCKET, can_fuse
 
 LOOPBACK = "127.0.0.1"
 OWN = ("--host", "--port")
@@ -56,6 +56,7 @@ GUARD, GUARDED = "operate.served.ServedGuard", "QUORUM_SERVED"
 ASKED = "QUORUM_ASKED"
 """The variable with the settings of POST /ask."""
 CPU_WORKER = "operate.served_worker.SeededCpuWorker"
+FUSED_CPU_WORKER = "operate.served_worker.FusedCpuWorker"
 QUESTIONS_UNDER_WAY = 16
 """Questions that /ask works on at the same time. Others wait."""
 MAX_BODY_BYTES = 2**20
@@ -160,9 +161,15 @@ def command(model: AskedModel, *, host: str, port: int, more: Sequence[str] = ()
         *("--tensor-parallel-size", str(engine.tensor_parallel_size)),
         # Sampling is the client's to choose, as in training.
         *("--generation-config", "vllm", "--middleware", GUARD),
-        *(("--worker-cls", CPU_WORKER) if model.accelerator == "cpu" else ()),
+        *(("--worker-cls", _cpu_worker(model, more)) if model.accelerator == "cpu" else ()),
     ]
     return [*line, *(["--enforce-eager"] if engine.enforce_eager else []), *more]
+
+
+def _cpu_worker(model: AskedModel, more: Sequence[str]) -> str:
+    """vLLM's other options may change the model in ways that the kernel does not know, such as by adapters."""
+    unchanged = all(_is_beginning(name, "--api-key") for name in map(_option, more) if name)
+    return FUSED_CPU_WORKER if unchanged and can_fuse(model.engine, model.policy) else CPU_WORKER
 
 
 def environment(model: AskedModel) -> dict[str, str]:

@@ -9,6 +9,9 @@ from typing import Any
 
 from vllm.v1.worker.cpu_worker import CPUWorker
 
+from conf.notice import warn
+from rollout.cpu import decoder
+
 
 class SeededCpuWorker(CPUWorker):
     """vLLM creates it by its name."""
@@ -22,3 +25,18 @@ class SeededCpuWorker(CPUWorker):
             return super().sample_tokens(grammar_output)
         finally:
             generators.update(waiting)
+
+
+class FusedCpuWorker(SeededCpuWorker):
+    """Decodes with the kernel of training's engines (rollout/cpu/decoder.py)."""
+
+    def load_model(self, *arguments: Any, **keywords: Any) -> None:
+        decoder.keep_weights()
+        super().load_model(*arguments, **keywords)
+
+    def compile_or_warm_up_model(self) -> Any:
+        """The kernel needs the key-value cache, which exists by now."""
+        times = super().compile_or_warm_up_model()
+        if slower := decoder.install(self):
+            warn(slower)
+        return times

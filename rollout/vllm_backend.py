@@ -147,15 +147,18 @@ def _cache_manager(engine: Any) -> Any:
 
 
 def _fuses(spec: EngineSpec) -> bool:
-    """Whether the engine is prepared for the kernel."""
-    config = spec.engine
+    return spec.accelerator == "cpu" and can_fuse(spec.engine, Path(spec.model))
+
+
+def can_fuse(config: EngineConfig, model: Path) -> bool:
+    """Whether an engine on a CPU is prepared for the decoding kernel."""
     alone = config.threads == config.tensor_parallel_size == 1
-    if not (spec.accelerator == "cpu" and config.fused_decoding and alone and config.enforce_eager):
+    if not (config.fused_decoding and alone and config.enforce_eager):
         return False
     if config.dtype == "float32":
         return True
     # The kernel has no code for AMX. There, and for other models, vLLM multiplies weights that it has repacked.
-    kind = check_model_folder(Path(spec.model)).get("model_type")
+    kind = check_model_folder(model).get("model_type")
     return "AMX" not in bfloat16_instructions() and kind in ("llama", "qwen2")
 
 

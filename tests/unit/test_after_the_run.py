@@ -196,6 +196,14 @@ def test_the_server_runs_as_the_engine_of_training_did(run):
     assert environment(chosen)["VLLM_CPU_KVCACHE_SPACE"] == "1"
 
 
+@pytest.mark.parametrize(
+    ("more", "worker"), [([], "Fused"), (["--api-key", "secret"], "Fused"), (["--enable-lora"], "Seeded")]
+)
+def test_the_server_has_the_decoding_kernel_unless_an_option_may_change_the_model(run, more, worker):
+    line = command(open_model(str(run)), host="127.0.0.1", port=8001, more=more)
+    assert line[line.index("--worker-cls") + 1] == f"operate.served_worker.{worker}CpuWorker"
+
+
 def test_a_server_for_others_needs_a_key():
     check_host("127.0.0.1", None)
     check_host("localhost", None)
