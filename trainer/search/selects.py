@@ -124,6 +124,7 @@ class Selects:
         fields = [field for sheet in self._tables.sheets for field in sheet.fields if field.numeric]
         for places, number in self.numbers:
             for field in fields:
+                assert field.order is not None
                 fit = self.column("where", field) | self.value(places)
                 for sign, compare in _COMPARE.items():
                     if (mask := compare(field.order, float(number))).any():
