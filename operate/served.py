@@ -7,7 +7,7 @@ import asyncio
 import json
 import os
 from collections.abc import MutableMapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from typing import Any
 
 import httpx
@@ -20,7 +20,7 @@ from conf.web.guard import Application, HttpGuard, Receive, Send
 from operate.ask.asker import Asker
 from operate.ask.http import ASK, build_app
 from operate.ask.samplers import TokenSampler
-from operate.ask.served import completion_request, read_completions
+from operate.ask.served import ServerUnusable, completion_request, read_completions
 from operate.serve import ASKED, GUARDED, QUESTIONS_UNDER_WAY, Asked
 from records.carried import CARRIED
 from rollout.carriers import Completion
@@ -66,14 +66,21 @@ class OwnServer:
 
     def attach(self, routes: Application, scope: MutableMapping[str, Any]) -> None:
         """Takes the event loop and vLLM's application from a request. Its routes find their engine there."""
-        self._routes, self._server, self._loop = routes, scope.get("app"), asyncio.get_running_loop()
+        self._routes, self._loop = routes, asyncio.get_running_loop()
+        self._server: Any = scope.get("app")
 
     def complete(
         self, prompts: Sequence[tuple[int, ...]], *, n: int, sampling: SamplingConfig
     ) -> list[tuple[Completion, ...]]:
         """See `Completer`. The seed is fixed, so that a question keeps its answer. Raises ServerUnusable."""
         body = completion_request(self._name, prompts, n=n, sampling=sampling, seed=0)
-        reply = asyncio.run_coroutine_threadsafe(self._post(body), self._loop).result()
+        posted = asyncio.run_coroutine_threadsafe(self._post(body), self._loop)
+        # vLLM never answers what was under way when its engine stopped, and the server does not exit before it has.
+        while not wait([posted], timeout=1.0).done:
+            if self._server.state.engine_client.errored:
+                posted.cancel()
+                raise ServerUnusable("the model's engine has stopped")
+        reply = posted.result()
         return read_completions(reply.status_code, reply.content, prompts=len(prompts), n=n)
 
     async def _post(self, body: object) -> httpx.Response:
