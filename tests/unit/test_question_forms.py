@@ -23,8 +23,9 @@ from rollout.tasks import load_tasks
 from rollout.tasks.dialogs import read_own_dialogs
 from tests.dogs import write_dogs
 from tests.unit.test_prediction_files import asked, texts, whole_set, write
+from tests.workbooks import write_workbook
 
-FORMS = ("a.jsonl", "a.JSON", "wide.jsonl", "a.Csv", "semicolons.csv", "wide.tsv", "a.PARQUET")
+FORMS = ("a.jsonl", "a.JSON", "wide.jsonl", "a.Csv", "semicolons.csv", "wide.tsv", "a.PARQUET", "a.xlsx")
 SQL = "SELECT name, age\nFROM dog WHERE name = 'Zoë'"
 
 
@@ -33,6 +34,8 @@ def save(file: Path, rows: list[dict]) -> Path:
     encoding, suffix = "utf-16" if file.stem == "wide" else "utf-8", file.suffix.lower()
     if suffix == ".parquet":
         pyarrow.parquet.write_table(pyarrow.Table.from_pylist(rows), file)
+    elif suffix == ".xlsx":
+        write_workbook(file, {"questions": [list(rows[0]), *(list(row.values()) for row in rows)]})
     elif suffix in (".csv", ".tsv"):
         with file.open("w", encoding=encoding, newline="") as stream:
             separator = {"semicolons": ";", "wide": "\t"}.get(file.stem, ",")

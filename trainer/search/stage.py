@@ -76,7 +76,9 @@ def _search(config: TrainConfig, tasks: Sequence[SqlTask], pool: ExecutorPool) -
     if search.searched < len(tasks):
         logger.info(f"sft.search_minutes={minutes:g} were enough for {search.searched} of {len(tasks)} questions")
     if names := search.left_out:
-        logger.info(f"too large for the search: the tables {visible(', '.join(names[:5]))}{', ...' * (len(names) > 5)}")
+        logger.info(
+            f"too large for the search, or unreadable: {visible(', '.join(names[:5]))}{', ...' * (len(names) > 5)}"
+        )
     return search.queries
 
 
