@@ -31,8 +31,12 @@ class WritesNoSql(QuorumError):
     """The policy writes almost no query that runs, and the run has no gold query to show it one."""
 
 
-async def probe(prompts: Sequence[Prompt], episodes: Episodes, scoring: Scoring, config: TrainConfig) -> None:
-    """Raises WritesNoSql. Only warns if golds will be imitated. Samples that could not be scored decide nothing."""
+async def probe(
+    prompts: Sequence[Prompt], episodes: Episodes, scoring: Scoring, config: TrainConfig, *, imitates: bool
+) -> None:
+    """Raises WritesNoSql. Only warns if GRPO `imitates` gold queries or found ones. Samples that could not be scored
+    decide nothing.
+    """
     chosen, size = evenly_spaced(prompts, QUESTIONS), config.rollout.group_size
 
     async def sample(number: int) -> tuple[RewardResult, ...]:
@@ -50,7 +54,7 @@ async def probe(prompts: Sequence[Prompt], episodes: Episodes, scoring: Scoring,
     if running >= RUNNING_SHARE * len(results):
         return
     found = f"the model writes no SQL yet: of {len(results)} samples, {running} run and none is right"
-    if config.algo.unsolved == "gold" and any(prompt.task.has_gold for prompt in prompts):
+    if imitates:
         logger.warning(f"{found}. It will learn from the gold queries alone at first. {_advice(config)}")
         return
     raise WritesNoSql(f"{found}, so GRPO has nothing to learn from (pipeline.probe=false tries). {_advice(config)}")

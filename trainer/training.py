@@ -130,7 +130,8 @@ class Training:
             with self.console.stage("trying the policy"), self.clock.stage("start"):
                 episodes = Episodes(self.services.pool, self.services.multi_turn)
                 prompts = list(self.data.prompts.values())
-                await self.preemption.interruptible(probe(prompts, episodes, self.services.rewards, self.config))
+                tried = probe(prompts, episodes, self.services.rewards, self.config, imitates=bool(self.data.golds))
+                await self.preemption.interruptible(tried)
         if self.config.evaluation.before:
             await self._evaluate(0)
             if self._is_best(0):

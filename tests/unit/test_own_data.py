@@ -156,9 +156,9 @@ class Verdicts:
         return tuple(RewardResult(status="scored", total=0.0, sql=sql) for sql in queries)
 
 
-def probed(scoring: Verdicts, *settings: str) -> None:
+def probed(scoring: Verdicts, *, imitates: bool = True) -> None:
     prompts = [prompt_at(position) for position in range(50)]
-    asyncio.run(probe(prompts, Episodes(FakeEngine([])), scoring, loaded(*OWN, *settings)))
+    asyncio.run(probe(prompts, Episodes(FakeEngine([])), scoring, loaded(*OWN), imitates=imitates))
 
 
 def test_the_probe_ends_at_the_first_sign_of_sql():
@@ -168,7 +168,7 @@ def test_the_probe_ends_at_the_first_sign_of_sql():
 
 def test_a_model_without_sql_is_refused_with_a_command_that_loads_unless_golds_are_imitated(caplog):
     with pytest.raises(WritesNoSql, match="of 128 samples, 0 run and none is right") as refusal:
-        probed(Verdicts(running=0), "algo.unsolved=compare")
+        probed(Verdicts(running=0), imitates=False)
     command = next(line for line in str(refusal.value).splitlines() if "quorum sft" in line)
     assert loaded(*command.split()[2:]).model.path == "HuggingFaceTB/SmolLM2-135M-Instruct"
     probed(Verdicts(running=0))

@@ -31,7 +31,7 @@ ELSEWHERE = re.compile(r"quorum (jobs|submit) |quorum train .*cluster=nodes| --h
 SHORT = (
     *("sft.epochs=null", "sft.steps=2", "sft.batch_size=8", "sft.every=0", "sft.evaluate=false"),
     *("pipeline.steps=1", "pipeline.prompts_per_step=2", "rollout.group_size=2", "rollout.workers=1"),
-    *("rollout.sampling.max_tokens=8", "evaluation.before=false", "evaluation.every=0", "evaluation.tasks=2"),
+    *("rollout.sampling.max_tokens=32", "evaluation.before=false", "evaluation.every=0", "evaluation.tasks=2"),
     "evaluation.n=0",
 )
 TINY = (
