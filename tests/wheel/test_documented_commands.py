@@ -45,6 +45,7 @@ MORE = {
     "quorum train experiment=quickstart": TINY,
     "quorum train": SHORT,
     "quorum ask": ("--n", "2"),
+    "quorum bench jsonl data.questions=geo/": ("workers=1", "sampling.max_tokens=8"),
     "quorum bench": ("workers=1", "sampling.n=2", "sampling.max_tokens=8"),
 }
 """More settings by the beginning of a command."""
