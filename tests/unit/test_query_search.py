@@ -100,6 +100,8 @@ def found(database, pool, *asked, **more):
         ),
         ("How many legs has a spider?", 8, None),
         ("Which dog bites?", "Gus", None),
+        # Bo is the heaviest pug, but no word asks for the highest weight.
+        ("Name the dog of the breed pug whose weight worries the vet", "Bo", None),
     ],
 )
 def test_the_query_that_the_question_means_is_found(database, pool, question, answer, sql):
