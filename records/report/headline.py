@@ -85,7 +85,7 @@ def costs(summary: Json) -> tuple[Tile, ...]:
     return (*tiles, Tile(label="Peak memory", value=f"{memory:.1f} GiB")) if memory else tiles
 
 
-LABELS = {"check": "data check", "sft": "SFT", "render": "prompts", "start": "start of engines"}
+LABELS = {"check": "data preparation", "sft": "SFT", "render": "prompts", "start": "start of engines"}
 """Longer names of stages, for those whose own name says too little."""
 
 
