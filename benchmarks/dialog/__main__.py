@@ -40,6 +40,7 @@ from conf.cli import run_entrypoint
 from conf.schema.benchmark import DialogBenchmark
 from records.run_folder import CONFIG, read_config
 from rollout.linking.hints import hinted
+from rollout.semantic.request import with_semantic_model
 from rollout.tasks.check import check_agreement
 
 
@@ -58,6 +59,9 @@ def load(config: DialogBenchmark) -> QuestionSet:
     if config.data.arm == "hints":
         told = tuple(replace(one, task=hinted(one.task)) for one in questions.questions)
         questions = replace(questions, name=f"{questions.name}, told what the gold queries read", questions=told)
+    if config.data.arm == "semantic":
+        told = tuple(replace(one, task=with_semantic_model(one.task)) for one in questions.questions)
+        questions = replace(questions, questions=told)
     return with_mistakes(questions, kind, config.execution) if kind else questions
 
 

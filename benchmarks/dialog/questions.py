@@ -9,6 +9,8 @@ from benchmarks.carriers import BenchmarkError, Question, QuestionSet
 from benchmarks.questions import first_place
 from conf.schema.benchmark import DialogLines, DialogQuestions, InteractQuestions
 from conf.schema.data import MadeDialogs
+from rewards.carriers import SqlTask
+from rollout.prompt.dialog import Background
 from rollout.tasks.dialogs import Dialog, made_dialogs, read_own_dialogs, read_published_dialogs
 from rollout.tasks.interact import read_interactions
 from rollout.tasks.records import read_json_list
@@ -34,7 +36,7 @@ def load_dialogs(data: DialogQuestions, limit: int | None) -> QuestionSet:
         return _turns("Demo conversations", made_dialogs(data, data.heldout_size), limit)
     if isinstance(data, InteractQuestions):
         tasks = list(read_interactions(Path(data.root) / data.questions, Path(data.root), patience=data.patience))
-        dialogs = [Dialog(name=turns[0].dialog, turns=turns, user=user) for turns, user in tasks]
+        dialogs = [Dialog(name=turns[0].dialog, turns=tuple(map(_defined, turns)), user=user) for turns, user in tasks]
         return _turns("BIRD-Interact", dialogs, limit)
     root, (title, places) = Path(data.root), PUBLISHED[data.type, data.split]
     file = first_place(root, (data.questions,) if data.questions else places, f"the conversations of {title}")
@@ -50,6 +52,11 @@ def load_dialogs(data: DialogQuestions, limit: int | None) -> QuestionSet:
             f"{tables}: a schema expected for {strange.task.db_id}, which dialog {strange.dialog} uses"
         )
     return replace(found, schemas=schemas)
+
+
+def _defined(task: SqlTask) -> SqlTask:
+    """The definitions of a database hold for all turns."""
+    return replace(task, evidence=Background(task.evidence))
 
 
 def _turns(name: str, dialogs: Sequence[Dialog], limit: int | None) -> QuestionSet:

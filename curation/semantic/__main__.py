@@ -1,7 +1,8 @@
 """quorum data semantic: writes the semantic model of a database: entities, dimensions, measures and joins.
 
 The model is derived from the schema, or read from a file that you have edited. Its keys, joins and values are then
-checked on the data. The database is only read.
+checked on the data. The database is only read. As shop.semantic.yaml beside shop.sqlite, the model gives its glossary
+and joins to prompts and to the repair of queries.
 
 Examples:
   quorum data semantic db=shop.sqlite output=shop.yaml
@@ -9,6 +10,7 @@ Examples:
 """
 
 import sys
+from itertools import chain
 from pathlib import Path
 
 import yaml
@@ -20,7 +22,9 @@ from conf.schema.dialogs import SemanticConfig
 from conf.terminal import say, visible
 from curation.semantic.checks import faults, measured, usable_joins
 from curation.semantic.exports import EXPORTS
+from rewards.sql.dialect import Dialect
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.glossary import glossary_faults
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseSchema
 from rollout.semantic.model import SemanticModel, semantic_model
@@ -31,7 +35,7 @@ def write(config: SemanticConfig) -> int:
     with ExecutorPool(1) as pool:
         reader = Reader(database=config.db, pool=pool, budget=config.budget)
         schema = reader.dialect.schema(config.db)
-        model = _derived(schema) if config.edited is None else _read(Path(config.edited), schema)
+        model = _derived(schema) if config.edited is None else _read(Path(config.edited), schema, reader.dialect)
         if not model.entities:
             raise QuorumError(f"{config.edited or config.db} has no table")
         refuse_input("output", Path(config.output), {"db": config.db, "edited": config.edited})
@@ -57,14 +61,14 @@ def _derived(schema: DatabaseSchema) -> SemanticModel:
     return model.model_copy(update={"joins": joins})
 
 
-def _read(file: Path, schema: DatabaseSchema) -> SemanticModel:
+def _read(file: Path, schema: DatabaseSchema, dialect: Dialect) -> SemanticModel:
     try:
         model = SemanticModel.model_validate(yaml.safe_load(file.read_bytes()))
     except yaml.YAMLError as error:
         raise QuorumError(f"edited={file} is no YAML of format=quorum: {' '.join(str(error).split())}") from error
     except (OSError, ValueError) as error:
         raise QuorumError(f"edited={file}: {first_line(error, otherwise='it cannot be read')}") from error
-    if fault := next(faults(model, schema), None):
+    if fault := next(chain(faults(model, schema), glossary_faults(model.glossary, schema, dialect)), None):
         raise QuorumError(f"edited={file}: {fault}")
     return model
 

@@ -5,11 +5,11 @@ Cardinalities are facts about the present rows. A join that is one to one today 
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
-from difflib import get_close_matches
 from graphlib import CycleError, TopologicalSorter
 
 from conf.errors import QuorumError
 from rewards.sql.examples import MAX_VALUE_CHARS
+from rewards.sql.glossary import unknown_names
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseSchema, Qualified, fold
 from rollout.semantic.model import Dimension, Entity, Join, SemanticModel
@@ -23,7 +23,7 @@ def faults(model: SemanticModel, schema: DatabaseSchema) -> Iterator[str]:
     tables = [fold(entity.table) for entity in model.entities]
     for entity in model.entities:
         named = [one.column for one in entity.dimensions] + [one.column for one in entity.measures if one.column]
-        yield from _unknown(entity.table, (*entity.key, *named), schema)
+        yield from unknown_names(entity.table, (*entity.key, *named), schema)
         if tables.count(fold(entity.table)) > 1:
             yield f"the table {entity.table} has two entities"
         if not {*map(fold, entity.key)} <= {fold(one.column) for one in entity.dimensions}:
@@ -44,24 +44,15 @@ def usable_joins(model: SemanticModel, schema: DatabaseSchema) -> tuple[tuple[Jo
     kept, refused, entities = list[Join](), [], {fold(entity.table) for entity in model.entities}
     for join in model.joins:
         found = [f"there is no entity {table}" for table in (join.table, join.to) if fold(table) not in entities]
-        found += [*_unknown(join.table, join.columns, schema), *_unknown(join.to, join.columns.values(), schema)]
+        found += [
+            *unknown_names(join.table, join.columns, schema),
+            *unknown_names(join.to, join.columns.values(), schema),
+        ]
         if found := found or _cycles([*kept, join]):
             refused.append(f"the join {join.text}: {found[0]}")
         elif join not in kept:
             kept.append(join)
     return tuple(kept), refused
-
-
-def _unknown(table: str, columns: Iterable[str], schema: DatabaseSchema) -> Iterator[str]:
-    known = {fold(one.name): [fold(column.name) for column in one.columns] for one in schema.tables}
-    if (own := known.get(fold(table))) is None:
-        yield f"there is no table {table}{_nearest(table, known)}"
-    else:
-        yield from (f"{table} has no column {name}{_nearest(name, own)}" for name in columns if fold(name) not in own)
-
-
-def _nearest(name: str, known: Iterable[str]) -> str:
-    return "".join(f", but {other}" for other in get_close_matches(fold(name), known, n=1))
 
 
 def _cycles(joins: Iterable[Join]) -> list[str]:
@@ -88,6 +79,7 @@ def measured(model: SemanticModel, reader: Reader) -> SemanticModel:
     return SemanticModel(
         entities=tuple(_entity(one.model_copy(update=named(table=one.table)), reader) for one in model.entities),
         joins=tuple(_join(one.model_copy(update=named(table=one.table, to=one.to)), reader) for one in model.joins),
+        glossary=model.glossary,
     )
 
 

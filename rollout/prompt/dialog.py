@@ -21,6 +21,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rollout.carriers import Prompt
 from rollout.prompt.chat import Chat, ChatTokenizer, Rendered, rendered
+from rollout.prompt.glossary import glossary_text
 from rollout.prompt.messages import Message, TemplateUnfit, opened_by
 from rollout.prompt.renderer import PromptRenderer, PromptTooLong
 from rollout.prompt.results import result_text
@@ -35,18 +36,32 @@ ROWS = 3
 """Rows that data.observations=rows shows."""
 
 
+class Background(str):
+    """Evidence about a whole conversation. A prompt shows it before the first question, and other evidence before the
+    question that is asked.
+    """
+
+
 def continued(template: Template, history: Sequence[Exchange]) -> Template:
-    """The template of a question that follows `history`, the oldest turn first.
+    """The template of a question that follows `history`, the oldest turn first. The user's glossary stands after the
+    schema, and the evidence with the question that it is about: the last. The template raises QuorumError.
 
     >>> continued(bare_messages, [("Which dogs?", "SELECT name FROM dog")])(config, task, schema)  # doctest: +SKIP
     [{"role": "user", ...}, {"role": "assistant", "content": "SELECT name FROM dog"}, {"role": "user", ...}]
     """
-    if not history:
-        return template
 
     def messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Message]:
         first, *later = (*(question for question, _ in history), task.question)
-        found = template(config, replace(task, question=first), schema)
+        schema += glossary_text(task, (first, *later))
+        if not history:
+            return template(config, task, schema)
+        background = task.evidence if isinstance(task.evidence, Background) else ""
+        if task.evidence and not background:
+            bare = config.template == "bare"
+            later[-1] = (
+                f"{task.evidence}\n{later[-1]}" if bare else f"Evidence: {task.evidence}\n\nQuestion: {later[-1]}"
+            )
+        found = template(config, replace(task, question=first, evidence=background), schema)
         for (_, sql), question in zip(history, later, strict=True):
             found += [{"role": "assistant", "content": sql}, {"role": "user", "content": question}]
         return found
@@ -110,7 +125,7 @@ class DialogRenderer(PromptRenderer):
                 continue
             if last or not prompt.dropped_columns:
                 return replace(prompt, dropped_turns=dropped)
-        return replace(PromptRenderer.render(self, task), dropped_turns=len(history))
+        return replace(PromptRenderer.render(self._after(()), task), dropped_turns=len(history))
 
     def _after(self, history: Sequence[Exchange]) -> PromptRenderer:
         made = copy(self)

@@ -20,7 +20,8 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import fold
 from rewards.sql.ties import AGGREGATES
-from rollout.semantic.model import Measure, semantic_model
+from rollout.semantic.edited import model_of
+from rollout.semantic.model import Measure
 from rollout.tasks.notes import f1
 
 PARTS = ("entity", "measures", "dimensions", "filters", "order", "limit")
@@ -63,7 +64,7 @@ def decomposition_scores(said: str, sql: str, task: SqlTask) -> dict[str, float]
 
 
 def _in_model(parts: Parts, task: SqlTask) -> float:
-    model = semantic_model(dialect_of(task).schema(task.databases[0]))
+    model = model_of(task)
     named = {fold(one.table): one for one in model.entities if fold(one.table) in parts.get("entity", [])[1:]}
     columns = [fold(f"{table}.{one.column}") for table, entity in named.items() for one in entity.dimensions]
     defined = {
@@ -83,7 +84,7 @@ def _written(table: str, measure: Measure) -> str:
 def parts_of(sql: str, task: SqlTask) -> Parts:
     """The parts that a query has, without carries; none if it cannot be parsed. Raises DatabaseUnreadable."""
     try:
-        query = _qualified(dialect_of(task).parse(sql).copy(), task).unnest()
+        query = qualified(dialect_of(task).parse(sql).copy(), task).unnest()
     except ParseFailure:
         return {}
 
@@ -107,7 +108,7 @@ def parts_of(sql: str, task: SqlTask) -> Parts:
     return {name: list(dict.fromkeys(own)) for name, own in found.items() if own}
 
 
-def _qualified(tree: exp.Expr, task: SqlTask) -> exp.Expr:
+def qualified(tree: exp.Expr, task: SqlTask) -> exp.Expr:
     """The tree with each column as table.column in lower case, so that aliases and letter case change no item."""
     schema = dialect_of(task).schema(task.databases[0])
     known = {(fold(table.name), fold(column.name)) for table in schema.tables for column in table.columns}

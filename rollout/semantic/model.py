@@ -73,13 +73,15 @@ class Join(Section):
 
 
 class SemanticModel(Section):
-    """Entities and joins.
+    """Entities, joins and a glossary.
 
     >>> dogs = SemanticModel(entities=(Entity(table="dog", measures=(Measure(aggregate="count"),)),))
     """
 
     entities: tuple[Entity, ...]
     joins: tuple[Join, ...] = ()
+    glossary: dict[str, str] = Field(default_factory=dict)
+    """For each term of the user, the SQL expression or condition that it means."""
 
 
 def spoken(name: str) -> str:

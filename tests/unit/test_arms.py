@@ -74,14 +74,16 @@ def test_slots_are_compared_by_meaning(task: SqlTask) -> None:
 
 def test_hints_name_the_tables_and_columns_of_the_gold_query(task: SqlTask) -> None:
     tasks = taught(TaskSet(sft=(task,), train=(task,), heldout=()), config("hints", "run.name=oracle"))
-    assert tasks.train[0].evidence == tasks.sft[0].evidence == "tables: dog\ncolumns: dog.name, dog.age"
+    assert (
+        tasks.train[0].evidence == tasks.sft[0].evidence == "tables: dog\ncolumns: dog.name, dog.age\nselect: dog.name"
+    )
 
 
 def test_hints_keep_the_golds_that_a_task_has_in_each_split(task: SqlTask) -> None:
     trained = replace(task, gold_sqls=("SELECT age FROM dog",))
     tasks = taught(TaskSet(sft=(task,), train=(trained,), heldout=()), config("hints", "run.name=oracle"))
     assert (tasks.sft[0].gold_sqls, tasks.train[0].gold_sqls) == (task.gold_sqls, trained.gold_sqls)
-    assert tasks.train[0].evidence == "tables: dog\ncolumns: dog.age"
+    assert tasks.train[0].evidence == "tables: dog\ncolumns: dog.age\nselect: dog.age"
 
 
 def test_a_run_that_knows_a_part_of_the_answers_says_so(tmp_path: Path) -> None:

@@ -16,6 +16,7 @@ from rewards.verdicts import CHECKED_TOGETHER, Comparison, Verdicts
 from rollout.linking.hints import hinted
 from rollout.prompt.dialog import observed, with_failure
 from rollout.semantic.decomposition import decomposition
+from rollout.semantic.request import with_semantic_model
 from rollout.tasks.carriers import TaskSet
 from rollout.tasks.notes import notes_of
 from trainer.evaluate import evaluation_reward
@@ -49,9 +50,10 @@ def _context(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     return _noted(replace(tasks, sft=(*tasks.sft, *again), traces=traces), lambda task: notes_of(task).text)
 
 
-def _hints(tasks: TaskSet, config: TrainConfig) -> TaskSet:
+def _told(tasks: TaskSet, tell: Callable[[SqlTask], SqlTask]) -> TaskSet:
+    """The tasks of all splits with more evidence."""
     different = {(task.id, task.gold_sqls): task for task in (*tasks.sft, *tasks.train, *tasks.heldout)}
-    told = {key: hinted(task) for key, task in different.items()}
+    told = {key: tell(task) for key, task in different.items()}
     splits = (tasks.sft, tasks.train, tasks.heldout)
     sft, train, heldout = (tuple(told[task.id, task.gold_sqls] for task in split) for split in splits)
     return replace(tasks, sft=sft, train=train, heldout=heldout)
@@ -126,9 +128,9 @@ def _mistakes(task: SqlTask) -> list[str]:
 ARMS: Mapping[str, Callable[[TaskSet, TrainConfig], TaskSet]] = {
     "direct": lambda tasks, config: tasks,
     "context": _context,
-    "semantic": lambda tasks, config: _noted(tasks, decomposition),
+    "semantic": lambda tasks, config: _noted(_told(tasks, with_semantic_model), decomposition),
     "recovery": _recovery,
-    "hints": _hints,
+    "hints": lambda tasks, config: _told(tasks, hinted),
 }
 
 

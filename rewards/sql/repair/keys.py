@@ -3,6 +3,8 @@
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
+from rewards.sql.dialect import Dialect
+from rewards.sql.glossary import stated, undeclared
 from rewards.sql.schema import DatabaseSchema, fold
 
 MAX_PATHS = 16
@@ -39,6 +41,13 @@ def declared_keys(schema: DatabaseSchema) -> tuple[Key, ...]:
             groups = [found] if sorted(there for _, there in found) == primary else [[pair] for pair in found]
             keys += [Key(child=child, parent=name, columns=tuple(group)) for group in groups]
     return tuple(keys)
+
+
+def stated_keys(database: str, dialect: Dialect) -> tuple[Key, ...]:
+    """The joins that only the edited semantic model beside the database has. Raises QuorumError."""
+    found = stated(database, dialect)
+    joins = undeclared(found.joins, dialect.schema(database)) if found else []
+    return tuple(Key(child=fold(one.table), parent=fold(one.to), columns=tuple(one.columns.items())) for one in joins)
 
 
 def is_key(keys: Sequence[Key], left: tuple[str, str], right: tuple[str, str]) -> bool:

@@ -9,7 +9,7 @@ from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.repair.inference import infer_keys
-from rewards.sql.repair.keys import declared_keys, shortest_paths
+from rewards.sql.repair.keys import declared_keys, shortest_paths, stated_keys
 from rewards.sql.repair.probe import Probe
 from rewards.sql.repair.scopes import Catalog
 from rewards.sql.repair.selects import rewrite_query, selects_of
@@ -70,7 +70,8 @@ def repair_query(query: Query, executors: ExecutorPool, *, execution: Execution 
     """Executes a query, unless its `execution` is given, and repairs it if it fails or returns no row. A query that
     exceeds a limit or is forbidden stays as it is. Thread-safe.
 
-    Raises DatabaseUnreadable if the database or an executor fails during the repair.
+    Raises DatabaseUnreadable if the database or an executor fails during the repair, and QuorumError for a semantic
+    model beside the database that does not fit it.
 
     >>> repair_query(replace(query, sql="SELECT owner.name FROM dog"), executors).changes  # doctest: +SKIP
     ('added the table owner', 'joined on dog.owner_id = owner.id')
@@ -101,10 +102,10 @@ def _is_empty(execution: Execution) -> bool:
 
 
 def _mend(sql: str, catalog: Catalog, probe: Probe) -> list[Repair]:
-    """Inferred keys are tried only if the declared ones give no repair and leave tables unconnected."""
+    """Inferred keys are tried only if those of the schema and the user give no repair and leave tables unconnected."""
     if not selects_of(sql, catalog):
         return []
-    keys = declared_keys(catalog.schema)
+    keys = declared_keys(catalog.schema) + stated_keys(probe.query.database, catalog.dialect)
     repairs = _try(rewrite_query(sql, catalog, keys), catalog, probe)
     first, *others = [fold(table.name) for table in catalog.schema.tables] or [""]
     if not repairs and not all(shortest_paths(keys, first, {other}) for other in others):
