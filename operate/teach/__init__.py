@@ -1,0 +1,1 @@
+"""Makes rows for supervised fine-tuning from the right answers of a teacher."""
