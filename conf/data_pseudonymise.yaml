@@ -1,0 +1,4 @@
+# quorum data pseudonymise. Defaults of single settings: conf/schema/pseudonyms.py.
+input: ???
+output: ???
+key: ???

@@ -1,0 +1,1 @@
+"""Copies questions, conversations and databases with pseudonyms in place of personal data."""

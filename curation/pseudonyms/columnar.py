@@ -1,0 +1,81 @@
+"""Copies Parquet files and DuckDB databases with pseudonyms. Both functions only read if there is no target, and raise
+DataError.
+"""
+
+import tempfile
+from collections.abc import Callable
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import duckdb
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from conf.errors import DataError, first_line
+from curation.pseudonyms.replacer import Replacer
+
+_OFFLINE: dict[str, Any] = {"autoinstall_known_extensions": "false"}
+
+
+def copy_parquet(
+    source: Path, target: Path | None, replacer: Replacer, relink: Callable[[str, Any], Any] | None = None
+) -> None:
+    """`relink` gives the new value of a column that names databases, and None for other columns."""
+    try:
+        with pq.ParquetFile(source) as old, ExitStack() as stack:
+            schema = old.schema_arrow.remove_metadata()  # free text of whatever wrote the file
+            new = stack.enter_context(pq.ParquetWriter(target, schema)) if target else None
+            for batch in old.iter_batches():
+                arrays = [
+                    _array(array, source.stem, name, replacer, relink)
+                    for name, array in zip(schema.names, batch.columns, strict=True)
+                ]
+                if new:
+                    new.write_batch(pa.record_batch(arrays, schema=schema))
+    except (pa.ArrowException, OverflowError) as error:
+        raise DataError(
+            f"{source} cannot be copied with pseudonyms: {first_line(error, otherwise='damaged')}"
+        ) from error
+
+
+def _array(array: Any, table: str, name: str, replacer: Replacer, relink: Callable[[str, Any], Any] | None) -> Any:
+    column = replacer.column(table, name)
+    if column.blank:
+        return pa.nulls(len(array), array.type)
+    if column.keep or pa.types.is_temporal(array.type):
+        return array
+    old = array.to_pylist()
+    new = [(relink and relink(name, value)) or replacer.value(value, column) for value in old]
+    return array if new == old else pa.array(new, array.type)
+
+
+def copy_duckdb(source: Path, target: Path | None, replacer: Replacer) -> None:
+    """Through DuckDB's own export, which knows every kind of object and the order of foreign keys. The new file never
+    holds an original, so none can stay in a free block.
+    """
+    try:
+        with tempfile.TemporaryDirectory(prefix="quorum-pseudonyms-") as scratch:
+            exported, replaced = Path(scratch, "exported"), Path(scratch, "replaced")
+            with duckdb.connect(str(source), read_only=True, config=_OFFLINE) as old:
+                old.execute(f"EXPORT DATABASE {_literal(exported)} (FORMAT parquet)")
+            replaced.mkdir()
+            for table in sorted(exported.glob("*.parquet")):
+                copy_parquet(table, replaced / table.name if target else None, replacer)
+            schema = replacer.text((exported / "schema.sql").read_text("utf-8"), replacer.column(source.name))
+            if target:
+                (replaced / "schema.sql").write_text(schema, "utf-8")
+                load = (exported / "load.sql").read_text("utf-8")
+                (replaced / "load.sql").write_text(
+                    load.replace(_literal(exported)[:-1], _literal(replaced)[:-1]), "utf-8"
+                )
+                with duckdb.connect(str(target), config=_OFFLINE) as new:
+                    new.execute(f"IMPORT DATABASE {_literal(replaced)}")
+    except duckdb.Error as error:
+        raise DataError(
+            f"{source} cannot be copied with pseudonyms: {first_line(error, otherwise='damaged')}"
+        ) from error
+
+
+def _literal(path: Path) -> str:
+    return "'" + str(path).replace("'", "''") + "'"
