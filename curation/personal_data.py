@@ -12,9 +12,11 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import cycle
+from operator import mul
 from typing import Literal
 
-Kind = Literal["CPF", "CNPJ", "e-mail", "phone", "CEP"]
+Kind = Literal["CPF", "CNPJ", "e-mail", "phone", "CEP", "name", "plate"]
+"""The last two are found only with the columns that hold them (curation/pseudonyms/words.py)."""
 _WORD_REACH = 100
 """Characters before a bare number in which the word that explains it is looked for."""
 
@@ -56,11 +58,10 @@ def check_digits(number: str, highest_weight: int) -> str:
     >>> check_digits("12ABC34501DE", 9)
     '35'
     """
+    values = [ord(one) - 48 for one in reversed(number)]
     for _ in range(2):
-        weights = cycle(range(2, highest_weight + 1))
-        total = sum((ord(one) - 48) * weight for one, weight in zip(reversed(number), weights, strict=False))
-        number += str(-total % 11 % 10)
-    return number[-2:]
+        values.insert(0, -sum(map(mul, values, cycle(range(2, highest_weight + 1)))) % 11 % 10)
+    return f"{values[1]}{values[0]}"
 
 
 def _checked(highest_weight: int) -> Callable[[re.Match[str]], bool]:

@@ -14,10 +14,14 @@ class PseudonymColumns(Section):
     """Columns of phone numbers, which may lack punctuation."""
     cep: tuple[Word, ...] = ()
     """Columns of CEP, which may lack the hyphen and the leading zero."""
+    plate: tuple[Word, ...] = ()
+    """Columns of number plates."""
+    name: tuple[Word, ...] = ()
+    """Columns of people's names. Each whole name is replaced wherever it stands."""
     keep: tuple[Word, ...] = ()
     """Columns that are copied as they are, such as order numbers of which some pass for a CPF."""
     blank: tuple[Word, ...] = ()
-    """Columns whose values all become NULL, such as names and photos."""
+    """Columns whose values all become NULL, such as street addresses and photos."""
 
 
 class PseudonymsConfig(Section):

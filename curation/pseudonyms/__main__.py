@@ -2,14 +2,15 @@
 
 It replaces CPF, CNPJ, e-mail addresses, Brazilian phone numbers and CEP. Under one key, a value gets the same pseudonym
 in a question, its SQL, an observation and the database, with or without punctuation, so joins and gold queries still
-work. Check digits are valid. Names and street addresses are not found: `columns.blank` empties their columns.
+work. Check digits are valid. Number plates and names are replaced if a column holds them: list the columns of
+names in `columns.name`. Street addresses are not found: `columns.blank` empties their columns.
 
 INPUT is a file or a folder. Databases that its lines name are copied too. Make the key once, and keep it secret:
 `openssl rand -hex 32 > secret.key`.
 
 Examples:
   quorum data pseudonymise input=questions.jsonl output=shareable key=secret.key
-  quorum data pseudonymise input=project output=shareable key=secret.key columns.blank=[customer.name]
+  quorum data pseudonymise input=project output=shareable key=secret.key columns.name=[customer.name]
 """
 
 import sys

@@ -11,6 +11,7 @@ from enum import IntEnum
 
 from curation.personal_data import Finding, Kind, check_digits, personal_data
 from curation.pseudonyms.surrogates import WIDTHS, bare, normalised
+from curation.pseudonyms.words import Words
 
 FEWEST_DIGITS = 7
 """A CEP of São Paulo has seven as an integer. Shorter numbers are never replaced."""
@@ -19,9 +20,11 @@ _WORDS: dict[Kind, re.Pattern[str]] = {
     "CNPJ": re.compile(r"cnpj"),
     "phone": re.compile(r"fone|phone|celular|whatsapp|\b(?:tel|cel|fax|mobile)\b"),
     "CEP": re.compile(r"\b(?:ceps?|zip|zipcode|postal|postcode|postalcode)\b"),
+    "plate": re.compile(r"\b(?:placas?|plate)\b"),
 }
 _WORD_END = re.compile(r"[\W\d_]+|(?<=[a-z])(?=[A-Z])")
 _WORTH_READING = re.compile(r"@|[0-9]{2}")
+_SIX_DIGITS = re.compile(r"[0-9]{3}[ .-]?[0-9]{3}")
 _ESCAPE = re.compile(r"\\[nrt]")
 _CELL = re.compile(r"\s*([+(]*[0-9][0-9 ()./-]*?[0-9])(?:\.0+)?\s*")
 _NUMBER = re.compile(
@@ -53,6 +56,8 @@ def kinds_named(column: str) -> tuple[Kind, ...]:
 
 def fits(kind: Kind, number: str) -> bool:
     """Whether digits can be a value of this kind, perhaps without their leading zeros."""
+    if kind in ("name", "plate"):
+        return False
     if kind == "phone":
         return 8 <= len(number.lstrip("0")) <= 13 and len(set(number)) > 1
     if not FEWEST_DIGITS <= len(number) <= WIDTHS[kind]:
@@ -68,9 +73,11 @@ class Finder:
 
     def __init__(self) -> None:
         self._known: dict[str, tuple[Evidence, Kind]] = {}
+        self._words = Words()
 
     def learn(self, text: str, kinds: Sequence[Kind]) -> None:
-        if not _WORTH_READING.search(text):
+        self._words.learn(text, kinds)
+        if not _SIX_DIGITS.search(text):
             return
         if whole := self._whole_cell(text, kinds):
             self._note(whole.kind, text[whole.start : whole.end], Evidence.COLUMN)
@@ -92,12 +99,12 @@ class Finder:
 
     def find(self, text: str, kinds: Sequence[Kind]) -> list[Finding]:
         """In the text's order. None overlaps another."""
-        if not _WORTH_READING.search(text):
-            return []
         if whole := self._whole_cell(text, kinds):
             return [whole]
         text = _without_escapes(text)
-        found = [*self._known_in(text), *personal_data(text)]
+        found = list(self._words.find(text, kinds))
+        if _WORTH_READING.search(text):
+            found += [*self._known_in(text), *personal_data(text)]
         apart: list[Finding] = []
         for one in sorted(found, key=lambda one: (one.start, -one.end)):  # of two in one place, the known one counts
             if not apart or apart[-1].end <= one.start:

@@ -47,8 +47,8 @@ class Replacer:
             names = {name.casefold(), label.casefold()}
             self._met |= names
             lists = {setting for setting, listed in self._listed.items() if names & set(map(str.casefold, listed))}
-            numbers: tuple[Kind, ...] = ("CPF", "CNPJ", "phone", "CEP")
-            kinds = tuple(kind for kind in numbers if kind.lower() in lists) or kinds_named(name)
+            every: tuple[Kind, ...] = ("CPF", "CNPJ", "phone", "CEP", "plate", "name")
+            kinds = tuple(kind for kind in every if kind.lower() in lists) or kinds_named(name)
             made = Column(table=table, label=label, kinds=kinds, keep="keep" in lists, blank="blank" in lists)
             self._columns[table, name] = made
         return self._columns[table, name]

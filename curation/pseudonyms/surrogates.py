@@ -6,6 +6,7 @@ function, repeated until the result is in the wanted set (cycle walking; Black a
 
 import hmac
 import re
+import unicodedata
 from collections.abc import Callable
 from math import isqrt
 from string import ascii_lowercase, ascii_uppercase, digits
@@ -18,13 +19,17 @@ _ROUNDS = 8
 _BASE_36 = digits + ascii_uppercase
 _SHORTEST_MAILBOX = 16
 """Letters. With 26^16 mailboxes, two of a billion addresses share one with a probability of 1e-5."""
+WORD = re.compile(r"(?:[^\W\d_]|[\u0300-\u036f])+")
+"""Letters, with their combining accents."""
+_SYLLABLES = [consonant + vowel for consonant in "bcdfglmnprstvz" for vowel in "aeiou"]
+_ACCENT = re.compile(r"[\u0300-\u036f]")
 _SIGN = re.compile(r"[0-9A-Za-z]")
 _PUNCTUATION = re.compile(r"[^0-9A-Za-z]")
 
 
 def bare(written: str) -> str:
     """A number without its punctuation, in capitals."""
-    return _PUNCTUATION.sub("", written).upper()
+    return written if written.isdigit() else _PUNCTUATION.sub("", written).upper()
 
 
 def normalised(kind: Kind, written: str) -> str:
@@ -35,7 +40,13 @@ def normalised(kind: Kind, written: str) -> str:
     """
     if kind == "e-mail":
         return written.lower()
+    if kind == "name":
+        return " ".join(
+            _ACCENT.sub("", unicodedata.normalize("NFD", " ".join(WORD.findall(written)))).casefold().split()
+        )
     number = bare(written)
+    if kind == "plate":
+        return number
     if kind == "phone":  # country and area code have two digits each
         return number[-9:] if len(number.lstrip("0")) % 2 else number[-8:]
     return number.zfill(WIDTHS[kind])
@@ -47,13 +58,18 @@ def spelled_like(kind: Kind, written: str, pseudonym: str) -> str:
     >>> spelled_like("phone", "(11) 98765-4321", "912345678")
     '(11) 91234-5678'
     """
+    if kind == "name":
+        return pseudonym.upper() if written.isupper() else pseudonym if written.islower() else pseudonym.title()
     if kind == "e-mail":  # two spellings stay two, as a unique column needs
         (old, _, domain), new = written.rpartition("@"), pseudonym.rpartition("@")[0]
         return "".join(one.upper() if old[at : at + 1].isupper() else one for at, one in enumerate(new)) + f"@{domain}"
     number = bare(written)
     if len(number) < len(pseudonym):
         return pseudonym.lstrip("0")
-    signs = iter(number[: -len(pseudonym)] + (pseudonym.lower() if written.islower() else pseudonym))
+    new = number[: -len(pseudonym)] + (pseudonym.lower() if written.islower() else pseudonym)
+    if len(new) == len(written):
+        return new
+    signs = iter(new)
     return _SIGN.sub(lambda _: next(signs), written)
 
 
@@ -66,6 +82,11 @@ class Surrogates:
     def of(self, kind: Kind, value: str) -> str:
         if kind == "e-mail":
             return self._address(value)
+        if kind == "name":  # 70^9 names
+            syllables = [_SYLLABLES[byte % len(_SYLLABLES)] for byte in self._digest(f"name {value}")[:9]]
+            return f"{''.join(syllables[:4])} {''.join(syllables[4:])}"
+        if kind == "plate":
+            return self._plate(value)
         if kind == "phone":  # the first digit tells a mobile from a landline
             return value[0] + self._digits(f"phone {value[0]}", value[1:])
         if kind == "CEP":
@@ -79,10 +100,14 @@ class Surrogates:
 
     def _number(self, name: str, value: str, fits: Callable[[str], bool] = bool) -> str:
         """Begins with a zero only if the original does: an integer that lost a digit would be found no more."""
-        new = self._digits(name, value)
-        while (new[0] == "0") != (value[0] == "0") or fits(new) != fits(value):
-            new = self._digits(name, new)
-        return new
+        new, low = value, 10 ** (len(value) - 1)
+        while True:
+            if value[0] == "0":
+                new = "0" + self._digits(name, new[1:])
+            else:
+                new = str(low + self._permuted(name, int(new) - low, 9 * low))
+            if fits(new) == fits(value):
+                return new
 
     def _digits(self, name: str, value: str) -> str:
         return str(self._permuted(name, int(value), 10 ** len(value))).zfill(len(value))
@@ -93,6 +118,17 @@ class Surrogates:
             root = "".join(_BASE_36[number // 36**place % 36] for place in reversed(range(8)))
             if not root.isdigit():
                 return root
+
+    def _plate(self, plate: str) -> str:
+        alphabets = [digits if sign.isdigit() else ascii_uppercase for sign in plate]
+        number, size, new = 0, 1, ""
+        for sign, alphabet in zip(plate, alphabets, strict=True):
+            number, size = number + size * alphabet.index(sign), size * len(alphabet)
+        number = self._permuted("plate", number, size)
+        for alphabet in alphabets:
+            number, place = divmod(number, len(alphabet))
+            new += alphabet[place]
+        return new
 
     def _address(self, address: str) -> str:
         mailbox, _, domain = address.rpartition("@")

@@ -212,3 +212,18 @@ def test_a_short_key_is_refused(tmp_path: Path) -> None:
 
 def test_the_measurement_replaces_all_of_its_values() -> None:
     assert "300 of 300 values replaced, 0 collisions" in measure(50)
+
+
+def test_names_and_plates_of_columns_are_replaced_wherever_they_stand(tmp_path: Path) -> None:
+    (folder := tmp_path / "in").mkdir()
+    script = "CREATE TABLE c (nome, placa); INSERT INTO c VALUES ('João D''Ávila', 'ABC1D23'), ('Rosa', 'XYZ-9876')"
+    make(folder / "a.sqlite", script)
+    sql = "SELECT count(*) FROM c WHERE nome = 'João D''Ávila' AND placa = 'ABC1D23'"
+    (folder / "q.json").write_text(json.dumps([sql, "O xyz9876 rosa de JOAO D'AVILA tem ISO-9001, Rosa?"]))
+    output = run(folder, name=("c.nome",))
+    new_sql, question = json.loads((output / "q.json").read_text())
+    (first, plate), (second, old_form) = rows_of(output / "a.sqlite", "SELECT * FROM c")
+    assert rows_of(output / "a.sqlite", new_sql) == [(1,)]
+    assert question == f"O {old_form.lower().replace('-', '')} rosa de {first.upper()} tem ISO-9001, {second}?"
+    assert not {first, second, plate, old_form} & {"João D'Ávila", "Rosa", "ABC1D23", "XYZ-9876"}
+    assert [sign.isdigit() for sign in plate] == [sign.isdigit() for sign in "ABC1D23"]
