@@ -1,0 +1,37 @@
+"""The recovery arm's SFT stage reads the policy's own earlier SQL from a benchmark's output."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from rewards.carriers import SqlTask
+from rollout.tasks.carriers import DataError
+from rollout.tasks.dialogs import read_published_dialogs, turns
+from tests.unit.test_benchmark_dialog import NAMES, OLD, layout, run
+from trainer.sft.own_answers import wrong_histories
+
+RIGHT, WRONG = "SELECT d.name FROM dog AS d", "SELECT nme FROM dog"
+
+
+def answered(folder: Path, *settings: str) -> tuple[SqlTask, ...]:
+    """Three turns, of which the second is answered wrongly in folder/run."""
+    root = layout(folder, [("dogs", [NAMES, OLD, NAMES])])
+    run(root, f"{RIGHT}\n{WRONG}\n{NAMES}", *settings)
+    dialogs = read_published_dialogs(root / "dev.json", root / "database", "sparc")
+    return turns(dialogs, denotation="value", split="train")
+
+
+def test_a_history_with_a_wrong_answer_is_the_policys_own(tmp_path: Path) -> None:
+    first, second, third = tasks = answered(tmp_path)
+    assert wrong_histories(tmp_path / "run", tasks) == {third.id: ((first.question, RIGHT), (second.question, WRONG))}
+    with pytest.raises(DataError, match="none of the training conversations"):
+        wrong_histories(tmp_path / "run", [replace(task, db_id="cats") for task in tasks])
+    with pytest.raises(DataError, match=r"verdicts\.jsonl"):
+        wrong_histories(tmp_path, tasks)
+
+
+def test_answers_that_had_hints_are_refused(tmp_path: Path) -> None:
+    tasks = answered(tmp_path, "data.arm=hints")
+    with pytest.raises(DataError, match="line 1: the answer was made with hints"):
+        wrong_histories(tmp_path / "run", tasks)
