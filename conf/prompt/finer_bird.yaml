@@ -1,3 +1,3 @@
-# FINER-SQL's messages for BIRD, with the schema as a list of columns.
+# Our own wording of FINER-SQL's messages for BIRD, with the schema as a list of columns.
 schema_format: columns
 template: finer

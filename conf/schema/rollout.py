@@ -1,10 +1,20 @@
 """Settings of prompts, sampling and vLLM's engines."""
 
-from typing import Annotated, Any, Literal
+from collections.abc import Iterator
+from typing import Annotated, Any, Literal, Self
 
-from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, SerializerFunctionWrapHandler, model_serializer
+from pydantic import (
+    Field,
+    NonNegativeInt,
+    PositiveFloat,
+    PositiveInt,
+    SerializerFunctionWrapHandler,
+    model_serializer,
+    model_validator,
+)
 
-from conf.schema.base import ON_CPU, ON_GPU, Needs, PathText, Section
+from conf.schema.base import ON_CPU, ON_GPU, Needs, PathText, Section, Word
+from conf.schema.wording import check_wording, read_wording
 
 
 class SamplingConfig(Section):
@@ -111,8 +121,17 @@ class PromptConfig(Section):
     that it has the same tokens in a query. qualified: like spaced, and every column has its table's name. names: only
     the names of the tables, for agents."""
     template: Literal["finer", "bare", "agent", "dialog"] = "finer"
-    """The text around it. finer: FINER-SQL's messages. bare: only schema and question, for tiny policies. agent: what
-    an agent should do, and its tools. dialog: as finer, and a turn of a conversation may ask back or decline."""
+    """The text around it. finer: our own wording of FINER-SQL's messages. bare: only schema and question, for tiny
+    policies. agent: what an agent should do, and its tools. dialog: as finer, and a turn of a conversation may ask back
+    or decline."""
+    file: PathText | None = None
+    """A YAML file with your own texts `system` and `user` (docs/prompts.md); null: none. It is read once: runs and
+    models keep the texts, not the path."""
+    system: Word | None = None
+    """Your own system message, with the places {schema}, {question}, {evidence} and {dialect} (null: the template's,
+    or none if `user` is given)."""
+    user: Word | None = None
+    """Your own user message, with the same places. It needs {question} (null: the template's)."""
     example_values: NonNegativeInt = 3
     """Example values for each column (0: none)."""
     rows: Annotated[NonNegativeInt, Needs(".schema_format!=names")] = 0
@@ -126,7 +145,29 @@ class PromptConfig(Section):
     """Longest prompt, tokens. A longer one loses its least relevant columns. If it is still too long, the question is
     left out."""
 
+    @model_validator(mode="before")
+    @classmethod
+    def _read_file(cls, values: Any) -> Any:
+        if not isinstance(values, dict) or not isinstance(values.get("file"), str) or not values["file"].strip():
+            return values
+        texts = read_wording(values["file"])
+        if any(values.get(role) not in (None, text) for role, text in texts.items()):
+            raise ValueError("prompt.file gives the texts: leave out prompt.system and prompt.user, or the file")
+        return values | texts
+
+    @model_validator(mode="after")
+    def _check_places(self) -> Self:
+        check_wording(self.system, self.user)
+        return self
+
+    def doubts(self) -> Iterator[str]:
+        if self.aggregate_rule and (self.system or self.user):
+            yield "prompt.aggregate_rule adds nothing to your own text: write the rule there, or set it to false"
+
     @model_serializer(mode="wrap")
     def _omit_unused_rows(self, dump: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """The dump names SFT caches and unfinished benchmarks, which a setting that is off must not rename."""
-        return {name: value for name, value in dump(self).items() if name != "rows" or value}
+        """The dump names SFT caches and unfinished benchmarks, which a setting that is off must not rename. It has
+        the texts of `file` and not its path, so they travel with a model, and another text gives another name.
+        """
+        optional = ("rows", "system", "user")
+        return {name: value for name, value in dump(self).items() if name != "file" and (value or name not in optional)}

@@ -12,6 +12,7 @@ from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.completion import END_THINK, THINK
 from rewards.sql.dialect import dialect_of
+from rollout.prompt.wording import fill
 
 Message = dict[str, str]
 """{"role": "system" | "user", "content": ...}"""
@@ -39,7 +40,7 @@ _AGENT = (
 
 
 def finer_messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Message]:
-    """The messages of FINER-SQL: a system message, then schema, evidence (if any) and question."""
+    """FINER-SQL's messages in our own words: a system message, then schema, evidence (if any) and question."""
     rules = [_TASK.format(engine=dialect_of(task).title), _THINKING_ANSWER if config.thinking else _PLAIN_ANSWER]
     if config.aggregate_rule:
         rules.append(_AGGREGATE_RULE)
@@ -70,13 +71,32 @@ def agent_messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Mes
     return [{"role": "system", "content": system}, {"role": "user", "content": "\n\n".join(parts)}]
 
 
-TEMPLATES: dict[str, Callable[[PromptConfig, SqlTask, str], list[Message]]] = {
-    "finer": finer_messages,
-    "dialog": dialog_messages,
-    "bare": bare_messages,
-    "agent": agent_messages,
+Template = Callable[[PromptConfig, SqlTask, str], list[Message]]
+
+
+def _unless_given(template: Template) -> Template:
+    """The template, with the user's own texts in place of ours."""
+
+    def messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Message]:
+        if config.system is None and config.user is None:
+            return template(config, task, schema)
+        dialect = dialect_of(task).title
+        values = {"schema": schema, "question": task.question, "evidence": task.evidence, "dialect": dialect}
+        system: list[Message] = [{"role": "system", "content": fill(config.system, values)}] if config.system else []
+        if config.user is None:
+            return [*system, template(config, task, schema)[-1]]
+        return [*system, {"role": "user", "content": fill(config.user, values)}]
+
+    return messages
+
+
+TEMPLATES: dict[str, Template] = {
+    "finer": _unless_given(finer_messages),
+    "dialog": _unless_given(dialog_messages),
+    "bare": _unless_given(bare_messages),
+    "agent": _unless_given(agent_messages),
 }
-"""The functions by prompt.template."""
+"""The functions by prompt.template. Each gives way to prompt.system and prompt.user."""
 
 
 class TemplateUnfit(QuorumError):

@@ -31,6 +31,7 @@ from rollout.prompt.schema import (
     without_comments,
 )
 from rollout.prompt.tokens import ControlTokenInData, TextEncoder
+from rollout.prompt.wording import apply_marks
 
 
 class PromptTooLong(QuorumError):
@@ -130,10 +131,17 @@ class PromptRenderer:
 
     def _prompt(self, task: SqlTask, columns: Sequence[DescribedColumn], more: str = "") -> Prompt:
         schema = self._serialise(columns, dialect_of(task).quoted) + more
-        rendered = self._chat.render(self._messages(self._config, task, schema))
+        messages = self._messages(self._config, task, schema)
+        rendered = self._chat.render(messages)
+        parts = apply_marks(rendered.parts, (message["content"] for message in messages))
+        if parts is None:
+            raise TemplateUnfit(
+                "the chat template of the policy's tokenizer changes the text of a message: put one that shows "
+                "messages as they are into chat_template.jinja of its folder"
+            )
         return Prompt(
             task=task,
             text=rendered.text,
-            token_ids=self._encoder.encode(rendered.parts),
+            token_ids=self._encoder.encode(parts),
             opened=rendered.opened,
         )

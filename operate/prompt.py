@@ -1,0 +1,96 @@
+"""quorum prompt: prints what a model will see for a question.
+
+Without a model it prints the messages as an endpoint gets them, one JSON list for each question. With model.path it
+prints the text of the model's chat template, shortened to prompt.max_tokens, and the number of tokens on stderr. No
+weights are loaded. The default is prompt=finer_bird, as in `quorum bench jsonl`, or the prompt that the model carries.
+
+Examples:
+  quorum prompt data.database=shop.sqlite question="How many orders are open?" prompt=bare
+  quorum prompt data.questions=FILE limit=3 model.path=FOLDER
+"""
+
+import json
+import os
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+
+from conf.cli import run_entrypoint
+from conf.errors import DataError
+from conf.schema.data import JsonlData
+from conf.schema.learner import PretrainedModel
+from conf.schema.prompt_command import PromptCommand
+from conf.terminal import say, visible
+from records.carried import read_carried
+from records.model_folder import model_folder
+from rewards.carriers import SqlTask
+from rewards.sql.files import engine_of, on_server
+from rollout.prompt.dialog import DialogRenderer
+from rollout.prompt.messages import TEMPLATES
+from rollout.prompt.rows import RowReader
+from rollout.prompt.schema import SchemaReader
+from rollout.prompt.tokenizer import load_tokenizer
+from rollout.tasks.jsonl import read_question_records, read_tasks
+
+_WITHOUT_WEIGHTS = ["*.json", "*.jinja", "*.txt", "*.model"]
+
+
+def show(config: PromptCommand) -> int:
+    """Raises QuorumError."""
+    tasks = _tasks(config)
+    if config.model.path is not None:
+        _show_texts(config, config.model.path, tasks)
+        return 0
+    prompt, schemas, rows = config.prompt, SchemaReader(config.prompt.example_values), RowReader()
+    for task in tasks:
+        schema = schemas.text(task, prompt.schema_format) + rows.text(task, schemas.read(task), prompt.rows)
+        _print(json.dumps(TEMPLATES[prompt.template](prompt, task, schema), ensure_ascii=False, indent=1))
+    return 0
+
+
+def _show_texts(config: PromptCommand, model: str, tasks: Sequence[SqlTask]) -> None:
+    folder = model_folder(PretrainedModel(path=model), _WITHOUT_WEIGHTS)
+    carried = read_carried(folder)
+    renderer = DialogRenderer(config.over(carried.prompt) if carried else config.prompt, load_tokenizer(folder))
+    for task in tasks:
+        prompt = renderer.render(task)
+        cut = f", without {prompt.dropped_columns} columns" if prompt.dropped_columns else ""
+        say(visible(f"{task.id}: {len(prompt.token_ids)} tokens{cut}"))
+        _print(prompt.text)
+    if renderer.remark:
+        say(renderer.remark)
+
+
+def _print(text: str) -> None:
+    """A pipe gets the exact text. A terminal gets no control characters of the data."""
+    sys.stdout.write(("\n".join(map(visible, text.split("\n"))) if sys.stdout.isatty() else text) + "\n")
+
+
+def _tasks(config: PromptCommand) -> Sequence[SqlTask]:
+    """Raises DataError."""
+    data = config.data
+    if data.database is not None and not on_server(data.database) and not os.path.isfile(data.database):
+        raise DataError(f"data.database={data.database}: there is no such file")
+    if data.questions is None:
+        assert config.question is not None
+        assert data.database is not None
+        task = SqlTask(
+            id="question",
+            db_id=Path(data.database).stem,
+            question=config.question,
+            evidence=config.evidence or "",
+            gold_sqls=(),
+            databases=(data.database,),
+            dialect=engine_of(data.database),
+        )
+        return [task]
+    file = Path(data.questions)
+    source = JsonlData(train=data.questions, database=data.database, databases=data.databases)
+    loaded, _ = read_tasks(source, file, read_question_records(file, data.columns)[: config.limit], "heldout")
+    if loaded.dropped or not loaded.tasks:
+        raise DataError(loaded.dropped[0].detail if loaded.dropped else f"{file}: at least one question is expected")
+    return loaded.tasks
+
+
+if __name__ == "__main__":
+    sys.exit(run_entrypoint(PromptCommand, "show_prompt", show, __doc__ or "", sys.argv[1:]))

@@ -1,0 +1,71 @@
+"""Fills the places of a user's own text, and keeps track of which characters are data.
+
+The author's text may name control tokens, such as <think>, as the model saw them in training. What is filled in stays
+text, in the system message too, and is never searched for places.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import groupby
+
+from conf.schema.wording import PLACE, places_in
+
+
+class Marked(str):
+    """The text of a message that knows its pieces. As a str it passes through templates and requests unchanged."""
+
+    parts: tuple[str, ...] = ()
+    """Alternating pieces: the author's text, then data, and so on."""
+
+
+def mark(parts: Sequence[str]) -> Marked:
+    """The joined parts."""
+    text = Marked("".join(parts))
+    text.parts = tuple(parts)
+    return text
+
+
+def fill(text: str, values: Mapping[str, str]) -> Marked:
+    """`text` with the value of each place. A line with {evidence?} is left out if there is no evidence.
+
+    >>> fill("Hint: {evidence?}\\nQ: {question}", {"question": "{schema}", "evidence": ""}).parts
+    ('Q: ', '{schema}', '')
+    """
+    if not values["evidence"]:
+        text = "\n".join(line for line in text.split("\n") if "evidence?" not in places_in(line))
+    parts, end = [""], 0
+    for found in PLACE.finditer(text):
+        parts[-1] += text[end : found.start()]
+        end = found.end()
+        if found["escaped"]:
+            parts[-1] += f"{{{found['escaped']}}}"
+        else:
+            parts += [values[found["name"].removesuffix("?")], ""]
+    parts[-1] += text[end:]
+    return mark(parts)
+
+
+def apply_marks(parts: tuple[str, ...], contents: Iterable[str]) -> tuple[str, ...] | None:
+    """The parts of a rendered prompt, in which each marked content has its own pieces. None if the prompt does not show
+    one of them.
+    """
+    marked = [content for content in contents if isinstance(content, Marked)]
+    if not marked:
+        return parts
+    text, is_data, end = "".join(parts), _flags(parts), 0
+    for content in marked:
+        shown = content.strip()  # as templates trim it
+        start, skipped = text.find(shown, end), len(content) - len(content.lstrip())
+        if start < 0:
+            return None
+        end = start + len(shown)
+        is_data[start:end] = _flags(content.parts)[skipped : skipped + len(shown)]
+    found, end = [""] if is_data.startswith(b"\1") else [], 0
+    for _, run in groupby(is_data):
+        start, end = end, end + len(bytes(run))
+        found.append(text[start:end])
+    return tuple(found)
+
+
+def _flags(parts: Sequence[str]) -> bytearray:
+    """For each character: 1 if it is data."""
+    return bytearray().join(bytes([place % 2]) * len(part) for place, part in enumerate(parts))
