@@ -11,9 +11,10 @@ ENV PIP_NO_CACHE_DIR=1 \
     VLLM_NO_USAGE_STATS=1 \
     RAY_AUTH_MODE=token
 # A compiler stays in the image: DeepSpeed, Triton and engines on a CPU build small operators at their start.
+# KubeRay before 1.6 probes its pods with wget.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends build-essential git libnuma1 tini \
+    && apt-get install -y --no-install-recommends build-essential git libnuma1 tini wget \
     && rm -rf /var/lib/apt/lists/* \
     && python -m pip install uv==0.13.8 \
     && useradd --create-home --uid 1000 quorum \

@@ -5,6 +5,7 @@
 #     quorum submit experiment=quickstart cluster.address=http://127.0.0.1:8265 --base /runs
 #
 # Secrets come from the environment alone. DATABASES is mounted read-only; RUNS receives what runs write.
+# For GPUs, see compose.gpu.yaml.
 name: quorum
 
 x-node: &node
@@ -16,6 +17,8 @@ x-node: &node
   environment: &environment
     RAY_AUTH_MODE: token
     RAY_AUTH_TOKEN: ${RAY_AUTH_TOKEN:?set RAY_AUTH_TOKEN}
+    # Downloaded models outlast a container, and every container finds them.
+    HF_HOME: /runs/.cache/huggingface
     WANDB_API_KEY: ${WANDB_API_KEY:-}
   volumes: &volumes
     - ${DATABASES:-./data}:/data:ro
@@ -25,7 +28,8 @@ x-node: &node
   # Operators that engines and learners build at their start are loaded from there.
   tmpfs:
     - /tmp:exec
-    - /home/quorum:exec
+    # Without an owner it would belong to root.
+    - /home/quorum:uid=1000,gid=1000,exec
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   restart: unless-stopped

@@ -35,6 +35,8 @@ spec:
                 - {containerPort: 8265, name: dashboard}
                 - {containerPort: 8080, name: metrics}
               env: &environment
+                # Downloaded models outlast a pod, and every pod finds them.
+                - {name: HF_HOME, value: /runs/.cache/huggingface}
                 - name: WANDB_API_KEY
                   valueFrom: {secretKeyRef: {name: quorum-keys, key: wandb-api-key, optional: true}}
               resources:

@@ -3,8 +3,12 @@
 It reads versions, asks the driver and the compiler, and imports the engines in another process, which takes some
 seconds. It changes nothing. The exit code is 1 if no model can be trained here.
 
+With --gpu it also trains the tiny model for two steps on this machine's GPUs, in a temporary folder, and names the part
+that fails. That takes some minutes. The exit code is then 1 unless every such job ends well.
+
 Examples:
   quorum doctor
+  quorum doctor --gpu
   quorum doctor --json
 """
 
@@ -17,7 +21,8 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+from contextlib import redirect_stdout
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 import psutil
@@ -47,6 +52,7 @@ class Findings:
 
 CPU, GPU = "train, bench, ask and serve on a CPU", "train, bench, ask and serve on a GPU"
 POSTGRES, SCRIPTS = "PostgreSQL servers", "PostgreSQL scripts, in a private server"
+TRIAL = "two steps of training with cluster="
 
 
 def examine() -> Findings:
@@ -77,6 +83,24 @@ def examine() -> Findings:
         SCRIPTS: no_client or (None if server else "install PostgreSQL's server (Debian: postgresql)"),
     }
     return Findings(installed=facts, obstacles=obstacles)
+
+
+def with_trials(findings: Findings, clusters: Sequence[str]) -> Findings:
+    """Adds a short job for each value of `cluster=`; without any, for those that the visible devices allow. No job
+    starts if something is known to prevent it.
+    """
+    from operate.gpu_trial import layouts, trial
+
+    if findings.obstacles[GPU]:
+        return findings
+    visible = os.environ.get("CUDA_VISIBLE_DEVICES")
+    count = len(_devices()) if visible is None else len([one for one in visible.split(",") if one not in ("", "-1")])
+    if not count:
+        return replace(findings, obstacles=findings.obstacles | {GPU: "CUDA_VISIBLE_DEVICES hides every device"})
+    with redirect_stdout(sys.stderr):  # the findings alone are the output
+        trials = [trial(cluster) for cluster in clusters or layouts(count)]
+    tried = {f"{TRIAL}{one.cluster}, weights by {one.transfer}": one.obstacle for one in trials}
+    return replace(findings, obstacles=findings.obstacles | tried)
 
 
 def _describe_bfloat16() -> str:
@@ -151,8 +175,11 @@ def lines(findings: Findings) -> list[str]:
 
 def main() -> int:
     arguments = parser("operate.doctor").parse_args()
-    findings = examine()
+    cluster = vars(arguments).get("gpu")
+    findings = examine() if cluster is None else with_trials(examine(), [] if cluster == "all" else [cluster])
     sys.stdout.write((json.dumps(asdict(findings), indent=2) if arguments.json else "\n".join(lines(findings))) + "\n")
+    if cluster is not None:
+        return int(any(why for use, why in findings.obstacles.items() if use == GPU or use.startswith(TRIAL)))
     return 1 if findings.obstacles[CPU] and findings.obstacles[GPU] else 0
 
 

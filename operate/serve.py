@@ -42,7 +42,8 @@ from operate.ask.asker import Asker, check_single_turn, open_sampler
 from operate.ask.databases import check_database, locate_database
 from operate.ask.model import AskedModel, open_model
 from operate.ask.served import KEY
-from rollout.vllm_backend import SOCKET, can_fuse
+from rollout.vllm_backend import SOCKET, can_fuse, gpu_environment
+from rollout.vllm_parts import cpu_misfit
 
 LOOPBACK = "127.0.0.1"
 OWN = ("--host", "--port")
@@ -161,7 +162,7 @@ def command(model: AskedModel, *, host: str, port: int, more: Sequence[str] = ()
         *("--tensor-parallel-size", str(engine.tensor_parallel_size)),
         # Sampling is the client's to choose, as in training.
         *("--generation-config", "vllm", "--middleware", GUARD),
-        *(("--worker-cls", _cpu_worker(model, more)) if model.accelerator == "cpu" else ()),
+        *(("--worker-cls", _cpu_worker(model, more)) if model.accelerator == "cpu" and not cpu_misfit() else ()),
     ]
     return [*line, *(["--enforce-eager"] if engine.enforce_eager else []), *more]
 
@@ -179,7 +180,7 @@ def environment(model: AskedModel) -> dict[str, str]:
     if not room_in(tempfile.gettempdir(), SOCKET):
         common["VLLM_RPC_BASE_PATH"] = os.environ.get("VLLM_RPC_BASE_PATH") or new_short_folder()
     if model.accelerator == "gpu":
-        return common
+        return common | gpu_environment()
     cpu = common | {
         "VLLM_CPU_KVCACHE_SPACE": str(math.ceil(engine.kv_cache_gib)),
         "VLLM_CPU_OMP_THREADS_BIND": "nobind",
@@ -274,7 +275,10 @@ def main() -> int:
             say(f"POST /ask will answer questions about {', '.join(asked.databases)}: see {page}")
         if asked.model.endpoint:
             return serve_endpoint(asked, guard)
-        check_engines(asked.model.accelerator)
+        # vLLM's own options may name another dtype.
+        check_engines(asked.model.accelerator, None if more else asked.model.engine.dtype)
+        if asked.model.accelerator == "cpu" and (misfit := cpu_misfit()):
+            say(misfit)
         line = command(asked.model, host=arguments.host, port=arguments.port, more=more)
         variables = os.environ | environment(asked.model)
     except QuorumError as error:

@@ -12,6 +12,7 @@ from typing import Any
 
 from conf.schema.rollout import EngineConfig, RolloutConfig
 from conf.schema.stages import ClusterConfig
+from rollout.placement import on_reserved_device
 from rollout.port import EngineSpec, PortFactory
 from rollout.processor import cpu_environment
 from rollout.vllm_backend import environment
@@ -37,7 +38,7 @@ def worker_options(engine: EngineConfig, cluster: ClusterConfig) -> dict[str, An
     if cluster.accelerator == "cpu":
         return options | {"num_cpus": 0 if cluster.address is None else engine.threads}
     share = cluster.rollout_gpus if engine.tensor_parallel_size == 1 else float(engine.tensor_parallel_size)
-    return options | {"num_cpus": 1, "num_gpus": share}
+    return options | {"num_cpus": 1, "num_gpus": share} | on_reserved_device(cluster)
 
 
 def transfer_backend(config: RolloutConfig, cluster: ClusterConfig) -> str:

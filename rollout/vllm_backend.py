@@ -5,6 +5,7 @@ On a CPU, and on a single GPU, the engine runs in the calling process. So it sta
 interpreter. With tensor parallelism vLLM starts its own worker processes.
 """
 
+import json
 import logging
 import os
 import tempfile
@@ -22,18 +23,27 @@ from rollout.collector import Collector
 from rollout.errors import EngineStartFailed
 from rollout.port import EngineSpec
 from rollout.preflight import check_memory, check_model_folder
+from rollout.vllm_parts import adopt, check_parts, cpu_misfit, part
 
 GIB = 2**30
 SMALL_POLICY = 2**26
 """Bytes of weights up to which a step is mostly Python, so that the number format matters little."""
 SOCKET = "00000000-0000-0000-0000-000000000000"
 """Name of a socket between vLLM's processes, in the folder for temporary files."""
+LOG_LINE = "%(asctime)s %(levelname)s %(name)s: %(message)s"
 SHARED_PROMPTS = {
     "kv_connector": "SharedPrompts",
     "kv_connector_module_path": "rollout.cpu.cache",
     # With the other role vLLM computes a preempted request again for those that wait for its keys and values.
     "kv_role": "kv_consumer",
 }
+
+
+def gpu_environment() -> dict[str, str]:
+    """FlashInfer's sampler is compiled at its first use, by an nvcc that only a CUDA toolkit has. A user who has one
+    may switch it on.
+    """
+    return {"VLLM_USE_FLASHINFER_SAMPLER": os.environ.get("VLLM_USE_FLASHINFER_SAMPLER", "0")}
 
 
 def environment(engine: EngineConfig, accelerator: str) -> dict[str, str]:
@@ -49,7 +59,7 @@ def environment(engine: EngineConfig, accelerator: str) -> dict[str, str]:
         "PYTHONWARNINGS": "ignore::FutureWarning",
     }
     if accelerator == "gpu":
-        return common
+        return common | gpu_environment()
     cpu = common | {
         "OMP_NUM_THREADS": str(engine.threads),
         "VLLM_CPU_OMP_THREADS_BIND": "nobind",
@@ -73,21 +83,28 @@ def build_engine(spec: EngineSpec, collector: Collector) -> Any:
         os.environ.setdefault("VLLM_RPC_BASE_PATH", short_folder())
     os.environ.update(hiding_environment())  # vLLM inspects a model class in a process of its own
     from vllm import EngineArgs
-    from vllm.v1.engine.llm_engine import LLMEngine
 
+    check_parts()
     from rollout.weights.receiver import register
 
-    register()
+    register(used=spec.weight_transfer == "shared_memory")
+    parallel = spec.engine.tensor_parallel_size > 1
+    if parallel and spec.log_file is not None:
+        os.environ.update(_workers_log_environment(spec.log_file))
     if _fuses(spec):
         from rollout.cpu import decoder
 
         decoder.keep_weights()
     try:
-        engine = LLMEngine.from_engine_args(EngineArgs(**engine_arguments(spec)))
-    except (ValueError, RuntimeError, OSError, KeyError, NotImplementedError) as error:
+        engine = part("LLMEngine").from_engine_args(EngineArgs(**engine_arguments(spec)))
+    except Exception as error:  # vLLM raises a plain Exception when one of its worker processes does not start
+        if not parallel and not isinstance(error, ValueError | RuntimeError | OSError | KeyError):
+            raise
         reason = first_line(error, otherwise=type(error).__name__)
+        if parallel and spec.log_file is not None:
+            reason += f" (the errors of its worker processes are in {spec.log_file})"
         raise EngineStartFailed(f"vLLM did not start with the model {spec.model}: {reason}") from error
-    engine.output_processor = collector
+    adopt(engine, collector, transfer=spec.weight_transfer)
     return engine
 
 
@@ -97,7 +114,8 @@ def prepare_engine(engine: Any, spec: EngineSpec) -> tuple[str, ...]:
     """
     if spec.accelerator != "cpu":
         return ()
-    faults = _speed_up(engine, fuses=_fuses(spec))
+    misfit = cpu_misfit()
+    faults: Sequence[str | None] = [misfit] if misfit else _speed_up(engine, fuses=_fuses(spec))
     for fault in filter(None, faults):
         warn(fault)  # for commands whose engine is in their own process
     release_memory(engine, spec)
@@ -125,7 +143,7 @@ def _describe_processor(spec: EngineSpec) -> str | None:
 
 def weights_changed(engine: Any, spec: EngineSpec, names: Sequence[str]) -> None:
     """Must be called after an update of these weights."""
-    if spec.accelerator == "cpu" and spec.engine.fused_decoding:
+    if spec.accelerator == "cpu" and spec.engine.fused_decoding and not cpu_misfit():
         from rollout.cpu import decoder
 
         engine.collective_rpc(decoder.reload, args=(names,))
@@ -135,7 +153,7 @@ def release_memory(engine: Any, spec: EngineSpec) -> None:
     """On a CPU, gives the key-value cache and freed buffers back to the system until they are used again. The cache
     must hold nothing: no request runs, and the prefix cache is empty.
     """
-    if spec.accelerator == "cpu":
+    if spec.accelerator == "cpu" and not cpu_misfit():
         from rollout.cpu import memory
 
         memory.order_blocks(_cache_manager(engine).block_pool)
@@ -153,7 +171,7 @@ def _fuses(spec: EngineSpec) -> bool:
 def can_fuse(config: EngineConfig, model: Path) -> bool:
     """Whether an engine on a CPU is prepared for the decoding kernel."""
     alone = config.threads == config.tensor_parallel_size == 1
-    if not (config.fused_decoding and alone and config.enforce_eager):
+    if not (config.fused_decoding and alone and config.enforce_eager) or cpu_misfit():
         return False
     if config.dtype == "float32":
         return True
@@ -189,7 +207,7 @@ def engine_arguments(spec: EngineSpec) -> dict[str, Any]:
     }
     if spec.accelerator == "cpu":
         arguments["kv_cache_memory_bytes"] = int(engine.kv_cache_gib * GIB)
-        if engine.prefix_caching:
+        if engine.prefix_caching and not cpu_misfit():
             # On a GPU blocks are small, and the rest of a prompt is cheap to compute again.
             arguments["kv_transfer_config"] = SHARED_PROMPTS
     else:
@@ -208,5 +226,19 @@ def _send_logs_to(path: str | None) -> None:
         return
     os.makedirs(os.path.dirname(path) or ".", exist_ok=True)
     handler = logging.FileHandler(path)
-    handler.setFormatter(logging.Formatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
+    handler.setFormatter(logging.Formatter(LOG_LINE))
     logger.addHandler(handler)
+
+
+def _workers_log_environment(path: str) -> dict[str, str]:
+    """Variables with which the processes that vLLM starts append to the engine's log."""
+    settings = {
+        "version": 1,
+        "disable_existing_loggers": False,
+        "formatters": {"line": {"format": LOG_LINE}},
+        "handlers": {"file": {"class": "logging.FileHandler", "filename": path, "formatter": "line"}},
+        "loggers": {"vllm": {"handlers": ["file"], "level": "INFO", "propagate": False}},
+    }
+    file = Path(path).with_suffix(".logging.json")
+    file.write_text(json.dumps(settings), encoding="utf-8")
+    return {"VLLM_CONFIGURE_LOGGING": "1", "VLLM_LOGGING_CONFIG_PATH": str(file)}

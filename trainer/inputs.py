@@ -18,6 +18,7 @@ from rewards.answers.floor import answer_floor
 from rewards.builder import check_rewards
 from rewards.components.list import NEED_GOLD, components
 from rollout.cluster import check_answers
+from rollout.models.shared import shared_copy
 from rollout.preflight import check_context, check_memory, check_model_folder, stop_tokens
 from rollout.processor import cpu_environment
 from rollout.prompt import PromptRenderer
@@ -64,7 +65,16 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
         before.check(identity.facts, config.learner)
         if not before.whole:
             report("identity_unchecked", str(before.where), UNCHECKED.format(where=before.where))
-    return Inputs(tasks=tasks, policy=policy, identity=identity)
+    return Inputs(tasks=tasks, policy=policy and _for_workers(config, policy), identity=identity)
+
+
+def _for_workers(config: TrainConfig, policy: Path) -> Path:
+    """A folder that the user named is the user's to share. A downloaded or converted model lies in the driver's own
+    cache, which other machines do not see.
+    """
+    if config.cluster.address is None or config.model.type != "pretrained" or Path(config.model.path).is_dir():
+        return policy
+    return shared_copy(policy, Path(config.run.dir))
 
 
 def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sft_alone: bool = False) -> None:
@@ -89,7 +99,7 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sf
         _check_folder(config, inputs.policy)
     check_plan(config, inputs.policy, None if sft_alone else inputs.tasks)
     if config.cluster.address is None:
-        check_engines(config.cluster.accelerator)
+        check_engines(config.cluster.accelerator, config.rollout.engine.dtype)
     if config.cluster.address is None and config.cluster.accelerator == "cpu":
         check_memory(inputs.policy, config.rollout.engine)
         cpu_environment(local=True)  # needs a C compiler on some processors

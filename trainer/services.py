@@ -19,6 +19,7 @@ from rewards.client import RewardClient
 from rollout.environments.builder import open_multi_turn
 from rollout.episodes import MultiTurn
 from rollout.launch import ray_workers, transfer_backend
+from rollout.placement import reserve_device
 from rollout.pool import RolloutPool
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.token_audit import TokenAudit
@@ -65,6 +66,7 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
     """
     folder = str(resumed.policy if resumed else policy)
     version = resumed.state.version if resumed else 0
+    hold_shared_device(config)
     async with AsyncExitStack() as stack:
         rewards = RewardClient(config.reward, ray_actors(config.reward))
         evaluation = evaluation_reward(config.reward, config.evaluation.instances)
@@ -120,6 +122,12 @@ async def open_measured(config: TrainConfig, policy: Path) -> AsyncIterator[Meas
         await verdicts.start()
         pool = await _start_pool(config, str(policy), 0, stack)
         yield Measured(pool=pool, verdicts=verdicts, multi_turn=stack.enter_context(_multi_turn(config, policy)))
+
+
+def hold_shared_device(config: TrainConfig) -> None:
+    """Must precede the start of actors that pass weights inside one device."""
+    if transfer_backend(config.rollout, config.cluster) == "ipc":
+        reserve_device(config.cluster, actors=config.rollout.workers + config.learner.ranks)
 
 
 def _multi_turn(config: TrainConfig, policy: Path) -> AbstractContextManager[MultiTurn | None]:

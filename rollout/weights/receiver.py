@@ -15,10 +15,10 @@ from vllm.distributed.weight_transfer.base import (
     WeightTransferInitInfo,
     WeightTransferUpdateInfo,
 )
-from vllm.distributed.weight_transfer.factory import WeightTransferEngineFactory
 from vllm.model_executor.layers.vocab_parallel_embedding import ParallelLMHead
 from vllm.model_executor.model_loader.reload import finalize_layerwise_reload, initialize_layerwise_reload
 
+from rollout.vllm_parts import part, register_transfer
 from rollout.weights.handle import IpcHandle, NcclHandle, SharedMemoryHandle, TensorSpec, WeightHandle
 from rollout.weights.shared_memory import SegmentReader
 
@@ -91,10 +91,9 @@ def torch_dtype(name: str) -> torch.dtype:
     return DTYPES[name]
 
 
-def register() -> None:
-    """Makes "shared_memory" known to vLLM in this process."""
-    if "shared_memory" not in WeightTransferEngineFactory._registry:
-        WeightTransferEngineFactory.register_engine("shared_memory", SharedMemoryWeightTransferEngine)
+def register(*, used: bool = True) -> None:
+    """Makes "shared_memory" known to vLLM in this process. Raises EngineStartFailed."""
+    register_transfer("shared_memory", SharedMemoryWeightTransferEngine, used=used)
 
 
 def init_payload(handle: WeightHandle, *, rank_offset: int) -> dict[str, Any]:
@@ -104,15 +103,13 @@ def init_payload(handle: WeightHandle, *, rank_offset: int) -> dict[str, Any]:
     """
     if not isinstance(handle, NcclHandle):
         return {}
-    from vllm.distributed.weight_transfer.nccl_common import NCCLWeightTransferInitInfo
-
     payload = {
         "master_address": handle.address,
         "master_port": handle.port,
         "world_size": handle.world_size,
         "rank_offset": rank_offset,
     }
-    return payload | _packing(handle, NCCLWeightTransferInitInfo)
+    return payload | _packing(handle, part("NCCLWeightTransferInitInfo"))
 
 
 def update_payload(handle: WeightHandle) -> dict[str, Any]:
@@ -126,9 +123,7 @@ def update_payload(handle: WeightHandle) -> dict[str, Any]:
     }
     if isinstance(handle, IpcHandle):
         return payload | {"ipc_handles": list(handle.handles)}
-    from vllm.distributed.weight_transfer.nccl_engine import NCCLWeightTransferUpdateInfo
-
-    return payload | _packing(handle, NCCLWeightTransferUpdateInfo)
+    return payload | _packing(handle, part("NCCLWeightTransferUpdateInfo"))
 
 
 def _packing(handle: NcclHandle, info: type) -> dict[str, Any]:

@@ -84,6 +84,28 @@ def test_the_gpu_environment_gets_the_torchvision_that_vllm_imports():
     assert "torchvision" in pins("gpu.txt")
 
 
+def test_the_gpu_list_has_one_set_of_cuda_bindings_and_the_clients_of_the_cpu_list():
+    gpu = pins("gpu.txt")
+    assert gpu["cuda-python"].split(".")[:2] == gpu["cuda-bindings"].split(".")[:2]
+    assert {"psycopg", "psycopg-binary", "faiss-cpu"} <= gpu.keys()
+
+
+def test_downloaded_models_lie_on_the_shared_volume():
+    containers = [one for name in ("raycluster.yaml", "rayjob.yaml") for pod in pods(name) for one in pod["containers"]]
+    variables = [{one["name"]: one.get("value") for one in container["env"]} for container in containers]
+    variables += [service["environment"] for service in read("compose.yaml")["services"].values()]
+    assert {one.get("HF_HOME") for one in variables} == {"/runs/.cache/huggingface"}
+
+
+def test_the_image_has_the_program_of_kuberays_probes():
+    assert re.search(r"apt-get install .* wget\b", (DOCKER / "Dockerfile").read_text())
+
+
+def test_composes_worker_can_be_given_the_gpus():
+    (device,) = read("compose.gpu.yaml")["services"]["worker"]["deploy"]["resources"]["reservations"]["devices"]
+    assert (device["driver"], device["capabilities"]) == ("nvidia", ["gpu"])
+
+
 def test_the_ray_jobs_entrypoint_is_a_valid_training():
     words = shlex.split(read("rayjob.yaml")["spec"]["entrypoint"])
     assert words[:2] == ["quorum", "train"]
@@ -98,7 +120,9 @@ def test_compose_opens_ports_to_this_machine_alone_and_mounts_databases_read_onl
         assert any(volume.endswith(":/data:ro") for volume in service["volumes"])
         assert service["read_only"] is True
         assert service["cap_drop"] == ["ALL"]
-        assert all(folder.endswith(":exec") for folder in service["tmpfs"]), "compiled operators are loaded from there"
+        mounts = {folder: set(options.split(",")) for folder, options in (one.split(":") for one in service["tmpfs"])}
+        assert all("exec" in options for options in mounts.values()), "compiled operators are loaded from there"
+        assert {"uid=1000", "gid=1000"} <= mounts["/home/quorum"]
         assert all(port.startswith("127.0.0.1:") for port in service.get("ports", []))
         for name, value in service["environment"].items():
             assert not SECRET.search(name) or value.startswith("${")

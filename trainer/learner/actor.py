@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from conf.schema.learner import LearnerConfig
 from conf.schema.stages import ClusterConfig
 from rewards.same_code import check_same_code
+from rollout.placement import on_reserved_device
 from rollout.processor import cpu_environment
 from rollout.weights.handle import Incarnation
 from trainer.batch.sequences import TrainingSequence
@@ -48,7 +49,7 @@ def rank_options(config: LearnerConfig, cluster: ClusterConfig, *, beside_engine
         variables["GLOO_SOCKET_IFNAME"] = "lo"
     options: dict[str, Any] = {"max_restarts": 0, "runtime_env": {"env_vars": variables}}
     if cluster.accelerator == "gpu":
-        return options | {"num_cpus": 1, "num_gpus": cluster.learner_gpus}
+        return options | {"num_cpus": 1, "num_gpus": cluster.learner_gpus} | on_reserved_device(cluster)
     return options | {"num_cpus": 0 if cluster.address is None else config.threads}
 
 

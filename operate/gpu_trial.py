@@ -1,0 +1,124 @@
+"""`quorum doctor --gpu`: trains the tiny model for two steps on this machine's GPUs, and names the part that fails.
+
+It is an ordinary run, so it takes the way of a user's job: SFT, engine, rewards, learner, weight transfer, checkpoint.
+"""
+
+import json
+import shutil
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+
+from conf.errors import QuorumError
+from conf.load import load
+from conf.paths import absolute
+from conf.schema.root import TrainConfig
+from records.events import EVENTS
+
+SETTINGS = (
+    "experiment=quickstart",
+    "learner.dtype=bfloat16",
+    "rollout.engine.dtype=bfloat16",
+    "rollout.workers=1",
+    "pipeline.steps=2",
+    # The second step samples with weights that were sent, and the learner compares them with its own.
+    "pipeline.max_staleness=0",
+    "pipeline.prompts_per_step=8",
+    "evaluation.before=false",
+    "evaluation.after=false",
+    "evaluation.every=0",
+    # The tiny model needs little, and the device may be in use.
+    "rollout.engine.gpu_memory_utilization=0.2",
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Trial:
+    """How the job ended on one layout of devices."""
+
+    cluster: str
+    transfer: str
+    failed: str | None = None
+    """The part that failed; None if the job has done its steps."""
+    reason: str | None = None
+    folder: str | None = None
+    """The failed run with its logs, if it had begun."""
+
+    @property
+    def obstacle(self) -> str | None:
+        logs = f" (logs: {self.folder})" if self.folder else ""
+        return None if self.failed is None else f"{self.failed} failed: {self.reason}{logs}"
+
+
+def layouts(devices: int) -> list[str]:
+    """The values of `cluster=` that so many GPUs allow."""
+    return ["single_gpu", "split"][:devices]
+
+
+def configuration(cluster: str, folder: Path) -> TrainConfig:
+    """The job, which writes below `folder`."""
+    return absolute(load(TrainConfig, "train", [*SETTINGS, f"cluster={cluster}"]), folder)
+
+
+def trial(cluster: str) -> Trial:
+    """Runs the job in a temporary folder, which stays only if it holds the logs of a failure."""
+    from rollout.launch import transfer_backend
+    from trainer.run import run
+
+    folder = Path(tempfile.mkdtemp(prefix="quorum-doctor-"))
+    kept = None
+    try:
+        config = configuration(cluster, folder)
+        transfer = transfer_backend(config.rollout, config.cluster)
+        begun = Path(config.run.dir) / config.run.name
+        failure: tuple[str, str] | None = None
+        try:
+            run(config)
+        except QuorumError as error:
+            failure = failed_part(error), str(error)
+        failure = _first_loss(begun) or failure
+        if failure is None:
+            return Trial(cluster=cluster, transfer=transfer)
+        kept = str(begun) if begun.is_dir() else None
+        return Trial(cluster=cluster, transfer=transfer, failed=failure[0], reason=failure[1], folder=kept)
+    finally:
+        if kept is None:
+            shutil.rmtree(folder, ignore_errors=True)
+
+
+def _first_loss(run: Path) -> tuple[str, str] | None:
+    """(part, reason) of the first lost engine or learner. A run replaces those and may end well, or with an error that
+    only follows from the loss.
+    """
+    file = run / EVENTS
+    for event in map(json.loads, file.read_text(encoding="utf-8").splitlines() if file.is_file() else ()):
+        if event["kind"] == "rolled_back":
+            return "the learner", event["why"]
+        if event["kind"] == "rollout_worker_lost":
+            return "the weight transfer" if "weights" in event["why"] else "the engine", event["why"]
+    return None
+
+
+def failed_part(error: BaseException) -> str:
+    """The part that an error comes from. Its first known cause decides, since an engine is also lost by a transfer."""
+    from conf.installation import InstallationBroken
+    from rewards.ray_start import RayUnavailable
+    from rollout.errors import EngineStartFailed, RolloutError, StartTimeout, WeightUpdateFailed, WorkerNotStarted
+    from trainer.learner.spec import LearnerError, WrongWeights
+    from trainer.sft.task import SftLost
+
+    parts: dict[str, tuple[type[Exception], ...]] = {
+        "the installation": (InstallationBroken,),
+        "the start of Ray": (RayUnavailable,),
+        "fine-tuning": (SftLost,),
+        "the start of the engine": (EngineStartFailed, StartTimeout, WorkerNotStarted),
+        "the weight transfer": (WeightUpdateFailed, WrongWeights),
+        "the engine": (RolloutError,),
+        "the learner": (LearnerError,),
+    }
+    found = "the job"
+    cause: BaseException | None = error
+    while cause is not None:
+        found = next((name for name, kinds in parts.items() if isinstance(cause, kinds)), found)
+        cause = cause.__cause__
+    return found

@@ -1,0 +1,86 @@
+"""`quorum doctor --gpu` makes a valid job for each layout, and names the part that fails."""
+
+import json
+import sys
+import tempfile
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from operate import doctor, gpu_trial
+from rollout.errors import EngineStartFailed, GenerationFailed, PoolExhausted, WeightUpdateFailed
+from trainer.learner.spec import LearnerLost, WrongWeights
+from trainer.sft.task import SftLost
+
+READY = doctor.Findings(installed={}, obstacles={doctor.GPU: None})
+
+
+@pytest.fixture
+def jobs(tmp_path, monkeypatch):
+    """Two devices, and in place of a training something that fails where weights travel by nccl."""
+    started = []
+
+    def run(config):
+        started.append(config)
+        (Path(config.run.dir) / config.run.name).mkdir(parents=True)
+        if not config.cluster.colocate:
+            raise WeightUpdateFailed("no broadcast")
+
+    monkeypatch.setitem(sys.modules, "trainer.run", SimpleNamespace(run=run))
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    monkeypatch.setattr(doctor, "_devices", lambda: ["a", "b"])
+    monkeypatch.delenv("CUDA_VISIBLE_DEVICES", raising=False)
+    return started
+
+
+def test_each_layout_is_tried_with_its_transfer_and_only_a_failure_leaves_its_logs(jobs, tmp_path):
+    found = doctor.with_trials(READY, []).obstacles
+    (kept,) = tmp_path.iterdir()
+    assert found[f"{doctor.TRIAL}single_gpu, weights by ipc"] is None
+    told = f"the weight transfer failed: no broadcast (logs: {kept}/runs/quickstart)"
+    assert found[f"{doctor.TRIAL}split, weights by nccl"] == told
+    for job in jobs:
+        assert (job.pipeline.steps, job.model.type, job.cluster.accelerator) == (2, "tiny", "gpu")
+        assert all(Path(one).is_relative_to(tmp_path) for one in (job.run.dir, job.sft.cache))
+
+
+def test_a_job_that_ends_well_after_it_lost_an_engine_has_failed(jobs, monkeypatch):
+    lost = {"kind": "rollout_worker_lost", "why": "weights of version 1 could not be loaded"}
+
+    def run(config):
+        folder = Path(config.run.dir) / config.run.name
+        folder.mkdir(parents=True)
+        (folder / "events.jsonl").write_text(json.dumps(lost) + "\n")
+
+    monkeypatch.setitem(sys.modules, "trainer.run", SimpleNamespace(run=run))
+    found = gpu_trial.trial("single_gpu")
+    assert (found.failed, found.reason) == ("the weight transfer", lost["why"])
+
+
+@pytest.mark.parametrize(("visible", "count"), [("1", 1), ("", 0)])
+def test_only_visible_devices_count(visible, count, jobs, monkeypatch):
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
+    assert (doctor.with_trials(READY, []).obstacles[doctor.GPU] is None) == bool(count)
+    assert len(jobs) == count
+
+
+def test_nothing_starts_in_an_environment_that_cannot_use_a_gpu(jobs):
+    broken = doctor.Findings(installed={}, obstacles={doctor.GPU: "vllm is the CPU build"})
+    assert (doctor.with_trials(broken, ["split"]), jobs) == (broken, [])
+
+
+@pytest.mark.parametrize(
+    ("error", "part"),
+    [
+        (SftLost(), "fine-tuning"),
+        (EngineStartFailed(), "the start of the engine"),
+        (GenerationFailed(), "the engine"),
+        (LearnerLost(), "the learner"),
+        (WrongWeights(), "the weight transfer"),
+    ],
+)
+def test_the_first_cause_names_the_part(error, part):
+    later = PoolExhausted()
+    later.__cause__ = error
+    assert gpu_trial.failed_part(error) == gpu_trial.failed_part(later) == part
