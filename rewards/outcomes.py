@@ -17,9 +17,20 @@ NAMED = 0.5
 _WORD = re.compile(r"[^\W_]+")
 
 
+def is_bare(expected: Expected | None) -> bool:
+    """Whether a label says only the kind of the right response, so that its content cannot be checked.
+
+    >>> is_bare(Expected(outcome="clarify")), is_bare(Expected(outcome="unanswerable", missing="price"))
+    (True, False)
+    """
+    if expected is None or expected.outcome == "sql":
+        return False
+    return not expected.options if expected.outcome == "clarify" else expected.missing is None
+
+
 def earned(expected: Expected, answer: Answer) -> float:
     """What a response other than a query earns, from 0 to 1. For a question back it is the overlap (F1) of its options
-    with the possible meanings.
+    with the possible meanings. Of a bare label only the kind counts.
 
     >>> vague = Expected(outcome="clarify", options=("old_price", "new_price"))
     >>> earned(vague, Answer(text="", outcome="clarify", options=("the old price", "the new price")))
@@ -27,6 +38,8 @@ def earned(expected: Expected, answer: Answer) -> float:
     """
     if answer.outcome != expected.outcome:
         return 0.0
+    if is_bare(expected):
+        return 1.0
     if expected.outcome == "clarify":
         if len(expected.options) == 1:  # only the wording of a question is known, so any question back counts
             return 1.0

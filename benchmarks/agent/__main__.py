@@ -3,6 +3,7 @@
   data.questions=FILE  questions with `expected` responses, such as those of `quorum data twins` (docs/agents.md)
   model.path=RUN       the policy; an agent's run plays with the prompt, environment and token budget of its training
   model.api=URL        or a hosted model that speaks the OpenAI protocol; model.name=NAME
+  language=pt-BR       system text, tools and observations in Portuguese; tools=FILE has a model's own names of tools
   output=DIR           receives scores.json, report.html with all episodes, and generations.jsonl
 
 The accuracies are those of greedy episodes. `sampling.n` further episodes of each question show how reliable the agent
@@ -21,6 +22,7 @@ from typing import Any
 
 from benchmarks.agent.metrics import KINDS, NONE, Played, Question, Record, summary
 from benchmarks.agent.page import page
+from benchmarks.agent.plain_words import plain_response
 from benchmarks.agent.play import play
 from benchmarks.answers import floor_figures
 from benchmarks.carriers import BenchmarkError
@@ -40,6 +42,7 @@ from rewards.answers.floor import AnswerFloor
 from rewards.carriers import Answer, RewardResult, ScoreRequest, SqlTask
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
+from rollout.environments.wording import Wording, read_wording
 
 
 def measure(config: AgentBenchmark) -> int:
@@ -52,6 +55,9 @@ def measure(config: AgentBenchmark) -> int:
         )
     if config.model.api is not None and (config.constrained or config.environment.parser):
         raise BenchmarkError("a hosted model's server writes its calls: leave constrained and environment.parser out")
+    if config.tools is not None and config.environment.parser:
+        raise BenchmarkError("environment.parser knows the tools by their usual names: leave it or tools out")
+    read_wording(config.language, config.tools)  # a bad file is refused before any database is loaded
     refuse_results(config.output, generates=True)
     questions = load_jsonl(config.data, config.limit, agents=True, budget=config.execution.budget)
     if not config.environment.interactive and any(one.task.meant for one in questions.questions):
@@ -113,9 +119,9 @@ def _scored(config: AgentBenchmark, tasks: Sequence[SqlTask], records: Sequence[
         strict = scorer.score_batch([ScoreRequest(task=t, answers=a) for t, a in zip(tasks, answers, strict=True)])
         loose = [replace(task, denotation="relaxed") for task in tasks]
         relaxed = scorer.score_batch([ScoreRequest(task=t, answers=a) for t, a in zip(loose, answers, strict=True)])
-    questions = []
+    questions, error = [], Wording(language=config.language).error
     for task, own, right, also, record in zip(tasks, episodes, strict, relaxed, records, strict=True):
-        played = [_played(*parts) for parts in zip(own, right, also, strict=True)]
+        played = [_played(*parts, error=error) for parts in zip(own, right, also, strict=True)]
         greedy = played.pop(0) if record["greedy"] else None
         questions.append(Question(task=task, episodes=tuple(played), greedy=greedy, seconds=record["seconds"]))
     return questions
@@ -126,7 +132,8 @@ def _answer(saved: Mapping[str, Any]) -> Answer:
     return Answer(**{**saved, **lists})
 
 
-def _played(episode: Record, result: RewardResult, relaxed: RewardResult) -> Played:
+def _played(episode: Record, result: RewardResult, relaxed: RewardResult, *, error: str = "error: ") -> Played:
+    """`error` begins the observation of a call that failed."""
     answer, turns = episode["answer"], episode["turns"]
     responded = episode["ended"] == "answered"
     lost = episode["ended"] == "lost" or result.status == "unscorable"
@@ -138,9 +145,10 @@ def _played(episode: Record, result: RewardResult, relaxed: RewardResult) -> Pla
         turns=len(turns),
         calls=episode["calls"],
         tokens=episode["tokens"],
-        looked=any(not text.startswith("error: ") for text in seen),
-        failed_before=any(text.startswith("error: ") for text in seen),
+        looked=any(not text.startswith(error) for text in seen),
+        failed_before=any(text.startswith(error) for text in seen),
         vote=_vote(_answer(answer)) if responded else None,
+        plain=plain_response(episode),
     )
 
 
@@ -153,9 +161,9 @@ def _show(found: Mapping[str, Any], output: Path) -> None:
     rows = [["right response", "published rule", "", "checked", ""]]
     for name in ("all", *KINDS):
         if name in found["overall"]:
-            loose, strict = found["overall"][name], found["right"][name]
-            cells = (share(loose.mean), interval(loose.low, loose.high), share(strict.mean))
-            rows.append([name, *cells, interval(strict.low, strict.high)])
+            loose, strict = found["overall"][name], found["right"].get(name)
+            checked = (share(strict.mean), interval(strict.low, strict.high)) if strict else ("", "")
+            rows.append([name, share(loose.mean), interval(loose.low, loose.high), *checked])
     sys.stdout.writelines(f"{line}\n" for line in aligned(rows, right=range(1, 5)))
     sys.stdout.write(f"both twins right: {share(found['twins'])}\n")
     policy, floor = max(found["floors"].items(), key=lambda one: one[1])
@@ -164,6 +172,10 @@ def _show(found: Mapping[str, Any], output: Path) -> None:
         sys.stdout.write("THIS AGENT IS NOT CERTAINLY ABOVE THE FLOOR\n")
     if "answers" in found:
         sys.stdout.write(f"of the questions, {visible(AnswerFloor(**found['answers']).sentence)}\n")
+    if found.get("bare_labels"):
+        sys.stdout.write(f"{found['bare_labels']} labels have no options or `missing`, so they cannot be checked\n")
+    if found.get("plain_words"):
+        sys.stdout.write(f"{found['plain_words']} responses were in plain words, which only the published rule reads\n")
     if found["without_twin"]:
         sys.stdout.write(f"{found['without_twin']} questions lack their twin, and do not count for both twins\n")
     if found.get("cut"):

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks.agent.metrics import Record
+from benchmarks.agent.prompts import worded
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.generation.progress import Progress
 from conf.schema.agent import AgentBenchmark
@@ -23,7 +24,7 @@ from rewards.hosted.spending import LEDGER
 from rollout.environments.builder import open_environment
 from rollout.environments.calls import MALFORMED, descriptions, written
 from rollout.environments.protocol import Environment, EpisodeLost, Text
-from rollout.environments.tools import TOOLS
+from rollout.environments.wording import USUAL, Wording, read_wording
 from rollout.prompt.chat import described
 from rollout.prompt.messages import TEMPLATES
 from rollout.prompt.rows import RowReader
@@ -36,13 +37,14 @@ def play_hosted(config: AgentBenchmark, questions: Sequence[Question], progress:
     """Adds the records of these questions to `progress`, and returns the seconds that it took. Raises QuorumError."""
     endpoint = OpenAIEndpoint(config.model, ledger=output / LEDGER)
     prompt, schemas, rows = config.prompt, SchemaReader(config.prompt.example_values), RowReader()
+    wording = read_wording(config.language, config.tools)
 
     def render(task: SqlTask) -> Chat:
         schema = schemas.text(task, prompt.schema_format) + rows.text(task, schemas.read(task), prompt.rows)
-        return TEMPLATES[prompt.template](prompt, task, schema)
+        return worded(wording, TEMPLATES[prompt.template], prompt, task, schema)
 
     chats = [(question, render(question.task)) for question in questions]
-    with open_environment(config.environment, config.execution.budget) as make:
+    with open_environment(config.environment, config.execution.budget, wording) as make:
         assert make is not None
         began = time.perf_counter()
         asyncio.run(_play_all(config, endpoint, make, chats, progress))
@@ -81,7 +83,8 @@ class _Player:
 
     def __init__(self, config: AgentBenchmark, endpoint: Endpoint, make: Callable[[], Environment]) -> None:
         self._config, self._endpoint, self._make = config, endpoint, make
-        self._tools, self._takes_tools = descriptions(TOOLS), True
+        self._wording = read_wording(config.language, config.tools)
+        self._tools, self._takes_tools = descriptions(self._wording.tools), True
 
     async def play(self, task: SqlTask, chat: Chat, temperature: float) -> Record:
         """One episode, as generations.jsonl has it. Raises EndpointError."""
@@ -118,7 +121,7 @@ class _Player:
             if isinstance(found, Answer):
                 return "answered", found
             turn["seen"] = found.content
-            chat += _exchange(choice, found.content)
+            chat += _exchange(choice, found.content, self._wording)
         return "turns", Answer(text="")
 
     async def _ask(self, chat: Chat, temperature: float, max_tokens: int) -> Choice:
@@ -135,10 +138,10 @@ class _Player:
         return (await self._endpoint.complete([first, *chat[1:]], max_tokens=max_tokens, **options)).choices[0]
 
 
-def _exchange(choice: Choice, seen: str) -> Chat:
+def _exchange(choice: Choice, seen: str, wording: Wording = USUAL) -> Chat:
     """A turn and its observation as messages. The protocol wants a reply to every call."""
     if not choice.calls:
         return [{"role": "assistant", "content": choice.answer or "(nothing)"}, {"role": "user", "content": seen}]
-    replies = [seen, *["This call was not made."] * (len(choice.calls) - 1)]
+    replies = [seen, *[wording.say("This call was not made.")] * (len(choice.calls) - 1)]
     pairs = zip(choice.calls, replies, strict=True)
     return [choice.message, *({"role": "tool", "tool_call_id": call.id, "content": text} for call, text in pairs)]

@@ -6,7 +6,8 @@ this one is certainly better.
 
 `right` is stricter. A query must have the gold's result, a question back must offer the possible meanings, and what is
 missing must be named. `twins` is the share of questions that are right on both of their databases. An agent that always
-gives the same kind of response has 0 there.
+gives the same kind of response has 0 there. A group of questions in which a label lacks these details has no such
+number. `attempts` and `difficulties` follow this rule, and `attempts_published` and `difficulties_published` the other.
 """
 
 from collections import Counter
@@ -21,6 +22,7 @@ from records.statistics.floors import Floors
 from records.statistics.intervals import Interval, clustered_share
 from records.statistics.sampling import pass_at
 from rewards.carriers import Outcome, SqlTask
+from rewards.outcomes import is_bare
 
 Record = dict[str, Any]
 """The episodes of one question, as generations.jsonl has them: `key` (its place in the file), `episodes`, `greedy`
@@ -55,6 +57,8 @@ class Played:
     """Turns with a valid call of a tool."""
     vote: str | None = None
     """The same text for episodes with the same response; None without one."""
+    plain: Outcome | None = None
+    """Without a response: the kind of one that it wrote in plain words, which only the published rule counts."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -80,7 +84,16 @@ class Question:
     @property
     def published(self) -> bool:
         """Whether the main episode is right by the published rule."""
-        return self.main.relaxed if self.kind == "sql" else self.main.response == self.kind
+        return self.accepts(self.main)
+
+    @property
+    def checkable(self) -> bool:
+        """Whether the label has the details that the stricter rule needs."""
+        return not is_bare(self.task.expected)
+
+    def accepts(self, played: Played) -> bool:
+        """Whether an episode is right by the published rule."""
+        return played.relaxed if self.kind == "sql" else (played.plain or played.response) == self.kind
 
 
 def summary(questions: Sequence[Question], floors: Floors) -> dict[str, Any]:
@@ -90,29 +103,37 @@ def summary(questions: Sequence[Question], floors: Floors) -> dict[str, Any]:
     ids = {one.task.id for one in scored}
     databases = _grouped(scored, lambda task: task.db_id)
     difficulties = _grouped(scored, lambda task: task.difficulty)
-    overall = {name: _interval(own, [one.published for one in own]) for name, own in rows.items() if own}
-    twins = twin_share(scored)
+    overall, right = _published(rows), _right(rows)
+    twins = twin_share([one for one in scored if one.checkable])
+    prices = (*PENALTIES, len(scored)) if "all" in right else ()
     return {
         "questions": len(questions),
         "lost": len(questions) - len(scored),
         "overall": overall,
         "floors": {one.policy: one.accuracy for one in floors.policies},
         "above_floor": overall["all"].low > floors.best.accuracy if scored else None,
-        "right": _right(rows),
+        "right": right,
+        "bare_labels": sum(not one.checkable for one in scored),
+        "plain_words": sum(one.main.plain is not None for one in scored),
         "databases": _right(databases),
         "difficulties": {
             name: {"right": right, "attempts": attempts(difficulties[name])}
             for name, right in _right(difficulties).items()
         },
+        "difficulties_published": {
+            name: {"right": share, "attempts": attempts(difficulties[name], published=True)}
+            for name, share in _published(difficulties).items()
+        },
         "languages": _right(_grouped(scored, lambda task: task.language)),
         "twins": twins and twins.mean,
         "twins_interval": twins,
         "without_twin": sum(bool(e and e.twin and e.twin not in ids) for e in (one.task.expected for one in scored)),
-        "confidence": _confidence(scored),
+        "confidence": _confidence(scored) if "all" in right else None,
         "decisions": decisions(scored),
         "responses": _responses(scored),
-        "reliability": {str(c): reliability(scored, c) for c in (*PENALTIES, len(scored))} if scored else {},
-        "attempts": {name: attempts(own) for name, own in rows.items() if own},
+        "reliability": {str(c): reliability(scored, c) for c in prices},
+        "attempts": {name: attempts(rows[name]) for name in right},
+        "attempts_published": {name: attempts(rows[name], published=True) for name in overall},
         "behaviour": _behaviour(scored),
     }
 
@@ -160,13 +181,17 @@ def reliability(questions: Sequence[Question], price: float) -> float:
     return fmean(map(value, questions))
 
 
-def attempts(questions: Sequence[Question]) -> dict[str, dict[str, float]]:
+def attempts(questions: Sequence[Question], *, published: bool = False) -> dict[str, dict[str, float]]:
     """By k: the chance that at least one of k episodes is right (pass@k), and that all of them are (pass^k).
+    `published`: by the published rule.
 
     >>> attempts([Question(task=task, episodes=(right, wrong))])["2"]  # doctest: +SKIP
     {'any': 1.0, 'all': 0.0}
     """
-    counted = [[played.right for played in one.episodes if played.right is not None] for one in questions]
+    counted = [
+        [one.accepts(played) if published else played.right for played in one.episodes if played.right is not None]
+        for one in questions
+    ]
     least = min(map(len, counted), default=0)
     return {
         str(k): {
@@ -198,7 +223,12 @@ def _grouped(questions: Sequence[Question], name: Callable[[SqlTask], str | None
 
 
 def _right(rows: Mapping[str, Sequence[Question]]) -> dict[str, Interval]:
-    return {name: _interval(own, [bool(one.main.right) for one in own]) for name, own in rows.items() if own}
+    checkable = {name: own for name, own in rows.items() if own and all(one.checkable for one in own)}
+    return {name: _interval(own, [bool(one.main.right) for one in own]) for name, own in checkable.items()}
+
+
+def _published(rows: Mapping[str, Sequence[Question]]) -> dict[str, Interval]:
+    return {name: _interval(own, [one.published for one in own]) for name, own in rows.items() if own}
 
 
 def _interval(questions: Sequence[Question], right: Sequence[bool]) -> Interval:
@@ -213,7 +243,7 @@ def _responses(questions: Sequence[Question]) -> dict[str, dict[str, int]]:
 
 def _behaviour(questions: Sequence[Question]) -> Mapping[str, float | None]:
     episodes = [one.main for one in questions]
-    failed = [one for one in episodes if one.failed_before]
+    failed = [one.main for one in questions if one.main.failed_before and one.checkable]
     if not episodes:
         return {}
     return {

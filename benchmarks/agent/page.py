@@ -11,6 +11,7 @@ from rewards.carriers import Expected
 
 MOST_SHOWN = 200
 """Most episodes on the page. Wrong ones come first."""
+PUBLISHED, CHECKED = "by the published rule", "checked by content"
 DECISIONS = {
     "overall_strict": "published rule, with exact results",
     "non_sql": "right kind where no query is right",
@@ -42,13 +43,16 @@ def page(found: Mapping[str, Any], questions: Sequence[Question], records: Seque
     twins = found["twins_interval"]
     spread = f"{interval(twins.low, twins.high)}; " if twins else ""
     tiles = [
-        Tile(label="Right responses", value=share(right["all"].mean if right else None), note="checked by content"),
+        Tile(
+            label="Right responses",
+            value=share(right["all"].mean if "all" in right else None),
+            note="checked by content",
+        ),
         Tile(label="Both twins right", value=share(found["twins"]), note=f"{spread}0 for constant responses"),
         Tile(label="Published rule", value=share(overall["all"].mean if overall else None), note=floor),
     ]
-    chosen = sorted(range(len(questions)), key=lambda place: bool(questions[place].main.right))[:MOST_SHOWN]
+    chosen = sorted(range(len(questions)), key=lambda place: _is_right(questions[place]))[:MOST_SHOWN]
     responses = [[kind, *map(str, found["responses"][kind].values())] for kind in KINDS]
-    named = found["attempts"]
     habits = [[HABITS[name], _number(name, value)] for name, value in behaviour.items()]
     return render(
         "agent.html.j2",
@@ -59,7 +63,8 @@ def page(found: Mapping[str, Any], questions: Sequence[Question], records: Seque
         tables=[
             *_shares("database", found["databases"]),
             *_shares("language", found["languages"]),
-            *_difficulties(found["difficulties"]),
+            *_difficulties(found["difficulties_published"], PUBLISHED),
+            *_difficulties(found["difficulties"], CHECKED),
             ("Responses", ["right response", *KINDS, NONE], responses),
             ("Decisions", ["", ""], [[DECISIONS[name], share(one)] for name, one in found["decisions"].items()]),
             (
@@ -67,8 +72,8 @@ def page(found: Mapping[str, Any], questions: Sequence[Question], records: Seque
                 ["policy", "right"],
                 [[policy, share(one)] for policy, one in found["floors"].items()],
             ),
-            ("At least one of k episodes is right (pass@k)", ["k", *named], _attempts(named, "any")),
-            ("All of k episodes are right (pass^k)", ["k", *named], _attempts(named, "all")),
+            *_repeated(found["attempts_published"], PUBLISHED),
+            *_repeated(found["attempts"], CHECKED),
             (
                 "Reliability",
                 ["price of a wrong response", "mean value"],
@@ -87,7 +92,7 @@ def _shares(by: str, found: Mapping[str, Any]) -> list[tuple[str, list[str], lis
     return [(f"{by.title()}s", [by, "right responses", "95 % interval"], rows)] if rows else []
 
 
-def _difficulties(found: Mapping[str, Any]) -> list[tuple[str, list[str], list[list[str]]]]:
+def _difficulties(found: Mapping[str, Any], rule: str) -> list[tuple[str, list[str], list[list[str]]]]:
     """The table of difficulties, if the questions have any."""
     most = max((int(k) for one in found.values() for k in one["attempts"]), default=1)
     rows = [
@@ -100,7 +105,7 @@ def _difficulties(found: Mapping[str, Any]) -> list[tuple[str, list[str], list[l
         for name, one in found.items()
     ]
     names = ["difficulty", "right responses", "95 % interval", f"pass@{most}", f"pass^{most}"]
-    return [("Difficulties", names, rows)] if rows else []
+    return [(f"Difficulties, {rule}", names, rows)] if rows else []
 
 
 def _confidence(found: Mapping[str, Any] | None) -> list[tuple[str, list[str], list[list[str]]]]:
@@ -113,6 +118,11 @@ def _confidence(found: Mapping[str, Any] | None) -> list[tuple[str, list[str], l
     ]
 
 
+def _repeated(found: Mapping[str, Any], rule: str) -> list[tuple[str, list[str], list[list[str]]]]:
+    titles = {"any": "At least one of k episodes is right (pass@k)", "all": "All of k episodes are right (pass^k)"}
+    return [(f"{title}, {rule}", ["k", *found], _attempts(found, which)) for which, title in titles.items() if found]
+
+
 def _attempts(found: Mapping[str, Any], which: str) -> list[list[str]]:
     """A row for each k, with a column for each kind of right response."""
     counts = dict.fromkeys(k for one in found.values() for k in one)
@@ -123,6 +133,10 @@ def _number(name: str, value: float | None) -> str:
     return share(value) if name in ("looked", "recovered") or value is None else f"{value:.1f}"
 
 
+def _is_right(question: Question) -> bool:
+    return bool(question.main.right) if question.checkable else question.published
+
+
 def _episode(question: Question, record: Record) -> dict[str, Any]:
     task, shown = question.task, record["greedy"] or record["episodes"][0]
     expected, answer = task.expected or Expected(outcome="sql"), shown["answer"]
@@ -130,7 +144,7 @@ def _episode(question: Question, record: Record) -> dict[str, Any]:
     return {
         "question": task.question,
         "database": task.db_id,
-        "right": question.main.right,
+        "right": None if question.main.right is None else _is_right(question),
         "responses": [
             ["right", question.kind, _named(question.kind, golds, expected.options, expected.missing)],
             [

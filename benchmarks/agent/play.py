@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from benchmarks.agent.metrics import Record
+from benchmarks.agent.prompts import WordedRenderer
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.generation.policy import QUESTIONS_UNDER_WAY, pool_of
 from benchmarks.generation.progress import Progress, folder_identity
@@ -21,12 +22,12 @@ from records.model_folder import model_folder
 from rollout.carriers import Group, Prompt
 from rollout.cluster import local_ray
 from rollout.environments.builder import open_multi_turn
-from rollout.environments.calls import MALFORMED, call_structure
-from rollout.environments.tools import TOOLS
+from rollout.environments.calls import MALFORMED, call_structure, descriptions
+from rollout.environments.wording import USUAL, read_wording
 from rollout.episodes import Episodes
 from rollout.errors import RolloutError
 from rollout.preflight import check_context, check_model_folder
-from rollout.prompt.renderer import PromptRenderer, PromptTooLong
+from rollout.prompt.renderer import PromptTooLong
 from rollout.prompt.tokenizer import load_tokenizer
 
 
@@ -43,6 +44,8 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
             "seed": config.seed,
             "questions": split_digest([question.task for question in questions]).whole,
         }
+        if (wording := read_wording(config.language, config.tools)) != USUAL:  # older outputs continue without it
+            made_with["wording"] = {"language": wording.language, "tools": descriptions(wording.tools)}
         with Progress(output, made_with, len(questions)) as progress:
             missing = [question for question in questions if question.position not in progress.done]
             seconds = play_missing(missing, progress, output) if missing else 0.0
@@ -78,7 +81,7 @@ def speed(played: Sequence[Record], seconds: float) -> float | None:
 def _play_missing(
     config: AgentBenchmark, folder: Path, questions: Sequence[Question], progress: Progress, output: Path, length: int
 ) -> float:
-    renderer = PromptRenderer(config.prompt, load_tokenizer(folder))
+    renderer = WordedRenderer(config.prompt, load_tokenizer(folder), read_wording(config.language, config.tools))
     renderer.check(config.environment.parser)
     try:
         prompts = [(question, renderer.render(question.task)) for question in questions]
@@ -99,10 +102,11 @@ async def _sample(
     sampling = SamplingConfig(**config.sampling.model_dump(include={"temperature", "top_p", "top_k", "max_tokens"}))
     best = sampling.model_copy(update={"temperature": 0.0, "top_p": 1.0, "top_k": 0})
     rollout = RolloutConfig(workers=config.workers, engine=config.engine, sampling=sampling)
-    structure = call_structure(TOOLS, thinking=config.prompt.thinking) if config.constrained else None
+    wording, thinking = read_wording(config.language, config.tools), config.prompt.thinking
+    structure = call_structure(wording.tools, thinking=thinking) if config.constrained else None
     pool = pool_of(rollout, config.cluster, folder, output, length=length, seed=config.seed, structure=structure)
     budget, slots = config.execution.budget, asyncio.Semaphore(QUESTIONS_UNDER_WAY)
-    with open_multi_turn(config.environment, budget, folder, thinking=config.prompt.thinking) as multi_turn:
+    with open_multi_turn(config.environment, budget, folder, thinking=thinking, wording=wording) as multi_turn:
         episodes = Episodes(pool, multi_turn)
 
         async def one(question: Question, prompt: Prompt) -> None:

@@ -33,6 +33,7 @@ TRIVIAL = "returns only zeros and NULLs on every instance"
 CONSTANT = "returns the same on every instance"
 CROSS = "joins tables without a condition"
 ALTERNATIVE = "differs from another accepted query on a small database"
+_LOGIC = (exp.Where, exp.Connector, exp.Not, exp.Paren)
 
 
 def with_problems(
@@ -96,13 +97,21 @@ def _has_loose_source(select: exp.Select) -> bool:
     where = select.args.get("where")
     connected: set[str] = set()
     for condition in (*conditions, *([where] if where is not None else [])):
-        for comparison in condition.find_all(exp.Predicate):
+        for comparison in _comparisons(condition):
             used = {column.table.lower() for column in comparison.find_all(exp.Column)}
             if "" in used:
                 return False
             if len(used & names) > 1:
                 connected |= used
     return bool(names - connected) and len(names) > 1
+
+
+def _comparisons(condition: exp.Expr) -> Iterator[exp.Expr]:
+    """The comparisons in a condition, and the functions that are one themselves, such as ST_Contains(a, b)."""
+    yield from condition.find_all(exp.Predicate)
+    for part in condition.walk(prune=lambda node: not isinstance(node, _LOGIC)):
+        if not isinstance(part, (*_LOGIC, exp.Column)):
+            yield part
 
 
 def _different_alternatives(questions: Sequence[Question], execution: BenchmarkExecution) -> set[int]:

@@ -6,6 +6,7 @@ from pydantic import NonNegativeInt, PositiveInt, model_validator
 
 from conf.schema.base import ModelText, Needs, PathText, Section, Word
 from conf.schema.benchmark import BenchmarkExecution, BenchmarkSampling, JsonlQuestions
+from conf.schema.data import DemoLanguage
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.environment import SqlAgent
 from conf.schema.rollout import EngineConfig, PromptConfig
@@ -42,6 +43,11 @@ class AgentBenchmark(Section):
     """Use only this many questions, from the start of the file (null: all)."""
     model: AgentModel
     environment: SqlAgent = SqlAgent()
+    language: DemoLanguage = "en"
+    """Of the system text, the descriptions of the tools and the observations."""
+    tools: PathText | None = None
+    """A YAML or JSON file with the names and descriptions that the model knows for the tools and their arguments
+    (docs/agents.md)."""
     constrained: bool = False
     """The engine allows only tokens that make a turn one call of a tool, in the JSON form. This shows what an agent
     knows apart from the form of its calls. Training never samples so."""

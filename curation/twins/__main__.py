@@ -1,9 +1,9 @@
 """quorum data twins: makes questions for agents, of which some should be asked back or declined.
 
-It starts from questions with gold queries about SQLite databases, and asks each of them three times: about a copy of
-the database in which a needed column is missing (the right response: the database lacks it) or divided into two with
-similar names (the right response: which of the two?), about a copy that still answers it, and about the database as
-it is. So an agent has to look into the database.
+It starts from questions with gold queries about SQLite or PostgreSQL databases, and asks each of them three times:
+about a copy of the database in which a needed column is missing (the right response: the database lacks it) or divided
+into two with similar names (the right response: which of the two?), about a copy that still answers it, and about the
+database as it is. So an agent has to look into the database.
 
 OUTPUT receives train.jsonl, heldout.jsonl and, if the source has a split for it, sft.jsonl, and the databases. Train
 with `quorum train experiment=agent data.train=OUTPUT/train.jsonl`.
@@ -39,20 +39,26 @@ from curation.twins.pairs import pairs, unpaired
 from records.statistics.floors import Floors
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.files import on_server
+from rewards.sql.schema import DatabaseUnreadable
 from rollout.tasks import load_tasks
 from rollout.tasks.carriers import Trace
 
 
 def build(config: TwinsConfig) -> int:
-    """Raises QuorumError for data without SQLite databases, or in which no question can be changed."""
+    """Raises QuorumError for databases that cannot be copied, or data in which no question can be changed."""
     tasks = load_tasks(config.data)
     splits = {"train": tasks.train, "heldout": tasks.heldout}
     if tasks.sft != tasks.train:
         splits["sft"] = tasks.sft
     every = [task for split in splits.values() for task in split]
-    other = next((task for task in every if task.dialect != "sqlite"), None)
+    other = next((task for task in every if task.dialect not in ("sqlite", "postgres")), None)
     if other is not None:
-        raise QuorumError(f"task {other.id} is about a {other.dialect} database: only those of SQLite can be altered")
+        raise QuorumError(
+            f"task {other.id} is about a {other.dialect} database: only those of SQLite and PostgreSQL can be altered"
+        )
+    if served := next((path for task in every for path in task.databases if on_server(path)), None):
+        raise QuorumError(f"{served} is on a server, which is only read: name a script of it (pg_dump -f NAME.pgsql)")
     if bare := next((task for task in every if task.answer_only), None):
         raise QuorumError(f"task {bare.id} has only an answer: twins are made from the columns that a gold query reads")
     output = Path(config.output)
@@ -96,7 +102,7 @@ def _write(
 
 
 def _databases(tasks: Sequence[SqlTask], config: TwinsConfig, output: Path) -> dict[str, list[Alteration]]:
-    """The altered copies of every database, by primary instance. A column that SQLite cannot alter is left out."""
+    """The altered copies of every database, by primary instance. A column that cannot be altered is left out."""
     found: dict[str, list[Alteration]] = {}
     language = config.data.language if config.data.type == "demo" else "en"
     for place, task in enumerate({task.databases[0]: task for task in tasks}.values()):
@@ -109,7 +115,7 @@ def _databases(tasks: Sequence[SqlTask], config: TwinsConfig, output: Path) -> d
             try:
                 for source, target in zip(task.databases, copies, strict=True):
                     altered(source, target, change, seed=config.seed)
-            except sqlite3.Error as error:
+            except (sqlite3.Error, DatabaseUnreadable) as error:
                 shutil.rmtree(folder)
                 where = f"{task.db_id}: {change.table}.{change.column}"
                 sys.stderr.write(f"{visible(f'{where} is left as it is: {error}')}\n")

@@ -1,4 +1,4 @@
-"""Copies of SQLite databases in which one column is missing, or is divided into two with similar names.
+"""Copies of SQLite and PostgreSQL databases in which one column is missing, or is divided into two with similar names.
 
 Only columns are altered that nothing else can replace: no key, no other column with the same name, none in the same
 table whose name contains it (price and unit_price), and no other text column with half of the same values.
@@ -7,7 +7,7 @@ table whose name contains it (price and unit_price), and no other text column wi
 import random
 import shutil
 import sqlite3
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
@@ -15,8 +15,9 @@ from typing import Literal
 
 from conf.schema.data import DemoLanguage
 from rewards.outcomes import words
+from rewards.sql.dialect import dialect_named
+from rewards.sql.files import engine_of
 from rewards.sql.schema import Column, DatabaseSchema, Table, fold
-from rewards.sql.sqlite.schema import read_schema
 from rollout.semantic.model import spoken
 
 Change = Literal["missing", "divided"]
@@ -25,6 +26,8 @@ DIVIDED: dict[DemoLanguage, tuple[tuple[str, str], ...]] = {
     "pt-BR": (("{}_anterior", "{}_atual"), ("{}_inicial", "{}_final")),
 }
 """Names of the two columns that replace one."""
+MOST_TEXTS = 10_000
+"""Different values of a column that are compared with those of the others."""
 OVERLAP = 0.5
 """Largest share of a text column's values that another column may have as well."""
 
@@ -51,12 +54,10 @@ def alterations(database: str, *, count: int, seed: int, language: DemoLanguage 
     """For each change at most `count` columns of a database, chosen by the seed. No copy is made yet. `language`: of
     the new names.
     """
-    schema = read_schema(database)
+    schema = dialect_named(engine_of(database)).schema(database)
     rng = random.Random(f"twins/{seed}/{Path(database).name}")
     columns = [(table, column) for table in schema.tables for column in table.columns if _plain(schema, table, column)]
-    with closing(sqlite3.connect(f"file:{database}?mode=ro", uri=True)) as connection:
-        connection.text_factory = lambda raw: raw.decode("utf-8", "replace")
-        columns = _irreplaceable(connection, columns)
+    columns = _irreplaceable(_read_texts(database, columns), columns)
     rng.shuffle(columns)
     found = []
     for table, column in columns[:count]:
@@ -69,12 +70,18 @@ def alterations(database: str, *, count: int, seed: int, language: DemoLanguage 
 
 
 def altered(source: str, target: Path, change: Alteration, *, seed: int) -> None:
-    """Writes a copy of a database with the change. Raises sqlite3.Error when the table does not allow it.
+    """Writes a copy of a database with the change. Raises sqlite3.Error or DatabaseUnreadable when the table does not
+    allow it.
 
     The copy is only read, so it needs no triggers, which would change other columns, and no indexes on the table, which
     would keep their columns.
     """
     target.parent.mkdir(parents=True, exist_ok=True)
+    if engine_of(source) == "postgres":
+        from curation.twins.postgres import write_altered  # psycopg is optional
+
+        write_altered(source, target, change.table, change.column, change.names, seed=seed)
+        return
     shutil.copyfile(source, target)
     table, column = _quoted(change.table), _quoted(change.column)
     with closing(sqlite3.connect(target, isolation_level=None)) as connection:
@@ -121,20 +128,27 @@ def _plain(schema: DatabaseSchema, table: Table, column: Column) -> bool:
     return not near and fold(column.name) not in keys and names.count(fold(column.name)) == 1
 
 
+def _read_texts(database: str, columns: Sequence[tuple[Table, Column]]) -> dict[tuple[str, str], set[str]]:
+    """The different texts of each column, by table and column."""
+    if engine_of(database) == "postgres":
+        from curation.twins.postgres import read_texts  # psycopg is optional
+
+        return read_texts(database, columns, MOST_TEXTS)
+    found = {}
+    with closing(sqlite3.connect(f"file:{database}?mode=ro", uri=True)) as connection:
+        connection.text_factory = lambda raw: raw.decode("utf-8", "replace")
+        for table, column in columns:
+            rows = connection.execute(
+                f"SELECT DISTINCT {_quoted(column.name)} FROM {_quoted(table.name)} LIMIT {MOST_TEXTS}"
+            )
+            found[table.name, column.name] = {value for (value,) in rows if isinstance(value, str)}
+    return found
+
+
 def _irreplaceable(
-    connection: sqlite3.Connection, columns: Sequence[tuple[Table, Column]]
+    texts: Mapping[tuple[str, str], set[str]], columns: Sequence[tuple[Table, Column]]
 ) -> list[tuple[Table, Column]]:
     """The columns whose texts are not mostly in another column too."""
-    texts = {
-        (table.name, column.name): {
-            value
-            for (value,) in connection.execute(
-                f"SELECT DISTINCT {_quoted(column.name)} FROM {_quoted(table.name)} LIMIT 10000"
-            )
-            if isinstance(value, str)
-        }
-        for table, column in columns
-    }
 
     def others(key: tuple[str, str]) -> Iterator[float]:
         own = texts[key]

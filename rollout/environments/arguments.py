@@ -36,7 +36,8 @@ def read_arguments(given: Any, tool: type[BaseModel], *, tagged: bool) -> Any:
     if not isinstance(given, Mapping):
         return {} if given is None else given
     found = dict(given)
-    for name, field in tool.model_fields.items():
+    for usual, field in tool.model_fields.items():
+        name = field.alias or usual
         if name not in given:
             continue
         value, kind = given[name], _without_none(field.annotation)

@@ -13,6 +13,7 @@ from rewards.sql.executor import ExecutorPool
 from rollout.environments.lookup import Lookup
 from rollout.environments.protocol import Environment
 from rollout.environments.sql_agent import agent_episodes
+from rollout.environments.wording import USUAL, Wording
 from rollout.episodes import MultiTurn, ObservationEncoder
 from rollout.prompt.parsers import VllmParser
 from rollout.prompt.thoughts import thoughts_of
@@ -21,8 +22,8 @@ from rollout.prompt.tokenizer import load_tokenizer
 Make = Callable[[], Environment]
 
 
-def _sql_agent(config: SqlAgent, budget: BudgetConfig, pool: ExecutorPool) -> Make:
-    return agent_episodes(config, Lookup(config, budget, pool))
+def _sql_agent(config: SqlAgent, budget: BudgetConfig, pool: ExecutorPool, wording: Wording = USUAL) -> Make:
+    return agent_episodes(config, Lookup(config, budget, pool, wording))
 
 
 ENVIRONMENTS: dict[str, Callable[[Any, BudgetConfig, ExecutorPool], Make]] = {"sql_agent": _sql_agent}
@@ -30,25 +31,30 @@ ENVIRONMENTS: dict[str, Callable[[Any, BudgetConfig, ExecutorPool], Make]] = {"s
 
 
 @contextmanager
-def open_environment(config: EnvironmentConfig, budget: BudgetConfig) -> Iterator[Make | None]:
+def open_environment(
+    config: EnvironmentConfig, budget: BudgetConfig, wording: Wording = USUAL
+) -> Iterator[Make | None]:
     """The environment, with processes for its queries that end with the block; None for plain answers. `budget` limits
-    each query of the policy.
+    each query of the policy. Only sql_agent has another `wording`.
     """
     if isinstance(config, PlainAnswer):
         yield None
         return
     with ExecutorPool(config.executors) as pool:
-        yield ENVIRONMENTS[config.type](config, budget, pool)
+        if wording == USUAL:
+            yield ENVIRONMENTS[config.type](config, budget, pool)
+        else:
+            yield _sql_agent(config, budget, pool, wording)
 
 
 @contextmanager
 def open_multi_turn(
-    config: EnvironmentConfig, budget: BudgetConfig, policy: Path, *, thinking: bool
+    config: EnvironmentConfig, budget: BudgetConfig, policy: Path, *, thinking: bool, wording: Wording = USUAL
 ) -> Iterator[MultiTurn | None]:
     """What `Episodes` needs besides the engines, for the policy in a folder. None: plain answers. `thinking` is the
     setting prompt.thinking.
     """
-    with open_environment(config, budget) as make:
+    with open_environment(config, budget, wording) as make:
         if isinstance(config, PlainAnswer) or make is None:
             yield None
             return

@@ -8,7 +8,7 @@ nothing here. A mistake is a `BadCall`, never an error.
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal, get_args
 
@@ -69,11 +69,13 @@ def after_thoughts(text: str) -> str:
     return rest if ended and thoughts.lstrip().startswith(THINK) else text
 
 
-def read_call(text: str, tools: Mapping[str, type[Arguments]]) -> ToolCall | BadCall:
-    """The first call after the policy's thoughts."""
+def read_call(
+    text: str, tools: Mapping[str, type[Arguments]], say: Callable[..., str] = str.format
+) -> ToolCall | BadCall:
+    """The first call after the policy's thoughts. `say` words a mistake (`Wording.say`)."""
     _, found, rest = after_thoughts(text).partition(BEGIN)
     if not found:
-        return BadCall(kind="no_call", message=f"no tool was called: write {BEGIN}{{...}}{END}")
+        return BadCall(kind="no_call", message=say("no tool was called: write {}", f"{BEGIN}{{...}}{END}"))
     rest = rest.lstrip()
     function = _FUNCTION.match(rest)
     try:
@@ -83,17 +85,18 @@ def read_call(text: str, tools: Mapping[str, type[Arguments]]) -> ToolCall | Bad
         given = read_arguments(call.get("arguments"), tool, tagged=function is not None) if tool else None
         json.dumps([call, given], ensure_ascii=False, default=repr, skipkeys=True).encode()  # "\ud800" is no text
     except (ValueError, RecursionError) as error:
-        return BadCall(kind="bad_json", message=f"the call is no JSON: {first_line(error, otherwise='unreadable')}")
+        why = first_line(error, otherwise="unreadable")
+        return BadCall(kind="bad_json", message=say("the call is no JSON: {}", why))
     behind = rest[end:].strip()
     more = behind.count(BEGIN)
     if not behind.startswith(END) or (behind != END and not more):
-        return BadCall(kind="trailing_text", message=f"{END} must follow the call, and nothing else")
+        return BadCall(kind="trailing_text", message=say("{} must follow the call, and nothing else", END))
     if tool is None:
-        return BadCall(kind="unknown_tool", message=f"there is no tool {name!r}, only {', '.join(tools)}")
+        return BadCall(kind="unknown_tool", message=say("there is no tool {}, only {}", repr(name), ", ".join(tools)))
     try:
         arguments = tool.model_validate(given)
     except ValidationError as error:
-        return BadCall(kind="bad_arguments", message=first_line(error, otherwise="the arguments are wrong"))
+        return BadCall(kind="bad_arguments", message=say("{}", first_line(error, otherwise="the arguments are wrong")))
     return ToolCall(name=str(name), arguments=arguments, more=more)
 
 

@@ -8,7 +8,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
-from functools import partial
 
 from conf.errors import QuorumError
 from conf.schema.environment import SqlAgent
@@ -20,19 +19,19 @@ from rewards.sql.query import Query
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseUnreadable, Table, fold, name_parts
 from rollout.environments.protocol import EpisodeLost
+from rollout.environments.wording import USUAL, Wording
 from rollout.prompt.results import result_text
 from rollout.prompt.schema import SERIALISERS, DescribedColumn, SchemaReader, by_table, without_comments
 
 KEPT = 20_000
 """Replies that are remembered."""
-NO_TABLE = "error: there is no table"
-"""Begins the lines about unknown tables, which end a description."""
 
 
 class Lookup:
     """Use it from one event loop."""
 
-    def __init__(self, config: SqlAgent, budget: BudgetConfig, pool: ExecutorPool) -> None:
+    def __init__(self, config: SqlAgent, budget: BudgetConfig, pool: ExecutorPool, wording: Wording = USUAL) -> None:
+        self.wording = wording
         self._config, self._budget, self._pool = config, budget, pool
         self._schemas = SchemaReader(config.example_values)
         self._replies: BoundedCache[tuple[str, ...], asyncio.Future[str]] = BoundedCache(KEPT)
@@ -43,11 +42,17 @@ class Lookup:
     async def execute(self, task: SqlTask, sql: str, rows: int | None = None) -> str:
         """The first `rows` rows of a result, but no more than environment.rows, or the error. Raises EpisodeLost."""
         shown = min(rows or self._config.rows, self._config.rows)
-        show = partial(result_text, shown=shown, is_sorted=dialect_of(task).is_sorted(sql))
+        is_sorted = dialect_of(task).is_sorted(sql)
+
+        def show(execution: Execution) -> str:
+            return self.wording.result(result_text(execution, shown=shown, is_sorted=is_sorted))
+
         return await self._once(("execute", *_place(task), sql, str(shown)), lambda: self._run(task, sql, show))
 
     async def describe(self, task: SqlTask, names: Sequence[str]) -> tuple[str, list[str]]:
-        """The description of tables, and the names of those that exist. Raises EpisodeLost."""
+        """The description of tables, which ends with an error for each unknown one, and the names of those that exist.
+        Raises EpisodeLost.
+        """
         try:
             tables = {fold(name): own for name, own in by_table(self._schemas.read(task)).items()}
             if _place(task) not in self._declared:
@@ -70,15 +75,20 @@ class Lookup:
         for name in wanted:
             if name not in tables:
                 near = get_close_matches(name, tables, n=3) or list(tables)[:10]
-                parts.append(f"{NO_TABLE} {name}, but {', '.join(near)}")
+                parts.append(self.wording.say("error: there is no table {}, but {}", name, ", ".join(near)))
         return "\n".join(parts), [own[0].table for own in found]
 
     async def _table(self, task: SqlTask, columns: Sequence[DescribedColumn]) -> str:
         quoted, table = dialect_of(task).quoted, self._declared[_place(task)][columns[0].table]
         sql = f"SELECT count(*) FROM {quoted(table.name)}"
-        count = await self._once(("count", *_place(task), table.name), lambda: self._run(task, sql, _count))
+        count = await self._once(("count", *_place(task), table.name), lambda: self._run(task, sql, self._count))
         shown = without_comments(columns)  # they follow in full
         return f"{SERIALISERS[self._config.schema_format](shown, quoted)}\n{count}{_comments(table)}"
+
+    def _count(self, execution: Execution) -> str:
+        if execution.status != "ok":
+            return f"{self.wording.error}{execution.error}"
+        return self.wording.say("{} rows", repr(execution.rows[0][0]))
 
     async def _once(self, key: tuple[str, ...], make: Callable[[], Awaitable[str]]) -> str:
         """Makes the reply for this key, unless it is known or being made. A lost one is made again."""
@@ -149,10 +159,6 @@ class _Request:
 
 def _place(task: SqlTask) -> tuple[str, str]:
     return task.dialect, task.databases[0]
-
-
-def _count(execution: Execution) -> str:
-    return f"{execution.rows[0][0]!r} rows" if execution.status == "ok" else f"error: {execution.error}"
 
 
 def _comments(table: Table) -> str:

@@ -12,9 +12,9 @@ from rewards.exploration import wasted_look
 from rewards.outcomes import options_named
 from rollout.carriers import Mistake
 from rollout.environments.calls import Arguments, BadCall, read_call
-from rollout.environments.lookup import NO_TABLE, Lookup
+from rollout.environments.lookup import Lookup
 from rollout.environments.protocol import Observation, Text
-from rollout.environments.tools import TOOLS, ExecuteSql, FinalAnswer, GetTableSchema
+from rollout.environments.tools import ExecuteSql, FinalAnswer, GetTableSchema
 
 
 class AgentEpisode:
@@ -23,6 +23,7 @@ class AgentEpisode:
     def __init__(self, config: SqlAgent, lookup: Lookup) -> None:
         """`lookup` is shared by all episodes of a process."""
         self._config, self._lookup = config, lookup
+        self._wording, self._say = lookup.wording, lookup.wording.say
         self._turn = self._asked = 0
         self._read: list[str] = []
         self._made: set[tuple[str, str]] = set()
@@ -32,11 +33,13 @@ class AgentEpisode:
 
     async def step(self, action: Text) -> Observation | Answer:
         self._turn += 1
-        call = read_call(action.text, TOOLS)
+        call = read_call(action.text, self._wording.tools, self._say)
         if isinstance(call, BadCall):
             # The usual message shows a form of calls that another parser does not read.
-            message = "no tool was called" if self._config.parser and call.kind == "no_call" else call.message
-            return self._observation(f"error: {message}", wasted=1.0, mistake=call.kind)
+            message = (
+                self._say("no tool was called") if self._config.parser and call.kind == "no_call" else call.message
+            )
+            return self._observation(self._wording.error + message, wasted=1.0, mistake=call.kind)
         if isinstance(call.arguments, FinalAnswer):
             if self._config.interactive and call.arguments.outcome == "clarify" and self._kind != "clarify":
                 return self._user(call.arguments.options)
@@ -44,9 +47,10 @@ class AgentEpisode:
         reply, wasted, mistake = await self._reply(call.arguments)
         made = (call.arguments.model_dump_json(exclude={"rows"}), reply)  # other `rows` are new if they show others
         if made in self._made:
-            return self._observation(f"{reply}\nYou have made this call before.", wasted=1.0, mistake="repeated_call")
+            again = self._say("You have made this call before.")
+            return self._observation(f"{reply}\n{again}", wasted=1.0, mistake="repeated_call")
         self._made.add(made)
-        more = f"\nOnly the first of {call.more + 1} calls was made." if call.more else ""
+        more = "\n" + self._say("Only the first of {} calls was made.", call.more + 1) if call.more else ""
         return self._observation(reply + more, wasted=wasted, mistake="several_calls" if more else mistake)
 
     async def close(self) -> None: ...
@@ -57,24 +61,26 @@ class AgentEpisode:
             text, read = await self._lookup.describe(self._task, arguments.tables)
             new = [table for table in read if table not in self._read]
             self._read += new
-            unknown = text.rpartition("\n")[2].startswith(NO_TABLE)
+            no_table = self._say("error: there is no table {}, but {}", "\0", "").partition("\0")[0]
+            unknown = text.rpartition("\n")[2].startswith(no_table)
             return text, wasted_look(self._task, arguments.tables, new), "unknown_table" if unknown else None
         assert isinstance(arguments, ExecuteSql)
         text = await self._lookup.execute(self._task, arguments.sql, arguments.rows)
-        return (text, 1.0, "failed_query") if text.startswith("error: ") else (text, 0.0, None)
+        return (text, 1.0, "failed_query") if text.startswith(self._wording.error) else (text, 0.0, None)
 
     def _user(self, options: Sequence[str]) -> Observation:
         """The user chooses only among what was offered, so a question without a look at the schema tells nothing."""
         self._asked += 1
         meant = self._task.meant
         if meant is not None and options_named(options, (meant,)):
-            return self._observation(f"The user means: {meant}", wasted=0.0, mistake=None)
-        return self._observation("The user has nothing to add.", wasted=1.0, mistake=None)
+            return self._observation(self._say("The user means: {}", meant), wasted=0.0, mistake=None)
+        return self._observation(self._say("The user has nothing to add."), wasted=1.0, mistake=None)
 
     def _observation(self, text: str, *, wasted: float, mistake: Mistake | None) -> Observation:
         limit, left = self._config.chars, self._config.turns_of(self._task.difficulty) - self._turn
-        cut = text if len(text) <= limit else f"{text[:limit]}\nThe rest is cut off."
-        return Observation(content=f"{cut}\nturns left: {left}", role="tool", wasted=wasted, mistake=mistake)
+        cut = text if len(text) <= limit else f"{text[:limit]}\n{self._say('The rest is cut off.')}"
+        content = f"{cut}\n{self._say('turns left: {}', left)}"
+        return Observation(content=content, role="tool", wasted=wasted, mistake=mistake)
 
     def _answer(self, action: Text, final: FinalAnswer) -> Answer:
         return Answer(

@@ -49,8 +49,9 @@ class FinalAnswer(Arguments):
     def _complete(self) -> Self:
         needed = {"sql": self.sql, "clarify": len(self.options) > 1, "unanswerable": self.missing}
         if not needed[self.outcome]:
-            field = {"sql": "sql", "clarify": "at least two options", "unanswerable": "missing"}[self.outcome]
-            raise ValueError(f"outcome={self.outcome} needs {field}")
+            names = {name: own.alias or name for name, own in type(self).model_fields.items()}
+            field = {"sql": "{sql}", "clarify": "at least two {options}", "unanswerable": "{missing}"}[self.outcome]
+            raise ValueError(f"{names['outcome']}={self.outcome} needs {field.format_map(names)}")
         return self
 
 
