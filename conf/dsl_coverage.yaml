@@ -1,0 +1,3 @@
+# quorum dsl coverage. Defaults of single settings: conf/schema/dsl.py.
+questions: ???
+databases: ???

@@ -1,0 +1,31 @@
+"""quorum dsl decompile: prints an SQL query in the metric language.
+
+A query that the language cannot say with the same meaning is refused, with the reason (docs/metric_language.md).
+Nothing is executed.
+
+Examples:
+  quorum dsl decompile --db shop.sqlite "SELECT country, count(*) FROM customer GROUP BY country"
+"""
+
+import sys
+
+from conf.arguments import parser
+from conf.errors import QuorumError
+from conf.terminal import tell
+from curation.dsl.source import source_of
+from rollout.semantic.metric.decompiler import decompile
+from rollout.semantic.metric.printer import printed
+
+
+def main() -> int:
+    arguments = parser("curation.dsl.decompile").parse_args()
+    try:
+        source = source_of(str(arguments.db), arguments.edited)
+        sys.stdout.write(printed(decompile(arguments.query, source.catalog, source.schema, source.dialect)) + "\n")
+    except QuorumError as error:
+        return tell(error)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
