@@ -6,6 +6,7 @@ from pydantic import Field, PositiveInt, model_validator
 
 from conf.schema.agent import AgentBenchmark
 from conf.schema.base import Needs, PathText, Section
+from conf.schema.data import DemoLanguage
 from conf.schema.embedders import HashingEmbedder, SentenceTransformersEmbedder, VllmEmbedder
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.environment import SqlAgent
@@ -53,6 +54,10 @@ class TeachConfig(AgentBenchmark):
     """Everything `quorum data teach` needs."""
 
     environment: Annotated[SqlAgent, AGENTS] = SqlAgent()
+    language: Annotated[DemoLanguage, AGENTS] = "en"
+    """Of an agent's system text, the descriptions of its tools and its observations."""
+    tools: Annotated[PathText | None, AGENTS] = None
+    """A YAML or JSON file with other names and descriptions of the tools and their arguments (docs/agents.md)."""
     constrained: Annotated[bool, Needs("prompt.template=agent", off=False)] = False
     """The engine of a local teacher allows only tokens that make a turn one call of a tool."""
     keep: Keep = Keep()

@@ -34,6 +34,8 @@ from operate.teach.outputs import row, seed_memory, summary
 from operate.teach.samples import REASONS
 from operate.teach.teacher import ask_teacher, saved_samples, scored
 from records.report.page import share
+from rollout.environments.calls import descriptions
+from rollout.environments.wording import read_wording
 
 ROWS, SUMMARY, MEMORY, CONFIG = "rows.jsonl", "summary.json", "memory.sqlite", "config.yaml"
 
@@ -43,17 +45,19 @@ def teach(config: TeachConfig) -> int:
     _refuse_other_files(Path(config.output))
     questions = load_jsonl(config.data, config.limit, agents=True, budget=config.execution.budget).questions
     _check(config, questions)
+    wording = read_wording(config.language, config.tools)
+    tools = descriptions(wording.tools) if config.plays else []
     with held(config.output) as output:
         judge = judge_endpoint(config.judge, output)  # its key is checked before the teacher is paid
         stopped = ask_teacher(config, questions, output)
-        samples = scored(config, saved_samples(config, questions, output))
+        samples = scored(config, saved_samples(config, questions, wording, output))
         if judge is not None:
             samples = judged(config.judge, judge, samples, output)
         samples = choose(samples, config.keep)
         kept = [one for one in samples if one.dropped is None]
         found = {"teacher": config.model.source, **summary(samples)}
         found["unanswered"] = len(questions) - found["all"]["questions"]
-        lines = (json.dumps(row(config, one, output), ensure_ascii=False) + "\n" for one in kept)
+        lines = (json.dumps(row(config, one, tools, output), ensure_ascii=False) + "\n" for one in kept)
         write_whole(output / ROWS, "".join(lines))
         if config.memory.enabled:
             found["memory_traces"] = seed_memory(config.memory, kept, output / MEMORY)

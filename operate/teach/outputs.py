@@ -14,8 +14,6 @@ from records.digests import digest_of
 from rewards.carriers import SqlTask
 from rewards.components.memory.component import MemoryComponent
 from rewards.sql.files import on_server
-from rollout.environments.calls import descriptions
-from rollout.environments.tools import TOOLS
 
 
 def _training_id(task: SqlTask) -> str:
@@ -24,11 +22,10 @@ def _training_id(task: SqlTask) -> str:
     return task.id if place == task.id else f"jsonl-train-{place}"
 
 
-def row(config: TeachConfig, sample: Sample, output: Path) -> dict[str, Any]:
+def row(config: TeachConfig, sample: Sample, tools: Sequence[dict[str, Any]], output: Path) -> dict[str, Any]:
     """One line of rows.jsonl. Paths start at its folder, as in every file of questions."""
     task, folder = sample.task, output.resolve()
     places = [one if on_server(one) else os.path.relpath(Path(one).resolve(), folder) for one in task.databases]
-    tools = descriptions(TOOLS) if config.plays else None
     expected = task.expected and {name: own for name, own in asdict(replace(task.expected, twin=None)).items() if own}
     fields = {
         "id": f"{_training_id(task)}-{sample.number}",
@@ -45,7 +42,7 @@ def row(config: TeachConfig, sample: Sample, output: Path) -> dict[str, Any]:
         "language": task.language,
         "source": {
             "teacher": config.model.name or config.model.path,
-            "prompt_digest": digest_of([sample.prompt, tools]),
+            "prompt_digest": digest_of([sample.prompt, tools or None]),
             "question_id": _training_id(task),
             "sample": sample.number,
             "temperature": config.sampling.temperature if sample.number < config.sampling.n else 0.0,

@@ -4,13 +4,15 @@ import json
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, Literal
 
 from rewards.carriers import Answer, SqlTask
 from rewards.hosted.endpoint import FILTERED, Choice
 from rewards.sql.completion import END_THINK, THINK, extract_sql
 from rollout.environments.calls import BEGIN, BadCall, ToolCall, after_thoughts, read_call
-from rollout.environments.tools import TOOLS, FinalAnswer
+from rollout.environments.tools import FinalAnswer
+from rollout.environments.wording import Wording
 
 Message = Mapping[str, Any]
 Reason = Literal[
@@ -81,10 +83,11 @@ class Sample:
 
 
 def read_samples(
-    task: SqlTask, prompt: Sequence[Message], record: Mapping[str, Any], *, thinking: bool
+    task: SqlTask, prompt: Sequence[Message], record: Mapping[str, Any], wording: Wording, *, thinking: bool
 ) -> list[Sample]:
     """The samples in one line of generations.jsonl."""
-    read, key = (_episode, "episodes") if "episodes" in record else (_completion, "completions")
+    key = "episodes" if "episodes" in record else "completions"
+    read = partial(_episode, wording) if key == "episodes" else _completion
     saved = [*record[key], *([record["greedy"]] if record["greedy"] else [])]
     blank = [Sample(task=task, number=n, prompt=prompt, answer=Answer(text="")) for n in range(len(saved))]
     # A policy's prompt that was too long leaves completions without tokens and without a reason for their end.
@@ -128,14 +131,14 @@ def _completion(blank: Sample, saved: Mapping[str, Any], thinking: bool) -> Samp
     )
 
 
-def _episode(blank: Sample, saved: Mapping[str, Any], thinking: bool) -> Sample:
+def _episode(wording: Wording, blank: Sample, saved: Mapping[str, Any], thinking: bool) -> Sample:
     if saved["ended"] != "answered":
         return replace(blank, dropped="lost" if saved["ended"] == "lost" else "unfinished")
     lists = {name: tuple(saved["answer"][name]) for name in ("options", "tables_read")}
     sample = replace(blank, answer=Answer(**{**saved["answer"], **lists}))
     calls, thoughts, turns = list[ToolCall](), list[str](), list[Message]()
     for turn in saved["turns"]:
-        call = read_call(turn["said"], TOOLS)
+        call = read_call(turn["said"], wording.tools)
         if isinstance(call, BadCall) or call.more:
             return replace(sample, dropped="malformed_call")
         reasoning, remark = _before_call(turn["said"])
@@ -143,7 +146,7 @@ def _episode(blank: Sample, saved: Mapping[str, Any], thinking: bool) -> Sample:
         thoughts.append(reasoning if thinking else "")
         turns += _exchange(call, f"call_{len(calls)}", _content(thoughts[-1], remark), turn["seen"])
     looks = [
-        turn["seen"].startswith("error: ")
+        turn["seen"].startswith(wording.error)
         for call, turn in zip(calls, saved["turns"], strict=True)
         if not isinstance(call.arguments, FinalAnswer)
     ]
@@ -175,7 +178,7 @@ def _before_call(said: str) -> tuple[str, str]:
 
 
 def _exchange(call: ToolCall, name: str, content: str, seen: str) -> list[Message]:
-    function = {"name": call.name, "arguments": call.arguments.model_dump(exclude_defaults=True)}
+    function = {"name": call.name, "arguments": call.arguments.model_dump(exclude_defaults=True, by_alias=True)}
     calls = [{"id": name, "type": "function", "function": function}]
     reply = [{"role": "tool", "tool_call_id": name, "content": seen}] if seen else []
     return [{"role": "assistant", "content": content, "tool_calls": calls}, *reply]

@@ -5,6 +5,7 @@ from dataclasses import replace
 from itertools import groupby
 from pathlib import Path
 
+from benchmarks.agent.prompts import worded
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.folder import GENERATIONS
 from conf.schema.benchmark import JsonlBenchmark, ModelSource
@@ -17,6 +18,7 @@ from rewards.hosted.endpoint import SpendLimitReached
 from rewards.outcomes import earned
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
+from rollout.environments.wording import Wording
 from rollout.prompt.messages import TEMPLATES
 from rollout.prompt.rows import RowReader
 from rollout.prompt.schema import SchemaReader
@@ -59,7 +61,7 @@ def _generate(config: TeachConfig, questions: Sequence[Question], output: Path) 
         generate(benchmark, questions, output)
 
 
-def saved_samples(config: TeachConfig, questions: Sequence[Question], output: Path) -> list[Sample]:
+def saved_samples(config: TeachConfig, questions: Sequence[Question], wording: Wording, output: Path) -> list[Sample]:
     """The samples of the finished questions, in the order of the questions. Raises DatabaseUnreadable."""
     lines = (output / GENERATIONS).read_bytes().splitlines()[1:]
     records = {record["key"]: record for record in map(load_json, lines)}
@@ -67,13 +69,13 @@ def saved_samples(config: TeachConfig, questions: Sequence[Question], output: Pa
 
     def render(task: SqlTask) -> Sequence[Message]:
         schema = schemas.text(task, prompt.schema_format) + rows.text(task, schemas.read(task), prompt.rows)
-        return TEMPLATES[prompt.template](prompt, task, schema)
+        return worded(wording, TEMPLATES[prompt.template], prompt, task, schema)
 
     return [
         sample
         for one in questions
         if one.position in records
-        for sample in read_samples(one.task, render(one.task), records[one.position], thinking=prompt.thinking)
+        for sample in read_samples(one.task, render(one.task), records[one.position], wording, thinking=prompt.thinking)
     ]
 
 

@@ -127,6 +127,20 @@ def test_right_episodes_with_bad_habits_are_left_out(serve: Serve, tmp_path: Pat
     assert summary["dropped"] == {"did_not_look": 2, **dict.fromkeys(once, 1)}
 
 
+def test_rows_have_the_language_and_the_tool_names_that_the_teacher_saw(serve: Serve, tmp_path: Path) -> None:
+    (tmp_path / "tools.yaml").write_text("execute_sql: {name: rodar, arguments: {sql: {name: consulta}}}")
+    server = serve(player(lambda _: [[("rodar", {"consulta": "SELECT nada"}), LOOK, final(COUNT)]]))
+    settings = ("prompt=agent", "sampling.n=1", "language=pt-BR", f"tools={tmp_path / 'tools.yaml'}")
+    assert run(server, tmp_path, [HOW_MANY], *settings) == 0
+    (row,), summary = results(tmp_path)
+    assert (row["messages"][:2], row["tools"]) == (server.bodies[0]["messages"], server.bodies[0]["tools"])
+    assert row["messages"][2]["tool_calls"][0]["function"] == {
+        "name": "rodar",
+        "arguments": {"consulta": "SELECT nada"},
+    }
+    assert summary["all"]["recovered"] == 1
+
+
 def test_a_question_is_kept_only_with_its_twin(serve: Serve, tmp_path: Path) -> None:
     lines = []
     for pair in "ab":
