@@ -61,6 +61,7 @@ def copy_duckdb(source: Path, target: Path | None, replacer: Replacer) -> None:
                 old.execute(f"EXPORT DATABASE {_literal(exported)} (FORMAT parquet)")
             replaced.mkdir()
             for table in sorted(exported.glob("*.parquet")):
+                _intervals_as_text(table)
                 copy_parquet(table, replaced / table.name if target else None, replacer)
             schema = replacer.text((exported / "schema.sql").read_text("utf-8"), replacer.column(source.name))
             if target:
@@ -75,6 +76,19 @@ def copy_duckdb(source: Path, target: Path | None, replacer: Replacer) -> None:
         raise DataError(
             f"{source} cannot be copied with pseudonyms: {first_line(error, otherwise='damaged')}"
         ) from error
+
+
+def _intervals_as_text(table: Path) -> None:
+    """Arrow takes Parquet's intervals for binary data. DuckDB's import casts the texts back."""
+    with duckdb.connect(config=_OFFLINE) as connection:
+        rows = connection.sql(f"FROM read_parquet({_literal(table)})")
+        names = [name for name, kind in zip(rows.columns, rows.types, strict=True) if "INTERVAL" in str(kind)]
+        if names:
+            quoted = ('"' + name.replace('"', '""') + '"' for name in names)
+            casts = ", ".join(f"{name}::VARCHAR AS {name}" for name in quoted)
+            rows.select(f"* REPLACE ({casts})").write_parquet(str(table.with_suffix(".cast")))
+    if names:
+        table.with_suffix(".cast").replace(table)
 
 
 def _literal(path: Path) -> str:

@@ -26,7 +26,8 @@ _WORD_END = re.compile(r"[\W\d_]+|(?<=[a-z])(?=[A-Z])")
 _WORTH_READING = re.compile(r"@|[0-9]{2}")
 _SIX_DIGITS = re.compile(r"[0-9]{3}[ .-]?[0-9]{3}")
 _ESCAPE = re.compile(r"\\[nrt]")
-_CELL = re.compile(r"\s*([+(]*[0-9][0-9 ()./-]*?[0-9])(?:\.0+)?\s*")
+_CELL = re.compile(r"\s*([0-9]{7,}(?=[.,]0+\s*\Z)|[+(]*[0-9][0-9 ().,/\xa0\u202f-]*[0-9])(?:[.,]0+)?\s*")
+"""A number as a spreadsheet may have written it: with groups of thousands, or as a decimal."""
 _NUMBER = re.compile(
     r"(?<![0-9])(?<![0-9]\.)"
     r"(?:[0-9]{10,14}|(?<!\w)[0-9]{7,9}(?!\w)|[0-9]{3}[ .][0-9]{3}[ .][0-9]{3}[ ./-][0-9]{2})"

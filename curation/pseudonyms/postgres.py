@@ -4,6 +4,7 @@ import codecs
 import os
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from conf.errors import DataError
@@ -19,7 +20,7 @@ _ENCODING = re.compile(r"SET\s+client_encoding\s*(?:=|TO)\s*'?([\w-]+)", re.IGNO
 _ESCAPES = re.compile(r"SET\s+standard_conforming_strings\s*(?:=|TO)\s*'?(\w+)", re.IGNORECASE)
 _NAME = re.compile(r'\s*(\w+|"[^"]*")')
 _CONSTRAINTS = ("constraint", "primary", "foreign", "unique", "check", "exclude")
-_LITERAL = re.compile(r"(\s*')((?:[^']|'')*)('(?:::[\w ]+)?\s*)|(\s*)([0-9.]+)(\s*)")
+_LITERAL = re.compile(r"(\s*[eEnN]?')((?:[^']|'')*)('(?:::[\w ]+)?\s*)|(\s*)([0-9.]+)(\s*)")
 _BYTEA = re.compile(r"\\{1,2}x(?:[0-9a-f]{2})+")
 
 
@@ -99,7 +100,8 @@ def _insert(statement: Statement, start: int, columns: Sequence[Column], replace
             before, value, after = (part for part in match.groups() if part is not None)
             item = before + _cell(value, column, replacer) + after
         elif not column.keep:
-            item = replacer.text(item, column)
+            # NULL, DEFAULT and functions are nobody's names.
+            item = replacer.text(item, replace(column, kinds=tuple(kind for kind in column.kinds if kind != "name")))
         parts += [statement.text[done:begun], item]
         done = end
     return "".join(parts) + replacer.text(statement.text[done:], elsewhere)
@@ -112,7 +114,7 @@ def _row(row: str, columns: Sequence[Column], replacer: Replacer, elsewhere: Col
 
 
 def _cell(text: str, column: Column, replacer: Replacer) -> str:
-    if column.keep:
+    if column.keep or text == "\\N":
         return text
     if _BYTEA.fullmatch(text):
         raise binary_refused(column)

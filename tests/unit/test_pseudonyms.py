@@ -227,3 +227,24 @@ def test_names_and_plates_of_columns_are_replaced_wherever_they_stand(tmp_path: 
     assert question == f"O {old_form.lower().replace('-', '')} rosa de {first.upper()} tem ISO-9001, {second}?"
     assert not {first, second, plate, old_form} & {"João D'Ávila", "Rosa", "ABC1D23", "XYZ-9876"}
     assert [sign.isdigit() for sign in plate] == [sign.isdigit() for sign in "ABC1D23"]
+
+
+def test_null_in_a_script_is_no_name(tmp_path: Path) -> None:
+    script = "COPY c (nome, n) FROM stdin;\n\\N\t\\N\n\\.\nINSERT INTO c (nome, n) VALUES (NULL, NULL);\n"
+    assert (run(make(tmp_path / "a.pgsql", script), name=("nome",)) / "a.pgsql").read_text() == script
+
+
+def test_numbers_as_spreadsheets_write_them() -> None:
+    new = replaced(["1932340000", "1,932,340,000", "1932340000,0", "19.3234.0000"], "telefone")
+    assert {"".join(filter(str.isdigit, text))[:10] for text in new} == {new[0]} != {"1932340000"}
+    assert new[2] == f"{new[0]},0"
+
+
+def test_duckdb_keeps_its_types_and_nested_values_are_replaced(tmp_path: Path) -> None:
+    script = """CREATE TABLE t AS SELECT (1::HUGEINT << 100) + 1 AS h, INTERVAL 3 MONTH AS i, uuid() AS u,
+    ['52998224725'] AS l, {cep: 1310100} AS s, MAP {'a': 'ana.lima@example.com'} AS m, 1234567890::DECIMAL(11) AS cpf"""
+    database = make(tmp_path / "a.duckdb", script)
+    copy = run(database) / "a.duckdb"
+    for sql in ("DESCRIBE t", "SELECT h, i, u FROM t"):
+        assert rows_of(copy, sql) == rows_of(database, sql)
+    assert not [one for one in ORIGINALS if one in str(rows_of(copy, "FROM t"))]
