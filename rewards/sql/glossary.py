@@ -87,10 +87,10 @@ def glossary_faults(glossary: Mapping[str, str], schema: DatabaseSchema, dialect
     everywhere = {fold(column.name) for table in schema.tables for column in table.columns}
     for term, meaning in glossary.items():
         try:
-            tree = dialect.parse(f"SELECT ({meaning})")
+            tree = dialect.parse(f"SELECT ({meaning})") if meaning.strip() else None
         except ParseFailure:
             tree = None
-        if tree is None or not meaning.strip():
+        if tree is None:
             yield f"the glossary's {term!r} must be SQL, such as item.price * item.quantity or shop.country = 'FR'"
             continue
         tables = {fold(table.alias_or_name): table.name for table in tree.find_all(exp.Table)}
