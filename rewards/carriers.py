@@ -69,6 +69,36 @@ class KnownAnswer:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class Said:
+    """One message of a transcript.
+
+    >>> turn = Said(role="assistant", content="SELECT 1", learned=True)
+    """
+
+    role: str
+    """system, user, assistant or tool."""
+    content: str
+    """For the assistant: without its reasoning."""
+    reasoning: str = ""
+    calls: tuple[str, ...] = ()
+    """Its tool calls, each as JSON with `name` and `arguments`."""
+    learned: bool = False
+    """Whether it is a turn of the assistant that has a loss."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Transcript:
+    """A conversation to imitate as it is. It ends with a turn of the assistant.
+
+    >>> transcript = Transcript(said=(question, turn))  # doctest: +SKIP
+    """
+
+    said: tuple[Said, ...]
+    tools: str = ""
+    """The descriptions of its tools as a JSON list; '' when it has none of its own."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class SqlTask:
     """One question with its gold queries or its known answer, and the databases on which queries are tested.
 
@@ -112,6 +142,11 @@ class SqlTask:
     """False: the prompt asks for no particular form, so the format component and the format gate do not apply."""
     expected: Expected | None = None
     """For agents. None: a query is the only right response."""
+    messages: tuple[tuple[str, str], ...] = ()
+    """For a row of messages: the role and content of each message of its prompt, which replace template and schema."""
+    transcript: Transcript | None = None
+    """For a row of messages: what supervised fine-tuning imitates. Such a task may lack golds and `databases`, and then
+    serves nothing else."""
 
     @property
     def has_gold(self) -> bool:

@@ -100,11 +100,16 @@ def read_keyed(
     *,
     needed: Sequence[Sequence[str]] = (),
     setting: str = "data.columns.{}=NAME",
+    with_messages: Collection[str] = (),
 ) -> list[Record]:
     """The records of a file with their known keys; `parse_cells` gives them their types. Of each group in `needed`,
-    the file must have one key. `setting` is how the user names the column of a key. Raises DataError.
+    the file must have one key. `setting` is how the user names the column of a key. A file with the key `messages`
+    also has the keys `with_messages`, if the caller reads any, and needs no other. Raises DataError.
     """
-    keys, written = Keys(known, columns, setting), read_records(file)
+    written = read_records(file)
+    if with_messages and "messages" in map(fold_key, {name for record in written for name in record.fields}):
+        known, needed = {*known, *with_messages}, ()
+    keys = Keys(known, columns, setting)
     records = [keys.rename(record) for record in written]
     found = {key for record in records for key in record.fields}
     named = [(key,) for key, name in (columns or {}).items() if fold_key(name) != key]

@@ -88,6 +88,8 @@ class Chat:
 
         Raises TemplateUnfit.
         """
+        if sum(message["role"] != "system" for message in messages) > 1:
+            raise TemplateUnfit("its messages have earlier turns, and this command asks single questions")
         if self._described:
             first, *others = messages
             messages = [first | {"content": first["content"] + self._described}, *others]

@@ -12,7 +12,7 @@ from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.completion import END_THINK, THINK
 from rewards.sql.dialect import dialect_of
-from rollout.prompt.wording import fill
+from rollout.prompt.wording import fill, mark_instructions
 
 Message = dict[str, str]
 """{"role": "system" | "user", "content": ...}"""
@@ -75,9 +75,14 @@ Template = Callable[[PromptConfig, SqlTask, str], list[Message]]
 
 
 def _unless_given(template: Template) -> Template:
-    """The template, with the user's own texts in place of ours."""
+    """The template, with the user's own texts, or the messages of a row, in place of ours."""
 
     def messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Message]:
+        if task.messages:
+            return [
+                {"role": role, "content": mark_instructions(content) if role == "system" else content}
+                for role, content in task.messages
+            ]
         if config.system is None and config.user is None:
             return template(config, task, schema)
         dialect = dialect_of(task).title
@@ -96,7 +101,7 @@ TEMPLATES: dict[str, Template] = {
     "bare": _unless_given(bare_messages),
     "agent": _unless_given(agent_messages),
 }
-"""The functions by prompt.template. Each gives way to prompt.system and prompt.user."""
+"""The functions by prompt.template. Each gives way to a task's messages, prompt.system and prompt.user."""
 
 
 class TemplateUnfit(QuorumError):

@@ -7,7 +7,9 @@ shortened: if they alone exceed the budget, PromptTooLong is raised.
 """
 
 from collections.abc import Sequence
+from copy import copy
 from dataclasses import replace
+from typing import Self
 
 from conf.errors import QuorumError
 from conf.schema.rollout import PromptConfig
@@ -16,7 +18,7 @@ from rewards.sql.dialect import dialect_of
 from rollout.carriers import Prompt
 from rollout.environments.calls import descriptions
 from rollout.environments.tools import TOOLS
-from rollout.prompt.chat import Chat, ChatTokenizer, check_calls, shows_tools
+from rollout.prompt.chat import Chat, ChatTokenizer, Tools, check_calls, shows_tools
 from rollout.prompt.cut import least_relevant_first, least_relevant_tables_first
 from rollout.prompt.messages import TEMPLATES, TemplateUnfit
 from rollout.prompt.parsers import VllmParser
@@ -66,6 +68,12 @@ class PromptRenderer:
         probe = SqlTask(id="", db_id="", question=question, gold_sqls=(), databases=())
         self._chat.render(self._messages(self._config, probe, "CREATE TABLE dog (\n  name TEXT -- e.g. 'Rex'\n);"))
 
+    def with_tools(self, tools: Tools) -> Self:
+        """A renderer whose prompts describe these tools."""
+        made = copy(self)
+        made._chat = type(self._chat)(self._tokenizer, thinking=self._config.thinking, tools=tools)
+        return made
+
     @property
     def remark(self) -> str:
         """How the chat template changed the messages, for the user; '' when it did not, or before `check`."""
@@ -75,12 +83,19 @@ class PromptRenderer:
         """The prompt of a task. Raises PromptTooLong, TemplateUnfit, ControlTokenInData, and DatabaseUnreadable when
         the primary instance cannot be read.
         """
-        columns = self._schemas.read(task)
         try:
-            return self._within_budget(task, columns)
+            return self._as_given(task) if task.messages else self._within_budget(task, self._schemas.read(task))
         except (TemplateUnfit, ControlTokenInData) as error:
             # Some templates refuse certain questions alone.
             raise type(error)(f"task {task.id}: {error}") from error
+
+    def _as_given(self, task: SqlTask) -> Prompt:
+        prompt, limit = self._prompt(task, ()), self._config.max_tokens
+        if (whole := len(prompt.token_ids)) > limit:
+            raise PromptTooLong(
+                f"task {task.id}: its messages have {whole} tokens, the budget is prompt.max_tokens={limit}"
+            )
+        return replace(prompt, whole_tokens=whole)
 
     def _within_budget(self, task: SqlTask, columns: Described) -> Prompt:
         for count in range(self._config.rows, -1, -1):
@@ -130,7 +145,7 @@ class PromptRenderer:
         return best
 
     def _prompt(self, task: SqlTask, columns: Sequence[DescribedColumn], more: str = "") -> Prompt:
-        schema = self._serialise(columns, dialect_of(task).quoted) + more
+        schema = "" if task.messages else self._serialise(columns, dialect_of(task).quoted) + more
         messages = self._messages(self._config, task, schema)
         rendered = self._chat.render(messages)
         parts = apply_marks(rendered.parts, (message["content"] for message in messages))

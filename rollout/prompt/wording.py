@@ -4,10 +4,13 @@ The author's text may name control tokens, such as <think>, as the model saw the
 text, in the system message too, and is never searched for places.
 """
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 
 from conf.schema.wording import PLACE, places_in
+
+_FORMAT_TAGS = re.compile("(</?(?:think|tool_call)>)")
 
 
 class Marked(str):
@@ -22,6 +25,11 @@ def mark(parts: Sequence[str]) -> Marked:
     text = Marked("".join(parts))
     text.parts = tuple(parts)
     return text
+
+
+def mark_instructions(text: str) -> Marked:
+    """The system message of a row: data, but for the tags of the answer's format, which it may explain."""
+    return mark(["", *_FORMAT_TAGS.split(text)])
 
 
 def fill(text: str, values: Mapping[str, str]) -> Marked:

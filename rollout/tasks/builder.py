@@ -40,14 +40,19 @@ LOADERS: dict[str, Callable[[Any], TaskSet]] = {
 }
 
 
-def load_tasks(config: DataConfig) -> TaskSet:
+def load_tasks(config: DataConfig, *, transcripts_suffice: bool = False) -> TaskSet:
     """The tasks of all splits, before golds and prompts are checked. SFT gets only those with something to imitate.
-    Raises DataError, also when there is no training task.
+    Raises DataError, also when there is no training task, unless `transcripts_suffice` and SFT has rows of messages.
     """
     tasks = LOADERS[config.type](config)
-    if not tasks.train:
-        raise DataError(f"data={config.type}: the training file holds no question")
-    return replace(tasks, sft=tuple(task for task in tasks.sft if not task.answer_only or task.id in tasks.traces))
+    transcripts = any(task.transcript for task in tasks.sft)
+    if not tasks.train and not (transcripts and transcripts_suffice):
+        lacking = (
+            " with 'sql': if the golds have another key, name it in the setting columns.sql" if transcripts else ""
+        )
+        raise DataError(f"data={config.type}: the training file holds no question{lacking}")
+    shown = (task for task in tasks.sft if not task.answer_only or task.id in tasks.traces or task.transcript)
+    return replace(tasks, sft=tuple(shown))
 
 
 def _uniform(config: UniformSampler, tasks: Sequence[SqlTask], seed: int, group_size: int) -> Stream:

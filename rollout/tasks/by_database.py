@@ -46,7 +46,7 @@ class ByDatabaseStream:
         rng, size = random.Random(f"{self._seed}/{epoch}"), self._size
         by_database: dict[str, list[SqlTask]] = {}
         for task in rng.sample(self._tasks, len(self._tasks)):
-            by_database.setdefault(task.databases[0], []).append(task)
+            by_database.setdefault(task.databases[0] if task.databases else "", []).append(task)
         portions: list[tuple[float, list[SqlTask]]] = []
         rest: list[SqlTask] = []
         for own in by_database.values():

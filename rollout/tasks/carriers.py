@@ -16,6 +16,7 @@ DropReason = Literal[
     "episode fails",
     "gold disagrees",
     "gold fails",
+    "gold missing",
     "gold order-dependent",
     "gold over budget",
     "gold unscorable",
@@ -27,7 +28,8 @@ DropReason = Literal[
 episode of an agent ends without an answer. gold order-dependent: the rows
 of the gold depend on the scan order, or the budget was too small to find out, and the reward does not score such golds.
 gold unscorable: the gold could not be executed because another instance is unreadable or the executor was lost twice.
-The query itself is never the cause. gold disagrees: its result is not the known answer of its task."""
+The query itself is never the cause. gold disagrees: its result is not the known answer of its task. gold missing: a
+held-out row of messages has nothing to score an answer with."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

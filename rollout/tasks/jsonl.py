@@ -3,6 +3,7 @@
 import os
 from collections.abc import Sequence
 from dataclasses import fields, replace
+from functools import partial
 from pathlib import Path
 from typing import Literal
 
@@ -17,6 +18,7 @@ from rewards.sql.files import SERVER, SUFFIXES, engine_of, instance_files, on_se
 from rewards.tables.keys import parse_cells, read_keyed
 from rollout.tasks.carriers import DataError, Dropped, TaskSet, Trace
 from rollout.tasks.heldout import hold_out, hold_out_share
+from rollout.tasks.messages import MESSAGE_FIELDS, MessageRow, read_message_row
 from rollout.tasks.records import Loaded, Record, evenly_spaced, with_databases
 
 Split = Literal["sft", "train", "heldout"]
@@ -37,21 +39,38 @@ def load_jsonl(config: JsonlData) -> TaskSet:
     """The training and held-out tasks. The training tasks are also used for supervised fine-tuning. Raises
     DataError.
     """
+    found = _load_splits(config)
+    unscored = (
+        Dropped(id=task.id, reason="gold missing", detail="a held-out row needs 'sql', 'answer' or 'expected'")
+        for task in found.heldout
+        if not task.databases
+    )
+    return replace(
+        found,
+        train=tuple(task for task in found.train if task.databases),
+        heldout=tuple(task for task in found.heldout if task.databases),
+        dropped=(*found.dropped, *unscored),
+    )
+
+
+def _load_splits(config: JsonlData) -> TaskSet:
+    """The splits, which still have the rows that can only be imitated."""
+    read = partial(read_split, config, imitates=True)
     if config.heldout_databases is not None:
-        found, traces = read_split(config, Path(config.train), "train", None)
+        found, traces = read(Path(config.train), "train", None)
         return hold_out(with_databases(found, _MISSING), config, traces)
     if config.heldout_share is not None:
-        found, traces = read_split(config, Path(config.train), "train", None)
+        found, traces = read(Path(config.train), "train", None)
         return hold_out_share(with_databases(found, _MISSING), config, traces)
-    train, traces = read_split(config, Path(config.train), "train", config.train_size)
+    train, traces = read(Path(config.train), "train", config.train_size)
     heldout = Loaded()
     if config.heldout is not None:
-        heldout, _ = read_split(config, Path(config.heldout), "heldout", config.heldout_size)
+        heldout, _ = read(Path(config.heldout), "heldout", config.heldout_size)
     with_databases(train, _MISSING)
     with_databases(heldout, _MISSING)
     sft = train
     if config.sft is not None:
-        sft, taught = read_split(config, Path(config.sft), "sft", None)
+        sft, taught = read(Path(config.sft), "sft", None)
         traces |= taught
     return TaskSet(
         sft=sft.tasks,
@@ -62,11 +81,17 @@ def load_jsonl(config: JsonlData) -> TaskSet:
     )
 
 
-def read_split(config: JsonlData, file: Path, split: Split, size: int | None) -> tuple[Loaded, dict[str, Trace]]:
-    """The tasks of one file, and its traces by task id. Raises DataError."""
+def read_split(
+    config: JsonlData, file: Path, split: Split, size: int | None, *, imitates: bool = False
+) -> tuple[Loaded, dict[str, Trace]]:
+    """The tasks of one file, and its traces by task id. `imitates`: a row of messages that ends with an answer needs
+    no gold and no database. Raises DataError.
+    """
     if config.database is not None and not os.path.isfile(config.database):
         raise DataError(f"data.database={config.database}: there is no such file")
-    return read_tasks(config, file, evenly_spaced(read_question_records(file, config.columns), size), split)
+    return read_tasks(
+        config, file, evenly_spaced(read_question_records(file, config.columns), size), split, imitates=imitates
+    )
 
 
 def read_question_records(
@@ -76,11 +101,13 @@ def read_question_records(
     DataError.
     """
     named = columns.model_dump() if columns else None
-    return [parse_cells(record) for record in read_keyed(file, FIELDS | also, named, needed=NEEDED)]
+    # The turns of a conversation get their history from each other, so they have no messages of their own.
+    records = read_keyed(file, FIELDS | also, named, needed=NEEDED, with_messages=() if also else MESSAGE_FIELDS)
+    return [parse_cells(record) for record in records]
 
 
 def read_tasks(
-    config: JsonlData, file: Path, records: Sequence[Record], split: Split
+    config: JsonlData, file: Path, records: Sequence[Record], split: Split, *, imitates: bool = False
 ) -> tuple[Loaded, dict[str, Trace]]:
     """Like `read_split`, for records of this file. Raises DataError."""
     tasks: dict[str, SqlTask] = {}
@@ -90,6 +117,10 @@ def read_tasks(
         task_id = record.name("id") or f"jsonl-{split}-{record.index}"
         if task_id in tasks:
             raise DataError(f"{record.where}: id '{task_id}' is used twice")
+        row = read_message_row(record)
+        if row is not None and all(record.fields.get(key) in (None, "", []) for key in NEEDED[1]):
+            tasks[task_id] = _without_gold(record, row, task_id, split, imitates=imitates)
+            continue
         expected = _expected(record)
         golds, answer = _golds_and_answer(record) if expected is None or expected.outcome == "sql" else ((), None)
         db_id, databases = _databases(config, file, record)
@@ -104,7 +135,7 @@ def read_tasks(
             id=task_id,
             db_id=db_id,
             dialect=_dialect(record, databases),
-            question=record.text("question"),
+            question=_question(record, row),
             evidence=record.optional_text("evidence"),
             gold_sqls=golds,
             answer=answer,
@@ -115,10 +146,38 @@ def read_tasks(
             difficulty=record.name("difficulty") or None,
             language=record.optional_text("language") or None,
             expected=expected,
+            messages=row.prompt if row else (),
+            transcript=row.transcript if row else None,
         )
         if record.fields.get("trace") is not None:
             traces[task_id] = _trace(record)
     return Loaded(tasks=tuple(tasks.values()), dropped=tuple(dropped)), traces
+
+
+def _question(record: Record, row: MessageRow | None) -> str:
+    return record.text("question") if row is None or "question" in record.fields else row.prompt[-1][1]
+
+
+def _without_gold(record: Record, row: MessageRow, id: str, split: Split, *, imitates: bool) -> SqlTask:
+    """The task of a row that can only be imitated. Its database is not opened, but its name decides whether the row is
+    held out. Raises DataError.
+    """
+    if row.transcript is None or not imitates:
+        raise DataError(
+            f"{record.where}: key 'sql' is missing: answers to 'messages' are scored by gold queries; if they have "
+            "another name, write data.columns.sql=NAME"
+        )
+    database = record.fields.get("database")
+    return SqlTask(
+        id=id,
+        db_id=record.name("db_id") or (Path(database.removeprefix(SERVER)).stem if isinstance(database, str) else ""),
+        question=_question(record, row),
+        gold_sqls=(),
+        databases=(),
+        split=split,
+        messages=row.prompt,
+        transcript=row.transcript,
+    )
 
 
 def _reject_unknown(record: Record, known: frozenset[str]) -> None:

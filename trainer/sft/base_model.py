@@ -91,7 +91,7 @@ def _new_tokenizer(tasks: TaskSet, model: TinyModel, prompt: PromptConfig) -> Pr
             f"model.vocabulary={model.vocabulary} is too small: at least {SMALLEST_VOCABULARY} tokens are needed"
         )
     reader = SchemaReader(prompt.example_values)
-    by_database = {task.databases[0]: task for task in tasks.sft}
+    by_database = {task.databases[0]: task for task in tasks.sft if not task.messages}
     schemas = [reader.text(task, prompt.schema_format) for task in by_database.values()]
     return train_tokenizer(
         tokenizer_texts(tasks, schemas, thinking=prompt.thinking), model.vocabulary, model.max_positions

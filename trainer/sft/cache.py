@@ -75,12 +75,17 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
     stage = sft.model_dump(mode="json", exclude={*SFT_IRRELEVANT, *limits})
     add(stage | {name: limit for name, limit in limits.items() if limit is not None})
     add(config.learner.model_dump(mode="json", include={"dtype", "lora"}))
-    for task in {task.databases[0]: task for task in tasks.sft}.values():
+    for task in {task.databases[0]: task for task in tasks.sft if not task.messages}.values():
         columns = (asdict(column).items() for column in schemas.read(task))
         add([{name: value for name, value in own if value or name not in _OPTIONAL} for own in columns])
         if prompt.rows:
             add(dialect_of(task).content_key(task.databases[0]))
     for task in tasks.sft:
+        if task.transcript is not None:
+            add([task.id, task.db_id, asdict(task.transcript)])
+            continue
+        if task.messages:
+            add(task.messages)
         worked = tasks.episodes.get(task.id)
         if worked is not None:
             add([task.id, task.question, task.evidence, worked.said, worked.observed, sorted(worked.mistakes)])
@@ -90,6 +95,8 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
     if sft.evaluate:  # they choose the best checkpoint
         asked = evenly_spaced(tasks.heldout, config.evaluation.tasks)
         add([(task.id, task.question, task.gold_sqls) for task in asked])
+        if given := [task.messages for task in asked if task.messages]:
+            add(given)
         if answers := [asdict(task.answer) for task in asked if task.answer is not None]:
             add(answers)
     return digest.hexdigest()[:20]

@@ -25,9 +25,10 @@ from rollout.prompt import ChatTokenizer, PromptTooLong
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.schema import SPACED, SchemaReader
 from rollout.prompt.tokens import TextEncoder
-from rollout.tasks.carriers import Dropped, TaskSet, Trace, WorkedEpisode
+from rollout.tasks.carriers import Dropped, DropReason, TaskSet, Trace, WorkedEpisode
 from trainer.sft.plain import single_spaced
 from trainer.sft.spellings import LOWER_STYLES, STYLES, Spellings, dealt
+from trainer.sft.transcripts import NotExact, TranscriptWriter, Written, turn_parts
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -95,27 +96,23 @@ def build_corpus(
     """One example for each SFT task. A task that does not fit, or cannot be written exactly, is dropped with its
     reason. `spellings`: sft.spellings. `portion`: questions that share a schema in a step.
     """
-    # An agent reads the schema of the real database.
-    numbers = {} if tasks.episodes else dealt(tasks.sft, spellings, portion)
+    # An agent reads the schema of the real database, and a row of messages has its own.
+    numbers = {} if tasks.episodes else dealt([task for task in tasks.sft if not task.messages], spellings, portion)
     styles = LOWER_STYLES if prompt.schema_format in SPACED else STYLES
     spelled = Spellings(SchemaReader(prompt.example_values), numbers, styles)
     renderer = DialogRenderer(prompt, tokenizer, spelled)
     writer = _Writer(tokenizer, end_token, thinking=prompt.thinking)
+    rows = TranscriptWriter(renderer, tokenizer, end_token, thinking=prompt.thinking)
     examples: list[Example] = []
     dropped: list[Dropped] = []
     for task in tasks.sft:
-        try:
-            earlier = tuple((question, spelled.sql(task, sql)) for question, sql in task.earlier)
-            rendered = renderer.render(replace(task, earlier=earlier))
-        except PromptTooLong as error:
-            dropped.append(Dropped(id=task.id, reason="prompt too long", detail=str(error)))
-            continue
         worked = tasks.episodes.get(task.id)
-        if worked is None:
-            trace = trace_of(task, tasks)
-            ids, turns = writer.answer(rendered, replace(trace, sql=spelled.sql(task, trace.sql)))
-        else:
-            ids, turns = writer.played(rendered, worked)
+        try:
+            ids, turns = rows.write(task) if task.transcript else _write(task, tasks, renderer, writer, spelled)
+        except (PromptTooLong, NotExact) as error:
+            reason: DropReason = "trace not exact" if isinstance(error, NotExact) else "prompt too long"
+            dropped.append(Dropped(id=task.id, reason=reason, detail=str(error)))
+            continue
         if len(ids) > max_tokens:
             detail = f"{len(ids)} tokens, sft.max_tokens={max_tokens}"
             dropped.append(Dropped(id=task.id, reason="trace too long", detail=detail))
@@ -127,8 +124,8 @@ def build_corpus(
             continue
         example = Example(
             input_ids=ids,
-            prompt_tokens=len(rendered.token_ids),
-            database=task.databases[0] if worked is None else "",
+            prompt_tokens=turns[0].start,
+            database=task.databases[0] if worked is None and task.databases else "",
             spelling=spelled.number(task),
             source=task.source,
             turns=tuple((turn.start, turn.end) for turn in turns if turn.learned),
@@ -137,14 +134,16 @@ def build_corpus(
     return Corpus(examples=tuple(examples), dropped=tuple(dropped))
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class _Written:
-    """One turn of the policy: its tokens [start, end) of an example, and its text."""
-
-    start: int
-    end: int
-    text: str
-    learned: bool = True
+def _write(
+    task: SqlTask, tasks: TaskSet, renderer: DialogRenderer, writer: "_Writer", spelled: Spellings
+) -> tuple[tuple[int, ...], list[Written]]:
+    """The prompt of a task with its episode or its answer. Raises PromptTooLong."""
+    earlier = tuple((question, spelled.sql(task, sql)) for question, sql in task.earlier)
+    rendered = renderer.render(replace(task, earlier=earlier))
+    if task.id in tasks.episodes:
+        return writer.played(rendered, tasks.episodes[task.id])
+    trace = trace_of(task, tasks)
+    return writer.answer(rendered, replace(trace, sql=spelled.sql(task, trace.sql)))
 
 
 class _Writer:
@@ -155,29 +154,29 @@ class _Writer:
         self._observations = ObservationEncoder(tokenizer, thinking=thinking)
         self._end, self._thinking = end_token, thinking
 
-    def answer(self, prompt: Prompt, trace: Trace) -> tuple[tuple[int, ...], list[_Written]]:
+    def answer(self, prompt: Prompt, trace: Trace) -> tuple[tuple[int, ...], list[Written]]:
         """All tokens with those of the prompt, and the turns of the policy."""
         return self._turns(prompt, [answer_parts(trace, thinking=self._thinking)], ())
 
-    def played(self, prompt: Prompt, episode: WorkedEpisode) -> tuple[tuple[int, ...], list[_Written]]:
+    def played(self, prompt: Prompt, episode: WorkedEpisode) -> tuple[tuple[int, ...], list[Written]]:
         """The same for an agent's episode."""
         said = [call_parts(text, thinking=self._thinking) for text in episode.said]
         ids, turns = self._turns(prompt, said, episode.observed)
         return ids, [replace(turn, learned=place not in episode.mistakes) for place, turn in enumerate(turns)]
 
-    def inexact(self, ids: tuple[int, ...], turns: Sequence[_Written]) -> str | None:
+    def inexact(self, ids: tuple[int, ...], turns: Sequence[Written]) -> str | None:
         """What the policy would learn to write where that is another text."""
         texts = self._detokenizer.texts([ids[turn.start : turn.end] for turn in turns])
         return next((text for text, turn in zip(texts, turns, strict=True) if text != turn.text), None)
 
     def _turns(
         self, prompt: Prompt, said: Sequence[tuple[str, ...]], observed: Sequence[str]
-    ) -> tuple[tuple[int, ...], list[_Written]]:
+    ) -> tuple[tuple[int, ...], list[Written]]:
         ids, turns = prompt.token_ids, []
         for (begins, *rest), seen in zip_longest(said, observed):
             parts = (begins.removeprefix(prompt.opened), *rest)
             turn = (*self._encoder.encode(parts), self._end)
-            turns.append(_Written(start=len(ids), end=len(ids) + len(turn), text="".join(parts)))
+            turns.append(Written(start=len(ids), end=len(ids) + len(turn), text="".join(parts)))
             ids += turn
             if seen is not None:
                 ids += self._observations.encode(Observation(content=seen, role="tool"), after=turn)
@@ -188,6 +187,9 @@ def tokenizer_texts(tasks: TaskSet, schemas: Iterable[str], *, thinking: bool) -
     """The texts for training a new tokenizer: schemas, questions and answers of the SFT split, in order."""
     texts = list(schemas)
     for task in tasks.sft:
+        if task.transcript is not None:
+            texts += ("".join(turn_parts(one, thinking=thinking and one.learned)) for one in task.transcript.said)
+            continue
         texts.extend(part for part in (task.question, task.evidence) if part)
         worked = tasks.episodes.get(task.id)
         texts += (*worked.said, *worked.observed) if worked else [answer_text(trace_of(task, tasks), thinking=thinking)]

@@ -1,8 +1,8 @@
 """quorum data rows: writes what SFT on conversations imitates, as chat messages for reading or for another trainer.
 
 It takes the settings of `quorum sft`, and `output=FILE`. Each line has id, dialog, turn, database, messages, target,
-arm, history (gold, or seeded: with a planted mistake), leakage (none or oracle), sources and digest. No tokenizer is
-used, so prompts are not shortened to prompt.max_tokens, and names keep their spelling.
+sql, arm, history (gold, or seeded: with a planted mistake), leakage (none or oracle), sources and digest. No tokenizer
+is used, so prompts are not shortened to prompt.max_tokens, and names keep their spelling. data=jsonl reads the file.
 
 Examples:
   quorum data rows experiment=dialog data=demo_dialogs data.arm=recovery output=recovery.jsonl
@@ -62,6 +62,7 @@ def _rows(given: TaskSet, tasks: TaskSet, arm: str, config: RowsConfig) -> Itera
             "database": task.databases[0],
             "messages": messages,
             "target": target,
+            **({"sql": list(task.gold_sqls)} if task.has_gold else {}),
             "arm": arm,
             "history": "gold" if task.id in known else "seeded",
             "leakage": "oracle" if arm == "hints" else "none",
