@@ -48,4 +48,4 @@ def read_wording(file: str) -> dict[str, str | None]:
     for role, text in values.items():
         if not isinstance(text, str):
             raise ValueError(f"prompt.file={file}: {role} must be a text: write `{role}: |-` and indent it below")
-    return {"system": None, "user": None} | values
+    return {role: values.get(role) for role in ("system", "user")}
