@@ -26,6 +26,7 @@ class TrainingCommand:
         if _continues_another_experiment(line.settings, here):
             line = replace(line, from_files=("experiment=quickstart", *line.from_files))
         config = with_saved_settings(absolute(line.load(TrainConfig, "train"), here), line.settings)
+        config = with_written_fixed(config, line.settings)
         if self.module == "trainer.sft":
             check_sft_alone(config, line.typed)
         return config
@@ -36,6 +37,20 @@ class TrainingCommand:
 
         runs = planned_sweep(arguments, lambda line: self.configure(line, here))
         return show_sweep(runs) if command is None else run_sweep(runs, command)
+
+
+def with_written_fixed(config: TrainConfig, settings: Sequence[str]) -> TrainConfig:
+    """The configuration in which plan.choose has none of the settings that the user wrote, alone or in a section."""
+    written = [one.lstrip("+").partition("=") for one in settings]
+
+    def is_written(name: str) -> bool:
+        last = name.rpartition(".")[2]
+        return any(key == name or (name.startswith(f"{key}.") and f"{last}:" in value) for key, _, value in written)
+
+    if config.cluster.accelerator != "gpu":
+        return config
+    free = tuple(name for name in config.plan.choose if not is_written(name))
+    return config.model_copy(update={"plan": config.plan.model_copy(update={"choose": free})})
 
 
 def _continues_another_experiment(settings: Sequence[str], here: Path) -> bool:

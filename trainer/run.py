@@ -46,6 +46,7 @@ from trainer.data import PreparedData, check_heldout, checked, rendered, restore
 from trainer.ending import has_ended
 from trainer.guard import Recovery, last_checkpoint
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_sft
+from trainer.plan.machine import with_choices
 from trainer.preemption import Preempted, Preemption
 from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders
@@ -175,6 +176,7 @@ class _Session:
 
     def _prepare_and_train(self, console: RunConsole, memory: MemoryWatch) -> None:
         inputs = load_inputs(self._config, self._before)
+        self._config = with_choices(self._config, inputs.policy, None if self._sft_alone else inputs.tasks)
         check_inputs(self._config, inputs, console, sft_alone=self._sft_alone)
         config = self._config = located(self._config, inputs)
         if config.pipeline.minutes is not None and not self._sft_alone:

@@ -1,5 +1,5 @@
 # @package _global_
-# FINER-SQL's 0.5B model on BIRD, for one device of 40 GiB or more. The published hyper-parameters: 4,000 steps, 32
+# FINER-SQL's 0.5B model on BIRD, for one device of 16 GiB or more. The published hyper-parameters: 4,000 steps, 32
 # completions a prompt; 32 accumulated micro-batches of one completion are one prompt a step. Raise
 # pipeline.prompts_per_step on more devices.
 defaults:

@@ -1,5 +1,5 @@
 # @package _global_
-# FINER-SQL's 3B model on BIRD, for one device of 141 GiB, or cluster=split with two of 80. The published
+# FINER-SQL's 3B model on BIRD, for one device of 48 GiB or more, or of 24 with adapters. The published
 # hyper-parameters: 4,000 steps, 32 completions a prompt; 32 accumulated micro-batches of one completion are one
 # prompt a step. Raise pipeline.prompts_per_step on more devices.
 defaults:
@@ -14,4 +14,3 @@ run: {name: finer_3b_bird}
 pipeline: {steps: 4000, prompts_per_step: 1}
 evaluation: {every: 200}
 checkpoint: {every: 100, keep: 3}
-plan: {gpu_memory_gib: 141}

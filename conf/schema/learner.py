@@ -79,6 +79,11 @@ class LearnerConfig(Section):
     zero_stage: Literal[0, 1, 2, 3] = 0
     """What DeepSpeed's ZeRO divides among the processes. 0: nothing. 1: the optimizer state. 2: gradients too. 3:
     weights too."""
+    offload_optimizer: Annotated[
+        bool, Needs("cluster.accelerator=gpu", off=False), Needs(".zero_stage>0", off=False)
+    ] = False
+    """GPU only: keep the optimizer's state and the summed gradients in host memory, and update the weights on the CPU.
+    A step takes longer. The plan switches it on where nothing else fits (plan.choose)."""
     dtype: Literal["bfloat16", "float32"] = "bfloat16"
     """Number format of the weights during training. auto: chosen by the device, as for rollout.engine.dtype."""
     learning_rate: PositiveFloat = 8e-6
@@ -124,6 +129,11 @@ class LearnerConfig(Section):
     """Longest wait for all processes to start, seconds."""
     step_timeout_s: PositiveFloat = 1800.0
     """Longest wait for one optimizer step, seconds. After that the processes count as hung."""
+
+    @property
+    def offloads(self) -> bool:
+        """offload_optimizer as far as it has an effect."""
+        return self.offload_optimizer and self.zero_stage > 0
 
     @property
     def kept(self) -> tuple[tuple[str, ...], int]:

@@ -2,7 +2,7 @@
 cluster and plan.
 """
 
-from typing import Annotated, Literal
+from typing import Annotated, Literal, get_args
 
 from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt, field_validator
 
@@ -244,12 +244,23 @@ class ClusterConfig(Section):
         return address
 
 
+Choosable = Literal[
+    "rollout.engine.gpu_memory_utilization",
+    "learner.micro_batch_tokens",
+    "rollout.weight_transfer",
+    "learner.offload_optimizer",
+]
+
+
 class PlanConfig(Section):
     """Assumptions of `quorum plan`, and of the check before a run starts."""
 
     refuse: bool = True
     """Do not start a run for which there is too little memory or too few devices. false: start it with a warning, if
     you know better than the estimate."""
+    choose: Annotated[tuple[Choosable, ...], ON_GPU] = get_args(Choosable)
+    """The settings that the plan may change when a run does not fit its GPUs. They cost time, and do not change what is
+    learned. One that you write yourself stays as it is ([]: all stay)."""
     gpu_memory_gib: Annotated[PositiveFloat, ON_GPU] = 80.0
     """Memory of one GPU, GiB (a local run asks its own GPUs)."""
     node_memory_gib: Annotated[PositiveFloat, Needs("cluster.accelerator=gpu", "cluster.address!=null")] = 512.0

@@ -23,6 +23,7 @@ from rollout.shape import PUBLISHED, ModelShape, ShapeUnknown, from_config, shap
 from rollout.tasks import load_tasks
 from trainer.plan.advice import advice, applied, build_or_advise
 from trainer.plan.build import build, rollout_of
+from trainer.plan.choice import choose
 from trainer.plan.estimate import (
     GIB,
     Device,
@@ -257,6 +258,10 @@ def on_devices_of(settings: TrainConfig, gib: int) -> TrainConfig:
     return applied(settings, {"plan.gpu_memory_gib": gib})
 
 
+def with_its_choice(settings: TrainConfig) -> TrainConfig:
+    return applied(settings, choose(settings, shape_of(settings.model), assumed(settings)))
+
+
 def advised(settings: TrainConfig) -> list[str] | None:
     """The settings that a refusal names; None: nothing is refused. Raises AssertionError for a refusal without."""
     said = refusal(settings)
@@ -284,14 +289,14 @@ def refusal(settings: TrainConfig) -> str | None:
 
 @pytest.mark.parametrize("name", EXPERIMENTS)
 def test_every_experiment_fits_the_device_that_it_names(name: str) -> None:
-    assert advised(experiment(name)) is None
+    assert advised(with_its_choice(on_devices_of(experiment(name), 16 if "0_5b" in name else 48))) is None
     assert advised(on_devices_of(experiment(name, "cluster=split"), 80)) is None
 
 
 @pytest.mark.parametrize(("name", "gib"), [("single_table_0_6b", 24), ("single_table_1_7b", 48)])
 def test_a_small_model_fits_the_device_that_its_experiment_names(name: str, gib: int) -> None:
     settings = load(TrainConfig, "train", [f"experiment={name}", "data.train=x", f"plan.gpu_memory_gib={gib}"])
-    assert refusal(settings) is None
+    assert refusal(with_its_choice(settings)) is None
     assert refusal(on_devices_of(settings, gib // 2)) is not None
 
 
@@ -319,10 +324,9 @@ def test_what_a_refusal_advises_is_accepted_on_the_command_line(gib: int) -> Non
 
 def test_advice_costs_speed_before_devices_and_devices_before_what_is_learned() -> None:
     settings = experiment("finer_3b_bird")
-    assert advised(on_devices_of(settings, 80)) == [
-        "learner.micro_batch_tokens=8192",
-        "rollout.engine.gpu_memory_utilization=0.2",
-    ]
+    # The optimizer step takes 76 GiB, however few tokens a pass has.
+    assert advised(on_devices_of(settings, 100)) == ["rollout.engine.gpu_memory_utilization=0.2"]
+    assert advised(on_devices_of(settings, 80)) == ["cluster=split"]
     many = advised(on_devices_of(settings, 40))
     assert many is not None
     assert many[0] == "cluster=split"
@@ -352,7 +356,7 @@ def test_host_memory_counts_too():
 
 
 def test_the_table_grows_to_1024_devices_and_keeps_ranks_and_prompts_consistent():
-    settings = config("cluster=split")
+    settings = config("cluster=split", "plan.gpu_memory_gib=160")
     rows = scaled(settings, shape_of(settings.model), assumed(settings))
     assert [row.devices for row in rows] == [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024]
     assert all(row.prompts % row.ranks == 0 for row in rows)

@@ -13,6 +13,7 @@ from torch import nn
 from conf.schema.learner import LearnerConfig
 from trainer.learner.spec import LearnerSpec, Rendezvous
 from trainer.learner.update import build_optimizer
+from trainer.plan.estimate import BUCKET
 
 WHOLE_UP_TO = 100_000
 """ZeRO-3: parameters up to this size, in numbers, stay complete on every rank."""
@@ -45,8 +46,9 @@ def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -
             )
         deepspeed.init_distributed(auto_mpi_discovery=False, verbose=False)
         optimizer = build_optimizer(module, spec.learner)
+        trained = sum(parameter.numel() for parameter in module.parameters() if parameter.requires_grad)
         engine, *_ = deepspeed.initialize(
-            model=module, optimizer=optimizer, config=_engine_config(spec.learner, rendezvous.world_size)
+            model=module, optimizer=optimizer, config=_engine_config(spec.learner, rendezvous.world_size, trained)
         )
     _restore_buffers(engine.module, buffers)
     return engine
@@ -69,9 +71,9 @@ def _set_environment(spec: LearnerSpec, rendezvous: Rendezvous) -> None:
     )
 
 
-def _engine_config(config: LearnerConfig, world_size: int) -> dict[str, Any]:
+def _engine_config(config: LearnerConfig, world_size: int, trained: int) -> dict[str, Any]:
     """DeepSpeed's configuration. Gradients are clipped by `GuardedAdamW` in stage 0, and by DeepSpeed in the other
-    stages.
+    stages. `trained` is the number of parameters with a gradient.
     """
     sharded = config.zero_stage > 0
     return {
@@ -84,7 +86,12 @@ def _engine_config(config: LearnerConfig, world_size: int) -> dict[str, Any]:
             "stage": config.zero_stage,
             "overlap_comm": False,
             "stage3_param_persistence_threshold": WHOLE_UP_TO,
+            # DeepSpeed allocates the whole bucket, however few gradients there are.
+            "reduce_bucket_size": min(BUCKET, trained),
+            **({"offload_optimizer": {"device": "cpu"}} if config.offloads else {}),
         },
+        # torch's fused AdamW runs on a CPU too. DeepSpeed's own would have to be compiled first.
+        "zero_force_ds_cpu_optimizer": False,
         "zero_allow_untested_optimizer": True,
         "bf16": {"enabled": sharded and config.dtype == "bfloat16"},
         "steps_per_print": 10**9,

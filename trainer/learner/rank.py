@@ -5,6 +5,7 @@ update with a gradient that is not finite changes nothing and is counted. Every 
 call it, each with its own part of the sequences (which may be empty).
 """
 
+import os
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
@@ -25,6 +26,7 @@ from trainer.learner.frozen import freeze
 from trainer.learner.fused import fuse
 from trainer.learner.packing import PackedBatch
 from trainer.learner.policy import Policy, add_adapters, gathered_weights, load_model, quiet_transformers
+from trainer.learner.reference import WithoutAdapters
 from trainer.learner.spec import LearnerError, LearnerSpec, Rendezvous, UpdateOutcome
 from trainer.learner.state import Progress, load_state, save_state
 from trainer.learner.storage import narrow_frozen, widened
@@ -42,6 +44,9 @@ from trainer.learner.update import (
 from trainer.loss.losses import ESTIMATORS, LossTokens, LossTotals
 from trainer.loss.objective import Objective, Statistics, loss_metrics, no_statistics
 
+OFFLOAD_THREADS = 16
+"""Most threads of an optimizer step in host memory, whose bandwidth limits it."""
+
 
 class LearnerRank:
     def __init__(self, spec: LearnerSpec, rendezvous: Rendezvous) -> None:
@@ -50,6 +55,8 @@ class LearnerRank:
         config = spec.learner
         if spec.device == "cpu":
             torch.set_num_threads(config.threads)
+        elif config.offloads:
+            torch.set_num_threads(max(1, min(OFFLOAD_THREADS, len(os.sched_getaffinity(0)) // rendezvous.world_size)))
         torch.manual_seed(spec.seed + rendezvous.rank)
         self._spec, self._rank, self._world = spec, rendezvous.rank, rendezvous.world_size
         self._device, self._autocasts = spec.device, spec.autocast
@@ -71,8 +78,10 @@ class LearnerRank:
             policy.language_model.gradient_checkpointing_enable({"use_reentrant": False})
         self._objective = Objective(spec.algo)
         self._engine = start_engine(policy.to(spec.device), spec, rendezvous)
-        self._reference: Policy | None = None
-        if spec.algo.kl.coefficient > 0:
+        self._reference: Policy | WithoutAdapters | None = None
+        if spec.algo.kl.coefficient > 0 and config.lora.rank and spec.reference in (None, spec.policy):
+            self._reference = WithoutAdapters(self.policy)
+        elif spec.algo.kl.coefficient > 0:
             self._reference = self._load(spec.reference or spec.policy).to(spec.device).eval().requires_grad_(False)
         self._sender = spec.sender() if spec.sender is not None and self._rank == 0 else None
         self._progress = Progress(applied=0, skipped=0)
@@ -195,7 +204,7 @@ class LearnerRank:
         found = self._logprobs(self._reference, sequences)
         return [float(estimate(torch.tensor(s.logprobs), r).sum()) for s, r in zip(sequences, found, strict=True)]
 
-    def _logprobs(self, policy: Policy, sequences: Sequence[TrainingSequence]) -> list[torch.Tensor]:
+    def _logprobs(self, policy: Policy | WithoutAdapters, sequences: Sequence[TrainingSequence]) -> list[torch.Tensor]:
         places = [i for i, s in enumerate(sequences) if s.sampled_tokens]
         packed = pack_update([replace(sequences[i], masked=False) for i in places], self._spec.learner, self._device)
         found = [torch.empty(0)] * len(sequences)
@@ -265,7 +274,9 @@ class LearnerRank:
         idle = [torch.zeros_like(values, dtype=torch.bool) for values in entropies[packed.own :]]
         return old, chosen + idle, count
 
-    def _forward(self, policy: Policy, batches: Sequence[PackedBatch]) -> Iterator[tuple[torch.Tensor, torch.Tensor]]:
+    def _forward(
+        self, policy: Policy | WithoutAdapters, batches: Sequence[PackedBatch]
+    ) -> Iterator[tuple[torch.Tensor, torch.Tensor]]:
         """Log-probabilities and entropies of each batch, [T] each, without gradient."""
         policy.eval()
         for batch in batches:
@@ -288,11 +299,12 @@ class LearnerRank:
         self._engine.train()
         reference_logp = None
         with self._autocast():
-            logp, entropy = self._engine(batch=batch)
+            # First, because the reference may be the policy's own modules, which then wait for their backward pass.
             if self._objective.needs_reference:
                 assert self._reference is not None
                 with torch.no_grad():
                     reference_logp = self._reference(batch)[0]
+            logp, entropy = self._engine(batch=batch)
         tokens = LossTokens(
             logp=logp,
             old_logp=logp.detach() if old_logp is None else old_logp,

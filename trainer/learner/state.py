@@ -97,7 +97,8 @@ def load_state(folder: Path, engine: Any, spec: LearnerSpec, *, rank: int, world
     files = [learner / ADAPTERS] if spec.learner.lora.rank else sorted((folder / "policy").glob("*.safetensors"))
     _load_weights(files, engine, sharded=stage == 3, rank=rank)
     try:
-        payload = torch.load(learner / f"rank-{rank if stage > 0 else 0}.pt", map_location="cpu", weights_only=True)
+        file = learner / f"rank-{rank if stage > 0 else 0}.pt"
+        payload = torch.load(file, map_location="cpu", weights_only=True, mmap=True)
     except (OSError, RuntimeError, EOFError, UnpicklingError) as error:  # torch's own word for a broken archive
         reason = first_line(error, otherwise="it cannot be read")
         raise LearnerError(f"the learner state at {folder} is incomplete: {reason}") from error
@@ -105,11 +106,12 @@ def load_state(folder: Path, engine: Any, spec: LearnerSpec, *, rank: int, world
     if len(leaves) != len(payload["moments"]):
         raise LearnerError(f"the checkpoint at {folder} was written with other learner.frozen or learner.frozen_layers")
     for leaf, moments in zip(leaves, payload["moments"], strict=True):
-        state[leaf] = {name: tensor.to(leaf.device) for name, tensor in moments.items()}
+        # A copy on a CPU too: a mapped file would keep its room on the disk after its checkpoint is removed.
+        state[leaf] = {name: tensor.to(leaf.device, copy=True) for name, tensor in moments.items()}
     with torch.no_grad():
         for leaf, master in zip(leaves if stage > 0 else [], payload["masters"], strict=True):
             leaf.copy_(master)
-    torch.set_rng_state(payload["random"])
+    torch.set_rng_state(payload["random"].clone())
     return Progress(applied=meta.applied, skipped=meta.skipped)
 
 

@@ -5,7 +5,7 @@ On a CPU it times the machine for a few seconds, and counts the tokens of the da
 
 Examples:
   quorum plan experiment=finer_3b_bird cluster=split
-  quorum plan experiment=finer_3b_bird plan.gpu_memory_gib=80
+  quorum plan experiment=finer_3b_bird plan.gpu_memory_gib=48
 """
 
 import sys
@@ -22,13 +22,18 @@ from conf.terminal import say
 from records.model_folder import local_folder
 from rollout.shape import shape_of
 from rollout.tasks import load_tasks
+from trainer.command import with_written_fixed
 from trainer.model_check import check_policy
-from trainer.plan.advice import build_or_advise
+from trainer.plan.advice import applied, shown
+from trainer.plan.choice import checked_plan, choose
+from trainer.plan.devices import visible_devices
 from trainer.plan.duration import describe_duration
-from trainer.plan.machine import assumed
+from trainer.plan.machine import assumed, here
 from trainer.plan.scaling import scaled
 from trainer.plan.stages import without_skipped_sft
-from trainer.plan.text import MODELLED, cost, places, table
+from trainer.plan.text import MODELLED, chosen, cost, places, table
+
+MACHINE = ("plan.gpu_memory_gib", "plan.node_memory_gib", "cluster.gpus_per_node", "cluster.nodes")
 
 
 def _plan(config: TrainConfig) -> int:
@@ -37,8 +42,14 @@ def _plan(config: TrainConfig) -> int:
     if config.sft.enabled and config.data.type == "jsonl":  # its questions may have answers alone
         with suppress(QuorumError):  # a plan is also made without data
             config = without_skipped_sft(config, load_tasks(config.data))
-    shape, machine = shape_of(config.model, folder), assumed(config)
-    plan = build_or_advise(config, shape, assumed)
+    settings = read_command_line(sys.argv[1:], "train").settings
+    config = with_written_fixed(config, settings)
+    machine_of = here if _is_for_these_devices(config, settings) else assumed
+    shape, machine = shape_of(config.model, folder), machine_of(config)
+    if change := choose(config, shape, machine):
+        sys.stdout.write(chosen(shown(change), machine) + "\n")
+        config = applied(config, change)
+    plan = checked_plan(config, shape, machine_of)
     sys.stdout.write(places(plan) + "\n")
     if plan.cost is None:
         sys.stdout.write(f"{describe_duration(config, shape, folder)}\n")
@@ -50,6 +61,13 @@ def _plan(config: TrainConfig) -> int:
     if folder is not None:
         check_policy(config, folder)
     return 0
+
+
+def _is_for_these_devices(config: TrainConfig, settings: Sequence[str]) -> bool:
+    """Whether the run would use GPUs of this machine, and the user describes no others."""
+    described = any(one.lstrip("+").partition("=")[0] in MACHINE for one in settings)
+    local = config.cluster.accelerator == "gpu" and config.cluster.address is None
+    return local and not described and bool(visible_devices())
 
 
 def main() -> int:

@@ -32,6 +32,7 @@ MOST_LEVERS = 4
 MachineOf = Callable[[TrainConfig], Machine]
 Change = Mapping[str, Any]
 """Dotted settings with their values. `cluster` with a name chooses that option of the group."""
+ADAPTERS: Change = {"learner.lora.rank": 32}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -61,7 +62,7 @@ def build_or_advise(config: TrainConfig, shape: ModelShape, machine_of: MachineO
     except PlanImpossible as error:
         found = advice(config, shape, machine_of)
         fits = (
-            f"it fits with {' '.join(_shown(found))}"
+            f"it fits with {' '.join(shown(found))}"
             if found
             else "none of the changes that were tried fits this machine"
         )
@@ -186,7 +187,7 @@ def _fewer_devices(config: TrainConfig, shape: ModelShape, machine_of: MachineOf
 
 
 def _adapters(config: TrainConfig) -> tuple[Change, ...]:
-    return () if config.learner.lora.rank else ({"learner.lora.rank": 32},)
+    return () if config.learner.lora.rank else (ADAPTERS,)
 
 
 def _shares(config: TrainConfig, shape: ModelShape, machine_of: MachineOf) -> list[float]:
@@ -265,7 +266,8 @@ def _option(name: str) -> dict[str, Any]:
     return {key: defaults[key] for key in ours}
 
 
-def _shown(change: Change) -> list[str]:
+def shown(change: Change) -> list[str]:
+    """The change as overrides."""
     return [f"{name}={str(value).lower() if isinstance(value, bool) else value}" for name, value in change.items()]
 
 

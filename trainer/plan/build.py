@@ -16,6 +16,7 @@ from trainer.plan.estimate import (
     engine_weights,
     kv_bytes_per_token,
     learner_memory,
+    offloaded_bytes,
     sequences_that_fit,
     step_cost,
 )
@@ -67,6 +68,7 @@ def learner_of(config: TrainConfig) -> Learner:
         shared_prefix=learner.packing == "shared_prefix",
         adapter_rank=learner.lora.rank,
         reference=config.algo.kl.coefficient > 0,
+        offload=learner.offloads and config.cluster.accelerator == "gpu",
         frozen=learner.kept,
         frozen_bytes=BYTES[learner.dtype] if config.cluster.accelerator == "cpu" and not learner.lora.rank else 4,
     )
@@ -170,15 +172,18 @@ def checkpoint_bytes(config: TrainConfig, shape: ModelShape) -> float:
 def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     learner = learner_of(config)
     memory = learner_memory(shape, learner)
-    tensors = tuple(asdict(memory).items())
     gpu = config.cluster.accelerator == "gpu"
+    # On a CPU the parts are set against the measured peaks of whole runs, in which not all of them coincide.
+    tensors = tuple(asdict(memory if gpu else replace(memory, buffers=0.0, update=0.0)).items())
     process = ("process", config.plan.process_gib * GIB)
     # Rank 0 gathers the policy in host memory to write it, and where its device or shared memory offers it to engines.
     gathered = ("policy to write", float(shape.parameters * learner.weight_bytes))
     sent = shape.parameters - shape.frozen_parameters(*learner.frozen)
     offered = ("weights to send", float(sent * BYTES[config.rollout.engine.dtype]))
     device = (*tensors, ("context", config.plan.device_overhead_gib * GIB))
-    on_host = (*((gathered,) if gpu or learner.zero_stage else ()), *(() if gpu else (offered,)))
+    by_host = not gpu or config.rollout.weight_transfer == "shared_memory"
+    on_host = (*((gathered,) if gpu or learner.zero_stage else ()), *((offered,) if by_host else ()))
+    offloaded = (("optimizer", offloaded_bytes(shape, learner)),) if learner.offload else ()
     remedy = (
         "lower learner.micro_batch_tokens or learner.logprob_chunk_tokens, set learner.gradient_checkpointing=true, or "
         "shard with a higher learner.zero_stage over more learner.ranks"
@@ -187,8 +192,8 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
         Demand(
             name=f"learner rank {rank}",
             gpus=config.cluster.learner_gpus if gpu else 0.0,
-            gpu_parts=(*device, *((offered,) if rank == 0 else ())) if gpu else (),
-            host_parts=(process, *(() if gpu else tensors), *(on_host if rank == 0 else ())),
+            gpu_parts=(*device, *((offered,) if rank == 0 and not by_host else ())) if gpu else (),
+            host_parts=(process, *(offloaded if gpu else tensors), *(on_host if rank == 0 else ())),
             remedy=remedy,
             host_remedy=MORE_HOST if gpu else "",
             fewer=("learner.ranks",) if learner.ranks > 1 else (),
@@ -200,8 +205,8 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
 
 def sft_demand(config: TrainConfig, shape: ModelShape) -> Demand:
     """The SFT stage is one process with float32 weights, however the learner is divided."""
-    alone = replace(learner_of(config), ranks=1, zero_stage=0, reference=False, frozen=config.sft_frozen)
-    memory = learner_memory(shape, alone)
+    alone = replace(learner_of(config), ranks=1, zero_stage=0, reference=False, offload=False, frozen=config.sft_frozen)
+    memory = replace(learner_memory(shape, alone), buffers=0.0, update=0.0)  # it does not use DeepSpeed
     tensors = tuple(asdict(memory).items())
     gpu = config.cluster.accelerator == "gpu"
     process = ("process", config.plan.process_gib * GIB)

@@ -6,10 +6,11 @@ and evaluation.
 
 Sources: memory by ZeRO stage: Rajbhandari et al. 2020, section 3 and figure 1. Activations: counted tensor by tensor as
 in Korthikanti et al. 2022, section 4, for a gated MLP with fused attention (no score matrix). 6 x parameters FLOPs for
-a trained token: Kaplan et al. 2020, section 2.1.
+a trained token: Kaplan et al. 2020, section 2.1. DeepSpeed's copies of gradients: counted in a running learner
+(tests/unit/test_learner_memory.py).
 """
 
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from math import ceil
 
 from rollout.shape import ModelShape
@@ -17,6 +18,10 @@ from rollout.shape import ModelShape
 GIB = 2**30
 MASTER_AND_MOMENTS = 12
 """Bytes for each parameter: the float32 copy, and Adam's first and second moment."""
+BUCKET = 500_000_000
+"""Most gradients that DeepSpeed collects before it sums them over the ranks, numbers."""
+SUB_GROUP = 1_000_000_000
+"""ZeRO-3: parameters that DeepSpeed updates at one time, and the most that it keeps gathered."""
 LOGIT_COPIES = 3
 """float32 numbers for each logit of a chunk that exist at the same time in the backward pass
 (trainer/learner/logprobs.py): the logits, which are overwritten by the gradient, and two more when the entropy has a
@@ -39,6 +44,8 @@ class Learner:
     """Rank of LoRA adapters; 0: every parameter is trained."""
     reference: bool
     """Whether there is also a reference policy (for a KL penalty)."""
+    offload: bool = False
+    """Whether the optimizer is in host memory."""
     frozen: tuple[tuple[str, ...], int] = ((), 0)
     """The parts, and the number of first layers, that are not trained."""
     frozen_bytes: int = 4
@@ -95,14 +102,18 @@ class LearnerMemory:
     activations: float
     logits: float
     """The logits of a chunk, and the output layer's gradient in float32."""
+    buffers: float = 0.0
+    """DeepSpeed's copies of gradients in a backward pass."""
+    update: float = 0.0
+    """What the optimizer step needs beyond the memory of a backward pass, which is free by then."""
 
     @property
     def total(self) -> float:
-        return self.weights + self.gradients + self.optimizer + self.reference + self.activations + self.logits
+        return float(sum(astuple(self)))
 
 
 def learner_memory(shape: ModelShape, learner: Learner) -> LearnerMemory:
-    """The memory of one rank, bytes.
+    """The peak memory of one rank on its device, bytes.
 
     Stage 0 keeps float32 weights and converts them when needed. Higher stages keep weights in `weight_bytes`, and
     divide the float32 copies and the moments among the ranks. Stage 2 also divides gradients, and stage 3 weights.
@@ -117,14 +128,54 @@ def learner_memory(shape: ModelShape, learner: Learner) -> LearnerMemory:
         weights = learner.weight_bytes * count / (ranks if stage == 3 else 1)
         gradients = learner.weight_bytes * trained / (ranks if stage >= 2 else 1)
         optimizer = MASTER_AND_MOMENTS * trained / ranks
+    if learner.offload:
+        gradients, optimizer = gradients * (stage == 1), 0.0
+    activations = activation_bytes(shape, learner)
+    trains_head = not adapters and "embeddings" not in learner.frozen[0]
+    logits = 4 * shape.vocabulary * (LOGIT_COPIES * chunk + shape.hidden * trains_head)
+    in_backward, in_step = _copies(shape, learner)
+    # With adapters the reference is the base itself.
+    has_reference = learner.reference and not adapters
     return LearnerMemory(
         weights=weights,
         gradients=gradients,
         optimizer=optimizer,
-        reference=learner.weight_bytes * shape.parameters if learner.reference else 0,
-        activations=activation_bytes(shape, learner),
-        logits=4 * shape.vocabulary * (LOGIT_COPIES * chunk + shape.hidden * ("embeddings" not in learner.frozen[0])),
+        reference=(learner.weight_bytes if stage else 4) * shape.parameters if has_reference else 0,
+        activations=activations,
+        logits=logits,
+        buffers=in_backward,
+        update=max(0.0, in_step - in_backward - activations - logits),
     )
+
+
+def _copies(shape: ModelShape, learner: Learner) -> tuple[float, float]:
+    """Bytes that DeepSpeed holds besides weights, gradients and optimizer: in a backward pass, and in the step."""
+    stage, size, trained = learner.zero_stage, learner.weight_bytes, learner.trained(shape)
+    own, bucket = trained / learner.ranks, min(BUCKET, trained)
+    if stage == 0:
+        return 0.0, 4.0 * bucket
+    # The gradients are joined into one tensor, which is then converted to float32.
+    flat = size + 4 * (size != 4)
+    if stage == 3:
+        gathered = min(SUB_GROUP, shape.parameters) * (learner.ranks > 1)
+        return size * (3.0 * bucket + gathered), size * bucket + flat * min(own, SUB_GROUP) * (not learner.offload)
+    if not learner.offload:
+        # From the second pass on, the new gradients exist beside the sum of the earlier ones.
+        return size * (bucket + own), flat * own
+    # Gradients pass to the host one at a time, through a buffer. Their norms are taken in float64.
+    largest = max(shape.vocabulary, shape.intermediate) * shape.hidden
+    if learner.adapter_rank:
+        largest = learner.adapter_rank * max(shape.intermediate, shape.hidden)
+    return size * (bucket + 2.0 * largest), (2.0 * size + 8) * largest
+
+
+def offloaded_bytes(shape: ModelShape, learner: Learner) -> float:
+    """Host memory of one rank's offloaded optimizer: the float32 copies with their moments and gradients, and one or
+    two copies in the weights' format on their way from and to the device.
+    """
+    copies = 2 if learner.zero_stage == 2 else 1
+    each = MASTER_AND_MOMENTS + 4 + copies * learner.weight_bytes
+    return each * learner.trained(shape) / learner.ranks if learner.offload else 0.0
 
 
 def activation_bytes(shape: ModelShape, learner: Learner) -> float:

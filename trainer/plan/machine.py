@@ -4,25 +4,27 @@ anything starts.
 
 import json
 import logging
+import os
 import shutil
-import subprocess
 from pathlib import Path
 
 import psutil
 
 from conf.schema.root import TrainConfig
-from rollout.shape import ShapeUnknown, from_config, shape_of
+from records.run_folder import CHECKPOINTS
+from rollout.shape import ModelShape, ShapeUnknown, from_config, shape_of
 from rollout.tasks import TaskSet
-from trainer.plan.advice import build_or_advise
+from trainer.plan.advice import applied, shown
 from trainer.plan.build import checkpoint_bytes
+from trainer.plan.choice import checked_plan, choose
+from trainer.plan.devices import visible_devices
 from trainer.plan.duration import describe_duration
 from trainer.plan.layout import GIB, Machine, PlanImpossible
 from trainer.plan.stages import without_skipped_sft
-from trainer.plan.text import brief
+from trainer.plan.text import brief, chosen
 
 CGROUP_LIMIT = Path("/sys/fs/cgroup/memory.max")
-QUERY = ("nvidia-smi", "--query-gpu=memory.total", "--format=csv,noheader,nounits")
-QUERY_S = 30.0
+_NO_SHAPE = (ShapeUnknown, OSError, KeyError, ValueError)
 SLOW_PARAMETERS = 50e6
 """From this size on, a run takes so long that its minutes are worth the seconds of a probe."""
 
@@ -42,15 +44,19 @@ def assumed(config: TrainConfig) -> Machine:
 
 def here(config: TrainConfig) -> Machine:
     """This machine. Raises PlanImpossible with cluster.accelerator=gpu when it has no GPU."""
-    devices = _devices() if config.cluster.accelerator == "gpu" else []
+    devices = visible_devices() if config.cluster.accelerator == "gpu" else []
     if config.cluster.accelerator == "gpu" and not devices:
-        raise PlanImpossible("cluster.accelerator=gpu, but nvidia-smi finds no device here: choose cluster=local")
+        hidden = os.environ.get("CUDA_VISIBLE_DEVICES")
+        among = "" if hidden is None else f" (CUDA_VISIBLE_DEVICES is {hidden!r})"
+        raise PlanImpossible(
+            f"cluster.accelerator=gpu, but nvidia-smi finds no device here{among}: choose cluster=local"
+        )
     return Machine(
         nodes=1,
         gpus_per_node=len(devices),
-        gpu_bytes=min(devices, default=0.0),
+        gpu_bytes=min((size or config.plan.gpu_memory_gib * GIB for size in devices), default=0.0),
         host_bytes=float(host_memory()),
-        source="this machine",
+        source="this machine" + ", with plan.gpu_memory_gib assumed" * (None in devices),
     )
 
 
@@ -61,16 +67,35 @@ def host_memory() -> int:
     return total if limit == "max" else min(total, int(limit))
 
 
-def _devices() -> list[float]:
-    """Memory of each device, bytes."""
-    try:
-        found = subprocess.run(QUERY, capture_output=True, text=True, timeout=QUERY_S, check=True).stdout
-    except (OSError, subprocess.SubprocessError):
-        return []
-    return [float(line) * 2**20 for line in found.split()]
-
-
 logger = logging.getLogger(__name__)
+
+
+def _machine(config: TrainConfig) -> Machine:
+    return here(config) if config.cluster.address is None else assumed(config)
+
+
+def _shape(config: TrainConfig, policy: Path | None) -> ModelShape:
+    """Raises one of _NO_SHAPE."""
+    if policy is None:
+        return shape_of(config.model)
+    return from_config(json.loads((policy / "config.json").read_text(encoding="utf-8")))
+
+
+def with_choices(config: TrainConfig, policy: Path | None, tasks: TaskSet | None = None) -> TrainConfig:
+    """The configuration with what the plan chooses for the run's GPUs, which is logged. If no plan can be made it is
+    unchanged, and `check_plan` says why.
+    """
+    if config.cluster.accelerator != "gpu":
+        return config
+    try:
+        machine = _machine(config)
+        change = choose(without_skipped_sft(config, tasks), _shape(config, policy), machine)
+    except (*_NO_SHAPE, PlanImpossible):
+        return config
+    if not change:
+        return config
+    logger.info(f"plan: {chosen(shown(change), machine)}")
+    return applied(config, change)
 
 
 def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None = None) -> None:
@@ -82,14 +107,13 @@ def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None =
     """
     config = without_skipped_sft(config, tasks)
     try:
-        file = policy / "config.json" if policy else None
-        shape = from_config(json.loads(file.read_text(encoding="utf-8"))) if file else shape_of(config.model)
-    except (ShapeUnknown, OSError, KeyError, ValueError) as error:
+        shape = _shape(config, policy)
+    except _NO_SHAPE as error:
         logger.info(f"no plan: the shape of the model is not known ({error})")
         return
     try:
         _check_disk(config, checkpoint_bytes(config, shape))
-        plan = build_or_advise(config, shape, here if config.cluster.address is None else assumed)
+        plan = checked_plan(config, shape, _machine)
     except PlanImpossible as error:
         if config.plan.refuse:
             raise PlanImpossible(f"{error} (plan.refuse=false starts it all the same)") from error
@@ -103,14 +127,20 @@ def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None =
 
 
 def _check_disk(config: TrainConfig, needed: float) -> None:
-    """Raises PlanImpossible when the disk is too full for the first checkpoint."""
+    """Raises PlanImpossible when the disk is too full for the checkpoints of `needed` bytes that exist at one time."""
     checkpoint, folder = config.checkpoint, Path(config.run.dir).absolute()
     if checkpoint.on_failure == "continue" or not (checkpoint.every or checkpoint.last):
         return
     disk = shutil.disk_usage(next(place for place in (folder, *folder.parents) if place.is_dir()))
     # A mounted object store has no size, and says 0.
-    if disk.total and needed > disk.free:
+    # The oldest is removed after the next is written. A resumed run has some of them on the disk already.
+    written = -(-config.pipeline.steps // checkpoint.every) if checkpoint.every else 1
+    present = sum(one.is_dir() for one in (folder / config.run.name / CHECKPOINTS).glob("*"))
+    count = max(1, min(written, checkpoint.keep + 1) - present)
+    if disk.total and count * needed > disk.free:
+        several = f" for {count} at a time" if count > 1 else ""
+        fewer = "lower checkpoint.keep, " if count > 2 else ""
         raise PlanImpossible(
             f"a checkpoint takes {needed / GIB:.1f} GiB, and run.dir={config.run.dir} has {disk.free / GIB:.1f} GiB "
-            "free: name a larger disk, or set checkpoint.on_failure=continue to train without"
+            f"free{several}: {fewer}name a larger disk, or set checkpoint.on_failure=continue to train without"
         )

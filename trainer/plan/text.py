@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from conf.schema.root import TrainConfig
 from trainer.plan.build import Plan
-from trainer.plan.layout import GIB, Demand
+from trainer.plan.layout import GIB, Demand, Machine
 from trainer.plan.scaling import Scaled
 
 MODELLED = """\
@@ -32,6 +32,11 @@ def places(plan: Plan) -> str:
         f"host memory {total / GIB:.1f} GiB on {nodes}; {have} ({machine.source})"
     )
     return "\n".join([*lines, _peak(plan)]) + "\n"
+
+
+def chosen(overrides: Sequence[str], machine: Machine) -> str:
+    """What the plan has chosen, and for which devices."""
+    return f"chosen for {machine.gpu_bytes / GIB:.0f} GiB a device: {' '.join(overrides)}"
 
 
 def _peak(plan: Plan) -> str:

@@ -1,0 +1,125 @@
+"""Fits a run to its GPUs: chooses the settings of plan.choose, which cost time and do not change what is learned.
+
+Guarantees: a run that fits with room to spare stays as it is, and so does every run on a CPU. Otherwise the engine
+gets the share that a step's completions need, and the learner the first of its variants that fits beside it.
+"""
+
+import itertools
+import math
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any
+
+from pydantic import ValidationError
+
+from conf.schema.root import TrainConfig
+from rollout.shape import ModelShape
+from trainer.plan.advice import ADAPTERS, MachineOf, applied, build_or_advise, shown
+from trainer.plan.build import Plan, build, rank_demands, rollout_of, sft_demand
+from trainer.plan.estimate import engine_weights, kv_bytes_per_token
+from trainer.plan.layout import GIB, Machine, PlanImpossible
+
+SHARE, TOKENS = "rollout.engine.gpu_memory_utilization", "learner.micro_batch_tokens"
+TRANSFER, OFFLOAD = "rollout.weight_transfer", "learner.offload_optimizer"
+FILLED = 0.95
+"""Share of a device that a choice may fill. The rest is for fragmentation."""
+ENGINE_WORK_GIB = 1.5
+"""What vLLM takes from its share for a step's activations, logits and CUDA graphs, before it sizes the cache."""
+
+
+def checked_plan(config: TrainConfig, shape: ModelShape, machine_of: MachineOf) -> Plan:
+    """Like `build_or_advise`. A refusal also says if adapters are enough, together with what the plan chooses."""
+    machine = machine_of(config)
+    try:
+        return build_or_advise(config, shape, machine_of)
+    except PlanImpossible as error:
+        if config.learner.lora.rank or not _fits_with_adapters(config, shape, machine):
+            raise
+        raise PlanImpossible(f"{error}; with {shown(ADAPTERS)[0]} alone, the plan chooses the rest") from error
+
+
+def _fits_with_adapters(config: TrainConfig, shape: ModelShape, machine: Machine) -> bool:
+    if config.cluster.accelerator != "gpu" or (shape.linear_layers and config.shares_prefixes):
+        return False
+    return bool(choose(applied(config, ADAPTERS), shape, machine))
+
+
+def choose(config: TrainConfig, shape: ModelShape, machine: Machine) -> dict[str, Any]:
+    """The settings to change; empty if the run fits as it is, or in none of the ways that are tried."""
+    if config.cluster.accelerator != "gpu":
+        return {}
+    group = config.rollout.group_size
+    # Completions that wait for room in the cache cost more than anything that the learner can give up.
+    for together in dict.fromkeys((group, math.ceil(group / 4), 1)):
+        least = _engine_share(config, shape, machine, together)
+        if _fits(config, shape, machine, least):
+            return {}
+        for change in _variants(config):
+            try:
+                changed = applied(config, change)
+            except ValidationError:  # such as shared memory for an engine on several devices
+                continue
+            if SHARE in config.plan.choose:
+                share = _share(changed, shape, machine)
+                if share < least:
+                    continue
+                if share != config.rollout.engine.gpu_memory_utilization:
+                    change, changed = change | {SHARE: share}, applied(changed, {SHARE: share})
+            if _fits(changed, shape, machine, least):
+                return change
+    return {}
+
+
+def _variants(config: TrainConfig) -> Iterator[dict[str, Any]]:
+    """Changes of the learner, from the one that costs least time."""
+    learner, cluster, free = config.learner, config.cluster, config.plan.choose
+    longest = max(
+        config.prompt.max_tokens + config.rollout.sampling.max_tokens, config.sft.max_tokens * config.sft.enabled
+    )
+    halves = (learner.micro_batch_tokens >> n for n in range(1, 8))
+    tokens: list[dict[str, Any]] = [{TOKENS: n} for n in halves if n >= longest and TOKENS in free]
+    one_host = cluster.address is None or cluster.nodes == 1
+    by_host = TRANSFER in free and config.rollout.weight_transfer == "auto" and one_host
+    transfers: list[dict[str, Any]] = [{TRANSFER: "shared_memory"}] if by_host else []
+    offloads: list[dict[str, Any]] = [{OFFLOAD: True}] if OFFLOAD in free and learner.zero_stage else []
+    for offload, transfer, fewer in itertools.product([{}, *offloads], [{}, *transfers], [{}, *tokens]):
+        yield offload | transfer | fewer
+
+
+def _engine_share(config: TrainConfig, shape: ModelShape, machine: Machine, completions: int) -> float:
+    """The share of a device in which an engine samples so many completions of full length at once, in hundredths. The
+    completions of a group share their prompt.
+    """
+    rollout, running = rollout_of(config), min(completions, config.rollout.engine.max_num_seqs)
+    prompts = math.ceil(running / config.rollout.group_size) if config.rollout.engine.prefix_caching else running
+    tokens = max(rollout.max_len, prompts * config.prompt.max_tokens + running * config.rollout.sampling.max_tokens)
+    cache = tokens * kv_bytes_per_token(shape, rollout.weight_bytes) / rollout.tensor_parallel
+    fixed = engine_weights(shape, rollout) + (config.plan.device_overhead_gib + ENGINE_WORK_GIB) * GIB
+    return math.ceil(100 * (fixed + cache) / machine.gpu_bytes) / 100
+
+
+def _share(config: TrainConfig, shape: ModelShape, machine: Machine) -> float:
+    """The share for all of an engine's completions in a step, or what the learner leaves of it."""
+    groups = math.ceil(config.pipeline.prompts_per_step / config.rollout.workers)
+    wanted = _engine_share(config, shape, machine, groups * config.rollout.group_size)
+    if not config.cluster.colocate:
+        engines = max(1, int(1 / config.cluster.rollout_gpus)) if config.cluster.rollout_gpus else 1
+        return min(max(wanted, config.rollout.engine.gpu_memory_utilization), math.floor(90 / engines) / 100)
+    taken = sum(rank.gpu_bytes for rank in rank_demands(config, shape))
+    if config.sft.enabled and config.sft.evaluate:
+        taken = max(taken, sft_demand(config, shape).gpu_bytes)
+    return min(wanted, math.floor(100 * (FILLED - taken / machine.gpu_bytes) / config.rollout.workers) / 100)
+
+
+def _fits(config: TrainConfig, shape: ModelShape, machine: Machine, least_share: float) -> bool:
+    if config.rollout.engine.gpu_memory_utilization < least_share:
+        return False
+    try:
+        plan = build(config, shape, machine)
+    except PlanImpossible:
+        return False
+    used: Counter[tuple[int, int]] = Counter()
+    for one in plan.places:
+        for device in one.devices:
+            used[one.node, device] += int(one.demand.gpu_bytes)
+    return max([*used.values(), plan.sft.gpu_bytes if plan.sft else 0.0]) <= FILLED * machine.gpu_bytes
