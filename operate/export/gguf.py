@@ -99,12 +99,16 @@ def _add_tokenizer(writer: "GGUFWriter", folder: Path, size: int) -> None:
 
 
 def _splitting_rule(described: dict[str, Any]) -> str:
-    """llama.cpp's name for the rule that splits text into words; rollout/models/convert.py reads the same two. Raises
+    """llama.cpp's name for the rule that splits text into words; rollout/models/convert.py reads the same. Raises
     GgufRefused.
     """
     from transformers.models.qwen2.tokenization_qwen2 import PRETOKENIZE_REGEX
 
-    steps = (described["pre_tokenizer"] or {}).get("pretokenizers", [])
+    rule = described["pre_tokenizer"] or {}
+    # transformers loads SmolLM2's tokenizer with GPT-2's rule, whatever its file says, and training splits that way.
+    if described["model"]["type"] == "BPE" and rule.get("use_regex") and rule.get("add_prefix_space") is False:
+        return "gpt-2"
+    steps = rule.get("pretokenizers", [])
     if described["model"]["type"] == "BPE" and len(steps) == 2 and steps[1].get("add_prefix_space") is False:
         if steps[0].get("individual_digits") and steps[1].get("use_regex"):
             return "smollm"

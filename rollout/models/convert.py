@@ -30,6 +30,10 @@ def _smollm(tokenizer: Any) -> None:
     )
 
 
+def _gpt2(tokenizer: Any) -> None:
+    tokenizer.pre_tokenizer = pre_tokenizers.ByteLevel(add_prefix_space=False)
+
+
 def _qwen2(tokenizer: Any) -> None:
     words = pre_tokenizers.Split(Regex(QWEN2_WORDS), behavior="isolated")
     tokenizer.normalizer = normalizers.NFC()
@@ -38,7 +42,7 @@ def _qwen2(tokenizer: Any) -> None:
     )
 
 
-SPLITTERS: dict[str, Callable[[Any], None]] = {"smollm": _smollm, "qwen2": _qwen2}
+SPLITTERS: dict[str, Callable[[Any], None]] = {"smollm": _smollm, "qwen2": _qwen2, "gpt-2": _gpt2}
 """The splitting rules, by `tokenizer.ggml.pre`."""
 OTHERWISE = "use the model's Hugging Face folder in its place"
 
