@@ -5,7 +5,7 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any, Literal, Protocol
@@ -85,6 +85,8 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
     if config.reranker is not None:
         load_reranker(config.reranker, frozenset(question.task.db_id for question in questions.questions))
     config, carried = _settle(config)
+    if config.prompt.linking == "oracle":
+        questions = replace(questions, name=f"{questions.name}, told what the gold queries read")
     with held(config.output) as output:
         refuse_results(config.output, generates=config.generates)
         started = time.perf_counter()
@@ -110,6 +112,8 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
         summary = _summary(config, benchmark, questions, predictions, scored)
         figures, tables = benchmark.analyse(scored)
         summary |= figures | {"carried": carried, "repair": repair}
+        if config.prompt.linking == "oracle":
+            summary["leakage"] = "oracle"
         tables = [*([] if repair is None else [both_scores(repair, benchmark.metrics)]), *tables]
         _write_details(output, config, benchmark, questions, predictions, scored, rescored)
         summary["seconds"] = {

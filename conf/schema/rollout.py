@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import (
+    BeforeValidator,
     Field,
     NonNegativeInt,
     PositiveFloat,
@@ -14,6 +15,7 @@ from pydantic import (
 )
 
 from conf.schema.base import ON_CPU, ON_GPU, Needs, PathText, Section, Word
+from conf.schema.selector import read_selector
 from conf.schema.wording import check_wording, read_wording
 
 
@@ -137,6 +139,12 @@ class PromptConfig(Section):
     rows: Annotated[NonNegativeInt, Needs(".schema_format!=names")] = 0
     """Rows of each table after the schema: those that share most words with the question (0: none). A prompt that is
     too long shows fewer."""
+    linking: Literal["none", "predicted", "oracle"] = "none"
+    """Hints after the schema. predicted: the tables, columns, joins and stored values that `selector` expects the
+    question to need; a prompt that is too long loses the columns that it expects least. oracle: those of the gold
+    query, which gives away a part of the answer, and is marked."""
+    selector: Annotated[Word | None, BeforeValidator(read_selector), Needs(".linking=predicted")] = None
+    """The file of `quorum link`, from the working directory. Runs and models keep its content, not its path."""
     aggregate_rule: Annotated[bool, Needs(".template=finer", ".template=dialog", off=False)] = False
     """Add a rule for Spider to the system message: with GROUP BY, list aggregates before the grouping columns."""
     thinking: bool = True
@@ -160,6 +168,12 @@ class PromptConfig(Section):
         check_wording(self.system, self.user)
         return self
 
+    @model_validator(mode="after")
+    def _check_selector(self) -> Self:
+        if self.linking == "predicted" and self.selector is None:
+            raise ValueError("prompt.linking=predicted needs prompt.selector=FILE, which `quorum link` makes")
+        return self
+
     def doubts(self) -> Iterator[str]:
         if self.aggregate_rule and (self.system or self.user):
             yield "prompt.aggregate_rule adds nothing to your own text: write the rule there, or set it to false"
@@ -169,5 +183,7 @@ class PromptConfig(Section):
         """The dump names SFT caches and unfinished benchmarks, which a setting that is off must not rename. It has
         the texts of `file` and not its path, so they travel with a model, and another text gives another name.
         """
-        optional = ("rows", "system", "user")
-        return {name: value for name, value in dump(self).items() if name != "file" and (value or name not in optional)}
+        off = {"rows": 0, "system": None, "user": None, "linking": "none", "selector": None}
+        return {
+            name: value for name, value in dump(self).items() if name != "file" and (name, value) not in off.items()
+        }

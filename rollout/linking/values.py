@@ -115,7 +115,7 @@ class ValueIndex:
     def __init__(self, reader: Reader, file: Path) -> None:
         """Raises QuorumError if the file is no index of the database as it is now."""
         try:
-            self._index = sqlite3.connect(f"{file.absolute().as_uri()}?mode=ro", uri=True)
+            self._index = sqlite3.connect(f"{file.absolute().as_uri()}?mode=ro", uri=True, check_same_thread=False)
             digest = self._index.execute("SELECT digest FROM source").fetchone()
         except sqlite3.Error as error:
             raise QuorumError(f"{file} is not a value index: {error}") from error

@@ -129,7 +129,7 @@ class DialogRenderer(PromptRenderer):
 
     def _after(self, history: Sequence[Exchange]) -> PromptRenderer:
         made = copy(self)
-        made._messages = continued(self._messages, history)
+        made._messages, made._history = continued(self._messages, history), tuple(history)
         return made
 
 

@@ -18,6 +18,7 @@ from rewards.sql.dialect import dialect_of
 from rollout.carriers import Prompt
 from rollout.environments.calls import descriptions
 from rollout.environments.tools import TOOLS
+from rollout.linking.linker import Order, build_linker
 from rollout.prompt.chat import Chat, ChatTokenizer, Tools, check_calls, shows_tools
 from rollout.prompt.cut import least_relevant_first, least_relevant_tables_first
 from rollout.prompt.messages import TEMPLATES, TemplateUnfit
@@ -56,6 +57,9 @@ class PromptRenderer:
         self._rows = RowReader()
         self._serialise = SERIALISERS[config.schema_format]
         self._messages = TEMPLATES[config.template]
+        self._link = build_linker(config)
+        # The turns that the prompt shows. A task's own may hold gold queries that the policy must not see.
+        self._history: tuple[tuple[str, str], ...] = ()
 
     def check(self, parser: str | None = None) -> None:
         """Renders a question without a database, and a call of each tool, to find out early whether the template works.
@@ -84,7 +88,12 @@ class PromptRenderer:
         the primary instance cannot be read.
         """
         try:
-            return self._as_given(task) if task.messages else self._within_budget(task, self._schemas.read(task))
+            if task.messages:
+                return self._as_given(task)
+            columns = self._schemas.read(task)
+            told, order = self._link(replace(task, earlier=self._history), columns)
+            prompt = self._within_budget(replace(task, evidence=told.evidence), columns, order)
+            return replace(prompt, task=task)
         except (TemplateUnfit, ControlTokenInData) as error:
             # Some templates refuse certain questions alone.
             raise type(error)(f"task {task.id}: {error}") from error
@@ -97,7 +106,7 @@ class PromptRenderer:
             )
         return replace(prompt, whole_tokens=whole)
 
-    def _within_budget(self, task: SqlTask, columns: Described) -> Prompt:
+    def _within_budget(self, task: SqlTask, columns: Described, order: Order | None) -> Prompt:
         for count in range(self._config.rows, -1, -1):
             prompt = self._prompt(task, columns, self._rows.text(task, columns, count))
             if len(prompt.token_ids) <= self._config.max_tokens:
@@ -108,15 +117,15 @@ class PromptRenderer:
             if plain != columns:
                 prompt = self._prompt(task, plain)
             if len(prompt.token_ids) > self._config.max_tokens:
-                prompt = self._shortened(task, plain)
+                prompt = self._shortened(task, plain, order)
         return replace(prompt, whole_tokens=whole)
 
-    def _shortened(self, task: SqlTask, columns: Described) -> Prompt:
+    def _shortened(self, task: SqlTask, columns: Described, selected: Order | None) -> Prompt:
         """Leaves out as few columns as possible to meet the budget, by bisection: each missing column shortens the
         prompt.
         """
         ranked = least_relevant_tables_first if self._config.schema_format == "names" else least_relevant_first
-        order = ranked(columns, f"{task.question} {task.evidence}")
+        order = selected(columns) if selected else ranked(columns, f"{task.question} {task.evidence}")
 
         def without(count: int) -> Prompt:
             gone = {id(column) for column in order[:count]}

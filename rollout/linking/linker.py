@@ -1,0 +1,50 @@
+"""Applies prompt.linking to a task: its hint becomes evidence, which stands after the schema, with its question."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+from conf.schema.rollout import PromptConfig
+from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_of
+from rollout.prompt.schema import Described, DescribedColumn, lower_case
+
+Order = Callable[[Sequence[DescribedColumn]], list[DescribedColumn]]
+"""Puts columns into the order in which a long prompt leaves them out."""
+Linker = Callable[[SqlTask, Described], tuple[SqlTask, Order | None]]
+"""The task with its hint, and an order if the linker has one. Raises QuorumError."""
+
+
+def build_linker(config: PromptConfig) -> Linker:
+    """Raises QuorumError for a damaged selector."""
+    return LINKERS[config.linking](config)
+
+
+def _none(config: PromptConfig) -> Linker:
+    return lambda task, columns: (task, None)
+
+
+def _oracle(config: PromptConfig) -> Linker:
+    from rollout.linking.hints import hinted
+
+    return lambda task, columns: (hinted(task), None)
+
+
+def _predicted(config: PromptConfig) -> Linker:
+    from rollout.linking.selector import Selector  # it imports torch
+
+    assert config.selector is not None
+    selector = Selector(config.selector)
+    # A name in the hint has the same tokens as in the schema.
+    lower = config.schema_format in ("spaced", "qualified")
+
+    def link(task: SqlTask, columns: Described) -> tuple[SqlTask, Order]:
+        quoted = dialect_of(task).quoted
+        selection = selector.select(task, columns, lower_case(quoted) if lower else quoted)
+        evidence = "\n".join(part for part in (task.evidence, selection.hint) if part)
+        return replace(task, evidence=evidence), selection.least_relevant_first
+
+    return link
+
+
+LINKERS: dict[str, Callable[[PromptConfig], Linker]] = {"none": _none, "predicted": _predicted, "oracle": _oracle}
+"""By prompt.linking."""

@@ -1,0 +1,146 @@
+"""prompt.linking: a selector that learned on some databases gives hints about another, and never reads the gold."""
+
+import json
+import sqlite3
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+from pydantic import ValidationError
+
+from conf.errors import QuorumError
+from conf.schema.link import LinkConfig
+from conf.schema.rollout import PromptConfig
+from records.carried import Carried, read_carried, write_carried
+from rewards.carriers import SqlTask
+from rollout.linking import network
+from rollout.prompt.dialog import DialogRenderer
+from tests.unit.test_prompt import WordTokenizer
+from trainer.link import link
+
+WORLDS = [
+    ("ship", "port", "speed", "cargo", "harbour"),
+    ("book", "author", "pages", "genre", "region"),
+    ("song", "band", "tempo", "mood", "label"),
+    ("plant", "garden", "bloom", "colour", "climate"),
+    ("dog", "owner", "stamina", "breed", "town"),
+]
+
+
+def write_world(folder, world, more_tables=0):
+    thing, keeper, number, kind, place = world
+    with closing(sqlite3.connect(file := folder / f"{thing}.sqlite")) as connection:
+        connection.executescript(
+            "".join(f"CREATE TABLE shelf{n} (code INT, depth INT, width INT);" for n in range(more_tables))
+            + f"""CREATE TABLE {keeper} (id INT PRIMARY KEY, {place} TEXT, rank INT);
+            CREATE TABLE {thing} ({number} INT, {kind} TEXT, keeper_id INT REFERENCES {keeper} (id));
+            INSERT INTO {keeper} VALUES (1, 'Leeds', 1), (2, 'São Paulo', 2);
+            INSERT INTO {thing} VALUES (3, 'Alpha', 1), (5, 'Gamma', 2);"""
+        )
+    return str(file)
+
+
+def questions(world):
+    thing, keeper, number, kind, place = world
+    joined = f"FROM {thing} JOIN {keeper} ON keeper_id = id"
+    return [
+        (f"How many {thing}s are there?", f"SELECT count(*) FROM {thing}"),
+        (f"What is the {place} of each {keeper}?", f"SELECT {place} FROM {keeper}"),
+        (f"What is the {number} of Alpha?", f"SELECT {number} FROM {thing} WHERE {kind} = 'Alpha'"),
+        *((f"What is the {one} of each {thing}?", f"SELECT {one} FROM {thing}") for one in (number, kind)),
+        (f"What is the {number} of each {thing} in leeds?", f"SELECT {number} {joined} WHERE {place} = 'Leeds'"),
+    ]
+
+
+def link_config(folder, lines):
+    (folder / "train.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    data = {"type": "jsonl", "train": str(folder / "train.jsonl")}
+    return LinkConfig.model_validate({"data": data, "output": str(folder / "selector.txt")})
+
+
+@pytest.fixture(scope="module")
+def selector(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("selector")
+    lines = []
+    for place, world in enumerate(WORLDS[:-1]):
+        database = write_world(folder, world, more_tables=place)
+        lines += [{"question": question, "sql": sql, "database": database} for question, sql in questions(world)]
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(network, "STEPS", 200)
+        assert link(link_config(folder, lines)) == 0
+    return folder / "selector.txt"
+
+
+def renderer(**settings):
+    bare = {"schema_format": "spaced", "template": "bare", "example_values": 0, "thinking": False}
+    return DialogRenderer(PromptConfig(**bare, **settings), WordTokenizer())
+
+
+def dog_task(folder, question, gold="SELECT rank FROM owner", **more):
+    database = write_world(folder, WORLDS[-1], **more)
+    return SqlTask(id="t", db_id="dog", question=question, gold_sqls=(gold,), databases=(database,))
+
+
+HINT = """tables: owner, dog
+columns: owner.town, dog.stamina
+joins: dog.keeper_id = owner.id
+values: owner.town = 'São Paulo'
+"""
+
+
+def test_the_hint_about_an_unseen_database_stands_between_schema_and_question(tmp_path, selector):
+    task = dog_task(tmp_path, "What is the stamina of each dog in sao paulo?")
+    prompt = renderer(linking="predicted", selector=str(selector)).render(task)
+    assert prompt.text == renderer().render(task).text.replace(task.question, HINT + task.question)
+    assert prompt.task == task
+
+
+def test_only_the_oracle_reads_gold_queries(tmp_path, selector):
+    task = dog_task(tmp_path, "What is the breed of each dog?")
+    other = replace(task, gold_sqls=("SELECT breed FROM dog",), earlier=(("Ranks?", "SELECT rank FROM owner"),))
+    fair, oracle = renderer(linking="predicted", selector=str(selector)), renderer(linking="oracle")
+    assert fair.render(task).text == fair.render_turn(other, ()).text
+    assert "columns: dog.breed\n" in fair.render(task).text
+    assert "columns: owner.rank\n" in oracle.render(task).text
+
+
+def test_the_hint_of_a_follow_up_stands_with_it(tmp_path, selector):
+    task = dog_task(tmp_path, "What is the breed of each dog?")
+    history = [("How many dogs are there?", "SELECT count(*) FROM dog")]
+    text = renderer(linking="predicted", selector=str(selector)).render_turn(task, history).text
+    assert text.count("tables:") == 1
+    assert text.index("SELECT count(*)") < text.index("tables:") < text.index(task.question)
+
+
+def test_a_database_of_300_tables_is_cut_to_what_the_question_needs(tmp_path, selector):
+    task = dog_task(tmp_path, "What is the stamina of each dog in sao paulo?", more_tables=298)
+    prompt = renderer(linking="predicted", selector=str(selector), max_tokens=60).render(task)
+    assert HINT in prompt.text
+    assert len(prompt.token_ids) <= 60
+    assert prompt.dropped_columns > 850
+    needed = {("dog", "stamina"), ("dog", "keeper_id"), ("owner", "id"), ("owner", "town")}
+    assert not needed & set(prompt.cut_columns)
+
+
+def test_a_model_carries_the_selector_without_its_file(tmp_path, selector):
+    copy = tmp_path / "copy.txt"
+    copy.write_text(selector.read_text(), encoding="utf-8-sig", newline="\r\n")
+    write_carried(tmp_path, Carried(prompt=PromptConfig(linking="predicted", selector=str(copy))))
+    copy.unlink()
+    assert read_carried(tmp_path).prompt.selector == selector.read_text().strip()
+
+
+def test_a_missing_foreign_or_damaged_selector_is_refused(tmp_path, selector):
+    (tmp_path / "other.txt").write_text("hello")
+    for value, message in [(None, "needs prompt.selector"), ("absent", "cannot be read"), ("other.txt", "no selector")]:
+        with pytest.raises(ValidationError, match=message):
+            PromptConfig(linking="predicted", selector=value and str(tmp_path / value))
+    with pytest.raises(QuorumError, match="damaged"):
+        renderer(linking="predicted", selector=selector.read_text()[:-40])
+
+
+def test_answers_alone_teach_no_selector(tmp_path):
+    line = {"question": "How many dogs?", "answer": 2, "database": write_world(tmp_path, WORLDS[-1])}
+    with pytest.raises(QuorumError, match="no training question has a gold query"):
+        link(link_config(tmp_path, [line]))
+    assert not (tmp_path / "selector.txt").exists()
