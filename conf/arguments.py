@@ -267,6 +267,14 @@ def _compare(to: ArgumentParser) -> None:
 
 def _doctor(to: ArgumentParser) -> None:
     to.add_argument("--json", action="store_true", help="print the findings as JSON")
+    to.add_argument(
+        "--gpu",
+        nargs="?",
+        const="all",
+        choices=("all", "single_gpu", "split"),
+        metavar="CLUSTER",
+        help="also train for two steps on the GPUs: single_gpu, split, or by default all that they allow",
+    )
 
 
 def _completion(to: ArgumentParser) -> None:

@@ -29,6 +29,7 @@ from records.heldout import Evaluated
 from rewards.ray_calls import CallErrors, answer
 from rewards.same_code import check_same_code
 from rollout.episodes import Episodes
+from rollout.placement import on_reserved_device
 from rollout.processor import cpu_environment
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import load_tokenizer
@@ -37,7 +38,7 @@ from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from rollout.weights.handle import Incarnation
 from trainer.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
-from trainer.services import Measured, open_measured, weight_sender
+from trainer.services import Measured, hold_shared_device, open_measured, weight_sender
 from trainer.sft.progress import SftProgress
 from trainer.weights.sender import WeightSender
 
@@ -95,7 +96,9 @@ async def fine_tuned(
         return folder.resolve()
     import ray
 
-    process = ray.remote(SftProcess).options(**_options(config)).remote(config, tasks, name)
+    hold_shared_device(config)
+    options = _options(config) | on_reserved_device(config.cluster)
+    process = ray.remote(SftProcess).options(**options).remote(config, tasks, name)
     try:
         async with AsyncExitStack() as opened:
             accuracy = _Accuracy(config, tasks, opened)
