@@ -14,6 +14,7 @@ from conf.paths import plain_path
 from conf.schema.data import JsonlData, QuestionColumns
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import Expected, KnownAnswer, SqlTask
+from rewards.outcomes import is_bare
 from rewards.sql.files import SERVER, SUFFIXES, engine_of, instance_files, on_server
 from rewards.tables.keys import parse_cells, read_keyed
 from rollout.tasks.carriers import DataError, Dropped, TaskSet, Trace
@@ -121,7 +122,7 @@ def read_tasks(
         if row is not None and all(record.fields.get(key) in (None, "", []) for key in NEEDED[1]):
             tasks[task_id] = _without_gold(record, row, task_id, split, imitates=imitates)
             continue
-        expected = _expected(record)
+        expected = _expected(record, split)
         golds, answer = _golds_and_answer(record) if expected is None or expected.outcome == "sql" else ((), None)
         db_id, databases = _databases(config, file, record)
         missing = [path for path in databases if not on_server(path) and not os.path.isfile(path)]
@@ -211,7 +212,7 @@ def _golds_and_answer(record: Record) -> tuple[tuple[str, ...], KnownAnswer | No
     return () if record.fields.get("sql") in (None, "", []) else _strings(record, "sql"), answer
 
 
-def _expected(record: Record) -> Expected | None:
+def _expected(record: Record, split: Split) -> Expected | None:
     """How an agent should respond, from an object with the fields of `Expected`. Raises DataError."""
     value = record.fields.get("expected")
     if value is None:
@@ -223,6 +224,8 @@ def _expected(record: Record) -> Expected | None:
         expected = _EXPECTED.validate_python(value)
     except ValidationError as error:
         raise DataError(f"{record.where}: 'expected': {first_line(error, otherwise='it cannot be read')}") from error
+    if split == "heldout" and is_bare(expected):  # training on it would pay for a bare claim
+        return expected
     # Without them, no response would be right.
     if expected.outcome == "clarify" and len(expected.options) < 2:
         raise DataError(f"{record.where}: 'expected' with outcome clarify needs at least two 'options'")
