@@ -296,3 +296,11 @@ def test_the_answer_is_the_result_that_most_candidates_share(database):
 def test_no_candidate_that_runs_is_an_error_with_its_reason(database):
     with pytest.raises(NoAnswer, match="none of 1 candidates ran.*no such column"):
         vote(database, "SELECT nonsense FROM item")
+
+
+@pytest.mark.parametrize(("written", "parser"), [(None, "hermes"), ("pythonic", "pythonic")])
+def test_the_server_of_an_agent_parses_its_calls(run, written, parser):
+    assert "--tool-call-parser" not in command(open_model(str(run)), host="127.0.0.1", port=8001)
+    rewrite(run, {"environment": {"type": "sql_agent", "parser": written}})
+    line = command(open_model(str(run)), host="127.0.0.1", port=8001)
+    assert line[line.index("--enable-auto-tool-choice") + 1 :][:2] == ["--tool-call-parser", parser]
