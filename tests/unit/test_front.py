@@ -55,7 +55,10 @@ def test_a_verb_alone_starts_nothing(
         (
             ["data", "-h"],
             None,
-            {("data", name) for name in ("build", "grow", "spider", "geoquery", "wtq", "twins", "dialogs")},
+            {
+                ("data", name)
+                for name in ("build", "grow", "spider", "geoquery", "wtq", "twins", "dialogs", "pseudonymise")
+            },
         ),
         (["bench"], 2, BENCHMARKS),
         (["bench", "nosuch"], 2, BENCHMARKS),

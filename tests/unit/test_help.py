@@ -230,7 +230,12 @@ def test_help_imports_no_command_and_no_slow_package() -> None:
         ("quorum be", ["bench "]),
         (
             "quorum data ",
-            [f"{name} " for name in "build spider geoquery wtq grow twins dialogs teach rows semantic instances".split()],
+            [
+                f"{name} "
+                for name in (
+                    "build spider geoquery wtq grow twins dialogs teach pseudonymise rows semantic instances"
+                ).split()
+            ],
         ),
         ("quorum train pipeline.max", ["pipeline.max_staleness="]),
         ("quorum train seed=1 algo.loss.type=d", ["algo.loss.type=dr_grpo ", "algo.loss.type=dapo "]),
