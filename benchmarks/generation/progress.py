@@ -20,6 +20,7 @@ from rewards.acts import act_of
 from rewards.cases import load_json
 from rewards.hosted.endpoint import FILTERED
 from rewards.sql.completion import NO_ANSWER, extract_sql
+from rewards.sql.glossary import file_beside
 
 TERMINAL_S, LOG_S = 0.2, 10.0
 """Seconds between two progress messages, in a terminal and in a log."""
@@ -35,6 +36,9 @@ def settings(config: BenchmarkConfig, questions: Sequence[Question], model: str)
         texts.update(f"{question.position}\0{task.db_id}\0{task.question}\0{task.evidence}\n".encode())
         if shown:  # gold queries can be in later prompts
             texts.update(f"{question.dialog}\0{question.gold}{question.user or ''}\n".encode())
+    for database in dict.fromkeys(one for question in questions for one in question.task.databases[:1]):
+        if file := file_beside(database):  # its glossary and joins are in the prompts
+            texts.update(file.read_bytes())
     if shown:
         # The defaults are written as in the files of earlier versions.
         shown["outcomes"] = {"none": False, "failure": True}.get(config.observed, config.observed)

@@ -196,6 +196,9 @@ class Conversational(Taught):
     history: Literal["generated", "gold"] = "generated"
     """What prompts in GRPO show as the answers to the earlier turns. generated: the policy's own (algo.credit).
     gold: the gold queries, as in SFT and evaluations."""
+    own_answers: Annotated[PathText | None, Needs(".arm=recovery")] = None
+    """Output folder of quorum bench dialog on the training conversations. Where it has a wrong answer, SFT shows the
+    later turns after the answers of this run (null: only after changed gold queries)."""
     denotation: Denotation = "value"
     """When two results are equal. value: the same rows equally often, in the same order if the gold query sorts; floats
     up to 1e-6. relaxed: also with more columns, in another order, or rounded. spider: exact numbers; columns may be in

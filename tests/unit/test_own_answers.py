@@ -6,9 +6,12 @@ from pathlib import Path
 import pytest
 
 from rewards.carriers import SqlTask
-from rollout.tasks.carriers import DataError
+from rollout.tasks.carriers import DataError, TaskSet
 from rollout.tasks.dialogs import read_published_dialogs, turns
+from tests.unit.test_arms import config
 from tests.unit.test_benchmark_dialog import NAMES, OLD, layout, run
+from trainer.sft.arms import taught
+from trainer.sft.corpus import trace_of
 from trainer.sft.own_answers import wrong_histories
 
 RIGHT, WRONG = "SELECT d.name FROM dog AS d", "SELECT nme FROM dog"
@@ -29,6 +32,15 @@ def test_a_history_with_a_wrong_answer_is_the_policys_own(tmp_path: Path) -> Non
         wrong_histories(tmp_path / "run", [replace(task, db_id="cats") for task in tasks])
     with pytest.raises(DataError, match=r"verdicts\.jsonl"):
         wrong_histories(tmp_path, tasks)
+
+
+def test_sft_shows_a_follow_up_after_the_policys_own_mistake(tmp_path: Path) -> None:
+    tasks = answered(tmp_path)
+    found = taught(TaskSet(sft=tasks, train=tasks, heldout=()), config("recovery", f"data.own_answers={tmp_path}/run"))
+    clean, damaged = found.sft[-2:]
+    assert clean == tasks[2]
+    assert [sql for _, sql in damaged.earlier] == [RIGHT, f"{WRONG}\n-- no such column: nme"]
+    assert trace_of(damaged, found).sql == NAMES
 
 
 def test_answers_that_had_hints_are_refused(tmp_path: Path) -> None:

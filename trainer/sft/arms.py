@@ -1,10 +1,12 @@
 """The ways to teach follow-up questions (data.arm), each as a change of the same tasks."""
 
+import logging
 import random
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 
-from conf.schema.data import Observations, Taught
+from conf.schema.data import Conversational, Observations, Taught
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rewards.combine import RIGHT
@@ -21,6 +23,9 @@ from rollout.tasks.carriers import TaskSet
 from rollout.tasks.notes import notes_of
 from trainer.evaluate import evaluation_reward
 from trainer.sft.corpus import trace_of
+from trainer.sft.own_answers import wrong_histories
+
+logger = logging.getLogger(__name__)
 
 MISTAKES = ("column", "literal", "condition", "join")
 """The kinds of mutants that stand for a policy's mistakes, as in quorum bench dialog history=seeded:KIND."""
@@ -60,15 +65,23 @@ def _told(tasks: TaskSet, tell: Callable[[SqlTask], SqlTask]) -> TaskSet:
 
 
 def _recovery(tasks: TaskSet, config: TrainConfig) -> TaskSet:
-    """SFT shows each follow-up twice: after the gold queries, and with a mistake in the last of them."""
-    before = {(task.databases[0], task.earlier[-1][1]) for task in tasks.sft if task.earlier}
+    """SFT shows each follow-up twice: after the gold queries, and after a mistake. That is the policy's own where
+    data.own_answers has one, and otherwise a mutant of the last query.
+    """
+    folder = config.data.own_answers if isinstance(config.data, Conversational) else None
+    own = wrong_histories(Path(folder), tasks.sft) if folder and tasks.sft else {}
+    if folder:
+        logger.info(f"{len(own)} follow-ups are also shown after the policy's own answers in {folder}")
+    before = {(task.databases[0], task.earlier[-1][1]) for task in tasks.sft if task.earlier and task.id not in own}
     turns = {(task.databases[0], task.gold_sqls[0]): task for task in tasks.sft if task.needs_query}
     wrong = _wrong([task for place, task in turns.items() if place in before], config)
     sft, traces = list[SqlTask](), dict(tasks.traces)
     for task in tasks.sft:
         sft.append(task)
-        if task.earlier and (found := wrong.get((task.databases[0], task.earlier[-1][1]))):
+        earlier = own.get(task.id)
+        if not earlier and task.earlier and (found := wrong.get((task.databases[0], task.earlier[-1][1]))):
             earlier = (*task.earlier[:-1], (task.earlier[-1][0], found[0]))
+        if earlier:
             sft.append(replace(task, id=f"{task.id}/mistake", earlier=earlier))
             traces[sft[-1].id] = trace_of(task, tasks)
     return replace(tasks, sft=tuple(sft), traces=traces)
@@ -135,7 +148,7 @@ ARMS: Mapping[str, Callable[[TaskSet, TrainConfig], TaskSet]] = {
 
 
 def taught(tasks: TaskSet, config: TrainConfig) -> TaskSet:
-    """Checked tasks as data.arm teaches them. Raises DatabaseUnreadable."""
+    """Checked tasks as data.arm teaches them. Raises QuorumError."""
     if not isinstance(config.data, Taught):
         return tasks
     found = ARMS[config.data.arm](tasks, config)

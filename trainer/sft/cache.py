@@ -27,6 +27,7 @@ from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import weights_digest
 from rewards.sql.dialect import dialect_of
+from rewards.sql.glossary import file_beside
 from rollout.prompt.schema import SchemaReader
 from rollout.tasks import mix_weights
 from rollout.tasks.carriers import Dropped, TaskSet
@@ -78,6 +79,8 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
     for task in {task.databases[0]: task for task in tasks.sft if not task.messages}.values():
         columns = (asdict(column).items() for column in schemas.read(task))
         add([{name: value for name, value in own if value or name not in _OPTIONAL} for own in columns])
+        if file := file_beside(task.databases[0]):  # its glossary and joins are in the prompts
+            add(file.read_bytes().hex())
         if prompt.rows:
             add(dialect_of(task).content_key(task.databases[0]))
     for task in tasks.sft:

@@ -18,6 +18,7 @@ from zlib import crc32
 
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
+from rewards.sql.glossary import file_beside
 from rewards.sql.schema import WholeKey, fold
 from rollout.prompt.schema import Described, SchemaReader, by_table
 
@@ -48,13 +49,14 @@ class _Spelling:
 
 def dealt(tasks: Sequence[SqlTask], count: int, portion: int) -> dict[str, int]:
     """Which of `count` spellings each question gets, by its id. `portion` questions about a database get the same one
-    in a row, so that they fill their part of a step. Questions with evidence are left out, because it quotes names.
+    in a row, so that they fill their part of a step. Questions with evidence or a glossary are left out, because
+    these quote names.
     """
     seen: Counter[str] = Counter()
     numbers = {}
     # Neighbours in a file are often the same question in other words.
     for task in sorted(tasks, key=lambda task: crc32(task.id.encode())):
-        if not task.evidence:
+        if not task.evidence and not file_beside(task.databases[0]):
             first = crc32(task.db_id.encode())  # with 0, a database of one portion would never be respelled
             numbers[task.id] = (first + seen[task.databases[0]] // portion) % count
             seen[task.databases[0]] += 1
