@@ -26,10 +26,8 @@ from records.model_folder import model_folder
 from rewards.carriers import SqlTask
 from rewards.sql.files import engine_of, on_server
 from rollout.prompt.dialog import DialogRenderer
-from rollout.prompt.messages import TEMPLATES
-from rollout.prompt.rows import RowReader
-from rollout.prompt.schema import SchemaReader
 from rollout.prompt.tokenizer import load_tokenizer
+from rollout.prompt.whole import MessageWriter
 from rollout.tasks.jsonl import read_question_records, read_tasks
 
 _WITHOUT_WEIGHTS = ["*.json", "*.jinja", "*.txt", "*.model"]
@@ -41,10 +39,9 @@ def show(config: PromptCommand) -> int:
     if config.model.path is not None:
         _show_texts(config, config.model.path, tasks)
         return 0
-    prompt, schemas, rows = config.prompt, SchemaReader(config.prompt.example_values), RowReader()
+    writer = MessageWriter(config.prompt)
     for task in tasks:
-        schema = schemas.text(task, prompt.schema_format) + rows.text(task, schemas.read(task), prompt.rows)
-        _print(json.dumps(TEMPLATES[prompt.template](prompt, task, schema), ensure_ascii=False, indent=1))
+        _print(json.dumps(writer.write(task), ensure_ascii=False, indent=1))
     return 0
 
 

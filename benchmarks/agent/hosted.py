@@ -8,6 +8,7 @@ import asyncio
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -27,8 +28,7 @@ from rollout.environments.protocol import Environment, EpisodeLost, Text
 from rollout.environments.wording import USUAL, Wording, read_wording
 from rollout.prompt.chat import described
 from rollout.prompt.messages import TEMPLATES
-from rollout.prompt.rows import RowReader
-from rollout.prompt.schema import SchemaReader
+from rollout.prompt.whole import MessageWriter
 
 Chat = Sequence[Mapping[str, Any]]
 
@@ -36,14 +36,9 @@ Chat = Sequence[Mapping[str, Any]]
 def play_hosted(config: AgentBenchmark, questions: Sequence[Question], progress: Progress, output: Path) -> float:
     """Adds the records of these questions to `progress`, and returns the seconds that it took. Raises QuorumError."""
     endpoint = OpenAIEndpoint(config.model, ledger=output / LEDGER)
-    prompt, schemas, rows = config.prompt, SchemaReader(config.prompt.example_values), RowReader()
     wording = read_wording(config.language, config.tools)
-
-    def render(task: SqlTask) -> Chat:
-        schema = schemas.text(task, prompt.schema_format) + rows.text(task, schemas.read(task), prompt.rows)
-        return worded(wording, TEMPLATES[prompt.template], prompt, task, schema)
-
-    chats = [(question, render(question.task)) for question in questions]
+    writer = MessageWriter(config.prompt, partial(worded, wording, TEMPLATES[config.prompt.template]))
+    chats = [(question, writer.write(question.task)) for question in questions]
     with open_environment(config.environment, config.execution.budget, wording) as make:
         assert make is not None
         began = time.perf_counter()

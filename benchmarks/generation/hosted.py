@@ -17,10 +17,8 @@ from conf.schema.benchmark import BenchmarkConfig
 from rewards.hosted.client import OpenAIEndpoint
 from rewards.hosted.endpoint import Choice, ContextExceeded, Endpoint, EndpointError
 from rewards.hosted.spending import LEDGER, cost_usd
-from rollout.prompt.dialog import continued
-from rollout.prompt.messages import TEMPLATES, Message
-from rollout.prompt.rows import RowReader
-from rollout.prompt.schema import SchemaReader
+from rollout.prompt.messages import Message
+from rollout.prompt.whole import MessageWriter
 
 
 def ask(config: BenchmarkConfig, questions: Sequence[Question], output: Path) -> Predictions:
@@ -70,15 +68,9 @@ def _prompts(
     """Renders the prompts of each round (history.py); the rounds before must be answered by then. Raises
     DatabaseUnreadable.
     """
-    reader, rows, form = SchemaReader(config.prompt.example_values), RowReader(), config.prompt.schema_format
+    writer = MessageWriter(config.prompt)
     for together in rounds(config, questions, progress):
-        prompts = []
-        for question, history in together:
-            template = continued(TEMPLATES[config.prompt.template], history)
-            task = question.task
-            schema = reader.text(task, form) + rows.text(task, reader.read(task), config.prompt.rows)
-            prompts.append((question, template(config.prompt, task, schema)))
-        yield prompts
+        yield [(question, writer.write(question.task, history)) for question, history in together]
 
 
 async def _record(config: BenchmarkConfig, endpoint: Endpoint, messages: Sequence[Message]) -> dict[str, Any]:

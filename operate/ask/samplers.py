@@ -17,13 +17,12 @@ from rewards.hosted.fields import RequestFields
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import DatabaseSchema
 from rollout.carriers import Completion, Prompt
-from rollout.prompt.dialog import DialogRenderer, continued
-from rollout.prompt.messages import TEMPLATES, Message, TemplateUnfit
+from rollout.prompt.dialog import DialogRenderer
+from rollout.prompt.messages import Message, TemplateUnfit
 from rollout.prompt.renderer import PromptTooLong
-from rollout.prompt.rows import RowReader
-from rollout.prompt.schema import SchemaReader
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.prompt.tokens import ControlTokenInData
+from rollout.prompt.whole import MessageWriter
 
 T = TypeVar("T")
 SHOWN_COLUMNS = 10
@@ -133,16 +132,14 @@ class ChatSampler:
         assert model.endpoint is not None
         self._endpoint, self._config, self._plain = model.endpoint, model.carried.prompt, model.plain
         self._fields = RequestFields(model.endpoint)
-        self._readers = UntilMigration(lambda: (SchemaReader(self._config.example_values), RowReader()))
+        self._writer = UntilMigration(partial(MessageWriter, self._config))
 
     def sample(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:
         return asyncio.run(self.complete([self.messages(task) for task in tasks], n, sampling))
 
     def messages(self, task: SqlTask) -> list[Message]:
         """The prompt of a task. Raises DatabaseUnreadable."""
-        schemas, rows = self._readers.current(task)
-        schema = schemas.text(task, self._config.schema_format) + rows.text(task, schemas.read(task), self._config.rows)
-        return continued(TEMPLATES[self._config.template], task.earlier)(self._config, task, schema)
+        return self._writer.current(task).write(task, task.earlier)
 
     async def complete(
         self, chats: Sequence[list[Message]], n: int, sampling: SamplingConfig, **more: Any

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import groupby
 from pathlib import Path
 
@@ -11,8 +12,8 @@ from benchmarks.folder import GENERATIONS
 from conf.schema.benchmark import JsonlBenchmark, ModelSource
 from conf.schema.reward import AtomicReward, ExecutionReward, FormatReward, MemoryReward, RewardConfig
 from conf.schema.teach import TeachConfig
-from operate.teach.samples import Message, Sample, read_samples
-from rewards.carriers import RewardResult, ScoreRequest, SqlTask
+from operate.teach.samples import Sample, read_samples
+from rewards.carriers import RewardResult, ScoreRequest
 from rewards.cases import load_json
 from rewards.hosted.endpoint import SpendLimitReached
 from rewards.outcomes import earned
@@ -20,8 +21,7 @@ from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
 from rollout.environments.wording import Wording
 from rollout.prompt.messages import TEMPLATES
-from rollout.prompt.rows import RowReader
-from rollout.prompt.schema import SchemaReader
+from rollout.prompt.whole import MessageWriter
 
 BLOCK = 256
 """Questions that are scored together. Their results are in memory at the same time."""
@@ -65,12 +65,8 @@ def saved_samples(config: TeachConfig, questions: Sequence[Question], wording: W
     """The samples of the finished questions, in the order of the questions. Raises DatabaseUnreadable."""
     lines = (output / GENERATIONS).read_bytes().splitlines()[1:]
     records = {record["key"]: record for record in map(load_json, lines)}
-    prompt, schemas, rows = config.prompt, SchemaReader(config.prompt.example_values), RowReader()
-
-    def render(task: SqlTask) -> Sequence[Message]:
-        schema = schemas.text(task, prompt.schema_format) + rows.text(task, schemas.read(task), prompt.rows)
-        return worded(wording, TEMPLATES[prompt.template], prompt, task, schema)
-
+    prompt = config.prompt
+    render = MessageWriter(prompt, partial(worded, wording, TEMPLATES[prompt.template])).write
     return [
         sample
         for one in questions

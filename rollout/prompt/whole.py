@@ -26,7 +26,10 @@ class MessageWriter:
 
     def write(self, task: SqlTask, history: Sequence[Exchange] = ()) -> list[Message]:
         """The messages after the earlier turns, the oldest first. Raises QuorumError."""
-        config, columns = self._config, self._schemas.read(task)
+        config = self._config
+        if task.messages:  # a row of messages may have no database
+            return self._template(config, task, "")
+        columns = self._schemas.read(task)
         told, _ = self._link(replace(task, earlier=tuple(history)), columns)
         schema = self._schemas.text(task, config.schema_format) + self._rows.text(task, columns, config.rows)
         return continued(self._template, history)(config, replace(task, evidence=told.evidence), schema)

@@ -21,10 +21,7 @@ from conf.schema.data import Taught
 from conf.schema.dialogs import RowsConfig
 from conf.terminal import visible
 from records.digests import digest_of
-from rollout.prompt.dialog import continued
-from rollout.prompt.messages import TEMPLATES
-from rollout.prompt.rows import RowReader
-from rollout.prompt.schema import SchemaReader
+from rollout.prompt.whole import MessageWriter
 from rollout.tasks import TaskSet, load_tasks
 from trainer.data import checked
 from trainer.sft.arms import AGAIN
@@ -48,12 +45,9 @@ def write(config: RowsConfig) -> int:
 
 
 def _rows(given: TaskSet, tasks: TaskSet, arm: str, config: RowsConfig) -> Iterator[dict[str, Any]]:
-    prompt, schemas, known = config.prompt, SchemaReader(config.prompt.example_values), {task.id for task in given.sft}
-    stored = RowReader()
+    prompt, writer, known = config.prompt, MessageWriter(config.prompt), {task.id for task in given.sft}
     for task in tasks.sft:
-        template = continued(TEMPLATES[prompt.template], task.earlier)
-        schema = schemas.text(task, prompt.schema_format) + stored.text(task, schemas.read(task), prompt.rows)
-        messages = template(prompt, task, schema)
+        messages = writer.write(task, task.earlier)
         target = answer_text(trace_of(task, tasks), thinking=prompt.thinking)
         yield {
             "id": task.id,
@@ -65,7 +59,7 @@ def _rows(given: TaskSet, tasks: TaskSet, arm: str, config: RowsConfig) -> Itera
             **({"sql": list(task.gold_sqls)} if task.has_gold else {}),
             "arm": arm,
             "history": "gold" if task.id in known else "seeded",
-            "leakage": "oracle" if arm == "hints" else "none",
+            "leakage": "oracle" if arm == "hints" or prompt.linking == "oracle" else "none",
             "sources": [config.data.type],
             "digest": digest_of([messages, target]),
         }
