@@ -2,7 +2,7 @@
 # not speed up. With pipeline.max_staleness=1 and long prompts one engine is faster, because the learner then has the
 # other core. Blocks of 32 tokens are the smallest that vLLM's attention takes on a CPU. Completions share the full
 # blocks of their prompt and copy the rest.
-workers: 2
+workers: ${by_device:2,1}
 group_size: 16
 sampling: {temperature: 1.0, max_tokens: "${by_model:64,256}"}
-engine: {dtype: float32, kv_cache_gib: 1.0, max_num_seqs: 256, block_size: 32, threads: 1}
+engine: {dtype: "${by_device:float32,bfloat16}", kv_cache_gib: 1.0, max_num_seqs: 256, block_size: 32, threads: 1}

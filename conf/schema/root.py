@@ -157,9 +157,11 @@ class TrainConfig(Section):
                 "reward.format.thinking=true reward.format.min_reasoning_chars=0, or choose "
                 f"experiment=dialog_{self.data.arm}"
             )
-        if isinstance(self.data, Taught) and self.data.arm == "hints" and ORACLE not in self.run.name:
+        hints = isinstance(self.data, Taught) and self.data.arm == "hints"
+        if (hints or self.prompt.linking == ORACLE) and ORACLE not in self.run.name:
+            setting = "data.arm=hints" if hints else "prompt.linking=oracle"
             raise ValueError(
-                f"data.arm=hints gives away a part of each answer, in evaluations too: put the word {ORACLE} into "
+                f"{setting} gives away a part of each answer, in evaluations too: put the word {ORACLE} into "
                 f"run.name, such as run.name={self.run.name}-{ORACLE}, so that every table says so"
             )
         if self.reads_own_answers and self.environment.type != "none":

@@ -232,9 +232,8 @@ def test_help_imports_no_command_and_no_slow_package() -> None:
             "quorum data ",
             [
                 f"{name} "
-                for name in (
-                    "build spider geoquery wtq grow twins dialogs teach pseudonymise rows semantic instances"
-                ).split()
+                for name in "build spider geoquery wtq grow twins dialogs teach pseudonymise".split()
+                + ["rows", "semantic", "instances"]
             ],
         ),
         ("quorum train pipeline.max", ["pipeline.max_staleness="]),
