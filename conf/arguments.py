@@ -157,6 +157,19 @@ def _explain(to: ArgumentParser) -> None:
     to.add_argument("--seed", type=int, default=0, help="seed of their rows (default: 0)")
 
 
+def _decompile(to: ArgumentParser) -> None:
+    to.add_argument("query", metavar="QUERY", help="in quotes")
+    to.add_argument("--db", metavar="FILE", type=_path, required=True, help="the database; only its schema is read")
+    to.add_argument(
+        "--edited", metavar="FILE", type=Path, help="a semantic model (default: the one beside --db, or derived)"
+    )
+
+
+def _compile(to: ArgumentParser) -> None:
+    _decompile(to)
+    to.add_argument("--dialect", choices=("sqlite", "duckdb", "postgres"), help="default: that of the database")
+
+
 def _report(to: ArgumentParser) -> None:
     _run(to)
     to.add_argument("--picture", metavar="FILE", type=Path, help="also draw accuracy and reward, as an SVG file")
@@ -296,6 +309,8 @@ ARGUMENTS: Mapping[str, Callable[[ArgumentParser], None]] = MappingProxyType(
         "operate.replay": _replay,
         "operate.jobs": _jobs,
         "operate.jobs.command": _submit,
+        "curation.dsl.compile": _compile,
+        "curation.dsl.decompile": _decompile,
         "records.index": _runs,
         "records.report": _report,
         "benchmarks.compare": _compare,

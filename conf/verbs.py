@@ -63,6 +63,11 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
         ("data", "instances"): ("curation.instances", "make more instances of a database"),
         ("instances",): ("curation.instances", "the same"),
     },
+    "The metric language": {
+        ("dsl", "compile"): ("curation.dsl.compile", "print the SQL for a query of measures and dimensions"),
+        ("dsl", "decompile"): ("curation.dsl.decompile", "print an SQL query in the metric language"),
+        ("dsl", "coverage"): ("curation.dsl.coverage", "count the gold queries that pass through it and back"),
+    },
     "Rewards alone": {
         ("score",): ("rewards.score", "score completions from a file"),
         ("reward-server",): ("rewards.server", "serve rewards over HTTP"),
@@ -85,6 +90,7 @@ VERBS = {verb: entry for group in GROUPS.values() for verb, entry in group.items
 SPECIAL: frozenset[Verb] = frozenset(
     (
         *GROUPS["Measure Quorum itself"],
+        *GROUPS["The metric language"],
         *(("data", name) for name in ("rows", "semantic", "instances")),
         *((name,) for name in ("replay", "study", "reranker", "instances")),
         ("bench", "demo"),
@@ -128,6 +134,7 @@ SETTINGS = {
     "trainer.sft.rows": ("dialogs.RowsConfig", "train"),
     "curation.semantic": ("dialogs.SemanticConfig", "data_semantic"),
     "measure.values": ("dialogs.ValuesConfig", "benchmark_values"),
+    "curation.dsl.coverage": ("dsl.CoverageConfig", "dsl_coverage"),
     "curation.twins": ("twins.TwinsConfig", "data_twins"),
     "operate.teach": ("teach.TeachConfig", "data_teach"),
     "curation.pseudonyms": ("pseudonyms.PseudonymsConfig", "data_pseudonymise"),

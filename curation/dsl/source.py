@@ -4,8 +4,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from conf.errors import QuorumError
-from curation.semantic.__main__ import _read as read_edited
 from curation.semantic.checks import usable_joins
+from curation.semantic.reader import read_edited
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import engine_of

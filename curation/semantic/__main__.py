@@ -10,21 +10,19 @@ Examples:
 """
 
 import sys
-from itertools import chain
 from pathlib import Path
 
 import yaml
 
 from conf.cli import run_entrypoint
-from conf.errors import QuorumError, first_line
+from conf.errors import QuorumError
 from conf.output import OutputRefused, new_file, refuse_input, replace_text
 from conf.schema.dialogs import SemanticConfig
 from conf.terminal import say, visible
-from curation.semantic.checks import faults, measured, usable_joins
+from curation.semantic.checks import measured, usable_joins
 from curation.semantic.exports import EXPORTS
-from rewards.sql.dialect import Dialect
+from curation.semantic.reader import read_edited
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.glossary import glossary_faults
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseSchema
 from rollout.semantic.model import SemanticModel, semantic_model
@@ -35,7 +33,7 @@ def write(config: SemanticConfig) -> int:
     with ExecutorPool(1) as pool:
         reader = Reader(database=config.db, pool=pool, budget=config.budget)
         schema = reader.dialect.schema(config.db)
-        model = _derived(schema) if config.edited is None else _read(Path(config.edited), schema, reader.dialect)
+        model = _derived(schema) if config.edited is None else read_edited(Path(config.edited), schema, reader.dialect)
         if not model.entities:
             raise QuorumError(f"{config.edited or config.db} has no table")
         refuse_input("output", Path(config.output), {"db": config.db, "edited": config.edited})
@@ -59,18 +57,6 @@ def _derived(schema: DatabaseSchema) -> SemanticModel:
     for reason in refused:
         say(f"left out: {reason}")
     return model.model_copy(update={"joins": joins})
-
-
-def _read(file: Path, schema: DatabaseSchema, dialect: Dialect) -> SemanticModel:
-    try:
-        model = SemanticModel.model_validate(yaml.safe_load(file.read_bytes()))
-    except yaml.YAMLError as error:
-        raise QuorumError(f"edited={file} is no YAML of format=quorum: {' '.join(str(error).split())}") from error
-    except (OSError, ValueError) as error:
-        raise QuorumError(f"edited={file}: {first_line(error, otherwise='it cannot be read')}") from error
-    if fault := next(chain(faults(model, schema), glossary_faults(model.glossary, schema, dialect)), None):
-        raise QuorumError(f"edited={file}: {fault}")
-    return model
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ from pydantic import Field
 
 from conf.errors import QuorumError, first_line
 from conf.schema.base import Section
-from rewards.sql.dialect import Dialect
+from rewards.sql.dialect import Dialect, dialect_named
 from rewards.sql.files import on_server
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import DatabaseSchema, fold
@@ -58,13 +58,14 @@ def stated(database: str, dialect: Dialect) -> Stated | None:
     if (file := file_beside(database)) is None:
         return None
     try:
-        return _checked(file, file.read_bytes(), dialect.schema(database), dialect)
+        return _checked(file, file.read_bytes(), dialect.schema(database), dialect.name)
     except OSError as error:
         raise QuorumError(f"{file} cannot be read: {error.strerror}") from error
 
 
 @lru_cache(maxsize=256)
-def _checked(file: Path, content: bytes, schema: DatabaseSchema, dialect: Dialect) -> Stated:
+def _checked(file: Path, content: bytes, schema: DatabaseSchema, engine: str) -> Stated:
+    dialect = dialect_named(engine)
     try:
         found = Stated.model_validate(yaml.safe_load(content) or {})
     except yaml.YAMLError as error:

@@ -1,0 +1,26 @@
+"""Reads a semantic model that a user has edited."""
+
+from itertools import chain
+from pathlib import Path
+
+import yaml
+
+from conf.errors import QuorumError, first_line
+from curation.semantic.checks import faults
+from rewards.sql.dialect import Dialect
+from rewards.sql.glossary import glossary_faults
+from rewards.sql.schema import DatabaseSchema
+from rollout.semantic.model import SemanticModel
+
+
+def read_edited(file: Path, schema: DatabaseSchema, dialect: Dialect) -> SemanticModel:
+    """Raises QuorumError if the file is no model, or does not fit the schema."""
+    try:
+        model = SemanticModel.model_validate(yaml.safe_load(file.read_bytes()))
+    except yaml.YAMLError as error:
+        raise QuorumError(f"edited={file} is no YAML of format=quorum: {' '.join(str(error).split())}") from error
+    except (OSError, ValueError) as error:
+        raise QuorumError(f"edited={file}: {first_line(error, otherwise='it cannot be read')}") from error
+    if fault := next(chain(faults(model, schema), glossary_faults(model.glossary, schema, dialect)), None):
+        raise QuorumError(f"edited={file}: {fault}")
+    return model
