@@ -20,6 +20,9 @@ from records.carried import Carried, read_carried
 from rollout.errors import RolloutError
 
 Config = TypeVar("Config", bound=BenchmarkConfig)
+_TEXTS = {"prompt.system", "prompt.user"}
+_SHOWN = 80
+"""Most characters of a value in a sentence: a selector has thousands."""
 
 
 def carried_by(path: str | None, revision: str | None = None) -> Carried | None:
@@ -49,7 +52,10 @@ def apply_carried(config: Config) -> tuple[Config, dict[str, Any] | None]:
     if carried is None:
         return config, None
     offered = _offered(carried, config)
-    config = _updated(config, {name: value for name, value in offered.items() if not config.is_written(name)})
+    kept = {name for name in offered if config.is_written(name)}
+    if config.is_written("prompt.file") or config.is_written("prompt.template"):  # each chooses the whole text
+        kept |= _TEXTS
+    config = _updated(config, {name: value for name, value in offered.items() if name not in kept})
     now = {name: _value(config, name) for name in offered} | {"repair": bool(config.repair)}
     return config, {
         "used": {name: value for name, value in offered.items() if now[name] == value},
@@ -75,7 +81,8 @@ def describe_carried(entry: Mapping[str, Any] | None) -> str:
 
 
 def _typed(value: object) -> str:
-    return value if isinstance(value, str) else json.dumps(value)
+    text = value if isinstance(value, str) else json.dumps(value)
+    return text if len(text) <= _SHOWN else f"{text[:_SHOWN]}..."
 
 
 def _offered(carried: Carried, config: BenchmarkConfig) -> dict[str, Any]:
@@ -86,8 +93,10 @@ def _offered(carried: Carried, config: BenchmarkConfig) -> dict[str, Any]:
         config.sampling.temperature or config.is_written("sampling.temperature")
     ):
         sampling = {"max_tokens": carried.sampling.max_tokens}
+    # A dump lacks the settings that are off.
+    used = {"rows", *carried.prompt.model_dump(), *config.prompt.model_dump()}
     return {
-        **{f"prompt.{name}": value for name, value in carried.prompt},
+        **{f"prompt.{name}": value for name, value in carried.prompt if name in used},
         **{f"sampling.{name}": value for name, value in sampling.items()},
         "repair": carried.repair,
     }

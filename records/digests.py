@@ -75,8 +75,10 @@ def split_digest(tasks: Sequence[SqlTask]) -> SplitDigest:
 
 def _asked(task: SqlTask) -> list[Any]:
     """What a task asks and takes for right. Usual tasks have no further entries, so their digests stay the same."""
-    expected = [] if task.expected is None else [asdict(task.expected)]
+    expected: list[Any] = [] if task.expected is None else [asdict(task.expected)]
     expected += [] if task.answer is None else [asdict(task.answer)]
+    expected += [task.messages] if task.messages else []
+    expected += [] if task.transcript is None else [asdict(task.transcript)]
     return [task.question, task.evidence, task.gold_sqls, *["ordered"] * task.ordered, *expected, *task.earlier]
 
 

@@ -94,6 +94,7 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
             fixed["data.observations"] = config.data.observed
     fixed |= _section("model", config.model.model_dump(exclude={"path", "revision"}))
     fixed |= _section("prompt", config.prompt.model_dump() | {"rows": config.prompt.rows})
+    fixed |= {"prompt.system": config.prompt.system or "null", "prompt.user": config.prompt.user or "null"}
     fixed |= _section("environment", config.environment.model_dump(exclude={"executors", "call_timeout_s"}))
     fixed["learner.lora.rank"] = config.learner.lora.rank
     if config.learner.lora.rank:

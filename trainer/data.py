@@ -80,7 +80,7 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     tasks that need an agent in a run without one.
     """
     check_responses((*tasks.sft, *tasks.train, *tasks.heldout), config)
-    imitated = [task for task in tasks.sft if task.id not in tasks.traces]
+    imitated = [task for task in tasks.sft if task.id not in tasks.traces and task.transcript is None]
     learned = {task.id: task for task in (*tasks.train, *imitated)}
     rule = evaluation_reward(config.reward, "primary")
     with ExecutorPool(config.reward.server.executors) as pool:
@@ -102,13 +102,17 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     sft = tuple(usable[task.id] for task in tasks.sft if task.id in usable)
     traces = {**tasks.traces, **answers}
     scripted = [replace(task, gold_sqls=(traces[task.id].sql,)) if task.id in traces else task for task in sft]
-    episodes, unplayed = worked_episodes(scripted if config.sft.enabled else (), config)
+    episodes, unplayed = worked_episodes(
+        [task for task in scripted if config.sft.enabled and not task.transcript], config
+    )
     unusable = {entry.id: entry for entry in (*train.dropped, *shown.dropped)}
     dropped = (*tasks.dropped, *unusable.values(), *heldout.dropped, *unplayed)
+    trained = [good[task.id] for task in tasks.train if task.id in good]
+    only_imitated = not tasks.train and any(task.transcript for task in sft)  # check_inputs allows it for SFT alone
     found = replace(
         tasks,
-        sft=tuple(task for task in sft if not episodes or task.id in episodes),
-        train=_remaining([good[task.id] for task in tasks.train if task.id in good], len(tasks.train), dropped),
+        sft=tuple(task for task in sft if not episodes or task.id in episodes or task.transcript),
+        train=() if only_imitated else _remaining(trained, len(tasks.train), dropped),
         heldout=_in_plain_form(heldout.tasks, histories),
         dropped=dropped,
         traces=traces,
@@ -168,7 +172,7 @@ def gold_tokens(
         return {}
     budget, shown = config.rollout.sampling.max_tokens, tuple(task for task in tasks.sft if _can_show(task, tasks))
     corpus = build_corpus(
-        replace(tasks, sft=shown),
+        replace(tasks, sft=tuple(replace(task, transcript=None) for task in shown)),
         prompt=config.prompt,
         tokenizer=tokenizer,
         end_token=end_token,

@@ -56,7 +56,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     another one.
     """
     check_rewards(config.reward)
-    tasks = load_tasks(config.data)
+    tasks = load_tasks(config.data, transcripts_suffice=True)
     if config.rollout.lengths is not None:
         read_lengths(Path(config.rollout.lengths))
     policy = model_folder(config.model) if config.model.type == "pretrained" else None
@@ -81,7 +81,13 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sf
     """Raises QuorumError unless the model can be prompted, served and trained, and this machine is able to do it. The
     cheapest checks come first.
     """
-    check_heldout(config.evaluation, inputs.tasks.heldout)
+    if inputs.tasks.train:
+        check_heldout(config.evaluation, inputs.tasks.heldout)
+    elif not sft_alone:
+        raise DataError(
+            "GRPO needs golds, and no row of messages has 'sql': name their key with data.columns.sql=NAME, or only "
+            "imitate the rows with `quorum sft`"
+        )
     if config.sft.enabled and config.sft.evaluate and not inputs.tasks.heldout:
         raise DataError(
             "sft.evaluate=true measures the policy on held-out questions and there are none: name a held-out file, set "

@@ -257,7 +257,8 @@ class _Session:
         with console.stage("checking the data"), self._clock.stage("check"):
             good = checked(self._config, tasks)
         self._record.leave_out(good.dropped[len(tasks.dropped) :])
-        check_heldout(self._config.evaluation, good.heldout)
+        if good.train:  # rows of messages without golds are only imitated
+            check_heldout(self._config.evaluation, good.heldout)
         return good
 
     def _skip_sft(self) -> None:

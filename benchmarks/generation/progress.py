@@ -34,6 +34,8 @@ def settings(config: BenchmarkConfig, questions: Sequence[Question], model: str)
     for question in questions:
         task = question.task
         texts.update(f"{question.position}\0{task.db_id}\0{task.question}\0{task.evidence}\n".encode())
+        if task.messages:
+            texts.update(repr(task.messages).encode())
         if shown:  # gold queries can be in later prompts
             texts.update(f"{question.dialog}\0{question.gold}{question.user or ''}\n".encode())
     for database in dict.fromkeys(one for question in questions for one in question.task.databases[:1]):

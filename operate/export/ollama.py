@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from conf.schema.wording import places_in
 from operate.export.gguf import GgufRefused
 from records.carried import Carried
 from rewards.carriers import SqlTask
@@ -20,6 +21,8 @@ def write_modelfile(folder: Path, gguf: str, carried: Carried) -> None:
     """
     if carried.environment.type != "none":
         raise GgufRefused("--gguf writes a template for single questions, and this model is an agent")
+    if set(places_in(carried.prompt.system or "")) - {"dialect"}:
+        raise GgufRefused("--gguf writes one system message for all questions, and this model's has places for data")
     tokenizer = load_tokenizer(folder)
     task = SqlTask(id="", db_id="", question="", gold_sqls=(), databases=())
     *before, user = TEMPLATES[carried.prompt.template](carried.prompt, task, "")

@@ -8,13 +8,18 @@ from typing import Any
 import pytest
 
 from conf.errors import DataError
+from conf.load import load
 from conf.schema.data import JsonlData, QuestionColumns
 from conf.schema.rollout import PromptConfig
+from conf.schema.root import TrainConfig
 from rollout.prompt.dialog import DialogRenderer
 from rollout.tasks import TaskSet, builder
 from rollout.tasks.jsonl import read_split
 from tests.dogs import write_dogs
 from tests.unit.test_own_prompt import byte_tokenizer
+from trainer.data import checked
+from trainer.inputs import load_inputs
+from trainer.sft.cache import content_hash
 from trainer.sft.corpus import Corpus, build_corpus
 
 load_tasks = partial(builder.load_tasks, transcripts_suffice=True)
@@ -114,3 +119,17 @@ def test_tools_that_name_a_control_token_leave_their_row_out(tmp_path: Path) -> 
 def test_a_bad_row_is_one_sentence(messages: Any, message: str, tmp_path: Path) -> None:
     with pytest.raises(DataError, match=message):
         load_tasks(source(tmp_path, {"messages": messages}))
+
+
+def test_rows_without_golds_reach_the_stage_and_name_it(tmp_path: Path) -> None:
+    names, facts = set(), []
+    for answer in ("b", "c"):
+        data = source(tmp_path, {"messages": [said("user", "a"), said("assistant", answer)]})
+        config = load(TrainConfig, "train", ["experiment=agent", f"data.train={data.train}"])
+        inputs = load_inputs(config, None)
+        tasks = checked(config, inputs.tasks)
+        assert learned(tasks) == [f"{answer}<|e|>"]
+        names.add(content_hash(config, tasks))
+        facts.append(inputs.identity.facts)
+    assert len(names) == 2
+    assert facts[0] != facts[1]
