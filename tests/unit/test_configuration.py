@@ -180,7 +180,9 @@ def test_weights_that_could_not_reach_the_engines_are_refused(overrides, message
 
 
 def test_shared_prompts_on_a_gpu_need_bfloat16():
-    assert "choose one of learner.dtype=bfloat16 and learner.packing=padded" in refused("cluster=single_gpu")
+    assert "choose one of learner.dtype=bfloat16 and learner.packing=padded" in refused(
+        "cluster=single_gpu", "learner.dtype=float32"
+    )
 
 
 @pytest.mark.parametrize("share", ["0", "1.1"])
