@@ -30,6 +30,8 @@ EDGES = (
     "rewards.http",
     "rollout.cpu",
     "rollout.launch",
+    "rollout.linking.network",
+    "rollout.linking.selector",
     "rollout.models.convert",
     "rollout.vllm_backend",
     "rollout.weights.receiver",
