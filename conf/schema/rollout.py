@@ -16,7 +16,7 @@ from pydantic import (
 
 from conf.schema.base import ON_CPU, ON_GPU, Needs, PathText, Section, Word
 from conf.schema.selector import read_selector
-from conf.schema.wording import check_wording, read_wording
+from conf.schema.wording import check_wording, places_in, read_wording
 
 
 class SamplingConfig(Section):
@@ -172,6 +172,8 @@ class PromptConfig(Section):
     def _check_selector(self) -> Self:
         if self.linking == "predicted" and self.selector is None:
             raise ValueError("prompt.linking=predicted needs prompt.selector=FILE, which `quorum link` makes")
+        if self.linking != "none" and self.user and not {"evidence", "evidence?"} & set(places_in(self.user)):
+            raise ValueError("the hints of prompt.linking stand in the place {evidence}: add it to your own user text")
         return self
 
     def doubts(self) -> Iterator[str]:

@@ -8,13 +8,16 @@ from dataclasses import replace
 import pytest
 from pydantic import ValidationError
 
-from conf.errors import QuorumError
+from conf.errors import ConfigError, QuorumError
+from conf.load import load
 from conf.schema.link import LinkConfig
 from conf.schema.rollout import PromptConfig
+from conf.schema.root import TrainConfig
 from records.carried import Carried, read_carried, write_carried
 from rewards.carriers import SqlTask
 from rollout.linking import network
 from rollout.prompt.dialog import DialogRenderer
+from rollout.prompt.whole import MessageWriter
 from tests.unit.test_prompt import WordTokenizer
 from trainer.link import link
 
@@ -137,6 +140,23 @@ def test_a_missing_foreign_or_damaged_selector_is_refused(tmp_path, selector):
             PromptConfig(linking="predicted", selector=value and str(tmp_path / value))
     with pytest.raises(QuorumError, match="damaged"):
         renderer(linking="predicted", selector=selector.read_text()[:-40])
+
+
+def test_own_text_without_a_place_for_hints_is_refused():
+    with pytest.raises(ValidationError, match="stand in the place"):
+        PromptConfig(linking="oracle", user="{schema}\n{question}")
+
+
+def test_a_run_with_the_oracle_says_so_in_its_name():
+    with pytest.raises(ConfigError, match="prompt.linking=oracle gives away"):
+        load(TrainConfig, "train", ["prompt.linking=oracle"])
+    assert load(TrainConfig, "train", ["prompt.linking=oracle", "run.name=oracle"]).prompt.linking == "oracle"
+
+
+def test_an_endpoint_gets_the_same_hint(tmp_path, selector):
+    task = dog_task(tmp_path, "What is the stamina of each dog in sao paulo?")
+    config = PromptConfig(schema_format="spaced", template="bare", linking="predicted", selector=str(selector))
+    assert MessageWriter(config).write(task)[0]["content"].endswith(HINT + task.question)
 
 
 def test_answers_alone_teach_no_selector(tmp_path):
