@@ -27,8 +27,14 @@ from operate.jobs.client import ARGUMENTS, CODE, FOLDER, JobsClient, JobsUnavail
 from records.index.register import CODE_VERSION, JOB_ID, code_version
 
 SUFFIXES = (".py", ".c", ".h", ".yaml", ".j2", ".css", ".js")
-NOT_SENT = ("curation", "measure", "operate", "quorum")
-"""Packages that no job imports: trainings and benchmarks lie beside or below them."""
+NOT_SENT = (
+    *("curation", "measure", "operate", "quorum"),
+    *("benchmarks.agent", "benchmarks.head_to_head", "benchmarks.study", "benchmarks.report.study_page"),
+    *("benchmarks.compare", "benchmarks.comparison", "benchmarks.dialog.needed", "benchmarks.report.compare_page"),
+    *("trainer.link", "trainer.planned_runs", "trainer.plan.__main__", "trainer.sft.rows"),
+    *("records.index.__main__", "records.metrics_page", "rollout.semantic.metric"),
+)
+"""Packages and modules that serve only commands which are no jobs. A test proves that no job imports them."""
 MAX_BYTES = 20 * 2**20
 
 
@@ -39,11 +45,15 @@ class PackageTooLarge(QuorumError):
 def source_files(root: Path) -> list[Path]:
     """The files to send, relative to `root`, in order."""
     found = []
-    for package in (package for package in PACKAGES if package not in NOT_SENT):
+    for package in filter(is_sent, PACKAGES):
         for folder, folders, names in os.walk(root / package):
             folders[:] = sorted(name for name in folders if name != "__pycache__" and not name.startswith("."))
             found += [Path(folder, name).relative_to(root) for name in sorted(names) if name.endswith(SUFFIXES)]
-    return found
+    return [file for file in found if is_sent(".".join(file.with_suffix("").parts))]
+
+
+def is_sent(module: str) -> bool:
+    return not any(f"{module}.".startswith(f"{name}.") for name in NOT_SENT)
 
 
 def stage(root: Path, folder: Path) -> int:

@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 
 import operate.jobs.__main__
+from conf import PACKAGES
 from conf.errors import ConfigError, QuorumError
 from conf.load import load
 from conf.schema.root import TrainConfig
@@ -22,7 +23,17 @@ from operate.jobs.client import JobInfo, JobsClient, JobsUnavailable, JobUnknown
 from operate.jobs.command import _is_setting
 from operate.jobs.head import Head, running_head
 from operate.jobs.settings import KINDS, prepare, take_address
-from operate.jobs.submit import MAX_BYTES, NO_NODE, PackageTooLarge, source_files, stage, submit, submit_when_ready
+from operate.jobs.submit import (
+    MAX_BYTES,
+    NO_NODE,
+    NOT_SENT,
+    PackageTooLarge,
+    is_sent,
+    source_files,
+    stage,
+    submit,
+    submit_when_ready,
+)
 from tests.unit.test_imports import SLOW, started
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -213,6 +224,16 @@ def test_the_package_is_source_alone(tmp_path):
     assert {Path(file).suffix for file in files} == {".py", *(Path(pattern).suffix for pattern in installed)}
     assert not [file for file in files if "__pycache__" in file or file.startswith(("runs", "tests", ".venv"))]
     assert size == sum((ROOT / file).stat().st_size for file in files) < 3 * 2**20
+
+
+def test_what_is_sent_imports_nothing_that_stays():
+    import grimp
+
+    graph = grimp.build_graph(*PACKAGES, cache_dir=None)
+    assert set(NOT_SENT) <= graph.modules
+    assert all(is_sent(kind.module) for kind in KINDS.values())
+    imports = [(one, other) for one in graph.modules for other in graph.find_modules_directly_imported_by(one)]
+    assert [(one, other) for one, other in imports if is_sent(one) and not is_sent(other)] == []
 
 
 def test_a_forgotten_large_file_is_named(tmp_path):
