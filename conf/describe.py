@@ -126,8 +126,11 @@ def _first_part(text: str | None) -> str:
 
 
 def _preset(value: Any) -> tuple[str, str]:
-    """A default from a YAML file as the user would write it, and a remark if a pretrained model has another default."""
-    tiny, _, pretrained = shown(value).partition(", pretrained: ")
+    """A default from a YAML file as the user would write it, and a remark on that of a pretrained model or GPU."""
+    usual, _, on_gpu = shown(value).partition(", GPU: ")
+    if on_gpu:
+        return usual, f"Default on a GPU: {on_gpu}."
+    tiny, _, pretrained = usual.partition(", pretrained: ")
     return tiny, f"Default with a pretrained model: {pretrained}." if pretrained else ""
 
 
@@ -145,6 +148,8 @@ def shown(value: Any) -> str:
         return f"{value:g}"
     if isinstance(value, str) and value.startswith("${by_model:"):
         return ", pretrained: ".join(f"{float(one):g}" for one in value[len("${by_model:") : -1].split(","))
+    if isinstance(value, str) and value.startswith("${by_device:"):
+        return ", GPU: ".join(value[len("${by_device:") : -1].split(","))
     return REQUIRED if value in ("???", PydanticUndefined) else str(value)
 
 
