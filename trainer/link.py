@@ -44,7 +44,7 @@ def link(config: LinkConfig) -> int:
     if not train:
         raise QuorumError("no training question has a gold query that runs, and the selector learns only from those")
     say(f"learning from {len(train):,} of {len(tasks.train):,} training questions: those with a gold query that runs")
-    weights = fit_selector(train, schemas, seed=config.seed)
+    weights = fit_selector(train, schemas, steps=config.steps, seed=config.seed)
     try:
         replace_text(file, f"{weights}\n")
     except OSError as error:
@@ -55,7 +55,7 @@ def link(config: LinkConfig) -> int:
     return 0
 
 
-def fit_selector(tasks: Sequence[SqlTask], schemas: Schemas, *, seed: int) -> str:
+def fit_selector(tasks: Sequence[SqlTask], schemas: Schemas, *, steps: int, seed: int) -> str:
     """The value of prompt.selector, learned from tasks with gold queries. Raises QuorumError."""
     from rollout.linking.features import SchemaFeatures  # with torch, which `--help` does without
     from rollout.linking.mentions import Mentions
@@ -70,7 +70,7 @@ def fit_selector(tasks: Sequence[SqlTask], schemas: Schemas, *, seed: int) -> st
         graphs.append(features.graph(_without_queries(task) if rng.random() < WITHOUT_QUERIES else task, mentions.find))
         needed.append(features.read_by(task, task.gold_sqls[:1]))
     mentions.close()
-    return write_network(fit_network(graphs, needed, seed=seed))
+    return write_network(fit_network(graphs, needed, steps=steps, seed=seed))
 
 
 def _recall_table(weights: str, tasks: Sequence[SqlTask], schemas: Schemas) -> list[str]:

@@ -9,7 +9,7 @@ from conf.schema.base import Needs, PathBelow, PathText, Section, Word
 Denotation = Literal["bird", "spider", "value", "relaxed"]
 """When two results are equal. rewards/sql/equality.py documents each rule."""
 
-TRAINS = Needs("sft", "altered_columns", "turns")
+TRAINS = Needs("sft", "altered_columns", "turns", "steps")
 """Marks settings that only commands with all splits read: those that train, and those that make data."""
 NO_FILE = Needs(".heldout_databases=null")
 NO_SHARE = Needs(".heldout_share=null")

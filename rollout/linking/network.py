@@ -19,7 +19,6 @@ HIDDEN = 24
 ROUNDS = 2
 BATCH = 64
 """Questions in a step."""
-STEPS = 1500
 RATE = 1e-2
 
 
@@ -57,15 +56,15 @@ def _largest(rows: Tensor, group: Tensor, groups: int) -> Tensor:
     return rows.new_zeros(groups, rows.shape[1]).scatter_reduce(0, group[:, None].expand_as(rows), rows, "amax")
 
 
-def fit_network(graphs: Sequence[Graph], needed: Sequence[Numbers], *, seed: int) -> Network:
+def fit_network(graphs: Sequence[Graph], needed: Sequence[Numbers], *, steps: int, seed: int) -> Network:
     """`needed` has, for each graph, the right values of `probabilities`."""
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(seed)
         network = Network()
     optimizer = torch.optim.AdamW(network.parameters(), lr=RATE, weight_decay=0.05)
     rng = np.random.default_rng(seed)
-    for step in range(STEPS):
-        optimizer.param_groups[0]["lr"] = RATE * (1 - step / STEPS)
+    for step in range(steps):
+        optimizer.param_groups[0]["lr"] = RATE * (1 - step / steps)
         chosen = rng.choice(len(graphs), size=min(BATCH, len(graphs)), replace=False)
         logits = network(join_graphs([graphs[place] for place in chosen]))
         right = torch.from_numpy(np.concatenate([needed[place] for place in chosen]))

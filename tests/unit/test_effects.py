@@ -22,6 +22,7 @@ from conf.schema.base import Needs
 from conf.schema.benchmark import JsonlBenchmark, SpiderBenchmark
 from conf.schema.measure import AblationConfig, SimulationConfig
 from conf.schema.root import TrainConfig
+from conf.schema.selector import SELECTOR_MARK
 from conf.sweep import combinations
 from measure.ablation.runs import planned
 from tests.warned import value_of, warned
@@ -208,7 +209,11 @@ def documented() -> Iterator[tuple[str, str, list[str]]]:
                         yield page.name, module, list(each)
 
 
-def test_every_command_of_the_documentation_parses() -> None:
+def test_every_command_of_the_documentation_parses(tmp_path, monkeypatch) -> None:
+    # These two files are read with the settings.
+    (tmp_path / "selector.txt").write_text(SELECTOR_MARK)
+    (tmp_path / "mine.yaml").write_text('user: "{schema} {question}"')
+    monkeypatch.chdir(tmp_path)
     known, tried, refused = commands(), 0, []
     for page, module, settings in documented():
         if module in known and settings:

@@ -57,7 +57,7 @@ def test_a_verb_alone_starts_nothing(
             None,
             {
                 ("data", name)
-                for name in ("build", "grow", "spider", "geoquery", "wtq", "twins", "dialogs", "pseudonymise")
+                for name in ("build", "grow", "spider", "geoquery", "wtq", "twins", "dialogs", "teach", "pseudonymise")
             },
         ),
         (["bench"], 2, BENCHMARKS),

@@ -100,7 +100,10 @@ def test_a_gguf_file_becomes_a_folder_once(tmp_path, monkeypatch, capsys):
 @pytest.mark.parametrize(
     ("change", "said"),
     [
-        ({"splitter": "viking"}, "has a tokenizer of the kind gpt2/viking, and only smollm, qwen2 can be made exactly"),
+        (
+            {"splitter": "viking"},
+            "has a tokenizer of the kind gpt2/viking, and only smollm, qwen2, gpt-2 can be made exactly",
+        ),
         ({"architecture": "quux"}, "cannot be loaded .*quux is not supported"),
         ({}, "damaged or not downloaded to its end .*download it again"),
     ],

@@ -15,7 +15,6 @@ from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from records.carried import Carried, read_carried, write_carried
 from rewards.carriers import SqlTask
-from rollout.linking import network
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.whole import MessageWriter
 from tests.unit.test_prompt import WordTokenizer
@@ -58,7 +57,7 @@ def questions(world):
 def link_config(folder, lines):
     (folder / "train.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
     data = {"type": "jsonl", "train": str(folder / "train.jsonl")}
-    return LinkConfig.model_validate({"data": data, "output": str(folder / "selector.txt")})
+    return LinkConfig.model_validate({"data": data, "steps": 200, "output": str(folder / "selector.txt")})
 
 
 @pytest.fixture(scope="module")
@@ -68,9 +67,7 @@ def selector(tmp_path_factory):
     for place, world in enumerate(WORLDS[:-1]):
         database = write_world(folder, world, more_tables=place)
         lines += [{"question": question, "sql": sql, "database": database} for question, sql in questions(world)]
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(network, "STEPS", 200)
-        assert link(link_config(folder, lines)) == 0
+    assert link(link_config(folder, lines)) == 0
     return folder / "selector.txt"
 
 
