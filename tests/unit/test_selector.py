@@ -104,6 +104,17 @@ def test_only_the_oracle_reads_gold_queries(tmp_path, selector):
     assert "columns: owner.rank\n" in oracle.render(task).text
 
 
+def test_the_selector_sees_the_turns_that_the_prompt_shows_and_no_others(tmp_path, selector):
+    task = dog_task(tmp_path, "What is the breed of each dog?")
+    turns = (("And Gamma?", "SELECT breed FROM dog WHERE breed = 'Gamma'"),)
+    config = PromptConfig(template="bare", example_values=0, linking="predicted", selector=str(selector))
+    local, hosted = renderer(linking="predicted", selector=str(selector)), MessageWriter(config)
+    assert "values: dog.breed = 'Gamma'" in local.render_turn(task, turns).text
+    assert "values: dog.breed = 'Gamma'" in hosted.write(task, turns)[-1]["content"]
+    assert "Gamma" not in local.render_turn(replace(task, earlier=turns), ()).text
+    assert "Gamma" not in hosted.write(replace(task, earlier=turns))[-1]["content"]
+
+
 def test_the_hint_of_a_follow_up_stands_with_it(tmp_path, selector):
     task = dog_task(tmp_path, "What is the breed of each dog?")
     history = [("How many dogs are there?", "SELECT count(*) FROM dog")]
