@@ -32,8 +32,8 @@ class SftConfig(Section):
     databases: Annotated[PositiveInt, Needs(".packing=shared_prefix")] = 4
     """Fewest databases in one step, if the data has as many."""
     learning_rate: PositiveFloat = 1e-3
-    """Highest learning rate. It is reached after a tenth of the steps (at most 50) and then falls to 0 along a
-    cosine."""
+    """Highest learning rate. It is reached after a tenth of the steps (at most 50, or 10 with a time limit) and then
+    falls to 0 along a cosine."""
     frozen: Annotated[tuple[Literal["embeddings", "mlp"], ...], Needs("learner.lora.rank=0")] = ()
     """Parts of the model that keep their weights. embeddings: the input and output embeddings. mlp: the feed-forward
     part of every layer. Their gradients are not computed, so a step is faster."""

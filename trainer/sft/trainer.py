@@ -33,6 +33,8 @@ SAVE_EVERY_S = 120.0
 """Longest time without a checkpoint, seconds, if saving is quick."""
 SAVE_SHARE = 0.05
 """Largest share of the time that these checkpoints take."""
+WARMUP_STEPS, TIMED_WARMUP_STEPS = 50, 10
+"""Most steps until the highest learning rate. On a CPU, sft.minutes may end a stage after less than a hundred."""
 COOLING_SHARE = 0.4
 """The last part of sft.minutes, in which the learning rate falls."""
 
@@ -253,7 +255,7 @@ def _arguments(
         per_device_train_batch_size=1,
         learning_rate=config.learning_rate,
         lr_scheduler_type="cosine",
-        warmup_steps=min(50, steps // 10),
+        warmup_steps=min(WARMUP_STEPS if config.minutes is None else TIMED_WARMUP_STEPS, steps // 10),
         max_grad_norm=1.0,
         weight_decay=0.01,
         optim="adamw_torch_fused",
