@@ -108,6 +108,24 @@ def test_the_query_that_the_question_means_is_found(database, pool, question, an
     assert found(database, pool, (question, answer)) == [sql]
 
 
+@pytest.mark.parametrize(
+    ("question", "answer", "sql"),
+    [
+        # Each dog has a name of its own, so DISTINCT would add nothing.
+        ("How many names do the pugs have?", 3, "SELECT count(*) FROM dog WHERE dog.breed = 'pug'"),
+        ("How many different breeds are there?", 3, "SELECT count(DISTINCT dog.breed) FROM dog"),
+        ("The age of Rex, not of a pug", 9, "SELECT dog.age FROM dog WHERE dog.name = 'Rex'"),
+        (
+            "Which boxer is not Rex?",
+            "Ace",
+            "SELECT dog.name FROM dog WHERE dog.breed = 'boxer' AND dog.name != 'Rex'",
+        ),
+    ],
+)
+def test_a_query_has_no_part_that_changes_nothing(database, pool, question, answer, sql):
+    assert found(database, pool, (question, answer)) == [sql]
+
+
 def test_an_order_that_is_asked_for_is_written(database, pool):
     asked = ("The pugs by age, oldest first", ["Gus", "Bo", "Ivy"])
     assert found(database, pool, asked, ordered=True) == [

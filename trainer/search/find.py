@@ -29,7 +29,7 @@ KEPT = 20
 ROUNDS = 3
 """How often the lexicon is counted after each search."""
 GUESSABLE = 100
-"""Many queries give a whole number below this."""
+"""Many queries give a whole number below this, and any cell of a database with fewer rows."""
 WORST_FIT = -3.0
 """A query that fits its question worse is taken for chance, nats."""
 CALLED_FOR = {False: 0.2, True: 0.4}
@@ -76,6 +76,7 @@ class _Question:
             return None
         fit, (first, *others) = self._found[0].fit, (cell for row in plain_rows(self._answer.rows) for cell in row)
         guessable = not others and isinstance(first, Number) and abs(first.value) < GUESSABLE and first.value % 1 == 0
+        guessable |= sum(len(sheet.rows) for sheet in self._tables.sheets) < GUESSABLE
         return self._found[0].sql if fit.score > WORST_FIT and fit.weakest >= CALLED_FOR[guessable] else None
 
     def _reading(self, lexicon: Lexicon) -> Reading:

@@ -123,6 +123,8 @@ class Outputs:
             if field.numeric and not field.identifies:
                 for name in _AGGREGATES:
                     yield fit | selects.operation(name), f"{name}({field.sql})", _aggregator(name, field)
+            elif field.unique:
+                yield fit | selects.operation("count"), "count(*)", len
             else:
                 fit |= selects.operation("count") | selects.operation("distinct")
                 yield fit, f"count(DISTINCT {field.sql})", _counter(field)

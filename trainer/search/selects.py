@@ -63,6 +63,8 @@ class _Condition(NamedTuple):
     mask: Mask
     used: frozenset[int]
     text_of: Field | None = None
+    excludes: bool = False
+    """It is `!=`, which holds for almost every row. So it must remove one that the other conditions keep."""
 
 
 class _Subquery(NamedTuple):
@@ -108,7 +110,8 @@ class Selects:
     def __iter__(self) -> Iterator[Select]:
         level = self._with_extremes(self._plain())
         yield from level
-        for _ in range(NESTING):
+        # Within one table a second level is almost never meant, and finds many answers by chance.
+        for _ in range(min(NESTING, len(self._tables.sheets))):
             level = self._with_extremes(self._around(level))
             yield from level
 
@@ -118,7 +121,8 @@ class Selects:
             text, equal = quote_text(str(self._tables.values[code])), field.codes == code
             yield _Condition(fit, field.sheet, f"{field.sql} = {text}", equal, used, field)
             others = ~equal & (field.codes != NULL)
-            yield _Condition(fit | self.operation("not"), field.sheet, f"{field.sql} != {text}", others, used, field)
+            fit |= self.operation("not")
+            yield _Condition(fit, field.sheet, f"{field.sql} != {text}", others, used, field, excludes=True)
 
     def _on_numbers(self) -> Iterator[_Condition]:
         fields = [field for sheet in self._tables.sheets for field in sheet.fields if field.numeric]
@@ -141,10 +145,11 @@ class Selects:
             for one in own:
                 yield from _narrowed(whole, one)
             for one, other in combinations(own, 2):
-                for first in _narrowed(whole, one):
-                    # With one text in a column, that it is not another says nothing.
-                    if not (one.text_of and one.text_of is other.text_of):
-                        yield from _narrowed(first, other)
+                # With one text in a column, that it is not another says nothing.
+                if not (one.text_of and one.text_of is other.text_of):
+                    earlier, later = (other, one) if one.excludes else (one, other)
+                    for first in _narrowed(whole, earlier):
+                        yield from _narrowed(first, later)
 
     def _around(self, level: Sequence[Select]) -> Iterator[Select]:
         """The SELECTs that have one of `level` as a subquery."""
@@ -171,7 +176,8 @@ class Selects:
                 mask, own = member[other.codes], fit | self._linked("where", other)
                 within = own | self.operation("same") if other is field else own
                 yield _Condition(within, other.sheet, f"{other.sql} IN ({inner})", mask, select.used)
-                if not has_null:  # NOT IN would keep no row
+                # With a NULL, NOT IN keeps no row. Without a named value, it only removes the rows that are in the way.
+                if not has_null and (other.sheet is not select.sheet or (select.used and not select.extreme)):
                     mask, own = ~mask & (other.codes != NULL), own | self.operation("not")
                     yield _Condition(own, other.sheet, f"{other.sql} NOT IN ({inner})", mask, select.used)
 
@@ -244,6 +250,6 @@ def _narrowed(select: Select, condition: _Condition) -> Iterator[Select]:
     if select.used & condition.used:
         return
     rows = select.rows[condition.mask[select.rows]]
-    if len(rows) and not condition.mask.all():
+    if len(rows) and not condition.mask.all() and not (condition.excludes and len(rows) == len(select.rows)):
         conditions = (*select.conditions, condition.sql)
         yield Select(select.fit | condition.fit, select.sheet, rows, conditions, select.used | condition.used)

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
+from functools import cached_property
 from itertools import combinations
 
 import numpy as np
@@ -29,7 +30,7 @@ Rows = NDArray[np.intp]
 """Positions of rows in one table."""
 
 
-@dataclass(kw_only=True, slots=True, eq=False)
+@dataclass(kw_only=True, eq=False)
 class Field:
     """A column with at least one value."""
 
@@ -47,6 +48,11 @@ class Field:
     """It is an id or a number in a key, which nobody sums."""
     links: list["Field"] = field(default_factory=list)
     """The columns that name the same things, itself included."""
+
+    @cached_property
+    def unique(self) -> bool:
+        """Whether each row has a value of its own."""
+        return NULL not in self.codes and len(np.unique(self.codes)) == len(self.codes)
 
 
 @dataclass(kw_only=True, slots=True, eq=False)
