@@ -69,7 +69,7 @@ def _stage_card(label: str, scores: Sequence[Score], kept: Score, before: Score 
         note = f"Not kept: its best step, {best.step}, does not beat {what}, which stays."
         return replace(_card(label, best, before, note), kept=False)
     chosen = len(later) > 1 and kept.accuracy == best.accuracy
-    among = f", the best of {len(later)} evaluated" if chosen else ""
+    among = f", the best of {len(scores)} evaluations" if chosen else ""
     return _card(label, kept, before, f"Step {kept.step}{among}.")
 
 

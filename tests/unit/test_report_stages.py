@@ -36,7 +36,7 @@ def test_the_kept_models_are_shown_and_a_gain_within_chance_has_no_colour(tmp_pa
     # 3 won and none lost, with one pseudo-observation each way: 0.0577 +- 1.96 * 0.0423.
     assert view(run).models[-1].certainty == "within chance: -2.5 to +14.1"
     assert "(95 % interval -2.5 to 14.1)" in HeldoutHistory(run).conclusion(15, {})
-    assert view(run).models[-1].note == "Step 15, the best of 2 evaluated."
+    assert view(run).models[-1].note == "Step 15, the best of 3 evaluations."
 
 
 def test_the_card_is_that_of_the_checkpoint_that_the_folder_stands_for(tmp_path):
