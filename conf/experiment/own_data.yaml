@@ -4,7 +4,7 @@
 defaults:
   - override /data: jsonl
   - override /model: smollm2_135m
-  - override /prompt: qualified
+  - override /prompt: values
   - override /reward: binary
   - override /sft: level_off
 run: {name: own_data}

@@ -139,10 +139,11 @@ class PromptConfig(Section):
     rows: Annotated[NonNegativeInt, Needs(".schema_format!=names")] = 0
     """Rows of each table after the schema: those that share most words with the question (0: none). A prompt that is
     too long shows fewer."""
-    linking: Literal["none", "predicted", "oracle"] = "none"
-    """Hints after the schema. predicted: the tables, columns, joins and stored values that `selector` expects the
-    question to need; a prompt that is too long loses the columns that it expects least. oracle: those of the gold
-    query, which gives away a part of the answer, and is marked."""
+    linking: Literal["none", "values", "predicted", "oracle"] = "none"
+    """Hints after the schema. values: the stored texts that the question mentions in another spelling. predicted: the
+    tables, columns, joins and stored values that `selector` expects the question to need; a prompt that is too long
+    loses the columns that it expects least. oracle: those of the gold query, which gives away a part of the answer,
+    and is marked."""
     selector: Annotated[Word | None, BeforeValidator(read_selector), Needs(".linking=predicted")] = None
     """The file of `quorum link`, from the working directory. Runs and models keep its content, not its path."""
     aggregate_rule: Annotated[bool, Needs(".template=finer", ".template=dialog", off=False)] = False
@@ -172,11 +173,17 @@ class PromptConfig(Section):
     def _check_selector(self) -> Self:
         if self.linking == "predicted" and self.selector is None:
             raise ValueError("prompt.linking=predicted needs prompt.selector=FILE, which `quorum link` makes")
-        if self.linking != "none" and self.user and not {"evidence", "evidence?"} & set(places_in(self.user)):
+        if self.linking in ("predicted", "oracle") and self._hides_hints:
             raise ValueError("the hints of prompt.linking stand in the place {evidence}: add it to your own user text")
         return self
 
+    @property
+    def _hides_hints(self) -> bool:
+        return self.user is not None and not {"evidence", "evidence?"} & set(places_in(self.user))
+
     def doubts(self) -> Iterator[str]:
+        if self.linking == "values" and self._hides_hints:  # no error, since a recipe may have chosen it
+            yield "your own user text has no place {evidence} for stored values: add it, or set prompt.linking=none"
         if self.aggregate_rule and (self.system or self.user):
             yield "prompt.aggregate_rule adds nothing to your own text: write the rule there, or set it to false"
 

@@ -27,10 +27,10 @@ class Reader:
     def dialect(self) -> Dialect:
         return dialect_named(engine_of(self.database))
 
-    def rows(self, sql: str) -> tuple[tuple[Value, ...], ...]:
-        """The result of a query. Raises DatabaseUnreadable."""
+    def rows(self, sql: str, *, may_fail: bool = False) -> tuple[tuple[Value, ...], ...]:
+        """The result of a query. With `may_fail`, one that fails has no rows. Raises DatabaseUnreadable."""
         [run] = self.pool.run([Query(database=self.database, sql=sql, budget=self.budget, dialect=self.dialect.name)])
-        if run.status != "ok":
+        if run.status != "ok" and (run.lost or not may_fail):
             advice = "; raise the limits in the settings `budget`" if run.error_kind in ("timeout", "too_large") else ""
             raise DatabaseUnreadable(f"{self.database}: {sql}: {run.error}{advice}")
         return run.rows

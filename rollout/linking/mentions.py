@@ -28,7 +28,9 @@ class Mentions:
     'Rex'
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, least: float = LIKELY, rows: int | None = None) -> None:
+        """`least`: the lowest score that counts. `rows` limits the index, as in `build_index`."""
+        self._least, self._rows = least, rows
         self._folder = Path(mkdtemp(prefix="quorum-values-"))
         self._pool = ExecutorPool(1)
         self._indexes: dict[str, ValueIndex] = {}
@@ -41,9 +43,9 @@ class Mentions:
         with self._lock:
             if database not in self._indexes:
                 reader = Reader(database=database, pool=self._pool, budget=OFFICIAL_BUDGET)
-                build_index(reader, file := self._folder / str(len(self._indexes)))
+                build_index(reader, file := self._folder / str(len(self._indexes)), self._rows)
                 self._indexes[database] = ValueIndex(reader, file)
-            return tuple(match for match in self._indexes[database].search([question]) if match.score >= LIKELY)
+            return tuple(match for match in self._indexes[database].search([question]) if match.score >= self._least)
 
 
 def _release(pool: ExecutorPool, indexes: dict[str, ValueIndex], folder: Path) -> None:

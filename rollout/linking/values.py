@@ -17,6 +17,7 @@ from tempfile import TemporaryDirectory
 from unicodedata import category, normalize
 
 from conf.errors import QuorumError
+from rewards.sql.examples import MAX_VALUE_CHARS
 from rewards.sql.reader import Reader
 from rollout.prompt.cut import words
 from rollout.semantic.model import kind_of
@@ -77,32 +78,44 @@ def key_of(text: str) -> str:
     return f" {' '.join(letters.split())} "
 
 
-def build_index(reader: Reader, file: Path) -> None:
-    """Writes the index of a database. The file appears when it is complete. Raises QuorumError."""
+def build_index(reader: Reader, file: Path, rows: int | None = None) -> None:
+    """Writes the index of a database. The file appears when it is complete. Raises QuorumError.
+
+    With `rows` it is a sample, which stays valid while others write to the database: the short texts in that many rows
+    of each plain table, without the columns that cannot be read.
+    """
     try:
         with TemporaryDirectory(prefix=".index-", dir=file.parent) as folder:
             with closing(sqlite3.connect(made := Path(folder, file.name))) as index:
                 index.executescript(_TABLES)
-                index.execute("INSERT INTO source VALUES (?)", (reader.dialect.content_key(reader.database),))
-                index.executemany("INSERT INTO value VALUES (?, ?, ?, ?)", _stored(reader))
+                digest = None if rows else reader.dialect.content_key(reader.database)
+                index.execute("INSERT INTO source VALUES (?)", (digest,))
+                index.executemany("INSERT INTO value VALUES (?, ?, ?, ?)", _stored(reader, rows))
                 index.executescript(_FINISH)
             made.replace(file)
     except (OSError, sqlite3.Error) as error:
         raise QuorumError(f"{file} cannot be written: {error}") from error
 
 
-def _stored(reader: Reader) -> Iterator[tuple[str, str, str, str]]:
+def _stored(reader: Reader, rows: int | None) -> Iterator[tuple[str, str, str, str]]:
     dialect = reader.dialect
     for table in dialect.schema(reader.database).tables:
-        for column in table.columns if table.kind != "view" else ():
+        if table.kind == "view" or (rows and table.kind == "virtual"):
+            continue
+        for column in table.columns:
             name, source = dialect.quoted(column.name), dialect.quoted(table.name)
+            if rows:
+                source = f"(SELECT {name} FROM {source} LIMIT {rows}) AS first_rows"
             if dialect.name == "sqlite":  # any of its columns may hold text
                 sql = f"SELECT DISTINCT {name} COLLATE BINARY FROM {source} WHERE typeof({name}) = 'text'"
             elif kind_of(column) == "text" and column.type not in ("BLOB", "BYTEA"):
                 sql = f"SELECT DISTINCT CAST({name} AS TEXT) FROM {source} WHERE {name} IS NOT NULL"
             else:
                 continue
-            yield from ((table.name, column.name, str(text), key_of(str(text))) for (text,) in reader.rows(sql))
+            if rows:
+                sql += f" AND length(CAST({name} AS TEXT)) <= {MAX_VALUE_CHARS}"
+            found = reader.rows(sql, may_fail=bool(rows))
+            yield from ((table.name, column.name, str(text), key_of(str(text))) for (text,) in found)
 
 
 class ValueIndex:
@@ -119,7 +132,7 @@ class ValueIndex:
             digest = self._index.execute("SELECT digest FROM source").fetchone()
         except sqlite3.Error as error:
             raise QuorumError(f"{file} is not a value index: {error}") from error
-        if digest != (reader.dialect.content_key(reader.database),):
+        if digest != (None,) and digest != (reader.dialect.content_key(reader.database),):
             self.close()
             raise QuorumError(f"{reader.database} has changed since {file} was made: remove the index to make it again")
 

@@ -34,7 +34,7 @@ from rollout.tasks.carriers import Dropped, TaskSet
 from rollout.tasks.records import evenly_spaced
 from trainer.sft.corpus import trace_of
 
-RECIPE = 10
+RECIPE = 11
 """Increase this when trainer/sft writes something else for the same settings."""
 
 CONTINUED = "-continued"
@@ -81,7 +81,7 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
         add([{name: value for name, value in own if value or name not in _OPTIONAL} for own in columns])
         if file := file_beside(task.databases[0]):  # its glossary and joins are in the prompts
             add(file.read_bytes().hex())
-        if prompt.rows or prompt.linking == "predicted":
+        if prompt.rows or prompt.linking in ("values", "predicted"):
             add(dialect_of(task).content_key(task.databases[0]))
     for task in tasks.sft:
         if task.transcript is not None:
