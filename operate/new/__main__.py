@@ -23,7 +23,7 @@ from conf.events import Lines, listening
 from conf.terminal import say, tell, visible
 from curation.folders import fill_folder
 from operate.new.outlook import describe_needs, describe_precision, describe_prompt, open_model
-from operate.new.project import Project
+from operate.new.project import MINUTES_WITH_SQL, Project
 from operate.new.questions import check_questions, make_questions, read_schema, split_questions
 from operate.new.report import describe_database, describe_next, describe_questions
 from rewards.sql.executor import ExecutorPool
@@ -56,6 +56,9 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str]) -> It
     found, prompts = found.with_prompts(renderer)
     train, heldout = split_questions(found)
     project.write_splits(train, heldout, found.problems)
+    if all(one.task.has_gold for one in train):
+        project.write_settings(MINUTES_WITH_SQL)
+        config = project.read_settings()
     yield from describe_questions(project, found, len(train), len(heldout))
     yield from ("", *describe_prompt(prompts, train[0].task, config), "")
     yield from describe_needs(config, policy)

@@ -46,9 +46,12 @@ run:
   # A second training needs another name. An interrupted one goes on with resume=auto.
   name: {name}
   dir: {here}/runs
-# The time limit of the whole training, if you want another:
-# pipeline: {{minutes: 60}}
+pipeline:
+  # The time limit of the whole training. Raise it if the report's curve is still rising at the end.
+  minutes: {minutes}
 """
+MINUTES, MINUTES_WITH_SQL = 30, 18
+"""The second is for questions that all have SQL. They need no search, and GRPO has less to add."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -85,7 +88,7 @@ class Project:
             shlex.join(["quorum", "serve", run, "--db", f"{self.name}={database}"]),
         ]
 
-    def write_settings(self) -> None:
+    def write_settings(self, minutes: int = MINUTES) -> None:
         """Raises OSError."""
         model = self.model
         if model is not None:
@@ -101,6 +104,7 @@ class Project:
             heldout=HELDOUT,
             database=self._setting(self.database),
             name=json.dumps(self.name),
+            minutes=minutes,
         )
         (self.folder / SETTINGS).write_text(text, encoding="utf-8")
 

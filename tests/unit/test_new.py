@@ -86,6 +86,14 @@ def test_a_project_trains_from_any_folder_and_after_a_move(new, tmp_path, monkey
     assert len(load_jsonl(JsonlQuestions(questions=config.data.heldout), None).questions) == 3
 
 
+@pytest.mark.parametrize(("more", "minutes"), [([], 18), ([f"Is dog {n} {n}?,,{n}" for n in range(1, 9)], 30)])
+def test_questions_without_sql_get_more_time(more, minutes, new):
+    Path("asked.csv").write_text("\n".join(["Prompt,SQL,Answer", *GOOD, *more]))
+    code, said = new("shop", *ASKED)
+    assert code == 0, said
+    assert f"Time: at most {minutes} minutes" in said
+
+
 def test_without_questions_some_are_made(new):
     code, said = new("shop")
     assert code == 0, said
