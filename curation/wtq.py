@@ -10,8 +10,6 @@ OUTPUT gets the tables and three files for data=jsonl and `quorum bench jsonl`. 
   heldout.jsonl  the questions about `heldout_tables` training tables
   test.jsonl     the published dev questions
 
-Train with prompt.rows=3, which shows the model how cells are written.
-
 Examples:
   quorum data wtq data.root=WikiTableQuestions output=wtq
 """
