@@ -126,6 +126,18 @@ def test_a_query_has_no_part_that_changes_nothing(database, pool, question, answ
     assert found(database, pool, (question, answer)) == [sql]
 
 
+def test_not_in_follows_a_key_within_a_table(tmp_path, pool):
+    path = str(tmp_path / "staff.sqlite")
+    with closing(sqlite3.connect(path)) as connection:
+        connection.executescript(f"""{SCRIPT}
+            CREATE TABLE vet (id INTEGER PRIMARY KEY, name TEXT, mentor_id INTEGER REFERENCES vet(id));
+            INSERT INTO vet VALUES (1, 'Eli', 2), (2, 'Fay', 4), (3, 'Gil', 2), (4, 'Hal', 4), (5, 'Ida', 4);
+        """)
+    assert found(path, pool, ("The names of the vets who are not a mentor", ["Eli", "Gil", "Ida"])) == [
+        "SELECT vet.name FROM vet WHERE vet.id NOT IN (SELECT vet.mentor_id FROM vet)"
+    ]
+
+
 def test_an_order_that_is_asked_for_is_written(database, pool):
     asked = ("The pugs by age, oldest first", ["Gus", "Bo", "Ivy"])
     assert found(database, pool, asked, ordered=True) == [

@@ -176,8 +176,9 @@ class Selects:
                 mask, own = member[other.codes], fit | self._linked("where", other)
                 within = own | self.operation("same") if other is field else own
                 yield _Condition(within, other.sheet, f"{other.sql} IN ({inner})", mask, select.used)
-                # With a NULL, NOT IN keeps no row. Without a named value, it only removes the rows that are in the way.
-                if not has_null and (other.sheet is not select.sheet or (select.used and not select.extreme)):
+                # Without a key or a named value, NOT IN within a table only removes the rows that are in the way.
+                linked = other.sheet is not select.sheet or (other is not field and other.identifies)
+                if not has_null and (linked or (select.used and not select.extreme)):  # with a NULL it keeps no row
                     mask, own = ~mask & (other.codes != NULL), own | self.operation("not")
                     yield _Condition(own, other.sheet, f"{other.sql} NOT IN ({inner})", mask, select.used)
 
