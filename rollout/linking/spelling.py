@@ -14,7 +14,7 @@ from rollout.prompt.cut import words
 from rollout.prompt.schema import Described, Quoted
 
 ROWS = 50_000
-"""Rows of each table that are read, so that a large database does not delay the first question."""
+"""Rows of each table that are read. The first question waits for that."""
 WHOLE, PART = 0.7, 0.35
 """Least score of a mention, and of one that has a word of its own, as "Lima" for 'Lima, Peru'."""
 MOST_TEXTS, MOST_COLUMNS = 3, 2

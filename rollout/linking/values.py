@@ -30,6 +30,8 @@ RUN = 8
 """Most words of a value that is searched as a whole."""
 DECAY = 0.8
 """Weight of a question, relative to the one after it."""
+SAMPLED = 300_000
+"""Most values in a sample. Each column has an equal share."""
 _TABLES = """
 CREATE TABLE source (digest TEXT);
 CREATE TABLE value (of_table TEXT, of_column TEXT, text TEXT, key TEXT);
@@ -99,7 +101,9 @@ def build_index(reader: Reader, file: Path, rows: int | None = None) -> None:
 
 def _stored(reader: Reader, rows: int | None) -> Iterator[tuple[str, str, str, str]]:
     dialect = reader.dialect
-    for table in dialect.schema(reader.database).tables:
+    tables = dialect.schema(reader.database).tables
+    share = SAMPLED // max(1, sum(len(table.columns) for table in tables))
+    for table in tables:
         if table.kind == "view" or (rows and table.kind == "virtual"):
             continue
         for column in table.columns:
@@ -113,7 +117,7 @@ def _stored(reader: Reader, rows: int | None) -> Iterator[tuple[str, str, str, s
             else:
                 continue
             if rows:
-                sql += f" AND length(CAST({name} AS TEXT)) <= {MAX_VALUE_CHARS}"
+                sql += f" AND length(CAST({name} AS TEXT)) <= {MAX_VALUE_CHARS} LIMIT {share}"
             found = reader.rows(sql, may_fail=bool(rows))
             yield from ((table.name, column.name, str(text), key_of(str(text))) for (text,) in found)
 

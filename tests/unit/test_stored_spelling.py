@@ -72,6 +72,12 @@ def test_only_the_first_rows_of_a_table_are_read(place, monkeypatch):
     assert hints(MessageWriter(CONFIG), place, "Is rex a PUG?") == ["dog . name = 'Rex'"]
 
 
+def test_the_columns_share_the_size_of_the_index(place, monkeypatch):
+    monkeypatch.setattr("rollout.linking.values.SAMPLED", 5)
+    [hint] = hints(MessageWriter(CONFIG), place, "Is it a PUG or a border collie?")
+    assert hint in ("dog . breed = 'pug'", "dog . breed = 'Border Collie'")
+
+
 def test_a_column_that_cannot_be_read_leaves_the_others(tmp_path, writer):
     path = str(tmp_path / "dogs.sqlite")
     with closing(sqlite3.connect(path)) as connection:
