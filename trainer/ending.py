@@ -32,6 +32,12 @@ class Ending:
             return None
         return f"held-out accuracy has levelled off (evaluation.patience={self.patience})"
 
+    def advice(self, seen: int, questions: int, without_gain: int) -> str | None:
+        """For a run that its time ended before it had seen each question: its result says little about GRPO."""
+        if seen >= questions or self.out_of_patience(without_gain):
+            return None
+        return f"GRPO has seen {seen} of {questions} questions: raise pipeline.minutes, and go on with resume=auto"
+
 
 def has_ended(config: TrainConfig, run: Path) -> bool:
     """Whether time or patience has ended the run in this folder, and `config` allows no more of either. Raises

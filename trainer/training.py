@@ -147,6 +147,8 @@ class Training:
             why = why or self.ending.out_of_patience(self.heldout.without_gain)
         if why is not None and step < self.config.pipeline.steps:
             logger.info(f"step {step} is the last: {why}")
+            if short := self.ending.advice(self.buffer.consumed, len(self.data.stream), self.heldout.without_gain):
+                logger.info(short)
             last = True
         if checkpoint_due(self.config.checkpoint, step, last=last) or self._is_best(step):
             await self._checkpoint(step)

@@ -69,6 +69,8 @@ def test_the_last_step_leaves_time_for_its_evaluation():
     ending = Ending(PipelineConfig(minutes=2), patience=2, evaluation_s=15.0)
     assert ending.out_of_time(95.0, step_s=10.0) is None
     assert ending.out_of_time(96.0, step_s=10.0) == "no further one fits into pipeline.minutes=2"
+    assert ending.advice(48, 6878, 0).startswith("GRPO has seen 48 of 6878 questions: raise pipeline.minutes")
+    assert (ending.advice(526, 526, 0), ending.advice(48, 6878, 2)) == (None, None)
     assert [ending.out_of_patience(count) is None for count in (1, 2)] == [True, False]
 
 
