@@ -217,7 +217,11 @@ def _models(to: ArgumentParser) -> None:
 
 def _runs(to: ArgumentParser) -> None:
     to.add_argument(
-        "--index", metavar="FILE", type=Path, default=Path("runs/index.db"), help="index file (default: %(default)s)"
+        "--index",
+        metavar="FILE",
+        type=Path,
+        default=Path("runs/index.db"),
+        help="index file, or the s3:// address of a run.dir (default: %(default)s)",
     )
     verbs = to.add_subparsers(dest="verb", metavar="VERB", required=True)
     verbs.add_parser("list", help="a line a run")

@@ -38,6 +38,7 @@ EventKind = Literal[
     "tokens_differ",
     "training_back",
     "update_skipped",
+    "upload_failed",
 ]
 """Every kind of event; docs/operations.md explains them."""
 

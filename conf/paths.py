@@ -8,17 +8,21 @@ path exists, except for a model.
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, TypeVar, get_args
 
 from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 
+from conf.buckets import bucket_key, working_folder
 from conf.errors import ConfigError
 from conf.schema.base import Kind
 
 Config = TypeVar("Config", bound=BaseModel)
+_PATHS = {Kind.PATH, Kind.MODEL}
+_CACHES = "runs/.cache/"
+"""Where the defaults keep SFT stages and demo databases."""
 _FILE_URL = re.compile(r"(sqlite3?|duckdb)(\+\w+)?:///(?P<path>[^?]+)(\?.*)?", re.IGNORECASE)
 
 
@@ -39,35 +43,71 @@ def kinds(field: FieldInfo) -> set[Kind]:
 
 
 def absolute(config: Config, base: Path) -> Config:
-    """The configuration with its relative paths resolved against `base`."""
+    """The configuration with its relative paths resolved against `base`. If run.dir is a bucket, what lies in it and
+    the default caches get their working folders on this machine. Raises ConfigError.
+    """
+    runs = runs_bucket(config)
+    return change_paths(config, lambda value, marks: _in_bucket(value, runs) or _absolute(value, marks, base))
+
+
+def relative_paths(config: BaseModel, base: Path) -> dict[str, str | tuple[str, ...]]:
+    """The settings that `absolute` would resolve against `base`, by dotted name, with their new values."""
+    runs = runs_bucket(config)
+
+    def resolve(value: str, marks: set[Kind]) -> str:
+        return value if _in_bucket(value, runs) else _absolute(value, marks, base)
+
+    before = dict(_settings(config))
+    return {name: value for name, value in _settings(change_paths(config, resolve)) if value != before[name]}
+
+
+def runs_bucket(config: BaseModel) -> str | None:
+    """The key of run.dir; None if that is no bucket, or no setting of this command. Raises ConfigError."""
+    return bucket_key(path_settings(config).get("run.dir", ""))
+
+
+def path_settings(config: BaseModel) -> dict[str, str]:
+    """The settings that hold one path or model, by dotted name."""
+    return {name: value for name, value in _settings(config) if isinstance(value, str)}
+
+
+def change_paths(config: Config, change: Callable[[str, set[Kind]], str]) -> Config:
+    """The configuration with `change` applied to each path and model. It is the same object if none changes."""
     changes: dict[str, Any] = {}
     for name, field in type(config).model_fields.items():
-        before = getattr(config, name)
-        after = _absolute(before, kinds(field), base)
-        if after is not before:
+        before = after = getattr(config, name)
+        if isinstance(before, BaseModel):
+            after = change_paths(before, change)
+        elif isinstance(before, str | tuple) and (marks := kinds(field)) & _PATHS:
+            after = change(before, marks) if isinstance(before, str) else tuple(change(one, marks) for one in before)
+        if after is not before and after != before:
             changes[name] = after
     return config.model_copy(update=changes) if changes else config
 
 
-def relative_paths(config: BaseModel, base: Path, prefix: str = "") -> dict[str, str | tuple[str, ...]]:
-    """The settings that `absolute` would change, by dotted name, with their new values."""
-    found: dict[str, str | tuple[str, ...]] = {}
+def _settings(config: BaseModel, prefix: str = "") -> Iterator[tuple[str, str | tuple[str, ...]]]:
     for name, field in type(config).model_fields.items():
-        before = getattr(config, name)
-        if isinstance(before, BaseModel):
-            found |= relative_paths(before, base, f"{prefix}{name}.")
-        elif (after := _absolute(before, kinds(field), base)) is not before:
-            found[f"{prefix}{name}"] = after
-    return found
+        value = getattr(config, name)
+        if isinstance(value, BaseModel):
+            yield from _settings(value, f"{prefix}{name}.")
+        elif isinstance(value, str | tuple) and kinds(field) & _PATHS:
+            yield f"{prefix}{name}", value
 
 
-def _absolute(value: Any, marks: set[Kind], base: Path) -> Any:
-    if isinstance(value, BaseModel):
-        return absolute(value, base)
-    if isinstance(value, tuple) and marks & {Kind.PATH, Kind.MODEL}:
-        items = tuple(_absolute(item, marks, base) for item in value)
-        return value if items == value else items
-    if not isinstance(value, str) or not marks & {Kind.PATH, Kind.MODEL} or Path(value).is_absolute():
+def _in_bucket(value: str, runs: str | None) -> str | None:
+    """The working folder of a path in the bucket's folder `runs`; None for a path on a disk."""
+    if runs is not None and value.startswith(_CACHES):
+        return str(working_folder(runs) / value.removeprefix("runs/"))
+    key = bucket_key(value)
+    if key is not None and (runs is None or not f"{key}/".startswith(f"{runs}/")):
+        raise ConfigError(
+            f"{value}: only the run.dir of a training may be a bucket; `quorum export` fetches the model of such a run"
+        )
+    return key and str(working_folder(key))
+
+
+def _absolute(value: str, marks: set[Kind], base: Path) -> str:
+    if Path(value).is_absolute():
         return value
     place = base / _at_home(value)
     return str(place) if Kind.PATH in marks or place.exists() else value

@@ -3,7 +3,9 @@
 from dataclasses import dataclass
 from pathlib import Path
 
+from conf.buckets import bucket_key
 from conf.errors import QuorumError
+from records.bucket.reading import copy_policy, copy_run
 from records.checkpoint import check_newest, check_whole, step_of
 from records.files import Json, RecordsDamaged, read_rows
 from records.index.collect import best_checkpoint, checkpoints
@@ -41,13 +43,15 @@ class TrainedRun:
 def trained_run(run: Path, which: str | None = "last") -> TrainedRun:
     """`which` is "last", "best" (highest greedy accuracy of the evaluated ones) or a step; `run` may end in @ and one
     of these. None takes the checkpoint that a benchmark takes: the best, or the last if none was evaluated. Raises
-    NotUsable, and CheckpointInvalid for a checkpoint with damaged files.
+    NotUsable, and CheckpointInvalid for a checkpoint with damaged files. A run in a bucket is copied to this machine.
     """
     if "@" in run.name and not run.exists():
         if which not in ("last", None):
             raise NotUsable(f"{run} names a checkpoint, and --checkpoint {which} another one: give one of the two")
         name, _, which = run.name.rpartition("@")
         run = run.with_name(name)
+    key = bucket_key(run)
+    run = run if key is None else copy_run(key)
     config = run_config(run)
     if which is None:
         which = "last" if best_checkpoint(run) is None else "best"
@@ -57,6 +61,8 @@ def trained_run(run: Path, which: str | None = "last") -> TrainedRun:
     if not whole:
         raise NotUsable(f"{run} holds no checkpoint")
     chosen = _chosen(run, whole, which)
+    if key is not None:
+        copy_policy(key, chosen)
     check_whole(chosen)
     return TrainedRun(folder=run, config=config, checkpoint=chosen)
 

@@ -16,6 +16,7 @@ from rewards.builder import open_scorer
 from rewards.carriers import ScoreRequest
 from rewards.components.memory.store import VerifiedTrace
 from rewards.ray_calls import CallErrors, answer
+from rewards.ray_nodes import near_options
 from rewards.replica import ActorCannotStart, ActorFailed, ActorGone, PortFactory, Reply
 from rewards.same_code import check_same_code
 
@@ -69,7 +70,7 @@ class RayActorPort:
     """The driver's handle to one actor. The process starts at once, and the first call waits until it is ready."""
 
     def __init__(self, config: RewardConfig) -> None:
-        actor: Any = ray.remote(**OPTIONS)(RewardActor).remote(config)
+        actor: Any = ray.remote(**OPTIONS, **near_options())(RewardActor).remote(config)
         self._actor = actor
         self._progress = actor.progress.options(concurrency_group=WATCHED)
         self._methods = {

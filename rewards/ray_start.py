@@ -33,6 +33,9 @@ NICENESS = 5
 """Niceness of workers, unless the user's environment sets another. With Ray's own default, 15, workers get a thirtieth
 of a core that another program uses. It would also leave no lower priority for processes that should give way to others,
 such as a learner that runs next to engines."""
+KEEPALIVE, KEEPALIVE_MS = "RAY_grpc_keepalive_timeout_ms", 60_000
+"""How long an actor keeps a silent connection. With Ray's own 20 s, a partition of that length fails the calls that are
+under way, and a healthy worker is replaced."""
 _LONGEST_SOCKET = "ray/session_2026-01-01_00-00-00_000000_4194304/sockets/plasma_store"
 """Longest path of one of Ray's sockets inside its folder."""
 
@@ -77,7 +80,8 @@ def start_private_ray(cpus: int) -> None:
 
 def connect_ray(address: str) -> None:
     """Connects to a running cluster. Raises RayUnavailable."""
-    _init(f"at {address}", address=address, runtime_env={"env_vars": variables()})
+    patience = {KEEPALIVE: os.environ.setdefault(KEEPALIVE, str(KEEPALIVE_MS))}
+    _init(f"at {address}", address=address, runtime_env={"env_vars": variables() | patience})
 
 
 def ray_folder() -> str | None:

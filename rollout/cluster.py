@@ -7,6 +7,7 @@ from contextlib import contextmanager
 
 from conf.installation import check_engines
 from conf.schema.stages import ClusterConfig
+from rewards.ray_files import offer_files
 from rewards.ray_start import RayUnavailable, connect_ray, start_private_ray
 
 CONNECT_S = 10.0
@@ -29,6 +30,8 @@ def local_ray(cluster: ClusterConfig) -> Iterator[None]:
             start_private_ray(cluster.cpus or os.cpu_count() or 1)
         else:
             connect_ray(cluster.address)
+            if not cluster.address.startswith("ray://"):  # such a driver runs on no node
+                _files = offer_files()
         yield
     finally:
         ray.shutdown()  # also of one that was interrupted while it started

@@ -58,7 +58,7 @@ class RolloutEngine:
         """Sentences for the user: why this engine is slower than it could be."""
         self._requests: dict[str, GenerationRequest] = {}
         self._session: int | None = None
-        self._broken = False
+        self._broken = self._asleep = False
 
     @property
     def version(self) -> int:
@@ -78,6 +78,7 @@ class RolloutEngine:
             TokensDiffer: vLLM changed the prompt.
         """
         check_length(request, self._spec.max_model_len)
+        self._wake()
         self._requests[request.id] = request
         self._engine.add_request(request.id, {"prompt_token_ids": list(request.prompt_ids)}, self._parameters(request))
         self._collector.check_prompt(request.id, request.prompt_ids)
@@ -121,6 +122,7 @@ class RolloutEngine:
         began = time.perf_counter()
         if isinstance(handle, SharedMemoryHandle):
             SegmentReader(handle)
+        self._wake()
         try:
             if isinstance(handle, NcclHandle) and handle.session != self._session:
                 self._call("init_weight_transfer_engine", init_payload(handle, rank_offset=rank_offset))
@@ -155,6 +157,23 @@ class RolloutEngine:
             aborted=in_flight if again else 0,
             aborted_tokens=tokens if again else 0,
         )
+
+    def sleep(self) -> None:
+        """Moves the weights to host memory and drops the cache, until the next group or update. An engine with groups
+        stays awake, because vLLM would abort them.
+        """
+        if not self._asleep and not self.pending:
+            self._engine.sleep(level=1)  # level 2 would lose the frozen weights, which no update brings
+            self._asleep = True
+
+    def _wake(self) -> None:
+        """Raises GenerationFailed, above all if the learner has not freed the memory."""
+        if self._asleep:
+            try:
+                self._engine.wake_up()
+            except RuntimeError as error:
+                raise GenerationFailed(f"the engine did not wake up (rollout.sleep=true): {error}") from error
+            self._asleep = False
 
     def _parameters(self, request: GenerationRequest) -> Any:
         """vLLM's sampling parameters. They have no seed of their own, because a seeded request fails on a CPU when its

@@ -78,6 +78,7 @@ def ray_workers(
         accelerator=cluster.accelerator,
         weight_transfer=transfer_backend(config, cluster),
         in_flight=config.in_flight,
+        sleeps=config.sleep and cluster.accelerator == "gpu" and cluster.colocate,
         version=version,
         log_file=None,
         structure=structure,

@@ -7,6 +7,7 @@ has one machine, where it fills a device before it takes the next.
 from typing import Any
 
 from conf.schema.stages import ClusterConfig
+from rewards.ray_nodes import near_options
 
 
 def reserve_device(cluster: ClusterConfig, *, actors: int) -> None:
@@ -16,7 +17,9 @@ def reserve_device(cluster: ClusterConfig, *, actors: int) -> None:
     if _shares(cluster) and _reserved() is None:
         import ray
 
-        ray.util.placement_group([{"GPU": 1, "CPU": actors}], name=_name())
+        # The SFT stage runs on this device too, and opens the databases.
+        near = {f"bundle_{name}": [value] for name, value in near_options().items()}
+        ray.util.placement_group([{"GPU": 1, "CPU": actors}], name=_name(), **near)
 
 
 def on_reserved_device(cluster: ClusterConfig) -> dict[str, Any]:

@@ -178,6 +178,10 @@ class RolloutPool:
                 await self._until_ready()
         return _merge(reports, handle.version, missed=len(self._replicas) - len(reports))
 
+    async def sleep(self) -> None:
+        """Lets every live worker give up its GPU memory. Each wakes by itself for its next groups or weights."""
+        await asyncio.gather(*(replica.sleep() for replica in self._replicas if replica.health.alive))
+
     async def close(self) -> None:
         """Ends all workers. Every caller that waits for a group gets a typed error."""
         self._closed = True

@@ -38,6 +38,8 @@ class EngineSpec:
     """"shared_memory", "ipc" or "nccl"."""
     in_flight: Literal["keep", "wait", "abort"] = "keep"
     """The setting rollout.in_flight."""
+    sleeps: bool = False
+    """Whether it can give up its GPU memory."""
     version: int = 0
     """Policy version of the weights in the folder."""
     log_file: str | None = None
@@ -98,6 +100,9 @@ class WorkerPort(Protocol):
 
     async def update_weights(self, handle: WeightHandle, rank_offset: int) -> SyncReport:
         """Replaces the weights between two engine steps."""
+
+    async def sleep(self) -> None:
+        """Gives up the engine's GPU memory until its next groups or weights."""
 
     def kill(self) -> None:
         """Ends the process immediately; running calls fail. May be called at any time, and more than once."""

@@ -125,6 +125,17 @@ class Replica:
             self._fail(error, port)
             return None
 
+    async def sleep(self) -> None:
+        """Returns when the worker has given up its memory. One that fails or is too slow is replaced."""
+        port, limit = self._worker, self._config.group_timeout_s
+        try:
+            await asyncio.wait_for(port.sleep(), limit)
+        except TimeoutError:
+            late = f"rollout worker {self.index} did not sleep within rollout.group_timeout_s={limit:g}"
+            self._fail(WorkerHung(late), port)
+        except RolloutError as error:
+            self._fail(error, port)
+
     async def close(self) -> None:
         """Ends the worker."""
         tasks = [task for task in (self._task, *self._calls) if task is not None]

@@ -212,6 +212,8 @@ def engine_arguments(spec: EngineSpec) -> dict[str, Any]:
             arguments["kv_transfer_config"] = SHARED_PROMPTS
     else:
         arguments["gpu_memory_utilization"] = engine.gpu_memory_utilization
+        if spec.sleeps:
+            arguments["enable_sleep_mode"] = True
     return arguments
 
 

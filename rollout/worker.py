@@ -12,6 +12,7 @@ nothing to do. An exception in a step ends the thread, and every later call rais
 import asyncio
 import dataclasses
 import logging
+import os
 import queue
 import threading
 import time
@@ -22,9 +23,11 @@ from typing import Any, Protocol, TypeVar
 import ray
 
 from rewards.ray_calls import CallErrors, answer
+from rewards.ray_files import FilesNotCopied, fetch_folder, is_shared, own_folder
 from rewards.same_code import check_same_code
 from rollout.errors import (
     GenerationFailed,
+    ModelFolderMissing,
     RolloutError,
     StartTimeout,
     WorkerDied,
@@ -33,6 +36,7 @@ from rollout.errors import (
 )
 from rollout.port import EngineSpec, GenerationRequest, SampledGroup
 from rollout.weights.handle import SyncReport, WeightHandle
+from rollout.weights.shared_memory import on_this_machine
 
 logger = logging.getLogger(__name__)
 
@@ -40,6 +44,8 @@ T = TypeVar("T")
 _ERRORS = CallErrors(own=RolloutError, failed=WorkerDied, not_started=WorkerNotStarted, lost=WorkerDied)
 _CALL_GRACE_S = 30.0
 """Extra time for a poll, beyond the wait that it was asked for, seconds."""
+_LOOK_S = 2.0
+"""Pause between two checks of an actor that takes new weights, seconds."""
 
 Command = tuple[Callable[[Any], Any], Future[Any], bool]
 """The function to run, the future for its result, and whether it must wait until no group is pending."""
@@ -182,8 +188,12 @@ class RolloutWorker:
         check_same_code()
         from rollout.engine import RolloutEngine
 
-        self._loop = EngineLoop(lambda: RolloutEngine(self._spec))
+        spec = _with_local_files(self._spec)
+        self._loop = EngineLoop(lambda: RolloutEngine(spec))
         return self._loop.wait_ready()
+
+    def alive(self) -> None:
+        """Does nothing. The call is answered also while the engine is busy."""
 
     def notes(self) -> tuple[str, ...]:
         """Why the engine is slower than it could be."""
@@ -211,22 +221,38 @@ class RolloutWorker:
         """Replaces the weights between two steps. With rollout.in_flight=wait this happens as soon as no group is
         running.
         """
-        requested = time.perf_counter()
-        started = requested
+        began = started = time.perf_counter()
+        with on_this_machine(handle) as local:  # the engine goes on generating during a download
+            requested = time.perf_counter()
 
-        def update(engine: Any) -> SyncReport:
-            nonlocal started
-            started = time.perf_counter()
-            return engine.update_weights(handle, rank_offset=rank_offset)
+            def update(engine: Any) -> SyncReport:
+                nonlocal started
+                started = time.perf_counter()
+                return engine.update_weights(local, rank_offset=rank_offset)
 
-        report = self._running.call(update, when_idle=self._spec.in_flight == "wait")
-        return dataclasses.replace(report, pause_s=started - requested)
+            report = self._running.call(update, when_idle=self._spec.in_flight == "wait")
+        transfer_s = report.transfer_s + requested - began
+        return dataclasses.replace(report, pause_s=started - requested, transfer_s=transfer_s)
+
+    def sleep(self) -> None:
+        self._running.call(lambda engine: engine.sleep())
 
     @property
     def _running(self) -> EngineLoop:
         if self._loop is None:
             raise WorkerDied("the rollout worker was used before it was started")
         return self._loop
+
+
+def _with_local_files(spec: EngineSpec) -> EngineSpec:
+    """On a machine that does not see the driver's folders, the model is a copy and the log stays there."""
+    try:
+        log = spec.log_file
+        if log is not None and not is_shared(os.path.dirname(log)):
+            log = str(own_folder() / os.path.basename(log))
+        return dataclasses.replace(spec, model=fetch_folder(spec.model), log_file=log)
+    except FilesNotCopied as error:
+        raise ModelFolderMissing(str(error)) from error
 
 
 class RayWorkerPort:
@@ -267,7 +293,18 @@ class RayWorkerPort:
         )
 
     async def update_weights(self, handle: WeightHandle, rank_offset: int) -> SyncReport:
-        return await self._answer(self._actor.update_weights.remote(handle, rank_offset), None, None)
+        """An update may take long, so the actor is asked meanwhile: Ray needs a minute to notice a lost machine."""
+        update = asyncio.ensure_future(self._answer(self._actor.update_weights.remote(handle, rank_offset), None, None))
+        try:
+            while not (await asyncio.wait({update}, timeout=_LOOK_S))[0]:
+                await self._answer(self._actor.alive.remote(), _CALL_GRACE_S, None)
+            return update.result()
+        finally:
+            update.cancel()
+            await asyncio.gather(update, return_exceptions=True)
+
+    async def sleep(self) -> None:
+        await self._answer(self._actor.sleep.remote(), None, None)
 
     def kill(self) -> None:
         if self._actor is not None:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal
 
+from conf.buckets import key_of
 from conf.errors import ConfigError
 from conf.own_data import OWN_DATA, defaults_to_own_data, typed_values
 from conf.own_files import CommandLine
@@ -25,7 +26,12 @@ class TrainingCommand:
         """The configuration of one run, with absolute paths. A resumed run keeps what `line` does not name."""
         if _continues_another_experiment(line.settings, here):
             line = replace(line, from_files=("experiment=quickstart", *line.from_files))
-        config = with_saved_settings(absolute(line.load(TrainConfig, "train"), here), line.settings)
+        config = absolute(line.load(TrainConfig, "train"), here)
+        if config.resume == "auto" and key_of(Path(config.run.dir)) is not None:
+            from trainer.bucket import fetch_run  # slow to import
+
+            fetch_run(config)
+        config = with_saved_settings(config, line.settings)
         config = with_written_fixed(config, line.settings)
         if self.module == "trainer.sft":
             check_sft_alone(config, line.typed)

@@ -42,17 +42,20 @@ from records.sinks.wandb_sink import open_wandb
 from records.summary import Status
 from rollout.cluster import local_ray
 from rollout.tasks import DataError, TaskSet
+from trainer.bucket import fetch_run, uploading
 from trainer.data import PreparedData, check_heldout, checked, rendered, restore
 from trainer.ending import has_ended
 from trainer.guard import Recovery, last_checkpoint
+from trainer.hosts import check_room_for_sft, placed_near_data
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_sft
+from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices
 from trainer.preemption import Preempted, Preemption
 from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders
 from trainer.search.stage import can_search, with_found_queries
 from trainer.sft.begun import BegunStage, stage_name, stage_with
-from trainer.sft.cache import left_out
+from trainer.sft.cache import left_out, may_hold
 from trainer.sft.record import SftRecord, StageRows, keep_policy
 from trainer.sft.task import fine_tuned
 from trainer.step_metrics import MemoryWatch
@@ -70,9 +73,10 @@ def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
     Raises QuorumError with the cause of an early end, and KeyboardInterrupt when it is stopped.
     """
     path = Path(config.run.dir) / config.run.name
+    fetch_run(config)
     missing = missing_folders(path)
     resume = config.resume == "auto"
-    with RunFolder(path, resume=resume) as folder:
+    with RunFolder(path, resume=resume) as folder, uploading(config):
         best = partial(best_checkpoint, path) if config.checkpoint.best else None
         checkpoints = CheckpointStore(path / CHECKPOINTS, keep=config.checkpoint.keep, best=best)
         resumed = checkpoints.latest() if resume else None
@@ -176,6 +180,7 @@ class _Session:
 
     def _prepare_and_train(self, console: RunConsole, memory: MemoryWatch) -> None:
         inputs = load_inputs(self._config, self._before)
+        self._config = with_cluster_devices(self._config)
         self._config = with_choices(self._config, inputs.policy, None if self._sft_alone else inputs.tasks)
         check_inputs(self._config, inputs, console, sft_alone=self._sft_alone)
         config = self._config = located(self._config, inputs)
@@ -187,14 +192,16 @@ class _Session:
                 self._record.begin(inputs.tasks)
             self._record.leave_out(inputs.tasks.dropped)
             opened.enter_context(self._preemption.listening())
+            if config.cluster.address is not None:  # early, because its machines may not do
+                self._start_ray(inputs.tasks, opened)
             tasks = self._checked(inputs.tasks, console)
             if can_search(config, tasks):
                 with console.stage("searching for queries"), self._clock.stage("check"):
                     tasks = with_found_queries(config, tasks, self._folder.path, again=self._before is None)
             if config.sft.enabled and not tasks.sft:
                 self._skip_sft()
-            with self._clock.stage("start"):
-                opened.enter_context(local_ray(config.cluster))
+            if config.cluster.address is None:
+                self._start_ray(tasks, opened)
             if self._sft_alone:
                 if not self._record.begun:
                     self._record.begin(inputs.tasks)
@@ -232,6 +239,16 @@ class _Session:
                 current_identity=current_identity,
             )
             asyncio.run(recovery.train(training, data, self._resumed))
+
+    def _start_ray(self, tasks: TaskSet, opened: ExitStack) -> None:
+        """Raises RayUnavailable, and QuorumError if no machine can run the SFT stage."""
+        config = self._config
+        with self._clock.stage("start"):
+            opened.enter_context(local_ray(config.cluster))
+            nodes = opened.enter_context(placed_near_data(config, tasks, self._folder.path))
+        has_work = config.sft.enabled and (tasks.sft or can_search(config, tasks))
+        if has_work and self._resumed is None and not may_hold(Path(config.sft.cache)):
+            check_room_for_sft(config, nodes)
 
     def _open_sinks(self, console: RunConsole, opened: ExitStack) -> Sinks:
         """The sinks for metrics. `opened` closes them."""

@@ -95,7 +95,7 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
             rewards=rewards,
             verdicts=verdicts,
             learner=learner,
-            policy=LearnerPolicy(learner, pool),
+            policy=LearnerPolicy(learner, pool, engines_sleep=config.engines_sleep),
             multi_turn=multi_turn,
             audit=TokenAudit(load_tokenizer(policy), thinking=config.prompt.thinking) if multi_turn else None,
         )

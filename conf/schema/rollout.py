@@ -95,7 +95,12 @@ class RolloutConfig(Section):
     engine: EngineConfig = EngineConfig()
     weight_transfer: Literal["auto", "shared_memory", "ipc", "nccl"] = "auto"
     """How new weights reach the engines. auto: shared_memory on a CPU, ipc when engine and learner share one GPU,
-    otherwise nccl."""
+    otherwise nccl. With shared_memory, an engine on another machine fetches them over TCP."""
+    sleep: Annotated[bool, Needs("cluster.colocate=true", off=False), Needs("pipeline.max_staleness=0", off=False)] = (
+        False
+    )
+    """On a shared GPU, an engine gives up its memory while the learner computes (vLLM's sleep mode). Its weights wait
+    in host memory."""
     in_flight: Annotated[
         Literal["keep", "wait", "abort"], Needs("pipeline.max_staleness>0", "cluster.accelerator=gpu")
     ] = "keep"

@@ -139,6 +139,12 @@ class TrainConfig(Section):
         return self.sft.minutes or (None if whole is None else SFT_SHARE * whole)
 
     @property
+    def engines_sleep(self) -> bool:
+        """rollout.sleep, as far as it has an effect."""
+        shared = self.cluster.accelerator == "gpu" and self.cluster.colocate
+        return self.rollout.sleep and shared and not self.pipeline.max_staleness
+
+    @property
     def shares_prefixes(self) -> bool:
         """Whether GRPO or SFT computes several sequences in one row."""
         return self.learner.packing == "shared_prefix" or (self.sft.enabled and self.sft.packing == "shared_prefix")

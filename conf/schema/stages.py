@@ -198,7 +198,7 @@ class RunConfig(Section):
     name: Word = Field(default="quickstart", pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]*$")
     """Name of the run, and of its folder in run.dir."""
     dir: PathText = "runs"
-    """Folder that contains all runs."""
+    """Folder that contains all runs, on a disk or as s3://BUCKET/FOLDER."""
     index: PathText | None = None
     """SQLite file that lists all runs (null: index.db in `dir`). On a cluster, choose a path that all machines
     share."""
@@ -249,6 +249,7 @@ Choosable = Literal[
     "learner.micro_batch_tokens",
     "rollout.weight_transfer",
     "learner.offload_optimizer",
+    "rollout.sleep",
 ]
 
 
@@ -262,9 +263,9 @@ class PlanConfig(Section):
     """The settings that the plan may change when a run does not fit its GPUs. They cost time, and do not change what is
     learned. One that you write yourself stays as it is ([]: all stay)."""
     gpu_memory_gib: Annotated[PositiveFloat, ON_GPU] = 80.0
-    """Memory of one GPU, GiB (a local run asks its own GPUs)."""
+    """Memory of one GPU, GiB (a training asks its own GPUs, or those of its cluster)."""
     node_memory_gib: Annotated[PositiveFloat, Needs("cluster.accelerator=gpu", "cluster.address!=null")] = 512.0
-    """Memory of one machine, GiB (a local run asks its own machine)."""
+    """Memory of one machine, GiB (a training asks its own machine, or those of its cluster)."""
     peak_tflops: Annotated[PositiveFloat, ON_GPU] = 989.0
     """Peak speed of one device in bf16 matrix products, 10^12 operations a second."""
     memory_gb_s: Annotated[PositiveFloat, ON_GPU] = 3350.0

@@ -9,7 +9,7 @@ from pydantic import BaseModel
 from conf.errors import ConfigError
 from conf.load import load, quoted
 from conf.passwords import NO_PASSWORD
-from conf.paths import relative_paths
+from conf.paths import relative_paths, runs_bucket
 from conf.schema.benchmark import (
     BenchmarkConfig,
     BirdBenchmark,
@@ -77,14 +77,23 @@ def unquoted(value: str) -> str:
 
 
 def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSettings:
-    """Validates the settings here and completes them. Relative paths start at `base`. Raises ConfigError."""
+    """Validates the settings here and completes them. Relative paths start at `base`. Without one, a training in
+    a bucket gets its inputs through that bucket. Raises QuorumError.
+    """
     inside = [*overrides, "++cluster.address=auto"]
     config = load(kind.schema, kind.primary, inside)
     relative = relative_paths(config, base or Path.cwd())
-    if base is None and relative:
+    key = runs_bucket(config)
+    if base is None and key is not None and isinstance(config, TrainConfig):
+        from operate.jobs.inputs import send_inputs  # slow to import
+
+        relative = dict(send_inputs(config, key))
+    elif base is None and relative:
         raise ConfigError(
             f"{', '.join(relative)}: a relative path means another place on each machine: make it absolute, "
             "or give --base FOLDER, a folder that every machine of the cluster sees"
+            + "; without such a folder, set run.dir=s3://BUCKET/FOLDER"
+            * isinstance(config, TrainConfig)
         )
     # The job's working directory is its package: what was relative is said again.
     arguments = [*inside, *(f"++{name}={_written(path)}" for name, path in relative.items())]
@@ -101,7 +110,8 @@ def _name(config: BaseModel) -> str:
 
 def _folder(config: BaseModel) -> str:
     if isinstance(config, TrainConfig):
-        return str(Path(config.run.dir) / config.run.name)
+        key = runs_bucket(config)
+        return str(Path(config.run.dir) / config.run.name) if key is None else f"s3://{key}/{config.run.name}"
     assert isinstance(config, BenchmarkConfig)
     return config.output
 

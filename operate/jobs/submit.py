@@ -32,9 +32,11 @@ NOT_SENT = (
     *("benchmarks.agent", "benchmarks.head_to_head", "benchmarks.study", "benchmarks.report.study_page"),
     *("benchmarks.compare", "benchmarks.comparison", "benchmarks.dialog.needed", "benchmarks.report.compare_page"),
     *("trainer.link", "trainer.planned_runs", "trainer.plan.__main__", "trainer.sft.rows"),
-    *("records.index.__main__", "records.metrics_page", "rollout.semantic.metric"),
+    *("records.index.__main__", "records.bucket.reading", "records.metrics_page", "rollout.semantic.metric"),
 )
 """Packages and modules that serve only commands which are no jobs. A test proves that no job imports them."""
+APART = ("benchmarks", "trainer")
+"""The packages of the two kinds of jobs. Neither may import the other, so a job gets only its own."""
 MAX_BYTES = 20 * 2**20
 
 
@@ -42,10 +44,11 @@ class PackageTooLarge(QuorumError):
     """The package is too large to be only source code."""
 
 
-def source_files(root: Path) -> list[Path]:
-    """The files to send, relative to `root`, in order."""
+def source_files(root: Path, module: str = "trainer") -> list[Path]:
+    """The files to send for a job that runs `module`, relative to `root`, in order."""
     found = []
-    for package in filter(is_sent, PACKAGES):
+    others = set(APART) - {module.partition(".")[0]}
+    for package in (one for one in PACKAGES if is_sent(one) and one not in others):
         for folder, folders, names in os.walk(root / package):
             folders[:] = sorted(name for name in folders if name != "__pycache__" and not name.startswith("."))
             found += [Path(folder, name).relative_to(root) for name in sorted(names) if name.endswith(SUFFIXES)]
@@ -56,9 +59,9 @@ def is_sent(module: str) -> bool:
     return not any(f"{module}.".startswith(f"{name}.") for name in NOT_SENT)
 
 
-def stage(root: Path, folder: Path) -> int:
+def stage(root: Path, folder: Path, module: str = "trainer") -> int:
     """Copies the source into the empty `folder`. Returns its size in bytes. Raises PackageTooLarge."""
-    files = source_files(root)
+    files = source_files(root, module)
     sizes = {file: (root / file).stat().st_size for file in files}
     total = sum(sizes.values())
     if total > MAX_BYTES:
@@ -94,7 +97,7 @@ def submit(address: str, *, python: str, module: str, arguments: Sequence[str], 
     code = code_version(CONF.parent)
     variables = {CODE_VERSION: code, JOB_ID: identity, "RAY_JOB_STOP_WAIT_TIME_S": str(STOP_WAIT_S)}
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as package:
-        stage(CONF.parent, Path(package))
+        stage(CONF.parent, Path(package), module)
         job = {
             "entrypoint": shlex.join([python, "-m", module, *arguments]),
             "submission_id": identity,

@@ -15,18 +15,20 @@ from conf.terminal import tell
 from operate.watch.live import LiveRun
 from operate.watch.terminal import follow
 from operate.watch.web import WatchServer
+from records.bucket.reading import following
 
 
 def main() -> int:
     arguments = parser("operate.watch").parse_args()
     try:
-        if arguments.web:
-            with WatchServer(arguments.run, host=arguments.host, port=arguments.port) as server:
-                sys.stdout.write(f"{server.url}  (Ctrl-C ends it)\n")
-                sys.stdout.flush()
-                server.serve_forever()
-        else:
-            follow(LiveRun(arguments.run), Console())
+        with following(arguments.run) as run:
+            if arguments.web:
+                with WatchServer(run, host=arguments.host, port=arguments.port) as server:
+                    sys.stdout.write(f"{server.url}  (Ctrl-C ends it)\n")
+                    sys.stdout.flush()
+                    server.serve_forever()
+            else:
+                follow(LiveRun(run), Console())
     except QuorumError as error:
         return tell(error)
     except KeyboardInterrupt:

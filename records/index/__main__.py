@@ -9,14 +9,17 @@ Examples:
 
 import argparse
 import sys
+import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from conf.arguments import parser
+from conf.buckets import bucket_key
 from conf.errors import QuorumError
 from conf.options import flat
 from conf.terminal import aligned, tell, visible
+from records.bucket.reading import copy_index
 from records.digests import WeightsUnreadable, digest_of, weights_digest
 from records.index.collect import checkpoints, collect, garbage
 from records.index.index import RunIndex, RunRow
@@ -32,7 +35,8 @@ def state(row: RunRow) -> str:
 
     On a shared disk the lock of another machine may be invisible.
     """
-    return row.outcome if row.outcome != "running" or is_open(Path(row.folder)) else "no longer running"
+    alive = bucket_key(row.folder) is not None or is_open(Path(row.folder))  # `copy_index` has asked the bucket
+    return row.outcome if row.outcome != "running" or alive else "no longer running"
 
 
 def listing(rows: Sequence[RunRow]) -> str:
@@ -155,10 +159,23 @@ def _gc(index: RunIndex, arguments: argparse.Namespace) -> str:
 VERBS = {"list": _list, "show": _show, "compare": _compare, "diff": _compare, "gc": _gc}
 
 
+def _answer(arguments: argparse.Namespace) -> str:
+    key = bucket_key(arguments.index)
+    if key is None:
+        return VERBS[arguments.verb](RunIndex(arguments.index), arguments)
+    if arguments.verb == "gc":
+        raise QuorumError("gc tidies runs on a disk; in a bucket, each training removes its own old checkpoints")
+    with tempfile.TemporaryDirectory() as folder:
+        index = copy_index(key, Path(folder, "index.db"))
+        if not index.rows():
+            return f"s3://{key} holds no runs\n"
+        return VERBS[arguments.verb](index, arguments)
+
+
 def main() -> int:
     arguments = parser("records.index").parse_args()
     try:
-        sys.stdout.write(VERBS[arguments.verb](RunIndex(arguments.index), arguments))
+        sys.stdout.write(_answer(arguments))
     except QuorumError as error:
         return tell(error)
     return 0

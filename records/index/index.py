@@ -107,7 +107,7 @@ class RunIndex:
         folder = str(Path(run).resolve())
         for match in (
             [row for row in rows if row.id == run],
-            [row for row in rows if row.folder == folder],
+            [row for row in rows if row.folder in (folder, run)],
             [row for row in rows if row.name == run],
         ):
             if match:

@@ -6,7 +6,7 @@ them between two of its steps. Shared-memory and ipc handles can be used until t
 worker gets the newest weights from the last handle. An nccl handle is a broadcast and works only once.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
 
@@ -23,6 +23,15 @@ class TensorSpec:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class SegmentSource:
+    """Where an engine on another machine fetches a segment (tcp.py)."""
+
+    address: str
+    port: int
+    token: bytes = field(repr=False)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class SharedMemoryHandle:
     """Weights in an anonymous file in the learner's memory. The kernel frees it when the learner ends, even by
     SIGKILL.
@@ -33,7 +42,7 @@ class SharedMemoryHandle:
 
     version: int
     machine: str
-    """Boot identifier of the machine with the memory."""
+    """The `machine_id` of the process with the memory."""
     pid: int
     fd: int
     """File descriptor in the learner's process."""
@@ -42,6 +51,8 @@ class SharedMemoryHandle:
     size: int
     """Size in bytes, with the header."""
     tensors: tuple[TensorSpec, ...]
+    source: SegmentSource | None = None
+    """None without a cluster."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

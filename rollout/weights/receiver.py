@@ -10,17 +10,14 @@ from dataclasses import dataclass, fields
 from typing import Any
 
 import torch
-from vllm.distributed.weight_transfer.base import (
-    WeightTransferEngine,
-    WeightTransferInitInfo,
-    WeightTransferUpdateInfo,
-)
-from vllm.model_executor.layers.vocab_parallel_embedding import ParallelLMHead
-from vllm.model_executor.model_loader.reload import finalize_layerwise_reload, initialize_layerwise_reload
 
 from rollout.vllm_parts import part, register_transfer
 from rollout.weights.handle import IpcHandle, NcclHandle, SharedMemoryHandle, TensorSpec, WeightHandle
 from rollout.weights.shared_memory import SegmentReader
+
+WeightTransferEngine: Any = part("WeightTransferEngine")
+WeightTransferInitInfo: Any = part("WeightTransferInitInfo")
+WeightTransferUpdateInfo: Any = part("WeightTransferUpdateInfo")
 
 
 @dataclass
@@ -45,7 +42,7 @@ class SharedMemoryWeightTransferEngine(WeightTransferEngine[SharedMemoryInitInfo
         """Does nothing: no connection is needed."""
 
     def start_weight_update(self) -> None:
-        initialize_layerwise_reload(self.model)
+        part("initialize_layerwise_reload")(self.model)
 
     def receive_weights(self, update_info: SharedMemoryUpdateInfo) -> None:
         """Loads every tensor of the segment.
@@ -57,7 +54,7 @@ class SharedMemoryWeightTransferEngine(WeightTransferEngine[SharedMemoryInitInfo
         reader.check()
 
     def finish_weight_update(self) -> None:
-        finalize_layerwise_reload(self.model, self.model_config)
+        part("finalize_layerwise_reload")(self.model, self.model_config)
         self._repack_tied_heads()
 
     def shutdown(self) -> None:
@@ -70,7 +67,7 @@ class SharedMemoryWeightTransferEngine(WeightTransferEngine[SharedMemoryInitInfo
         repacked copy of the input embedding, which would still have the old weights.
         """
         for module in self.model.modules():
-            if isinstance(module, ParallelLMHead):
+            if isinstance(module, part("ParallelLMHead")):
                 module.quant_method.process_weights_after_loading(module)
 
 

@@ -1,9 +1,8 @@
-"""Weights in an anonymous file in memory, for runs on the CPUs of one machine: the learner writes them, engines read
-them.
+"""Weights in an anonymous file in memory: the learner writes them, engines read them.
 
 The file has no name. So nothing stays in /dev/shm, its size does not count for a container's shm limit, and the kernel
-frees it when the last process that maps it ends, even by SIGKILL. Engines open it through /proc, so learner and workers
-must run as the same user on one machine, in one process namespace.
+frees it when the last process that maps it ends, even by SIGKILL. Engines open it through /proc, as the same user. An
+engine on another machine or in another container first makes a copy over TCP.
 
 The segment has a header with the version, then the tensors. The writer first marks it as incomplete, then fills it,
 then writes the version. A reader checks the version before and after reading. So incomplete or replaced weights are
@@ -14,12 +13,15 @@ import mmap
 import os
 import struct
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from rollout.errors import WeightsSuperseded, WeightUpdateFailed
-from rollout.weights.handle import Incarnation, SharedMemoryHandle, TensorSpec
+from rollout.weights.handle import Incarnation, SharedMemoryHandle, TensorSpec, WeightHandle
+from rollout.weights.tcp import SegmentServer, download
 
 if TYPE_CHECKING:
     import torch
@@ -33,8 +35,8 @@ _HEADER = struct.Struct("<8sq")
 
 
 def machine_id() -> str:
-    """The boot identifier of this machine. Shared memory only works on one machine."""
-    return Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+    """The same for processes that see each other in /proc: containers on one machine differ."""
+    return f"{Path('/proc/sys/kernel/random/boot_id').read_text().strip()} {os.readlink('/proc/self/ns/pid')}"
 
 
 def header(version: int) -> bytes:
@@ -49,9 +51,12 @@ class SharedMemorySender:
     pool's update before it publishes again. A reader that is late all the same finds another version and refuses it.
     """
 
-    def __init__(self, dtype: "torch.dtype") -> None:
-        """`dtype` is the element type of the copies. It is that of the engines, so they need not convert."""
-        self._dtype = dtype
+    def __init__(self, dtype: "torch.dtype", address: str | None = None) -> None:
+        """`dtype` is the element type of the copies. It is that of the engines, so they need not convert. Other
+        machines get the segment from `address`.
+        """
+        self._dtype, self._address = dtype, address
+        self._server: SegmentServer | None = None
         self._fd: int | None = None
         self.seconds = 0.0
         """Duration of the last publication."""
@@ -68,6 +73,7 @@ class SharedMemorySender:
         began = time.perf_counter()
         if self._fd is None:
             self._fd = os.memfd_create("quorum-weights", os.MFD_CLOEXEC)
+            self._server = None if self._address is None else SegmentServer(self._fd, self._address)
         _write(self._fd, memoryview(header(WRITING)), 0)
         specs = []
         end = HEADER_BYTES
@@ -90,13 +96,36 @@ class SharedMemorySender:
             inode=os.fstat(self._fd).st_ino,
             size=end,
             tensors=tuple(specs),
+            source=None if self._server is None else self._server.source,
         )
 
     def close(self) -> None:
         """Frees the segment. Later reads fail with a typed error."""
+        if self._server is not None:
+            self._server.close()
+            self._server = None
         if self._fd is not None:
             os.close(self._fd)
             self._fd = None
+
+
+@contextmanager
+def on_this_machine(handle: WeightHandle) -> Iterator[WeightHandle]:
+    """The handle of a copy if the segment is on another machine; any other as it is. Raises WeightsSuperseded."""
+    if not isinstance(handle, SharedMemoryHandle) or handle.source is None or handle.machine == machine_id():
+        yield handle
+        return
+    fd = os.memfd_create("quorum-weights-copy", os.MFD_CLOEXEC)
+    try:
+        try:
+            download(handle.source, fd, (handle.size, HEADER_BYTES))
+        except OSError as error:
+            raise WeightsSuperseded(
+                f"the weights of version {handle.version} did not arrive from {handle.source.address}: {error}"
+            ) from error
+        yield replace(handle, machine=machine_id(), pid=os.getpid(), fd=fd, inode=os.fstat(fd).st_ino)
+    finally:
+        os.close(fd)
 
 
 def _write(fd: int, data: memoryview, offset: int) -> None:
@@ -118,10 +147,7 @@ class SegmentReader:
         """
         self._handle = handle
         if handle.machine != machine_id():
-            raise WeightUpdateFailed(
-                "rollout.weight_transfer=shared_memory needs learner and rollout workers on one machine:"
-                " use nccl across machines"
-            )
+            raise WeightUpdateFailed("a segment of weights can be opened on one machine only: its learner's")
         try:
             fd = os.open(f"/proc/{handle.pid}/fd/{handle.fd}", os.O_RDWR)
         except OSError as error:

@@ -146,6 +146,30 @@ def test_two_ranks_train_publish_and_save_and_a_killed_rank_is_reported(policy: 
     asyncio.run(scenario())
 
 
+def test_two_ranks_with_zero_2_in_bfloat16_learn_what_one_learns_in_float32(policy: Path, tmp_path: Path) -> None:
+    async def learned(**settings: object) -> tuple[float, torch.Tensor]:
+        group = LearnerGroup(spec(policy, **settings), ClusterConfig(cpus=2))
+        try:
+            await group.start()
+            before = await group.logprobs(sequences())
+            norm = (await group.train(sequences()))["policy/grad_norm"]
+            await group.release_memory()
+            await group.save(tmp_path / "step")
+            await group.train(sequences())
+            after = await group.logprobs(sequences())
+            await group.load(tmp_path / "step")
+            await group.train(sequences())
+            assert await group.logprobs(sequences()) == after
+            return norm, torch.tensor(sum(after, [])) - torch.tensor(sum(before, []))
+        finally:
+            await group.close()
+
+    exact_norm, exact = asyncio.run(learned())
+    norm, change = asyncio.run(learned(ranks=2, zero_stage=2, dtype="bfloat16"))
+    assert norm == pytest.approx(exact_norm, rel=0.02)
+    assert (change - exact).norm() < 0.1 * exact.norm()
+
+
 def test_a_missing_policy_is_one_sentence(tmp_path: Path) -> None:
     async def scenario() -> None:
         group = LearnerGroup(spec(tmp_path / "absent"), ClusterConfig(cpus=2))

@@ -186,11 +186,14 @@ def test_log_probabilities_equal_the_learners_before_and_after_every_update(
         pool = pools["float32"]
         sender = SharedMemorySender(torch.float32)
         try:
+            await pool.sleep()  # on a CPU, vLLM only stops its scheduler until the engine wakes it
             await sampling_is_right(pool, model)
             await a_later_turn_reads_what_was_sampled_and_observed(
                 pool, model, AutoTokenizer.from_pretrained(tiny_policy)
             )
+            await pool.sleep()
             await updates_are_complete(pool, model, sender)
+            assert pool.restarts == 0
             await an_update_in_flight_marks_its_tokens(pool, model, sender)
             (worker,) = pools.processes("float32")
             await a_killed_worker_comes_back_with_the_newest_weights(pool, model, worker)

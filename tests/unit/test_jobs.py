@@ -226,6 +226,13 @@ def test_the_package_is_source_alone(tmp_path):
     assert size == sum((ROOT / file).stat().st_size for file in files) < 3 * 2**20
 
 
+def test_a_job_gets_only_the_package_of_its_kind(tmp_path):
+    assert stage(ROOT, tmp_path, "benchmarks.spider") < 3 * 2**20
+    assert (tmp_path / "benchmarks" / "spider.py").is_file()
+    assert not (tmp_path / "trainer").exists()
+    assert not [file for file in source_files(ROOT, "trainer") if file.parts[0] == "benchmarks"]
+
+
 def test_what_is_sent_imports_nothing_that_stays():
     import grimp
 

@@ -73,7 +73,8 @@ def test_the_recipes_fit_common_devices(line, gib):
 def test_what_the_user_wrote_stays():
     assert choice(configured(SPIDER)).keys() == {OFFLOAD, SHARE}
     assert choice(configured(f"{SPIDER} {SHARE}=0.4")) == {OFFLOAD: True}
-    assert choice(configured(f"{SPIDER} {OFFLOAD}=false")) == {}
+    assert choice(configured(f"{SPIDER} {OFFLOAD}=false rollout.sleep=false")) == {}
+    assert OFFLOAD not in choice(configured(f"{SPIDER} {OFFLOAD}=false"))
     assert choice(configured(f"{SPIDER} plan.choose=[]")) == {}
     assert choice(configured("experiment=quickstart")) == {}
 

@@ -6,11 +6,14 @@ environment (`rank_options`), and this module imports neither at its top.
 
 import os
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from conf.schema.learner import LearnerConfig
 from conf.schema.stages import ClusterConfig
+from records.checkpoint import CheckpointFailed
+from rewards.ray_files import FilesNotCopied, fetch_folder, writing_for_driver
 from rewards.same_code import check_same_code
 from rollout.placement import on_reserved_device
 from rollout.processor import cpu_environment
@@ -67,12 +70,22 @@ class LearnerActor:
         """(address, reserved port) of this process's machine, which rank 0 offers to the others."""
         return reserve_address(loopback=loopback)
 
+    def node(self) -> str:
+        """Ray's id of this process's machine."""
+        import ray
+
+        return str(ray.get_runtime_context().get_node_id())
+
     def join(self, rendezvous: Rendezvous) -> None:
         """Loads the policy and connects to the other ranks. Raises the errors of `LearnerRank`."""
         check_same_code()
         from trainer.learner.rank import LearnerRank
 
-        self._rank = LearnerRank(self._spec, rendezvous)
+        spec = self._spec
+        # A rank loads a reference only for a KL term. One that is the policy stays equal to it.
+        needed = spec.algo.kl.coefficient > 0 or spec.reference == spec.policy
+        reference = fetch_folder(spec.reference) if spec.reference and needed else spec.reference
+        self._rank = LearnerRank(replace(spec, policy=fetch_folder(spec.policy), reference=reference), rendezvous)
 
     @property
     def _joined(self) -> "LearnerRank":
@@ -98,6 +111,9 @@ class LearnerActor:
     def publish(self, version: int, engines: Sequence[Incarnation]) -> Any:
         return self._joined.publish(version, engines=engines)
 
+    def release_memory(self) -> None:
+        self._joined.release_memory()
+
     def start_trace(self) -> None:
         from trainer.timing import RankTrace
 
@@ -106,14 +122,19 @@ class LearnerActor:
     def stop_trace(self, file: str) -> None:
         """Ends the recording of `start_trace`."""
         assert self._trace is not None, "start_trace() comes before stop_trace()"
-        self._trace.write(Path(file))
+        with writing_for_driver(os.path.dirname(file)) as folder:
+            self._trace.write(folder / os.path.basename(file))
         self._trace = None
 
     def save(self, folder: str) -> None:
-        self._joined.save(Path(folder))
+        try:
+            with writing_for_driver(folder) as local:
+                self._joined.save(local)
+        except FilesNotCopied as error:
+            raise CheckpointFailed(str(error)) from error
 
     def load(self, folder: str) -> None:
-        self._joined.load(Path(folder))
+        self._joined.load(Path(fetch_folder(folder)))
 
     def close(self) -> None:
         from trainer.learner.backend import leave_group

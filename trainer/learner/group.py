@@ -9,7 +9,7 @@ first rank that fails ends the wait. The others may then be stuck in a collectiv
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -18,6 +18,7 @@ import ray
 from conf.errors import QuorumError
 from conf.schema.stages import ClusterConfig
 from rewards.ray_calls import CallErrors, answer
+from rewards.ray_nodes import SILENT_S, node_addresses, until_silent
 from rollout.pool import RolloutPool
 from rollout.weights.handle import Incarnation, SyncReport
 from trainer.batch.sequences import SkippedUpdates, TrainingSequence, divide
@@ -52,6 +53,7 @@ class LearnerGroup:
         self._spec, self._cluster = spec, cluster
         self._actors: list[Any] = []
         self._started = False
+        self._machines: list[tuple[str, int]] = []
         self.doing = "not started"
         """What the ranks are doing now, in words."""
 
@@ -83,13 +85,30 @@ class LearnerGroup:
             for rank, one in enumerate(self._actors)
         ]
         await self._gather("starting", calls, config.start_timeout_s, "start_timeout_s")
+        if not loopback:
+            self._machines = node_addresses(await self._step("starting", [a.node.remote() for a in self._actors]))
         self._started = True
 
     async def watch(self) -> NoReturn:
-        """Raises LearnerLost soon after a rank's process has ended, also between calls.
+        """Raises LearnerLost soon after a rank's process has ended or its machine is silent, also between calls.
 
         It has no time limit. A busy rank answers when its call is done, and that call has a limit.
         """
+        watches = [self._watch_processes(), *(self._watch_machine(*machine) for machine in self._machines)]
+        tasks = [asyncio.ensure_future(watch) for watch in watches]
+        try:
+            await asyncio.gather(*tasks)
+        finally:
+            for task in tasks:
+                task.cancel()
+        raise AssertionError("a watch ends by raising only")
+
+    async def _watch_machine(self, host: str, port: int) -> NoReturn:
+        await until_silent(host, port)
+        self._started = False  # nobody could answer `close`
+        raise LearnerLost(f"the learner's machine {host} has not answered for {SILENT_S:g} s")
+
+    async def _watch_processes(self) -> NoReturn:
         while True:
             looks = [_one(rank, "waiting for work", a.alive.remote()) for rank, a in enumerate(self._actors)]
             await asyncio.gather(*looks)
@@ -127,17 +146,21 @@ class LearnerGroup:
         """
         return (await self._step("publishing weights", [a.publish.remote(version, engines) for a in self._actors]))[0]
 
+    async def release_memory(self) -> None:
+        """Gives the GPU memory that no tensor uses back to the device."""
+        await self._step("releasing memory", [a.release_memory.remote() for a in self._actors])
+
     async def start_trace(self) -> None:
         """Starts a torch profile on every rank."""
         await self._step("starting a trace", [a.start_trace.remote() for a in self._actors])
 
     async def stop_trace(self, folder: Path) -> None:
-        """Writes `folder`/learner-rank<r>.json; all ranks must see the folder."""
+        """Writes `folder`/learner-rank<r>.json."""
         files = [str(folder.resolve() / f"learner-rank{rank}.json") for rank in range(len(self._actors))]
         await self._step("writing a trace", [a.stop_trace.remote(f) for a, f in zip(self._actors, files, strict=True)])
 
     async def save(self, folder: Path) -> None:
-        """Writes `folder`/policy and `folder`/learner. All ranks must see the folder."""
+        """Writes `folder`/policy and `folder`/learner."""
         await self._step("saving", [a.save.remote(str(folder.resolve())) for a in self._actors])
 
     async def load(self, folder: Path) -> None:
@@ -195,7 +218,8 @@ class LearnerGroup:
 class LearnerPolicy:
     """The learner, and the transfer of its weights to the engines."""
 
-    def __init__(self, learner: LearnerGroup, pool: RolloutPool) -> None:
+    def __init__(self, learner: LearnerGroup, pool: RolloutPool, *, engines_sleep: bool = False) -> None:
+        self._engines_sleep = engines_sleep
         self._learner = learner
         self._pool = pool
         self._turn = asyncio.Lock()
@@ -203,13 +227,13 @@ class LearnerPolicy:
 
     async def train(self, sequences: Sequence[TrainingSequence]) -> dict[str, float]:
         """Makes one optimizer step. Returns metrics by registered key."""
-        async with self._turn:
+        async with self._computing():
             self._ahead = True
             return await self._learner.train(sequences)
 
     async def reference_kl(self, sequences: Sequence[TrainingSequence]) -> list[float]:
         """Estimated divergence from the reference policy, summed over each sequence, nats."""
-        async with self._turn:
+        async with self._computing():
             return await self._learner.reference_kl(sequences)
 
     async def skipped(self, sequences: Sequence[TrainingSequence]) -> SkippedUpdates:
@@ -219,7 +243,7 @@ class LearnerPolicy:
 
     async def logprobs(self, sequences: Sequence[TrainingSequence]) -> list[list[float]]:
         """Log-probability of each completion token under the learner's policy, nats."""
-        async with self._turn:
+        async with self._computing():
             return await self._learner.logprobs(sequences)
 
     async def synchronise(self, version: int) -> dict[str, float]:
@@ -245,6 +269,16 @@ class LearnerPolicy:
             async with self._turn:
                 if self._pool.stranded and not self._ahead:
                     await self._publish(self._pool.version)
+
+    @contextlib.asynccontextmanager
+    async def _computing(self) -> AsyncIterator[None]:
+        """The learner's turn, in which it has the memory of engines that sleep."""
+        async with self._turn:
+            if self._engines_sleep:
+                await self._pool.sleep()
+            yield
+            if self._engines_sleep:
+                await self._learner.release_memory()
 
     async def _publish(self, version: int) -> SyncReport:
         return await self._pool.publish(self._learner.publish(version, engines=self._pool.engines))

@@ -229,6 +229,10 @@ class LearnerRank:
             raise LearnerError("this learner was started without a weight sender and cannot publish weights")
         return self._sender.publish(weights, version, engines=engines)
 
+    def release_memory(self) -> None:
+        """Gives the GPU memory that no tensor uses back to the device."""
+        torch.cuda.empty_cache()
+
     def save(self, folder: Path) -> None:
         """Writes `folder`/policy (Hugging Face format, with the tokenizer) and `folder`/learner (everything else).
 

@@ -116,7 +116,7 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
             f"set it to {widths[-1]}"
         )
     workers, others = worker_demands(config, shape, machine), _others(config)
-    places = place([*rank_demands(config, shape), *workers, *others], machine)
+    places = place([*rank_demands(config, shape), *_sleeping(workers, config, shape), *others], machine)
     sft = sft_demand(config, shape) if config.sft.enabled else None
     stages = [places]
     if sft is not None:
@@ -131,6 +131,22 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
         load = load_of(config)
         cost = step_cost(shape, learner_of(config), rollout, load, device_of(config), fits=fits, devices=devices)
     return Plan(shape=shape, machine=machine, places=tuple(places), cost=cost, sequences=fits, sft=sft, peak_bytes=peak)
+
+
+def lent_bytes(config: TrainConfig, shape: ModelShape) -> float:
+    """Device memory that the learner needs only while the engines sleep."""
+    memory = learner_memory(shape, learner_of(config))
+    return config.engines_sleep * config.learner.ranks * (memory.activations + memory.logits + memory.update)
+
+
+def _sleeping(workers: list[Demand], config: TrainConfig, shape: ModelShape) -> list[Demand]:
+    """The engines beside a learner: what they lend it counts once. They do not sleep during SFT."""
+    if not config.engines_sleep:
+        return workers
+    parts = dict(workers[0].gpu_parts)
+    lent = ("lent to the learner", -min(parts["weights"] + parts["cache"], lent_bytes(config, shape) / len(workers)))
+    asleep = ("sleeping weights", parts["weights"])
+    return [replace(one, gpu_parts=(*one.gpu_parts, lent), host_parts=(*one.host_parts, asleep)) for one in workers]
 
 
 def _expected_bytes(demand: Demand) -> float:

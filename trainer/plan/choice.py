@@ -15,12 +15,13 @@ from pydantic import ValidationError
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from trainer.plan.advice import ADAPTERS, MachineOf, applied, build_or_advise, shown
-from trainer.plan.build import Plan, build, rank_demands, rollout_of, sft_demand
+from trainer.plan.build import Plan, build, lent_bytes, rank_demands, rollout_of, sft_demand
 from trainer.plan.estimate import engine_weights, kv_bytes_per_token
 from trainer.plan.layout import GIB, Machine, PlanImpossible
 
 SHARE, TOKENS = "rollout.engine.gpu_memory_utilization", "learner.micro_batch_tokens"
 TRANSFER, OFFLOAD = "rollout.weight_transfer", "learner.offload_optimizer"
+SLEEP = "rollout.sleep"
 FILLED = 0.95
 """Share of a device that a choice may fill. The rest is for fragmentation."""
 ENGINE_WORK_GIB = 1.5
@@ -78,12 +79,15 @@ def _variants(config: TrainConfig) -> Iterator[dict[str, Any]]:
     )
     halves = (learner.micro_batch_tokens >> n for n in range(1, 8))
     tokens: list[dict[str, Any]] = [{TOKENS: n} for n in halves if n >= longest and TOKENS in free]
-    one_host = cluster.address is None or cluster.nodes == 1
-    by_host = TRANSFER in free and config.rollout.weight_transfer == "auto" and one_host
+    by_host = TRANSFER in free and config.rollout.weight_transfer == "auto"
     transfers: list[dict[str, Any]] = [{TRANSFER: "shared_memory"}] if by_host else []
     offloads: list[dict[str, Any]] = [{OFFLOAD: True}] if OFFLOAD in free and learner.zero_stage else []
-    for offload, transfer, fewer in itertools.product([{}, *offloads], [{}, *transfers], [{}, *tokens]):
-        yield offload | transfer | fewer
+    may_sleep = SLEEP in free and cluster.colocate and not config.pipeline.max_staleness and not config.rollout.sleep
+    sleeps: list[dict[str, Any]] = [{SLEEP: True}] if may_sleep else []
+    for sleep, offload, transfer, fewer in itertools.product(
+        *([{}, *own] for own in (sleeps, offloads, transfers, tokens))
+    ):
+        yield sleep | offload | transfer | fewer
 
 
 def _engine_share(config: TrainConfig, shape: ModelShape, machine: Machine, completions: int) -> float:
@@ -105,7 +109,7 @@ def _share(config: TrainConfig, shape: ModelShape, machine: Machine) -> float:
     if not config.cluster.colocate:
         engines = max(1, int(1 / config.cluster.rollout_gpus)) if config.cluster.rollout_gpus else 1
         return min(max(wanted, config.rollout.engine.gpu_memory_utilization), math.floor(90 / engines) / 100)
-    taken = sum(rank.gpu_bytes for rank in rank_demands(config, shape))
+    taken = sum(rank.gpu_bytes for rank in rank_demands(config, shape)) - lent_bytes(config, shape)
     if config.sft.enabled and config.sft.evaluate:
         taken = max(taken, sft_demand(config, shape).gpu_bytes)
     return min(wanted, math.floor(100 * (FILLED - taken / machine.gpu_bytes) / config.rollout.workers) / 100)

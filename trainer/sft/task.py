@@ -27,6 +27,7 @@ from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from records.heldout import Evaluated
 from rewards.ray_calls import CallErrors, answer
+from rewards.ray_nodes import near_options
 from rewards.same_code import check_same_code
 from rollout.episodes import Episodes
 from rollout.placement import on_reserved_device
@@ -97,7 +98,7 @@ async def fine_tuned(
     import ray
 
     hold_shared_device(config)
-    options = _options(config) | on_reserved_device(config.cluster)
+    options = _options(config) | (on_reserved_device(config.cluster) or near_options())
     process = ray.remote(SftProcess).options(**options).remote(config, tasks, name)
     try:
         async with AsyncExitStack() as opened:

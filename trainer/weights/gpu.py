@@ -13,6 +13,7 @@ import torch
 from torch.multiprocessing.reductions import reduce_tensor
 
 from rollout.errors import WeightUpdateFailed
+from rollout.vllm_parts import part
 from rollout.weights.handle import Incarnation, IpcHandle, NcclHandle, TensorSpec
 from trainer.weights.sender import NamedTensors, NcclOptions, reserve_address
 
@@ -145,17 +146,14 @@ class NcclSender:
             raise WeightUpdateFailed(f"the previous weight broadcast {reason}") from error
 
     def _run(self, handle: NcclHandle, device: int) -> None:
-        from vllm.distributed.weight_transfer.nccl_common import trainer_init
-        from vllm.distributed.weight_transfer.packed_tensor import packed_nccl_broadcast_producer
-
         began = time.perf_counter()
         try:
             torch.cuda.set_device(device)
             if self._group is None:
-                self._group = trainer_init(
+                self._group = part("trainer_init")(
                     {"master_address": handle.address, "master_port": handle.port, "world_size": handle.world_size}
                 )
-            packed_nccl_broadcast_producer(
+            part("packed_nccl_broadcast_producer")(
                 iterator=iter(self._copies.tensors.items()),
                 group=self._group,
                 src=0,

@@ -61,12 +61,13 @@ def reserve_address(*, loopback: bool) -> tuple[str, int]:
     Without `loopback` the process must be a Ray actor or driver, because other machines of the cluster can reach the
     address of its node.
     """
-    address = "127.0.0.1"
-    if not loopback:
-        import ray
+    return "127.0.0.1" if loopback else _node_address(), reserve_port()
 
-        address = ray.util.get_node_ip_address()
-    return address, reserve_port()
+
+def _node_address() -> str:
+    import ray
+
+    return str(ray.util.get_node_ip_address())
 
 
 def sender_factory(
@@ -75,7 +76,7 @@ def sender_factory(
     """A picklable function with which a learner rank makes its sender.
 
     `backend` is "shared_memory", "ipc" or "nccl" (rollout.worker.transfer_backend), `engine_dtype` is
-    rollout.engine.dtype, and `options` are only for nccl. Raises ConfigError for an unknown backend, or for nccl
+    rollout.engine.dtype, and only nccl needs `options`. Raises ConfigError for an unknown backend, or for nccl
     without its options.
     """
     if backend not in _BUILDERS:
@@ -92,7 +93,8 @@ def _build(backend: str, engine_dtype: str, options: NcclOptions | None) -> Weig
 def _shared_memory(engine_dtype: str, options: NcclOptions | None) -> WeightSender:
     from rollout.weights.shared_memory import SharedMemorySender
 
-    return SharedMemorySender(_dtype(engine_dtype))
+    on_cluster = options is not None and not options.loopback
+    return SharedMemorySender(_dtype(engine_dtype), _node_address() if on_cluster else None)
 
 
 def _ipc(engine_dtype: str, options: NcclOptions | None) -> WeightSender:

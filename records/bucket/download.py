@@ -1,0 +1,97 @@
+"""Makes a folder on this machine equal to a run in a bucket. A checkpoint without its manifest is not seen."""
+
+import json
+import os
+import shutil
+from dataclasses import asdict, replace
+from pathlib import Path, PurePosixPath
+
+from pydantic import TypeAdapter, ValidationError
+
+from records.bucket.store import Bucket, BucketFailed, stays_inside
+from records.checkpoint import MANIFEST, STATE, Manifest, read_as
+from records.files import write_atomically
+from records.index.index import RUN_ID, RunRow
+from records.run_folder import CHECKPOINTS
+
+ROW = ".index.json"
+"""The run's row of the index. SQLite cannot share a file in a bucket."""
+
+
+def is_record(name: str) -> bool:
+    """Whether a file of a run folder is copied as it changes. Hidden ones are locks, or half written."""
+    parts = PurePosixPath(name).parts
+    return parts[0] != CHECKPOINTS and (name == RUN_ID or not any(part.startswith(".") for part in parts))
+
+
+def records_in(folder: Path) -> list[str]:
+    """The names of a run folder's records."""
+    names = []
+    for place, folders, files in os.walk(folder):
+        folders[:] = [one for one in folders if one != CHECKPOINTS]
+        names += [Path(place, file).relative_to(folder).as_posix() for file in files]
+    return sorted(filter(is_record, names))
+
+
+def whole_checkpoints(bucket: Bucket) -> list[str]:
+    """The names of the checkpoints that have their manifest."""
+    paths = map(PurePosixPath, bucket.files(CHECKPOINTS))
+    return sorted(path.parts[0] for path in paths if path.parts[1:] == (MANIFEST,))
+
+
+def download_records(bucket: Bucket, folder: Path) -> None:
+    """Everything but the checkpoints. A file is read again if its size or its time differs."""
+    there = {name: stamp for name, stamp in bucket.files().items() if is_record(name)}
+    (folder / CHECKPOINTS).mkdir(parents=True, exist_ok=True)
+    for name, (size, changed) in there.items():
+        file = folder / name
+        if not file.is_file() or file.stat().st_size != size or abs(file.stat().st_mtime - changed) > 1e-3:
+            bucket.download(name, file)
+            os.utime(file, (changed, changed))
+    for name in set(records_in(folder)) - there.keys():
+        (folder / name).unlink(missing_ok=True)
+
+
+def download_manifests(bucket: Bucket, folder: Path, *, only: str = "") -> list[Path]:
+    """Gives `folder` the bucket's checkpoints, each with a manifest of its files that begin with `only`, which
+    `download_checkpoint` fetches. Other checkpoints are removed.
+    """
+    found = []
+    for name in whole_checkpoints(bucket):
+        listed, state = (bucket.read(f"{CHECKPOINTS}/{name}/{file}") for file in (MANIFEST, STATE))
+        if listed is None or state is None:  # its run has removed it meanwhile
+            continue
+        try:
+            manifest = TypeAdapter(Manifest).validate_json(listed, strict=True)
+        except ValidationError as error:
+            raise BucketFailed(f"{bucket.address}/{CHECKPOINTS}/{name}/{MANIFEST} is damaged: remove it") from error
+        place = folder / CHECKPOINTS / name
+        # A run that goes back writes a step again. The state has its seconds, and so tells the two apart.
+        if not (place / STATE).is_file() or (place / STATE).read_bytes() != state:
+            shutil.rmtree(place, ignore_errors=True)
+            place.mkdir(parents=True)
+            (place / STATE).write_bytes(state)
+        files = {file: size for file, size in manifest.files.items() if file == STATE or file.startswith(only)}
+        write_atomically(place / MANIFEST, json.dumps(asdict(replace(manifest, files=files)), indent=1))
+        found.append(place)
+    for other in set((folder / CHECKPOINTS).glob("step-*")) - set(found):
+        shutil.rmtree(other)
+    return found
+
+
+def download_checkpoint(bucket: Bucket, place: Path) -> None:
+    """The files of a manifest that are not there yet."""
+    for name, size in read_as(Manifest, place / MANIFEST, place).files.items():
+        if not stays_inside(name):
+            raise BucketFailed(f"the manifest of {place.name} in {bucket.address} names a file outside it: {name}")
+        if not (place / name).is_file() or (place / name).stat().st_size != size:
+            bucket.download(f"{CHECKPOINTS}/{place.name}/{name}", place / name)
+
+
+def read_row(bucket: Bucket) -> RunRow | None:
+    """None if the folder has no run."""
+    content = bucket.read(ROW)
+    try:
+        return None if content is None else TypeAdapter(RunRow).validate_json(content)
+    except ValidationError as error:
+        raise BucketFailed(f"{bucket.address}/{ROW} is damaged: remove it") from error

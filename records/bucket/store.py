@@ -1,0 +1,115 @@
+"""The objects of a bucket, through pyarrow's file system. Credentials come from where AWS's tools look for them."""
+
+import os
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path, PurePosixPath
+from typing import BinaryIO
+
+from conf.buckets import endpoint
+from conf.errors import QuorumError, first_line
+from conf.web.address import keep_from_proxy
+
+CHUNK_BYTES = 8 * 2**20
+CONNECT_S, SILENCE_S = 10.0, 60.0
+
+
+class BucketFailed(QuorumError):
+    """The bucket does not answer, refuses, or lacks what is needed."""
+
+
+class Bucket:
+    """The folder `key` of a bucket. Names are relative to it. Every method raises BucketFailed."""
+
+    def __init__(self, key: str) -> None:
+        from pyarrow import fs
+
+        self.key, self.address = key, f"s3://{key}"
+        name, server = key.partition("/")[0], endpoint()
+        region = os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION")
+        if server is not None:
+            keep_from_proxy(server)
+        with self._asking(""):
+            self._files = fs.S3FileSystem(
+                endpoint_override=server,
+                region=region or ("us-east-1" if server else fs.resolve_s3_region(name)),
+                connect_timeout=CONNECT_S,
+                request_timeout=SILENCE_S,
+                allow_delayed_open=True,  # one request for a small object, in place of three
+            )
+
+    def files(self, folder: str = "", *, deep: bool = True) -> dict[str, tuple[int, float]]:
+        """The objects below a folder, by their names in it: (bytes, Unix time of the last change)."""
+        from pyarrow import fs
+
+        base = self._path(folder)
+        with self._asking(folder):
+            listed = self._files.get_file_info(fs.FileSelector(base, recursive=deep, allow_not_found=True))
+        found = {one.path.removeprefix(f"{base}/"): one for one in listed if one.is_file}
+        return {name: (one.size, one.mtime.timestamp()) for name, one in found.items() if stays_inside(name)}
+
+    def folders(self) -> list[str]:
+        """The names of the folders right below."""
+        from pyarrow import fs
+
+        with self._asking(""):
+            listed = self._files.get_file_info(fs.FileSelector(self.key, allow_not_found=True))
+        return sorted(one.base_name for one in listed if not one.is_file and stays_inside(one.base_name))
+
+    def read(self, name: str) -> bytes | None:
+        """None if there is no such object."""
+        with self._asking(name), suppress(FileNotFoundError), self._input(name) as stream:
+            return bytes(stream.read())
+        return None
+
+    def download(self, name: str, file: Path) -> None:
+        """Replaces `file` by rename."""
+        part = file.with_name(f".{file.name}.{os.getpid()}.tmp")
+        with self._asking(name):
+            try:
+                file.parent.mkdir(parents=True, exist_ok=True)
+                with self._input(name) as stream, part.open("wb") as target:
+                    shutil.copyfileobj(stream, target, CHUNK_BYTES)
+                part.replace(file)
+            finally:
+                part.unlink(missing_ok=True)
+
+    def write(self, name: str, content: bytes | BinaryIO) -> None:
+        with self._asking(name), self._files.open_output_stream(self._path(name), compression=None) as stream:
+            if isinstance(content, bytes):
+                stream.write(content)
+                return
+            while chunk := content.read(CHUNK_BYTES):
+                stream.write(chunk)
+                if stream.tell() % (16 * CHUNK_BYTES) == 0:
+                    stream.flush()  # parts that wait for the network are kept in memory
+
+    def remove(self, name: str) -> None:
+        with self._asking(name), suppress(FileNotFoundError):
+            self._files.delete_file(self._path(name))
+
+    def remove_folder(self, name: str) -> None:
+        with self._asking(name), suppress(FileNotFoundError):
+            self._files.delete_dir(self._path(name))
+
+    def _input(self, name: str) -> BinaryIO:
+        stream: BinaryIO = self._files.open_input_stream(self._path(name), compression=None)
+        return stream
+
+    def _path(self, name: str) -> str:
+        return f"{self.key}/{name}" if name else self.key
+
+    @contextmanager
+    def _asking(self, name: str) -> Iterator[None]:
+        try:
+            yield
+        except (OSError, ValueError) as error:
+            reason = first_line(error, otherwise=type(error).__name__)
+            raise BucketFailed(f"s3://{self._path(name)} cannot be used: {reason}") from error
+
+
+def stays_inside(name: str) -> bool:
+    """Whether a name from a bucket may be used as a path below a folder."""
+    path = PurePosixPath(name)
+    return not path.is_absolute() and ".." not in path.parts
