@@ -1,6 +1,5 @@
 # @package _global_
-# Qwen3-1.7B on questions about one table, for one device of 48 GiB, or of 24 with adapters or sft=none. Everything else
-# is as in single_table_0_6b.
+# Qwen3-1.7B on questions about one table, for one device of 24 GB or more. Everything else is as in single_table_0_6b.
 defaults:
   - single_table_0_6b
   - override /model: qwen3_1_7b

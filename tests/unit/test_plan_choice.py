@@ -70,6 +70,18 @@ def test_the_recipes_fit_common_devices(line, gib):
     assert choice(applied(config, change)) == {}
 
 
+def test_a_model_of_two_billion_weights_fits_24_gb_with_its_sft_stage():
+    config = configured("experiment=single_table_1_7b data.train=x plan.gpu_memory_gib=22.5")
+    change = choice(config)
+    assert (change[OFFLOAD], change["rollout.sleep"]) == (True, True)
+    plan = build(applied(config, change), shape_of(config.model), assumed(config))
+    weights = 4 * plan.shape.parameters
+    on_device, on_host = dict(plan.sft.gpu_parts), dict(plan.sft.host_parts)
+    assert (on_device["weights"], on_device["gradients"], on_device["optimizer"]) == (weights, weights, 0)
+    assert (on_host["optimizer"], on_device["weights to send"]) == (4 * weights, weights / 2)
+    assert plan.sft.gpu_bytes + config.plan.device_overhead_gib * GIB <= 0.95 * 22.5 * GIB
+
+
 def test_what_the_user_wrote_stays():
     assert choice(configured(SPIDER)).keys() == {OFFLOAD, SHARE}
     assert choice(configured(f"{SPIDER} {SHARE}=0.4")) == {OFFLOAD: True}

@@ -116,11 +116,12 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
             f"set it to {widths[-1]}"
         )
     workers, others = worker_demands(config, shape, machine), _others(config)
-    places = place([*rank_demands(config, shape), *_sleeping(workers, config, shape), *others], machine)
+    places = place([*rank_demands(config, shape), *_sleeping(workers, lent_bytes(config, shape)), *others], machine)
     sft = sft_demand(config, shape) if config.sft.enabled else None
     stages = [places]
     if sft is not None:
-        stages.append(place([sft, *(workers if config.sft.evaluate else ()), *others], machine))
+        beside = _sleeping(workers, lent_to_sft(config, shape)) if config.sft.evaluate else []
+        stages.append(place([sft, *beside, *others], machine))
     peak = max(sum(_expected_bytes(one.demand) for one in stage) for stage in stages)
     rollout = rollout_of(config)
     gpu = config.cluster.accelerator == "gpu"
@@ -139,12 +140,20 @@ def lent_bytes(config: TrainConfig, shape: ModelShape) -> float:
     return config.engines_sleep * config.learner.ranks * (memory.activations + memory.logits + memory.update)
 
 
-def _sleeping(workers: list[Demand], config: TrainConfig, shape: ModelShape) -> list[Demand]:
-    """The engines beside a learner: what they lend it counts once. They do not sleep during SFT."""
+def lent_to_sft(config: TrainConfig, shape: ModelShape) -> float:
+    """The same for the SFT stage, which keeps no gradients between its steps."""
     if not config.engines_sleep:
+        return 0.0
+    parts = dict(sft_demand(config, shape).gpu_parts)
+    return parts["gradients"] + parts["activations"] + parts["logits"]
+
+
+def _sleeping(workers: list[Demand], needed: float) -> list[Demand]:
+    """The engines beside a learner that needs so many bytes only while they sleep: what they lend it counts once."""
+    if not needed:
         return workers
     parts = dict(workers[0].gpu_parts)
-    lent = ("lent to the learner", -min(parts["weights"] + parts["cache"], lent_bytes(config, shape) / len(workers)))
+    lent = ("lent to the learner", -min(parts["weights"] + parts["cache"], needed / len(workers)))
     asleep = ("sleeping weights", parts["weights"])
     return [replace(one, gpu_parts=(*one.gpu_parts, lent), host_parts=(*one.host_parts, asleep)) for one in workers]
 
@@ -223,14 +232,22 @@ def sft_demand(config: TrainConfig, shape: ModelShape) -> Demand:
     """The SFT stage is one process with float32 weights, however the learner is divided."""
     alone = replace(learner_of(config), ranks=1, zero_stage=0, reference=False, offload=False, frozen=config.sft_frozen)
     memory = replace(learner_memory(shape, alone), buffers=0.0, update=0.0)  # it does not use DeepSpeed
-    tensors = tuple(asdict(memory).items())
     gpu = config.cluster.accelerator == "gpu"
+    offloaded: tuple[tuple[str, float], ...] = ()
+    if gpu and config.learner.offloads:  # with copies of the trained weights and of their gradients
+        offloaded, memory = (("optimizer", memory.optimizer + 2 * memory.gradients),), replace(memory, optimizer=0.0)
+    tensors = tuple(asdict(memory).items())
     process = ("process", config.plan.process_gib * GIB)
+    on_device = [*tensors, ("context", config.plan.device_overhead_gib * GIB)]
+    on_host = [process, ("policy to write", memory.weights), *offloaded]
+    if config.sft.evaluate:
+        sent = (shape.parameters - shape.frozen_parameters(*config.sft_frozen)) * BYTES[config.rollout.engine.dtype]
+        (on_host if config.rollout.weight_transfer == "shared_memory" else on_device).append(("weights to send", sent))
     return Demand(
         name="SFT stage",
         gpus=config.cluster.learner_gpus if gpu else 0.0,
-        gpu_parts=(*tensors, ("context", config.plan.device_overhead_gib * GIB)) if gpu else (),
-        host_parts=(process, ("policy to write", memory.weights)) if gpu else (process, *tensors),
+        gpu_parts=tuple(on_device) if gpu else (),
+        host_parts=tuple(on_host) if gpu else (process, *tensors),
         remedy="lower learner.micro_batch_tokens, set learner.gradient_checkpointing=true, or train adapters with "
         "learner.lora.rank=32; more learner.ranks do not help, because SFT runs in one process",
         host_remedy=MORE_HOST if gpu else "",

@@ -15,7 +15,7 @@ from pydantic import ValidationError
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from trainer.plan.advice import ADAPTERS, MachineOf, applied, build_or_advise, shown
-from trainer.plan.build import Plan, build, lent_bytes, rank_demands, rollout_of, sft_demand
+from trainer.plan.build import Plan, build, lent_bytes, lent_to_sft, rank_demands, rollout_of, sft_demand
 from trainer.plan.estimate import engine_weights, kv_bytes_per_token
 from trainer.plan.layout import GIB, Machine, PlanImpossible
 
@@ -111,7 +111,7 @@ def _share(config: TrainConfig, shape: ModelShape, machine: Machine) -> float:
         return min(max(wanted, config.rollout.engine.gpu_memory_utilization), math.floor(90 / engines) / 100)
     taken = sum(rank.gpu_bytes for rank in rank_demands(config, shape)) - lent_bytes(config, shape)
     if config.sft.enabled and config.sft.evaluate:
-        taken = max(taken, sft_demand(config, shape).gpu_bytes)
+        taken = max(taken, sft_demand(config, shape).gpu_bytes - lent_to_sft(config, shape))
     return min(wanted, math.floor(100 * (FILLED - taken / machine.gpu_bytes) / config.rollout.workers) / 100)
 
 
@@ -126,4 +126,7 @@ def _fits(config: TrainConfig, shape: ModelShape, machine: Machine, least_share:
     for one in plan.places:
         for device in one.devices:
             used[one.node, device] += int(one.demand.gpu_bytes)
-    return max([*used.values(), plan.sft.gpu_bytes if plan.sft else 0.0]) <= FILLED * machine.gpu_bytes
+    sft = plan.sft.gpu_bytes if plan.sft else 0.0
+    if plan.sft and config.sft.evaluate and config.engines_sleep:  # an engine keeps its context
+        sft += config.rollout.workers * config.plan.device_overhead_gib * GIB
+    return max([*used.values(), sft]) <= FILLED * machine.gpu_bytes

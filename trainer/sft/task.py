@@ -192,6 +192,8 @@ class _Accuracy:
             answers=answers,
             max_unscorable_share=config.reward.max_unscorable_share,
         )
+        if config.engines_sleep:
+            await pool.sleep()
         nothing = nothing_scored(metrics)
         if nothing is not None:
             raise SftLost(f"SFT step {due.step}: {nothing}; the same command goes on from the last checkpoint")
@@ -238,5 +240,9 @@ class SftProcess:
 
     def _evaluated(self, model: "PreTrainedModel", base: Path, step: int) -> Evaluated:
         self._model = model
+        if self._config.engines_sleep:
+            import torch
+
+            torch.cuda.empty_cache()  # the step's gradients are gone, and the engines wake in their place
         self._messages.put(Due(step=step, base=base.resolve()))
         return self._accuracies.get()

@@ -24,6 +24,7 @@ from records.heldout import Evaluated
 from trainer.learner.packing import PackedBatch
 from trainer.learner.policy import Policy
 from trainer.sft.corpus import Example
+from trainer.sft.offload import HostAdamW
 from trainer.sft.packing import packed
 from trainer.sft.progress import ACCURACY, ANSWERS, KEPT, SftProgress, choose_step, report_interval
 
@@ -46,9 +47,13 @@ Evaluate = Callable[[int], Evaluated]
 class PackedTrainer(SFTTrainer):
     """Trains `policy`, whose language model is the trainer's model."""
 
-    def __init__(self, *, policy: Policy, autocast: bool, evaluate: Evaluate | None, **keywords: Any) -> None:
-        """`autocast`: multiply in bfloat16, with float32 weights."""
+    def __init__(
+        self, *, policy: Policy, autocast: bool, evaluate: Evaluate | None, offload: bool = False, **keywords: Any
+    ) -> None:
+        """`autocast`: multiply in bfloat16, with float32 weights. `offload`: keep the optimizer in host memory."""
         super().__init__(model=policy.language_model, **keywords)
+        if offload:
+            self.optimizer_cls_and_kwargs = HostAdamW, self.get_optimizer_cls_and_kwargs(self.args)[1]
         self._policy, self._autocast, self._evaluate_policy = policy, autocast, evaluate
         self.control: Any
         self._tokens = 0
@@ -209,6 +214,7 @@ def fine_tune(
         policy=policy,
         autocast=learner.dtype == "bfloat16",
         evaluate=evaluate,
+        offload=learner.offloads,
         args=_arguments(config, learner, steps=len(steps), seed=seed, gpu=gpu, place=place, fresh=last is None),
         train_dataset=order,
         # transformers asks for one; PackedTrainer.evaluate does not read it.
