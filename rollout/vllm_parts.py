@@ -1,8 +1,8 @@
 """The parts of vLLM that engines on every device need, and that vLLM does not promise to keep.
 
 They are checked when an engine starts, so another release fails with one sentence, and not at the first weight update.
-The code of rollout/cpu replaces vLLM's functions, which no look at names can check: it is used only with the release
-that it was written for.
+The code of rollout/cpu and of the server's CPU worker replaces vLLM's functions, which no look at names can check: it
+is used only with the release that it was written for.
 """
 
 import inspect
@@ -35,14 +35,19 @@ NCCL_PARTS = {
     "packed_nccl_broadcast_producer": f"{_TRANSFER}.packed_tensor",
 }
 """What the two ends of a broadcast import."""
+PARSER_PARTS = {
+    "ChatCompletionRequest": "vllm.entrypoints.openai.chat_completion.protocol",
+    "ToolParserManager": "vllm.tool_parsers",
+}
+"""What environment.parser imports."""
 ENGINE_MEMBERS = ("output_processor", "add_request", "abort_request", "step", "reset_prefix_cache", "collective_rpc")
 WORKER_METHODS = ("init_weight_transfer_engine", "start_weight_update", "update_weights", "finish_weight_update")
 """Called by name in an update of the weights."""
 
 
 def part(name: str) -> Any:
-    """One of PARTS or NCCL_PARTS. Raises EngineStartFailed."""
-    module = (PARTS | NCCL_PARTS)[name]
+    """One of the parts above. Raises EngineStartFailed."""
+    module = (PARTS | NCCL_PARTS | PARSER_PARTS)[name]
     try:
         return getattr(import_module(module), name)
     except (ImportError, AttributeError) as error:

@@ -12,6 +12,7 @@ from rollout.environments.calls import BEGIN, END, after_thoughts, descriptions
 from rollout.environments.tools import TOOLS
 from rollout.prompt.messages import TemplateUnfit
 from rollout.prompt.tokens import is_control
+from rollout.vllm_parts import part
 
 
 class VllmParser:
@@ -19,15 +20,13 @@ class VllmParser:
 
     def __init__(self, name: str, tokenizer: Any) -> None:
         """Raises TemplateUnfit for an unknown name, and for a tokenizer that the parser refuses."""
-        from vllm.entrypoints.openai.chat_completion.protocol import ChatCompletionRequest
-        from vllm.tool_parsers import ToolParserManager
-
-        if name not in (known := ToolParserManager.list_registered()):
+        parsers, request = part("ToolParserManager"), part("ChatCompletionRequest")
+        if name not in (known := parsers.list_registered()):
             raise TemplateUnfit(f"environment.parser={name} is none of {', '.join(known)}")
-        self._tokenizer, self._request = tokenizer, ChatCompletionRequest(messages=[], tools=descriptions(TOOLS))
+        self._tokenizer, self._request = tokenizer, request(messages=[], tools=descriptions(TOOLS))
         self._control = {number for number, token in tokenizer.added_tokens_decoder.items() if is_control(token)}
         try:
-            self._parser = ToolParserManager.get_tool_parser(name)(tokenizer, self._request.tools)
+            self._parser = parsers.get_tool_parser(name)(tokenizer, self._request.tools)
         except (RuntimeError, ValueError, ImportError) as error:
             raise TemplateUnfit(f"environment.parser={name}: {first_line(error, otherwise='it failed')}") from error
 

@@ -3,6 +3,7 @@
 import abc
 import json
 import os
+import re
 import subprocess
 import sys
 from dataclasses import replace
@@ -145,11 +146,19 @@ def test_the_installed_vllm_has_every_listed_part():
         path = root / module.replace(".", "/")
         return (path / "__init__.py" if path.is_dir() else path.with_suffix(".py")).read_text()
 
-    parts = vllm_parts.PARTS | vllm_parts.NCCL_PARTS
+    parts = vllm_parts.PARTS | vllm_parts.NCCL_PARTS | vllm_parts.PARSER_PARTS
     parts |= {f"def {name}(": "vllm.v1.worker.gpu_worker" for name in vllm_parts.WORKER_METHODS}
     parts |= dict.fromkeys(vllm_parts.ENGINE_MEMBERS, parts["LLMEngine"])
     assert [name for name, module in parts.items() if name not in source(module)] == []
     assert vllm_parts.cpu_misfit() is None
+
+
+def test_only_the_code_for_one_release_imports_inner_modules_of_vllm():
+    root = Path(__file__).parents[2]
+    inner = re.compile(r"^ *(from|import) vllm\.(?!sampling_params)", re.MULTILINE)
+    packages = [file.parent for file in root.glob("*/__init__.py") if file.parent.name != "tests"]
+    found = {file for package in packages for file in package.rglob("*.py") if inner.search(file.read_text())}
+    assert found - set((root / "rollout" / "cpu").iterdir()) == {root / "operate" / "served_worker.py"}
 
 
 def engine_with(methods):
