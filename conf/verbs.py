@@ -80,6 +80,7 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
         ("bench", "data-sizes"): ("measure.data_sizes", "what more training questions are worth"),
         ("bench", "throughput"): ("measure.throughput", "speed of a training step, also compared with TRL"),
         ("bench", "scaling"): ("measure.scaling", "simulate the pipeline on more devices"),
+        ("bench", "hosts"): ("measure.hosts", "a job on three hosts that share no files, and on one"),
         ("chaos",): ("measure.chaos", "break small training runs and count what they lose"),
     },
     "This command": {
@@ -149,6 +150,7 @@ SETTINGS = {
     "measure.data_sizes": ("measure.DataSizesConfig", "data_sizes"),
     "measure.throughput": ("measure.ThroughputConfig", "throughput"),
     "measure.scaling": ("measure.SimulationConfig", "simulation"),
+    "measure.hosts": ("measure.HostsConfig", "hosts"),
     "measure.chaos": ("measure.ChaosConfig", "chaos"),
 }
 """The modules that take settings, each with its schema in conf/schema and its YAML file. The other modules take

@@ -157,7 +157,25 @@ FaultName = Literal[
     "episode_executor_dies",
     "episode_database_dies",
     "episode_worker_dies",
+    "host_vanishes",
+    "learner_host_vanishes",
+    "short_partition",
+    "long_partition",
+    "upload_dies",
 ]
+
+
+class HostsConfig(Section):
+    """Settings of `quorum bench hosts`."""
+
+    output: PathText
+    """Folder for summary.json, and for the files and the log of each host."""
+    questions: PathText
+    """Folder with train.jsonl, heldout.jsonl and their databases. It becomes the client's working folder."""
+    settings: tuple[Word, ...] = ()
+    """More settings of the trainer, name=value."""
+    limit_s: PositiveFloat = 1800.0
+    """Longest wait for a job, seconds."""
 
 
 class SoakConfig(Section):

@@ -1,7 +1,7 @@
 """quorum chaos: breaks small training runs and counts what they lose.
 
-Each run is broken from outside in another way: its processes are killed or stopped, its disk is filled, or a node is
-removed. It should recover. Its ledger is compared with that of an undisturbed run with the same seed, and shows what
+Each run is broken from outside in another way: its processes are killed or stopped, its disk is filled, or a host is
+cut off. It should recover. Its ledger is compared with that of an undisturbed run with the same seed, and shows what
 was lost or trained twice. The exit code is 1 when a run did not recover, or took too long.
 
 With soak=true there is one long run instead, with a random fault every soaking.every steps.

@@ -6,6 +6,7 @@ from conf.schema.measure import FaultName
 from measure.chaos.damage import half_applied, infinite_gradients
 from measure.chaos.disk import full_disk
 from measure.chaos.episodes import in_mid_episode, of_database_server, of_tools
+from measure.chaos.hosts import ENGINE, LEARNER, REPLACED_S, long_partition, short_partition, vanishing
 from measure.chaos.kills import (
     HANG_S,
     KILLED,
@@ -24,6 +25,7 @@ from measure.chaos.kills import (
 )
 from measure.chaos.nodes import lost_node
 from measure.chaos.scene import Opening
+from measure.chaos.uploads import dying_upload
 
 _KILL = psutil.Process.kill
 _STOP = psutil.Process.suspend
@@ -53,6 +55,11 @@ FAULTS: dict[FaultName, Opening] = {
     "episode_executor_dies": in_mid_episode(of_tools),
     "episode_database_dies": in_mid_episode(of_database_server),
     "episode_worker_dies": in_mid_episode(_WORKER),
+    "host_vanishes": vanishing(ENGINE, "rollout_worker_lost", allowed_s=REPLACED_S),
+    "learner_host_vanishes": vanishing(LEARNER, "rolled_back", allowed_s=REPLACED_S),
+    "short_partition": short_partition,
+    "long_partition": long_partition,
+    "upload_dies": dying_upload,
 }
 
 SOAK_FAULTS: dict[FaultName, Opening] = {

@@ -209,6 +209,8 @@ class Scene:
     may simply wait."""
     settings: tuple[str, ...] = ()
     """Settings of the trainer."""
+    launcher: tuple[str, ...] = ()
+    """Words before the trainer's command."""
     exit_code: int | None = None
     """The exit code of the run because of the fault; None: it continues by itself."""
     resumes: bool = True

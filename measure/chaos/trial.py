@@ -75,9 +75,10 @@ class Lab:
         self.place = Path(config.output)
         self._trainer = trainer
 
-    def run(self, name: str, steps: int, *settings: str) -> TrainerRun:
+    def run(self, name: str, steps: int, *settings: str, launcher: Sequence[str] = ()) -> TrainerRun:
         """A run that is not started yet."""
         command = [
+            *launcher,
             *self._trainer,
             *SMALL,
             *(
@@ -156,7 +157,7 @@ class _Trial:
         config = self._lab.config
         self._steps = scene.steps or config.steps
         at_step = config.at_step if scene.at_step is None else scene.at_step
-        with self._lab.run(self._name, config.steps, *scene.settings) as run:
+        with self._lab.run(self._name, config.steps, *scene.settings, launcher=scene.launcher) as run:
             run.start()
             if at_step:
                 run.until(lambda: run.step >= at_step, f"step {at_step}")

@@ -1,0 +1,3 @@
+# quorum bench hosts. Defaults of single settings: conf/schema/measure.py.
+output: ???
+questions: ???

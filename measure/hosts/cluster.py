@@ -1,0 +1,41 @@
+"""A Ray cluster on hosts, started by the commands of docker/compose.yaml and with the variables of its image."""
+
+import secrets
+from collections.abc import Mapping
+from functools import partial
+
+from measure.hosts.network import Host, Network, wait_for
+
+HEAD = "ray start --head --block --port=6379 --dashboard-host=0.0.0.0 --disable-usage-stats"
+WORKER = "ray start --block --address=head:6379 --disable-usage-stats"
+HEALTH = "ray health-check --address 127.0.0.1:6379"
+VARIABLES = {"RAY_USAGE_STATS_ENABLED": "0", "VLLM_NO_USAGE_STATS": "1", "RAY_AUTH_MODE": "token"}
+_STORE = f"--object-store-memory={256 * 2**20}"
+"""Each host would take a third of the whole machine's memory."""
+_READY = "Ray runtime started"
+
+
+class Cluster:
+    """Its hosts end with their network."""
+
+    def __init__(self, network: Network, variables: Mapping[str, str] | None = None) -> None:
+        self._network = network
+        self.variables = {**VARIABLES, "RAY_AUTH_TOKEN": secrets.token_hex(32), **(variables or {})}
+
+    def add(self, name: str, shared: Mapping[str, str] | None = None) -> Host:
+        """A host with the cluster's variables, on which nothing runs yet."""
+        host = self._network.add(name, shared)
+        host.variables |= self.variables
+        return host
+
+    def start_head(self, host: Host, *, cpus: int) -> None:
+        """Returns when it takes workers. Raises HostFailed."""
+        server = host.start(*HEAD.split(), f"--num-cpus={cpus}", _STORE)
+        wait_for(lambda: host.expect(_READY), server)
+        host.run(*HEALTH.split())
+
+    def start_workers(self, *hosts: Host, cpus: int, wait: bool = True) -> None:
+        """They join the host `head`. Raises HostFailed."""
+        servers = [host.start(*WORKER.split(), f"--num-cpus={cpus}", _STORE) for host in hosts]
+        for host in hosts if wait else ():
+            wait_for(partial(host.expect, _READY), *servers)
