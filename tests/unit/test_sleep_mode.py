@@ -1,6 +1,9 @@
 """rollout.sleep: who has the GPU's memory when, and what the plan makes of it."""
 
 import asyncio
+from collections import Counter
+from contextlib import AsyncExitStack, nullcontext
+from types import SimpleNamespace
 
 import pytest
 
@@ -17,6 +20,7 @@ from trainer.plan.build import build, lent_bytes
 from trainer.plan.choice import SLEEP, choose
 from trainer.plan.layout import GIB
 from trainer.plan.machine import assumed
+from trainer.sft import task
 
 JOB = ("experiment=finer_3b_spider", "data.root=x", "learner.lora.rank=32", "pipeline.max_staleness=0")
 
@@ -103,3 +107,29 @@ def test_the_plan_chooses_it_last():
     assert SLEEP not in chosen(48)
     assert chosen(20)[SLEEP] is True
     assert SLEEP not in chosen(20, "pipeline.max_staleness=1")
+
+
+@pytest.mark.parametrize(("sleeps", "expected"), [(True, ["evaluate", "sleep"]), (False, ["evaluate"])])
+def test_the_engines_of_sft_sleep_after_an_evaluation(sleeps, expected, monkeypatch, tmp_path):
+    calls = []
+
+    async def sleep(self):
+        calls.append("sleep")
+
+    async def evaluate(*_, **__):
+        calls.append("evaluate")
+        return Counter({"eval/tasks": 1, "eval/scored": 1, "eval/greedy_ex": 1.0})
+
+    async def measure():
+        async with started(Fleet(), 1) as pool, AsyncExitStack() as opened:
+            services = SimpleNamespace(pool=pool, multi_turn=None, verdicts=None)
+            monkeypatch.setattr(task, "open_measured", lambda *_: nullcontext(services))
+            accuracy = task._Accuracy(config(f"rollout.sleep={sleeps}"), SimpleNamespace(heldout=()), opened)
+            await accuracy.of(task.Due(step=0, base=tmp_path), None)
+
+    monkeypatch.setattr(FakeWorker, "sleep", sleep, raising=False)
+    monkeypatch.setattr(task, "evaluate", evaluate)
+    monkeypatch.setattr(task, "load_tokenizer", lambda _: None)
+    monkeypatch.setattr(task, "DialogRenderer", lambda *_: SimpleNamespace(render=None))
+    asyncio.run(measure())
+    assert calls == expected
