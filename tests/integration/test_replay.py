@@ -59,6 +59,20 @@ def test_the_completion_that_makes_the_gradient_infinite_is_named(run):
     assert len(lines) == 2
 
 
+def test_no_thread_of_the_process_group_lives_on_into_the_shutdown(run):
+    """Such a thread aborts the process now and then, in place of its exit code."""
+    program = (
+        "import atexit, pathlib, sys; from operate.replay import main;"
+        "threads = pathlib.Path('/proc/self/task');"
+        "atexit.register(lambda: print('left:', *(name.read_text() for name in threads.glob('*/comm'))));"
+        "sys.exit(main(sys.argv[1:]))"
+    )
+    file = run / SKIPPED / "step-000002" / BATCH
+    answer = subprocess.run([sys.executable, "-c", program, file], capture_output=True, text=True, check=True)
+    assert "left: " in answer.stdout
+    assert "gloo" not in answer.stdout.partition("left: ")[2]
+
+
 def test_a_finite_batch_is_told_as_such(run):
     answer = replay(run / SKIPPED / "step-000002" / BATCH)
     assert answer.returncode == 0, answer.stderr[-3000:]

@@ -1,6 +1,8 @@
 """Starts DeepSpeed in this process: process group, engine, quiet logs."""
 
+import atexit
 import contextlib
+import gc
 import io
 import logging
 import os
@@ -44,6 +46,8 @@ def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -
                 world_size=rendezvous.world_size,
                 timeout=timedelta(seconds=rendezvous.timeout_s),
             )
+            # A group's threads abort the process if they still run while the interpreter shuts down.
+            atexit.register(leave_group)
         deepspeed.init_distributed(auto_mpi_discovery=False, verbose=False)
         optimizer = build_optimizer(module, spec.learner)
         trained = sum(parameter.numel() for parameter in module.parameters() if parameter.requires_grad)
@@ -57,7 +61,12 @@ def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -
 def leave_group() -> None:
     """Leaves the process group. Call it only at the end of the process, because DeepSpeed cannot join a second one."""
     if torch.distributed.is_initialized():
-        torch.distributed.destroy_process_group()
+        import deepspeed
+
+        # A group's threads end with the last reference to it. DeepSpeed keeps one, and so do its closed engines.
+        backend = deepspeed.comm if deepspeed.comm.is_initialized() else torch.distributed
+        backend.destroy_process_group()
+        gc.collect()
 
 
 def _set_environment(spec: LearnerSpec, rendezvous: Rendezvous) -> None:
