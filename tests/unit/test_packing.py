@@ -304,3 +304,22 @@ def test_chunked_logprobs_and_entropy_have_exact_gradients():
         torch.testing.assert_close(entropy, plain[1])
         found = torch.autograd.grad((upstream[0] * logp + upstream[1] * entropy).sum(), (hidden, weight))
         torch.testing.assert_close(found, expected)
+
+
+@pytest.mark.parametrize(("run", "queries"), [(4, 3), (4, 192), (96, 5)])
+def test_attention_in_bfloat16_has_the_gradients_of_float64(monkeypatch, run, queries):
+    monkeypatch.setattr(prefix, "RUN", run)
+    monkeypatch.setattr(prefix, "QUERIES", queries)
+    (batch,) = pack_shared_prefix(branching(3, 4), budget=4096)
+    random = torch.Generator().manual_seed(0)
+    query, key, value = (torch.randn(1, heads, batch.forwarded, 16, generator=random) for heads in (6, 2, 2))
+    upstream = torch.randn(1, batch.forwarded, 6, 16, generator=random)
+
+    def gradients(dtype):
+        # Real keys have large parts in common.
+        inputs = [part.bfloat16().to(dtype).requires_grad_() for part in (query, key + 30, value)]
+        out, _ = prefix.prefix_attention(None, *inputs, None, 0.25, prefix_layout=batch.layout)
+        return torch.autograd.grad(out, inputs, upstream.bfloat16().to(dtype))
+
+    for found, right in zip(gradients(torch.bfloat16), gradients(torch.float64), strict=True):
+        assert (found - right).norm() < 0.02 * right.norm()

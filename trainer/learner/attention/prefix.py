@@ -2,7 +2,8 @@
 
 The tree's row is cut into runs. In depth-first order, whatever a run's tokens see outside of the run lies above its
 first token. So a run attends to that path and to itself in one call of torch's flash attention, and a mask hides the
-rest. The backward pass gathers the path's keys and values again, so that no copy of them is kept.
+rest. The backward pass gathers the path's keys and values again, so that no copy of them is kept. In bfloat16 it
+uses plain matrix products, because torch's flash backward pass is slower in that format than in float32.
 
 The function is registered with transformers under `NAME`. The row's `PrefixLayout` is passed as the keyword argument
 `prefix_layout` of the model's forward.
@@ -24,6 +25,9 @@ NAME = "quorum_shared_prefix"
 RUN = 96
 """A run has this many tokens, or a third of those above it if that is more. Longer runs compute more scores that are
 masked. Shorter ones need more calls, and more copies of keys and values."""
+
+QUERIES = 192
+"""Most tokens whose scores exist at once in a backward pass by products."""
 
 _FORWARD = torch.ops.aten._scaled_dot_product_flash_attention_for_cpu
 _BACKWARD = torch.ops.aten._scaled_dot_product_flash_attention_for_cpu_backward
@@ -128,8 +132,11 @@ class _TreeAttention(torch.autograd.Function):
         totals = torch.zeros_like(key, dtype=exact), torch.zeros_like(value, dtype=exact)
         for run, log_sum in zip(ctx.runs, sums, strict=True):
             given = (upstream[:, run.own].transpose(1, 2), *run.inputs(query, key, value))
-            result = (out[:, run.own].transpose(1, 2), log_sum)
-            own, *seen = _BACKWARD(*given, *result, 0.0, run.mask is None, attn_mask=run.mask, scale=ctx.scaling)
+            if key.dtype == torch.bfloat16:
+                own, *seen = _by_products(given, run.mask, ctx.scaling)
+            else:
+                result = (out[:, run.own].transpose(1, 2), log_sum)
+                own, *seen = _BACKWARD(*given, *result, 0.0, run.mask is None, attn_mask=run.mask, scale=ctx.scaling)
             of_query[:, run.own] = own.transpose(1, 2)
             for total, part in zip(totals, seen, strict=True):
                 if isinstance(run.seen, slice):
@@ -137,6 +144,32 @@ class _TreeAttention(torch.autograd.Function):
                 else:
                     total[0].index_add_(0, run.seen, part[0].transpose(0, 1).to(exact))
         return *(part.to(key.dtype).transpose(1, 2) for part in (of_query, *totals)), None, None
+
+
+def _by_products(given: tuple[torch.Tensor, ...], mask: torch.Tensor | None, scaling: float) -> list[torch.Tensor]:
+    """The gradients of a run's query, key and value. `given`: the output's gradient and these three, [1, heads, T or
+    A + T, D] each. The heads that share a key are rows of one product.
+    """
+    upstream, query, key, value = (part[0] for part in given)
+    (heads, tokens, width), (shared, keys, _) = query.shape, key.shape
+    # A softmax ignores what all keys have in common, and without it the scores lose less by rounding.
+    key, value = key - key.mean(dim=1, keepdim=True), value.contiguous()
+    of_query, (of_key, of_value) = torch.empty_like(query), torch.zeros(2, *key.shape)
+    for start in range(0, tokens, QUERIES):
+        end = min(start + QUERIES, tokens)
+        seen = keys - tokens + end
+        hidden = (
+            key.new_full((end - start, seen), -torch.inf).triu_(start + 1) if mask is None else mask[start:end, :seen]
+        )
+        rows = (query[:, start:end] * scaling).reshape(shared, -1, width)
+        above = upstream[:, start:end].reshape(shared, -1, width)
+        scores = rows @ key[:, :seen].mT
+        weights = scores.view(heads, -1, seen).add_(hidden).softmax(dim=-1).view_as(scores)
+        of_scores = torch._softmax_backward_data(above @ value[:, :seen].mT, weights, -1, weights.dtype)
+        of_query[:, start:end] = (of_scores @ key[:, :seen]).view(heads, -1, width) * scaling
+        of_key[:, :seen] += of_scores.mT @ rows
+        of_value[:, :seen] += weights.mT @ above
+    return [part[None] for part in (of_query, of_key, of_value)]
 
 
 def refuse_unserved(
