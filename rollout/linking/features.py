@@ -85,10 +85,10 @@ class SchemaFeatures:
 
     def __init__(self, columns: Described) -> None:
         self.columns, self.tables = columns, list(by_table(columns))
-        self._place = {(fold(c.table), fold(c.name)): place for place, c in enumerate(columns)}
-        self._table_place = {fold(table): place for place, table in enumerate(self.tables)}
-        self._table = np.array([self._table_place[fold(c.table)] for c in columns], dtype=np.int64)
-        pairs = [[self._place[fold(c.table), fold(c.name)] for c in pair] for pair in foreign_keys(columns)]
+        self._place = {c.stored: place for place, c in enumerate(columns)}
+        self._table_place = {table: place for place, table in enumerate(dict.fromkeys(c.stored[0] for c in columns))}
+        self._table = np.array([self._table_place[c.stored[0]] for c in columns], dtype=np.int64)
+        pairs = [[self._place[c.stored] for c in pair] for pair in foreign_keys(columns)]
         self._keys = np.array(pairs, dtype=np.int64).reshape(-1, 2)
         own, of_table = [_words(c.name) for c in columns], [_words(c.table) for c in columns]
         self._words = sorted(frozenset().union(*own, *of_table))

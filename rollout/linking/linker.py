@@ -1,12 +1,14 @@
 """Applies prompt.linking to a task: its hint becomes evidence, which stands after the schema, with its question."""
 
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
-from rollout.prompt.schema import Described, DescribedColumn, Quoted, lower_case
+from rewards.sql.schema import fold
+from rollout.prompt.schema import NAMES, Described, DescribedColumn, Quoted, lower_case
 
 Order = Callable[[Sequence[DescribedColumn]], list[DescribedColumn]]
 """Puts columns into the order in which a long prompt leaves them out."""
@@ -27,7 +29,20 @@ def _none(config: PromptConfig) -> Linker:
 def _oracle(config: PromptConfig) -> Linker:
     from rollout.linking.hints import hinted
 
-    return lambda task, columns: (hinted(task), None)
+    def link(task: SqlTask, columns: Described) -> tuple[SqlTask, None]:
+        lines = (line.partition(": ") for line in hinted(replace(task, evidence="")).evidence.splitlines())
+        shown = (slot + colon + _as_shown(items, columns, config) for slot, colon, items in lines)
+        return _with_hint(task, "\n".join(shown)), None
+
+    return link
+
+
+def _as_shown(sql: str, columns: Described, config: PromptConfig) -> str:
+    """A piece of a query, with its names as the prompt's schema has them."""
+    pairs = (pair for one in columns for pair in zip(one.stored, (one.table, one.name), strict=True))
+    names = {stored: fold(shown) if config.schema_format in _SPACED else shown for stored, shown in pairs}
+    pieces = re.compile(rf"{NAMES.pattern}|(?P<dot>\.(?!\d))")
+    return pieces.sub(lambda found: _dot(config) if found["dot"] else names.get(fold(found[0]), found[0]), sql)
 
 
 def _predicted(config: PromptConfig) -> Linker:
@@ -37,7 +52,7 @@ def _predicted(config: PromptConfig) -> Linker:
     selector = Selector(config.selector)
 
     def link(task: SqlTask, columns: Described) -> tuple[SqlTask, Order]:
-        selection = selector.select(task, columns, _names(config, task))
+        selection = selector.select(task, columns, _names(config, task), _dot(config))
         return _with_hint(task, selection.hint), selection.least_relevant_first
 
     return link
@@ -46,7 +61,7 @@ def _predicted(config: PromptConfig) -> Linker:
 def _values(config: PromptConfig) -> Linker:
     from rollout.linking.spelling import Spellings
 
-    spellings, dot = Spellings(), " . " if config.schema_format in _SPACED else "."
+    spellings, dot = Spellings(), _dot(config)
     return lambda task, columns: (_with_hint(task, spellings.hint(task, columns, _names(config, task), dot)), None)
 
 
@@ -54,6 +69,10 @@ def _names(config: PromptConfig, task: SqlTask) -> Quoted:
     """A name in the hint has the same tokens as in the schema."""
     quoted = dialect_of(task).quoted
     return lower_case(quoted) if config.schema_format in _SPACED else quoted
+
+
+def _dot(config: PromptConfig) -> str:
+    return " . " if config.schema_format in _SPACED else "."
 
 
 def _with_hint(task: SqlTask, hint: str) -> SqlTask:

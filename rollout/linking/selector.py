@@ -63,11 +63,11 @@ class Selector:
             known = self._schemas[task.databases[0]] = SchemaFeatures(columns)
         return self._network.probabilities(known.graph(task, self._mentions.find))
 
-    def select(self, task: SqlTask, columns: Described, quoted: Quoted) -> Selection:
-        """`quoted` writes the names of the hint. Raises QuorumError."""
+    def select(self, task: SqlTask, columns: Described, quoted: Quoted, dot: str = ".") -> Selection:
+        """`quoted` writes the names of the hint, and `dot` stands between two. Raises QuorumError."""
 
         def name(column: DescribedColumn) -> str:
-            return f"{quoted(column.table)}.{quoted(column.name)}"
+            return quoted(column.table) + dot + quoted(column.name)
 
         of_column, of_table = self.probabilities(task, columns).T
         likely = sorted(place for place in np.argsort(-of_column)[:MOST_COLUMNS] if of_column[place] >= NEEDED)
@@ -93,7 +93,7 @@ class Selector:
 
     def _values(self, task: SqlTask, columns: Described, of_column: Numbers) -> list[tuple[DescribedColumn, str]]:
         """Mentioned values as literals, each with the likeliest column that holds it."""
-        places = {(fold(column.table), fold(column.name)): place for place, column in enumerate(columns)}
+        places = {column.stored: place for place, column in enumerate(columns)}
         texts = [f"{task.question} {task.evidence}".strip(), *(question for question, _ in reversed(task.earlier))]
         found: list[tuple[float, int, str]] = []
         for age, text in enumerate(texts):

@@ -32,7 +32,7 @@ class Spellings:
 
     def hint(self, task: SqlTask, columns: Described, quoted: Quoted, dot: str) -> str:
         """One line, or ''. `quoted` writes the names, and `dot` stands between two. Raises QuorumError."""
-        shown = {(fold(one.table), fold(one.name)): quoted(one.table) + dot + quoted(one.name) for one in columns}
+        shown = {one.stored: quoted(one.table) + dot + quoted(one.name) for one in columns}
         names = words(" ".join(f"{one.table} {one.name}" for one in columns))
         asked, taken = words(key_of(task.question)), set[str]()
         keys: set[str] = set()

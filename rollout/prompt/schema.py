@@ -15,6 +15,8 @@ from rewards.sql.schema import DatabaseSchema, WholeKey, fold, write_parts
 Quoted = Callable[[str], str]
 """Writes a name as a query needs it: `Dialect.quoted`."""
 MAX_COMMENT_CHARS = 200
+NAMES = re.compile(r"""'(?:[^']|'')*'|"(?:[^"]|"")*"|`[^`]*`|\[[^\]]*\]|\b[^\W\d]\w*\b(?!\s*\()""")
+"""Matches the texts and quoted names of a query, and its words that are no function."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -40,6 +42,22 @@ class DescribedColumn:
     @property
     def is_key(self) -> bool:
         return self.primary_key or self.references is not None or self.referenced
+
+    @property
+    def stored(self) -> tuple[str, str]:
+        """The names of its table and itself in the database, folded."""
+        return fold(self.table), fold(self.name)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RenamedColumn(DescribedColumn):
+    """A column that a prompt shows under other names than its own."""
+
+    original: DescribedColumn
+
+    @property
+    def stored(self) -> tuple[str, str]:
+        return self.original.stored
 
 
 Described = tuple[DescribedColumn, ...]

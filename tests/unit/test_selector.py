@@ -16,9 +16,11 @@ from conf.schema.root import TrainConfig
 from records.carried import Carried, read_carried, write_carried
 from rewards.carriers import SqlTask
 from rollout.prompt.dialog import DialogRenderer
+from rollout.prompt.schema import SchemaReader
 from rollout.prompt.whole import MessageWriter
 from tests.unit.test_prompt import WordTokenizer
 from trainer.link import link
+from trainer.sft.spellings import LOWER_STYLES, Spellings
 
 WORLDS = [
     ("ship", "port", "speed", "cargo", "harbour"),
@@ -71,9 +73,9 @@ def selector(tmp_path_factory):
     return folder / "selector.txt"
 
 
-def renderer(**settings):
+def renderer(schemas=None, **settings):
     bare = {"schema_format": "spaced", "template": "bare", "example_values": 0, "thinking": False}
-    return DialogRenderer(PromptConfig(**bare, **settings), WordTokenizer())
+    return DialogRenderer(PromptConfig(**bare, **settings), WordTokenizer(), schemas)
 
 
 def dog_task(folder, question, gold="SELECT rank FROM owner", **more):
@@ -82,9 +84,9 @@ def dog_task(folder, question, gold="SELECT rank FROM owner", **more):
 
 
 HINT = """tables: owner, dog
-columns: owner.town, dog.stamina
-joins: dog.keeper_id = owner.id
-values: owner.town = 'São Paulo'
+columns: owner . town, dog . stamina
+joins: dog . keeper_id = owner . id
+values: owner . town = 'São Paulo'
 """
 
 
@@ -100,8 +102,22 @@ def test_only_the_oracle_reads_gold_queries(tmp_path, selector):
     other = replace(task, gold_sqls=("SELECT breed FROM dog",), earlier=(("Ranks?", "SELECT rank FROM owner"),))
     fair, oracle = renderer(linking="predicted", selector=str(selector)), renderer(linking="oracle")
     assert fair.render(task).text == fair.render_turn(other, ()).text
-    assert "columns: dog.breed\n" in fair.render(task).text
-    assert "columns: owner.rank\n" in oracle.render(task).text
+    assert "columns: dog . breed\n" in fair.render(task).text
+    assert "columns: owner . rank\n" in oracle.render(task).text
+
+
+@pytest.mark.parametrize("linking", ["values", "predicted", "oracle"])
+def test_a_hint_has_the_names_of_a_respelled_schema(tmp_path, selector, linking):
+    gold = "SELECT stamina FROM dog JOIN owner ON keeper_id = id WHERE town = 'São Paulo'"
+    task = dog_task(tmp_path, "What is the stamina of each dog in sao paulo?", gold)
+    spellings = (Spellings(SchemaReader(0), {task.id: number}, LOWER_STYLES) for number in range(1, 40))
+    spelled = next(one for one in spellings if one.sql(task, "owner dog") == "owners dogs")
+    text = (
+        renderer(spelled, linking=linking, selector=str(selector) if linking == "predicted" else None).render(task).text
+    )
+    assert ("owners . town" if linking == "oracle" else "values: owners . town = 'São Paulo'\n") in text
+    assert "owner ." not in text
+    assert "dog ." not in text
 
 
 def test_the_selector_sees_the_turns_that_the_prompt_shows_and_no_others(tmp_path, selector):
@@ -109,8 +125,8 @@ def test_the_selector_sees_the_turns_that_the_prompt_shows_and_no_others(tmp_pat
     turns = (("And Gamma?", "SELECT breed FROM dog WHERE breed = 'Gamma'"),)
     config = PromptConfig(template="bare", example_values=0, linking="predicted", selector=str(selector))
     local, hosted = renderer(linking="predicted", selector=str(selector)), MessageWriter(config)
-    assert "values: dog.breed = 'Gamma'" in local.render_turn(task, turns).text
-    assert "values: dog.breed = 'Gamma'" in hosted.write(task, turns)[-1]["content"]
+    assert "values: dog . breed = 'Gamma'" in local.render_turn(task, turns).text
+    assert "values: dog . breed = 'Gamma'" in hosted.write(task, turns)[-1]["content"]
     assert "Gamma" not in local.render_turn(replace(task, earlier=turns), ()).text
     assert "Gamma" not in hosted.write(replace(task, earlier=turns))[-1]["content"]
 

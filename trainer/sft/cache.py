@@ -34,7 +34,7 @@ from rollout.tasks.carriers import Dropped, TaskSet
 from rollout.tasks.records import evenly_spaced
 from trainer.sft.corpus import trace_of
 
-RECIPE = 11
+RECIPE = 12
 """Increase this when trainer/sft writes something else for the same settings."""
 
 CONTINUED = "-continued"

@@ -12,7 +12,7 @@ Tables and columns also change places. Only prompts and answers change, not the 
 import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from random import Random
 from zlib import crc32
 
@@ -20,11 +20,9 @@ from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import file_beside
 from rewards.sql.schema import WholeKey, fold
-from rollout.prompt.schema import Described, SchemaReader, by_table
+from rollout.prompt.schema import NAMES, Described, DescribedColumn, RenamedColumn, SchemaReader, by_table
 
 _WORDS = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
-_NAMES = re.compile(r"""'(?:[^']|'')*'|"(?:[^"]|"")*"|`[^`]*`|\[[^\]]*\]|\b[^\W\d]\w*\b(?!\s*\()""")
-"""Matches texts and quoted names, which stay, and words that are no function."""
 Style = Callable[[Sequence[str]], str]
 STYLES: tuple[Style, ...] = (
     lambda words: "_".join(words),
@@ -81,7 +79,7 @@ class Spellings:
     def sql(self, task: SqlTask, sql: str) -> str:
         """A query of the task with the names of `read`. Raises DatabaseUnreadable."""
         names = self._of(task).names
-        return _NAMES.sub(lambda found: names.get(fold(found[0]), found[0]), sql)
+        return NAMES.sub(lambda found: names.get(fold(found[0]), found[0]), sql)
 
     def _of(self, task: SqlTask) -> _Spelling:
         number = self.number(task)
@@ -118,24 +116,22 @@ def _respelled(columns: Described, quoted: Callable[[str], str], style: Style, d
         return names.get(fold(name), name)
 
     order = [draw.sample(own, len(own)) for own in draw.sample(list(tables.values()), len(tables))]
-    return _Spelling(
-        columns=tuple(
-            replace(
-                column,
-                table=now(column.table),
-                name=now(column.name),
-                references=column.references and (now(column.references[0]), now(column.references[1])),
-                keys=tuple(
-                    WholeKey(
-                        columns=tuple(map(now, key.columns)),
-                        other_table=now(key.other_table),
-                        other_columns=tuple(map(now, key.other_columns)),
-                    )
-                    for key in column.keys
-                ),
+    return _Spelling(columns=tuple(_renamed(column, now) for own in order for column in own), names=names)
+
+
+def _renamed(column: DescribedColumn, now: Callable[[str], str]) -> RenamedColumn:
+    same = RenamedColumn(original=column, **{field.name: getattr(column, field.name) for field in fields(column)})
+    return replace(
+        same,
+        table=now(column.table),
+        name=now(column.name),
+        references=column.references and (now(column.references[0]), now(column.references[1])),
+        keys=tuple(
+            WholeKey(
+                columns=tuple(map(now, key.columns)),
+                other_table=now(key.other_table),
+                other_columns=tuple(map(now, key.other_columns)),
             )
-            for own in order
-            for column in own
+            for key in column.keys
         ),
-        names=names,
     )
