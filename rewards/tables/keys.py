@@ -107,13 +107,19 @@ def read_keyed(
     also has the keys `with_messages`, if the caller reads any, and needs no other. Raises DataError.
     """
     written = read_records(file)
-    if with_messages and "messages" in map(fold_key, {name for record in written for name in record.fields}):
+    has_messages = "messages" in map(fold_key, {name for record in written for name in record.fields})
+    if with_messages and has_messages:
         known, needed = {*known, *with_messages}, ()
     keys = Keys(known, columns, setting)
     records = [keys.rename(record) for record in written]
     found = {key for record in records for key in record.fields}
     named = [(key,) for key, name in (columns or {}).items() if fold_key(name) != key]
     for group in (*needed, *named) if records else ():
+        if has_messages and group == ("question",) and found.isdisjoint(group) and not with_messages:
+            raise DataError(
+                f"{written[0].where}: 'messages' is a whole prompt, and here a prompt is made from a 'question': add "
+                "that key, or use these rows with `quorum train data=jsonl` and `quorum bench jsonl`"
+            )
         if found.isdisjoint(group):
             wanted = " or ".join(repr((columns or {}).get(key, key)) for key in group)
             header = "; the first line of the file must name the columns" if records[0].cells and not found else ""

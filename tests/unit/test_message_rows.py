@@ -14,6 +14,7 @@ from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from rollout.prompt.dialog import DialogRenderer
 from rollout.tasks import TaskSet, builder
+from rollout.tasks.dialogs import read_own_dialogs
 from rollout.tasks.jsonl import read_split
 from tests.dogs import write_dogs
 from tests.unit.test_own_prompt import byte_tokenizer
@@ -133,3 +134,9 @@ def test_rows_without_golds_reach_the_stage_and_name_it(tmp_path: Path) -> None:
         facts.append(inputs.identity.facts)
     assert len(names) == 2
     assert facts[0] != facts[1]
+
+
+def test_where_a_prompt_is_made_a_row_of_messages_names_the_commands_that_read_it(tmp_path: Path) -> None:
+    file = Path(source(tmp_path, {"messages": [said("user", "How many dogs?")], "sql": "SELECT 1"}).train)
+    with pytest.raises(DataError, match=r"'messages' is a whole prompt.*`quorum train data=jsonl`"):
+        read_own_dialogs(file, None)
