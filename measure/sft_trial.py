@@ -29,7 +29,7 @@ from conf.cli import run_entrypoint
 from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from rewards.sql.executor import ExecutorPool
-from rollout.processor import cpu_environment
+from rollout.processor import training_environment
 from rollout.tasks.records import evenly_spaced
 from trainer.data import check_heldout, checked, plain_answers
 from trainer.inputs import load_inputs, located
@@ -94,7 +94,7 @@ def run(config: TrainConfig) -> int:
         sys.stderr.write("a trial is measured once and keeps no checkpoint: it ignores sft.every and sft.evaluate\n")
     # A stage has these variables. They work only in a new process, and without them it can take twice as long.
     if config.cluster.accelerator == "cpu":
-        os.environ.update(cpu_environment(local=True))
+        os.environ.update(training_environment(local=True))
     with TemporaryDirectory(prefix="sft-trial-") as place, ProcessPoolExecutor(1, get_context("spawn")) as process:
         try:
             sys.stdout.write(process.submit(_results, config, Path(place)).result() + "\n")

@@ -22,6 +22,9 @@ KEEP_MEMORY = {
 }
 """With it, glibc keeps freed memory. Otherwise every forward pass gets its buffers as new memory, at the cost of a page
 fault for every 4 KiB. Large pages save about a tenth of the time of matrix products."""
+FEW_KERNELS = dict.fromkeys(("ONEDNN_PRIMITIVE_CACHE_CAPACITY", "LRU_CACHE_CAPACITY"), "192")
+"""oneDNN and torch each keep a kernel for the last 1,024 shapes of bfloat16 products. In training, every forward pass
+has new shapes, and the old kernels take gigabytes. An engine's shapes come back, so it keeps them."""
 _ANSWER = "int mkl_serv_intel_cpu_true(void) { return 1; }"
 _NEEDED = frozenset(("avx2", "fma"))
 _PROCESSORS = Path("/proc/cpuinfo")
@@ -35,6 +38,11 @@ def cpu_environment(*, local: bool) -> dict[str, str]:
         return dict(KEEP_MEMORY)
     own = os.environ.get("LD_PRELOAD")
     return KEEP_MEMORY | {"LD_PRELOAD": f"{answer()} {own}" if own else str(answer())}
+
+
+def training_environment(*, local: bool) -> dict[str, str]:
+    """`cpu_environment` for a process that trains."""
+    return cpu_environment(local=local) | FEW_KERNELS
 
 
 def slowed_down(processors: str) -> bool:

@@ -16,7 +16,7 @@ from records.checkpoint import CheckpointFailed
 from rewards.ray_files import FilesNotCopied, fetch_folder, writing_for_driver
 from rewards.same_code import check_same_code
 from rollout.placement import on_reserved_device
-from rollout.processor import cpu_environment
+from rollout.processor import training_environment
 from rollout.weights.handle import Incarnation
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.spec import LearnerSpec, Rendezvous, UpdateOutcome
@@ -38,7 +38,7 @@ def rank_options(config: LearnerConfig, cluster: ClusterConfig, *, beside_engine
     a private Ray are on this machine and communicate over the loopback interface.
     """
     variables = {
-        **(cpu_environment(local=cluster.address is None) if cluster.accelerator == "cpu" else {}),
+        **(training_environment(local=cluster.address is None) if cluster.accelerator == "cpu" else {}),
         "OMP_NUM_THREADS": str(config.threads),
         "TOKENIZERS_PARALLELISM": "false",
         "DS_ACCELERATOR": {"cpu": "cpu", "gpu": "cuda"}[cluster.accelerator],

@@ -31,7 +31,7 @@ from rewards.ray_nodes import near_options
 from rewards.same_code import check_same_code
 from rollout.episodes import Episodes
 from rollout.placement import on_reserved_device
-from rollout.processor import cpu_environment
+from rollout.processor import training_environment
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import TaskSet
@@ -126,7 +126,7 @@ _WHO = "the SFT stage"
 def _options(config: TrainConfig) -> dict[str, Any]:
     cluster = config.cluster
     variables = {
-        **(cpu_environment(local=cluster.address is None) if cluster.accelerator == "cpu" else {}),
+        **(training_environment(local=cluster.address is None) if cluster.accelerator == "cpu" else {}),
         "OMP_NUM_THREADS": str(config.sft.threads),
         "TOKENIZERS_PARALLELISM": "false",
     }
