@@ -126,7 +126,7 @@ def test_the_selector_sees_the_turns_that_the_prompt_shows_and_no_others(tmp_pat
     config = PromptConfig(template="bare", example_values=0, linking="predicted", selector=str(selector))
     local, hosted = renderer(linking="predicted", selector=str(selector)), MessageWriter(config)
     assert "values: dog . breed = 'Gamma'" in local.render_turn(task, turns).text
-    assert "values: dog . breed = 'Gamma'" in hosted.write(task, turns)[-1]["content"]
+    assert "values: dog.breed = 'Gamma'" in hosted.write(task, turns)[-1]["content"]
     assert "Gamma" not in local.render_turn(replace(task, earlier=turns), ()).text
     assert "Gamma" not in hosted.write(replace(task, earlier=turns))[-1]["content"]
 
