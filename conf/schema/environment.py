@@ -49,7 +49,7 @@ class SqlAgent(Episode):
     the statement that the database lacks the answer (rollout/environments/sql_agent.py)."""
 
     type: Literal["sql_agent"] = "sql_agent"
-    schema_format: Literal["ddl", "columns", "compact"] = "ddl"
+    schema_format: Literal["ddl", "columns", "compact", "spaced", "qualified"] = "ddl"
     """How the schema of a table is described. The forms are those of prompt.schema_format."""
     example_values: int = Field(default=3, ge=0)
     """Example values for each column (0: none)."""

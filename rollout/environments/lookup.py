@@ -21,7 +21,7 @@ from rewards.sql.schema import DatabaseUnreadable, Table, fold, name_parts
 from rollout.environments.protocol import EpisodeLost
 from rollout.environments.wording import USUAL, Wording
 from rollout.prompt.results import result_text
-from rollout.prompt.schema import SERIALISERS, DescribedColumn, SchemaReader, by_table, without_comments
+from rollout.prompt.schema import SERIALISERS, DescribedColumn, SchemaReader, by_table, one_table, without_comments
 
 KEPT = 20_000
 """Replies that are remembered."""
@@ -54,7 +54,8 @@ class Lookup:
         Raises EpisodeLost.
         """
         try:
-            tables = {fold(name): own for name, own in by_table(self._schemas.read(task)).items()}
+            described = self._schemas.read(task)
+            tables = {fold(name): own for name, own in by_table(described).items()}
             if _place(task) not in self._declared:
                 self._declared[_place(task)] = {
                     one.name: one for one in dialect_of(task).schema(task.databases[0]).tables
@@ -71,7 +72,7 @@ class Lookup:
 
         wanted = dict.fromkeys(name if name in tables else known(name) for name in map(fold, names))
         found = [tables[name] for name in wanted if name in tables]
-        parts = [await self._table(task, own) for own in found]
+        parts = [await self._table(task, one_table(described, own[0].table)) for own in found]
         for name in wanted:
             if name not in tables:
                 near = get_close_matches(name, tables, n=3) or list(tables)[:10]

@@ -60,16 +60,28 @@ class RenamedColumn(DescribedColumn):
         return self.original.stored
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class KeyTarget(DescribedColumn):
+    """A column of a table that is not described. It appears only in the foreign keys that point to it."""
+
+
 Described = tuple[DescribedColumn, ...]
 """Columns of all tables, in the order of the database; a table is a run of columns with its name."""
 
 
 def by_table(columns: Iterable[DescribedColumn]) -> dict[str, list[DescribedColumn]]:
-    """The columns grouped by table, both in their given order."""
+    """The columns to describe, grouped by table, both in their given order."""
     tables: dict[str, list[DescribedColumn]] = {}
     for column in columns:
-        tables.setdefault(column.table, []).append(column)
+        if not isinstance(column, KeyTarget):
+            tables.setdefault(column.table, []).append(column)
     return tables
+
+
+def one_table(columns: Sequence[DescribedColumn], table: str) -> Described:
+    """The columns of one table, and what is needed of the others to show its foreign keys."""
+    targets = (KeyTarget(table=c.table, name=c.name, type=c.type) for c in columns if c.referenced and c.table != table)
+    return (*(c for c in columns if c.table == table), *targets)
 
 
 def foreign_keys(columns: Iterable[DescribedColumn]) -> list[tuple[DescribedColumn, DescribedColumn]]:
@@ -253,7 +265,8 @@ def serialise_columns(columns: Sequence[DescribedColumn], quoted: Quoted) -> str
         for table, keys in whole_keys(columns).items()
         for key in keys
     )
-    return "\n".join((*map(line, columns), *joins)) + _comment_lines(columns, quoted)
+    lines = (line(column) for column in columns if not isinstance(column, KeyTarget))
+    return "\n".join((*lines, *joins)) + _comment_lines(columns, quoted)
 
 
 def serialise_compact(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:

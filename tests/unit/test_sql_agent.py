@@ -195,6 +195,28 @@ def test_a_table_is_found_by_its_name_in_quotes(tmp_path: Path, pool: ExecutorPo
     assert (shown, seen.content) == ("`order`", "`order`(day)\n0 rows\nturns left: 5")
 
 
+@pytest.mark.parametrize(
+    ("form", "text"),
+    [
+        ("compact", "Pet(Owner_ID -> Owner)"),
+        ("spaced", "# pet: owner_id -> owner . id"),
+        ("qualified", "# pet . owner_id = owner . id"),
+        ("columns", "Pet.Owner_ID: int\nPet.Owner_ID = Owner.ID"),
+        ("ddl", "CREATE TABLE Pet (\n  Owner_ID INT,\n  FOREIGN KEY (Owner_ID) REFERENCES Owner (ID)\n);"),
+    ],
+)
+def test_a_table_shows_its_keys_to_other_tables(tmp_path: Path, pool: ExecutorPool, form: str, text: str) -> None:
+    file = tmp_path / "pets.sqlite"
+    with closing(sqlite3.connect(file)) as connection:
+        connection.executescript(
+            "CREATE TABLE Town (ID INT PRIMARY KEY); CREATE TABLE Owner (ID INT PRIMARY KEY REFERENCES Town (ID));"
+            "CREATE TABLE Pet (Owner_ID INT REFERENCES Owner (ID));"
+        )
+    task = SqlTask(id="t", db_id="pets", question="?", gold_sqls=(), databases=(str(file),))
+    [seen] = replies(task, pool, [written("get_table_schema", {"tables": ["pet"]})], schema_format=form)
+    assert seen.content == f"{text}\n0 rows\nturns left: 5"
+
+
 def test_only_the_first_of_several_calls_is_made(task: SqlTask, pool: ExecutorPool) -> None:
     [seen] = replies(task, pool, [f"{QUERY}\n{QUERY}"])
     assert isinstance(seen, Observation)
