@@ -92,7 +92,9 @@ def returning_rows(
     """The examples with those of their golds that run and return rows. On made rows a result of zeros and NULLs counts
     as none, and a gold must not give the same result on every instance, because a constant would then be right.
     """
-    wanted = list(dict.fromkeys((gold, file) for one in examples for gold in one.golds for file in one.databases))
+    # By file, because opening one takes far longer than a query.
+    pairs = dict.fromkeys((gold, file) for one in examples for gold in one.golds for file in one.databases)
+    wanted = sorted(pairs, key=lambda pair: str(pair[1]))
     queries = [Query(database=str(file), sql=gold, budget=config.budget, dialect="duckdb") for gold, file in wanted]
     runs = dict(zip(wanted, pool.each(queries, lambda _, execution: _kept(execution)), strict=True))
     kept: list[Example] = []
