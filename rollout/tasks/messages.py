@@ -103,8 +103,21 @@ def _tools(record: Record) -> str:
 
 
 def _without_nulls(values: dict[str, Any]) -> dict[str, Any]:
-    """Parquet gives every object the keys of all, with null for what is absent."""
-    return {k: _without_nulls(v) if isinstance(v, dict) else v for k, v in values.items() if v is not None}
+    """Parquet gives every object the keys of all, with null for what is absent. A default of null is meant where the
+    type allows it, and stays: the trained model will be shown the tool with it.
+    """
+    meant = ("default",) if _may_be_null(values) else ()
+    kept = {k: v for k, v in values.items() if v is not None or k in meant}
+    return {k: _without_nulls(v) if isinstance(v, dict) else v for k, v in kept.items()}
+
+
+def _may_be_null(schema: object) -> bool:
+    """Whether a JSON schema names null as a type."""
+    if not isinstance(schema, dict):
+        return False
+    kind, choices = schema.get("type"), schema.get("anyOf") or schema.get("oneOf")
+    named = "null" in (kind if isinstance(kind, list) else [kind])
+    return named or (isinstance(choices, list) and any(map(_may_be_null, choices)))
 
 
 def _text(value: object, where: str) -> str:

@@ -12,6 +12,8 @@ from conf.load import load
 from conf.schema.data import JsonlData, QuestionColumns
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
+from rollout.environments.calls import descriptions
+from rollout.environments.tools import TOOLS
 from rollout.prompt.dialog import DialogRenderer
 from rollout.tasks import TaskSet, builder
 from rollout.tasks.dialogs import read_own_dialogs
@@ -98,6 +100,15 @@ def test_a_row_without_golds_is_never_scored(tmp_path: Path) -> None:
         builder.load_tasks(data)
     with pytest.raises(DataError, match="key 'sql' is missing"):
         read_split(data, Path(data.train), "heldout", None)
+
+
+def test_a_row_describes_its_tools_as_the_environment_will(tmp_path: Path) -> None:
+    tools = descriptions(TOOLS)
+    padded = json.loads(json.dumps(tools))  # as Parquet gives each tool the keys of the others
+    arguments = padded[1]["function"]["parameters"]["properties"]
+    arguments |= {"tables": None, "sql": arguments["sql"] | {"anyOf": None, "default": None}}
+    rows = [{"messages": [said("user", "a"), said("assistant", "b")], "tools": own} for own in (tools, padded)]
+    assert [task.transcript.tools for task in load_tasks(source(tmp_path, *rows)).sft] == [json.dumps(tools)] * 2
 
 
 def test_tools_that_name_a_control_token_leave_their_row_out(tmp_path: Path) -> None:
