@@ -233,7 +233,7 @@ def plain_answers(
             continue
         dialect = dialect_of(task)
         schema = dialect.schema(task.databases[0])
-        sql = plain(task.gold_sqls[0], schema, dialect, schema_format=config.prompt.schema_format)
+        sql = plain(task.gold_sqls[0], schema, dialect, schema_format=config.columns_format)
         if sql is not None:
             written.append((task, sql))
     verdicts = Verdicts(evaluation_reward(config.reward, "primary"), pool)

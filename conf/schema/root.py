@@ -125,6 +125,12 @@ class TrainConfig(Section):
         return isinstance(self.data, Conversational) and self.data.history == "generated"
 
     @property
+    def columns_format(self) -> str:
+        """The form in which the policy reads columns. An agent whose prompt has only tables gets them from a tool."""
+        looks = self.environment.type == "sql_agent" and self.prompt.schema_format == "names"
+        return self.environment.schema_format if looks else self.prompt.schema_format
+
+    @property
     def sft_frozen(self) -> tuple[tuple[str, ...], int]:
         """sft.frozen and sft.frozen_layers as far as they have an effect. An override may switch off those of an
         experiment.

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import sqlite3
 from contextlib import closing
 from pathlib import Path
@@ -24,6 +25,7 @@ from rollout.environments.calls import written
 from rollout.environments.protocol import Observation, Text
 from rollout.episodes import ObservationEncoder
 from rollout.tasks import DataError, TaskSet, load_tasks
+from trainer.data import checked
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.corpus import build_corpus, tokenizer_texts
 from trainer.sft.episodes import check_responses, script, worked_episodes
@@ -121,6 +123,18 @@ def test_worked_episodes_are_learned_turn_by_turn(config: TrainConfig, tasks: Ta
         assert example.input_ids[example.turns[0][1] :][: len(seen)] == seen
     [batch] = packed(corpus.examples[:1], "padded", budget=512)
     assert len(batch.sequence) == sum(end - start for start, end in corpus.examples[0].turns)
+
+
+def test_worked_episodes_write_names_as_the_tool_shows_them(made: Path) -> None:
+    settings = [f"data.train={made}/heldout.jsonl", "environment.schema_format=qualified", "sft.answers=plain"]
+    run = load(TrainConfig, "train", ["experiment=agent", *settings])
+    episodes = checked(run, load_tasks(run.data)).episodes.values()
+    queries = [(one.observed[0], one.said[-1]) for one in episodes if '"outcome": "sql"' in one.said[-1]]
+    assert queries
+    for seen, said in queries:
+        columns = re.findall(r"\w+ \. \w+", said)
+        assert columns
+        assert all(column in seen for column in columns)
 
 
 def test_a_run_without_an_agent_refuses_such_tasks(made: Path, tasks: TaskSet) -> None:
