@@ -10,8 +10,23 @@ run: {name: single_table_smollm2}
 reward:
   format: {thinking: false}
   memory: {enabled: false}
-rollout: {sampling: {max_tokens: 96}}
-learner: {learning_rate: 1.0e-5}
-pipeline: {steps: 100, prompts_per_step: 8}
+sft:
+  epochs: 1.0
+  batch_size: 24
+  learning_rate: 3.0e-4
+  frozen: [embeddings, mlp]
+  frozen_layers: 8
+  every: 100
+rollout:
+  group_size: 8
+  sampling: {max_tokens: 96}
+  engine: {dtype: auto}
+learner:
+  dtype: auto
+  frozen: [embeddings, mlp]
+  frozen_layers: 8
+  micro_batch_tokens: ${one_sequence_or:2048}
+  learning_rate: 2.0e-5
+pipeline: {steps: 25, prompts_per_step: 16}
 evaluation: {every: 25, tasks: 150, n: 0}
 checkpoint: {every: 25}
