@@ -7,11 +7,12 @@ a share of them. So its accuracy is chosen, and says nothing about any real mode
 import argparse
 import json
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from random import Random
+from typing import Any
 
 from conf.errors import QuorumError
 from conf.schema.data import JsonlData
@@ -23,6 +24,8 @@ from rewards.sql.dialect import dialect_of
 from rollout.tasks.jsonl import read_split
 
 HOST = "127.0.0.1"
+Reply = Callable[[Sequence[Mapping[str, Any]]], str | None]
+"""What a scripted model says after these messages. None: it does not know the question."""
 
 
 def answers(tasks: Sequence[SqlTask], mistakes: float) -> dict[str, str]:
@@ -39,22 +42,34 @@ def answers(tasks: Sequence[SqlTask], mistakes: float) -> dict[str, str]:
     return found
 
 
+def asked(prompt: str, questions: Iterable[str]) -> str | None:
+    """The question at the end of a prompt."""
+    return max(filter(prompt.endswith, questions), key=len, default=None)
+
+
 def server(known: Mapping[str, str], port: int) -> ThreadingHTTPServer:
-    """A server that answers the known question at the end of a prompt. It counts words as tokens."""
+    """A server that answers the known question at the end of a prompt."""
+    return listener(lambda messages: known.get(asked(messages[-1]["content"], known) or ""), port)
+
+
+def listener(reply: Reply, port: int) -> ThreadingHTTPServer:
+    """A server that says what `reply` says. It counts words as tokens."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
-            prompt = json.loads(self.rfile.read(int(self.headers["content-length"])))["messages"][-1]["content"]
-            question = max(filter(prompt.endswith, known), key=len, default=None)
-            if question is None:
+            messages = json.loads(self.rfile.read(int(self.headers["content-length"])))["messages"]
+            text = reply(messages)
+            if text is None:
                 self.send_error(400, "the scripted model does not know this question")
                 return
-            usage = {"prompt_tokens": len(prompt.split()), "completion_tokens": len(known[question].split())}
+            usage = {"prompt_tokens": len(messages[-1]["content"].split()), "completion_tokens": len(text.split())}
             self.send_response(200)
             self.send_header("content-type", "application/json")
             self.end_headers()
-            reply = {"choices": [{"message": {"content": known[question]}}], "usage": usage}
-            self.wfile.write(json.dumps(reply).encode())
+            self.wfile.write(json.dumps({"choices": [{"message": {"content": text}}], "usage": usage}).encode())
+
+        def log_request(self, code: int | str = "-", size: int | str = "-") -> None:
+            """Only errors are worth a line."""
 
     return ThreadingHTTPServer((HOST, port), Handler)
 

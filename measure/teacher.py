@@ -1,0 +1,114 @@
+"""python -m measure.teacher QUESTIONS OUTPUT: shows what it is worth to check a teacher's episodes.
+
+A scripted teacher plays each question with a gold query five times through `quorum data teach`. It reads the tables,
+and answers twice with the gold query and three times with one mistake. OUTPUT receives the kept episodes in rows.jsonl,
+and every episode in all.jsonl, so that a student can be trained on either.
+"""
+
+import sys
+import threading
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from benchmarks.questions import load_jsonl
+from conf.errors import QuorumError
+from conf.load import load, quoted
+from conf.schema.data import JsonlData
+from conf.schema.reward import RewardConfig
+from conf.schema.teach import TeachConfig
+from conf.terminal import tell
+from curation.folders import write_lines
+from measure.scripted_model import HOST, Reply, asked, listener
+from operate.teach.__main__ import teach
+from operate.teach.outputs import row
+from operate.teach.teacher import saved_samples
+from rewards.carriers import SqlTask
+from rewards.combine import RIGHT
+from rewards.instances.mutants import mutants
+from rewards.sql.dialect import dialect_of
+from rewards.sql.executor import ExecutorPool
+from rewards.verdicts import Verdicts
+from rollout.environments.calls import descriptions, written
+from rollout.environments.wording import USUAL
+from rollout.tasks.jsonl import read_split
+from trainer.evaluate import evaluation_reward
+from trainer.sft.episodes import script
+
+EPISODES, RIGHT_EPISODES = 5, 2
+TRIED = 4
+"""Mutants of a gold query that are executed to find a wrong one."""
+
+
+def mistaken(tasks: Sequence[SqlTask]) -> dict[str, str]:
+    """For each question a mutant of its gold query that is wrong: some mutants give the gold's result."""
+    tried = []
+    for task in tasks:
+        changed = mutants(task.gold_sqls[0], dialect_of(task).schema(task.databases[0]), dialect=task.dialect)
+        tried.append((task, [one.sql for one in Random(task.question).sample(changed, min(len(changed), TRIED))]))
+    with ExecutorPool(1) as pool:
+        compared = Verdicts(evaluation_reward(RewardConfig(), "all"), pool).compare(tried)
+    return {
+        task.question: next((sql for sql in sqls if found.of(sql).executed.level != RIGHT), "SELECT NULL")
+        for (task, sqls), found in zip(tried, compared, strict=True)
+    }
+
+
+def player(tasks: Sequence[SqlTask]) -> Reply:
+    """The turns of the teacher. It relies on the episodes of a question being played one after the other."""
+    known, wrong, finished = {task.question: task for task in tasks}, mistaken(tasks), Counter[str]()
+
+    def reply(messages: Sequence[Mapping[str, Any]]) -> str | None:
+        question = asked(messages[1]["content"], known)
+        if question is None:
+            return None
+        if not any(one["role"] == "assistant" for one in messages):
+            return next(script(known[question], seed=0)).text
+        sql = known[question].gold_sqls[0] if finished[question] % EPISODES < RIGHT_EPISODES else wrong[question]
+        finished[question] += 1
+        return written("final_answer", {"outcome": "sql", "sql": sql})
+
+    return reply
+
+
+def teach_both(questions: Path, output: Path) -> int:
+    """Raises QuorumError."""
+    found, _ = read_split(JsonlData(train=str(questions)), questions, "heldout", None)
+    if other := next((task for task in found.tasks if not task.has_gold), None):
+        raise QuorumError(f"question {other.id} has no gold query, which the scripted teacher needs")
+    with listener(player(found.tasks), 0) as listening:
+        threading.Thread(target=listening.serve_forever, daemon=True).start()
+        model = [f"model.api=http://{HOST}:{listening.server_port}/v1", "model.name=scripted"]
+        places = [f"data.questions={quoted(str(questions))}", f"output={quoted(str(output))}"]
+        seen = ["environment.schema_format=compact", "environment.example_values=0", "environment.turns=5"]
+        played = ["prompt=agent", f"sampling.n={EPISODES}", "model.requests_per_minute=600000"]
+        config = load(TeachConfig, "data_teach", [*model, *places, *seen, *played])
+        try:
+            status = teach(config)
+        finally:
+            listening.shutdown()
+    asked_ones = load_jsonl(config.data, None, agents=True, budget=config.execution.budget).questions
+    samples, tools = saved_samples(config, asked_ones, USUAL, output), descriptions(USUAL.tools)
+    write_lines(output / "all.jsonl", (_imitated_only(row(config, one, tools, output)) for one in samples))
+    return status
+
+
+def _imitated_only(line: dict[str, Any]) -> dict[str, Any]:
+    """Without a gold query, SFT takes a row as it is, also one whose query fails."""
+    return {name: line[name] for name in ("id", "messages", "tools")}
+
+
+def main(arguments: Sequence[str]) -> int:
+    if len(arguments) != 2:
+        sys.stderr.write(__doc__ or "")
+        return 2
+    try:
+        return teach_both(Path(arguments[0]), Path(arguments[1]))
+    except QuorumError as error:
+        return tell(error)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
