@@ -127,8 +127,9 @@ class TrainConfig(Section):
     @property
     def columns_format(self) -> str:
         """The form in which the policy reads columns. An agent whose prompt has only tables gets them from a tool."""
-        looks = self.environment.type == "sql_agent" and self.prompt.schema_format == "names"
-        return self.environment.schema_format if looks else self.prompt.schema_format
+        if self.environment.type == "sql_agent" and self.prompt.schema_format == "names":
+            return self.environment.schema_format
+        return self.prompt.schema_format
 
     @property
     def sft_frozen(self) -> tuple[tuple[str, ...], int]:
