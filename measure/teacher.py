@@ -78,6 +78,8 @@ def teach_both(questions: Path, output: Path) -> int:
     found, _ = read_split(JsonlData(train=str(questions)), questions, "heldout", None)
     if other := next((task for task in found.tasks if not task.has_gold), None):
         raise QuorumError(f"question {other.id} has no gold query, which the scripted teacher needs")
+    if twice := next((text for text, count in Counter(t.question for t in found.tasks).items() if count > 1), None):
+        raise QuorumError(f"the scripted teacher knows a question by its words, and {twice!r} is asked twice")
     with listener(player(found.tasks), 0) as listening:
         threading.Thread(target=listening.serve_forever, daemon=True).start()
         model = [f"model.api=http://{HOST}:{listening.server_port}/v1", "model.name=scripted"]

@@ -1,10 +1,16 @@
 """The data for the measurements of teachers and of the memory reward."""
 
 import json
+import sqlite3
+from contextlib import closing
 from pathlib import Path
+
+import pytest
 
 from measure.ablation.noted import main as write_noted
 from measure.teacher import main as teach_both
+from measure.teacher import mistaken
+from rewards.carriers import SqlTask
 from tests.dogs import write_dogs
 
 GOLDS = {f"Which dogs are older than {age}?": f"SELECT name FROM dog WHERE age > {age}" for age in (2, 4, 6)}
@@ -33,7 +39,32 @@ def test_two_of_five_episodes_are_right_and_only_they_are_kept(tmp_path: Path) -
 
 
 def test_noted_questions_reason_about_the_columns_of_their_gold(tmp_path: Path) -> None:
-    write_noted(questions(tmp_path), tmp_path / "noted.jsonl", 2)
+    assert write_noted([str(questions(tmp_path)), str(tmp_path / "noted.jsonl"), "2"]) == 0
     first, _ = read(tmp_path / "noted.jsonl")
     assert first["trace"]["sql"] == "SELECT dog . name FROM dog WHERE dog . age > 2"
-    assert all(word in first["trace"]["reasoning"] for word in ("dog", "name", "age"))
+    assert first["trace"]["reasoning"] == "tables: dog\ncolumns: dog.name, dog.age\nvalues: 2"
+
+
+def test_a_mistake_is_wrong_also_where_most_mutants_are_right(tmp_path: Path) -> None:
+    file = write_dogs(tmp_path / "dogs.sqlite", [("Rex", 3)])
+    sql = "SELECT max(age) FROM dog"  # of one row, as its minimum, sum and average
+    tasks = [SqlTask(id=str(n), db_id="dogs", question=str(n), gold_sqls=(sql,), databases=(file,)) for n in range(9)]
+    with closing(sqlite3.connect(file)) as database:
+        assert [one for one in mistaken(tasks).values() if database.execute(one).fetchall() == [(3,)]] == []
+
+
+@pytest.mark.parametrize(
+    ("command", "more", "line", "message"),
+    [
+        (teach_both, [], {"question": "Who?", "answer": "dog 1"}, "has no gold query"),
+        (teach_both, [], {"question": next(iter(GOLDS)), "sql": "SELECT age FROM dog"}, "is asked twice"),
+        (write_noted, ["4"], {"question": "Who?", "answer": "dog 1"}, "has no gold query"),
+        (write_noted, ["many"], {"question": "Who?", "sql": "SELECT age FROM dog"}, "QUESTIONS OUTPUT COUNT"),
+    ],
+)
+def test_bad_input_is_refused_before_anything_is_written(command, more, line, message, tmp_path, capsys) -> None:
+    file = questions(tmp_path)
+    file.write_text(file.read_text() + json.dumps(line | {"database": "dogs.sqlite"}) + "\n")
+    assert command([str(file), str(tmp_path / "out"), *more]) != 0
+    assert message in capsys.readouterr().err
+    assert not (tmp_path / "out").exists()
