@@ -2,37 +2,35 @@
 
 A scripted teacher plays each question with a gold query five times through `quorum data teach`. It reads the tables,
 and answers twice with the gold query and three times with one mistake. OUTPUT receives the kept episodes in rows.jsonl,
-and every episode in all.jsonl, so that a student can be trained on either.
+and all episodes of the same questions in all.jsonl, so that a student can be trained on either.
 """
 
+import json
+import subprocess
 import sys
 import threading
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from copy import deepcopy
 from pathlib import Path
 from random import Random
 from typing import Any
 
-from benchmarks.questions import load_jsonl
 from conf.errors import QuorumError
-from conf.load import load, quoted
+from conf.load import quoted
+from conf.processes import module_command
 from conf.schema.data import JsonlData
 from conf.schema.reward import RewardConfig
-from conf.schema.teach import TeachConfig
 from conf.terminal import tell
 from curation.folders import write_lines
 from measure.scripted_model import HOST, Reply, asked, listener
-from operate.teach.__main__ import teach
-from operate.teach.outputs import row
-from operate.teach.teacher import saved_samples
 from rewards.carriers import SqlTask
 from rewards.combine import RIGHT
 from rewards.instances.mutants import mutants
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.verdicts import Verdicts
-from rollout.environments.calls import descriptions, written
-from rollout.environments.wording import USUAL
+from rollout.environments.calls import written
 from rollout.tasks.jsonl import read_split
 from trainer.evaluate import evaluation_reward
 from trainer.sft.episodes import script
@@ -56,9 +54,9 @@ def mistaken(tasks: Sequence[SqlTask]) -> dict[str, str]:
     }
 
 
-def player(tasks: Sequence[SqlTask]) -> Reply:
+def player(tasks: Sequence[SqlTask], wrong: Mapping[str, str]) -> Reply:
     """The turns of the teacher. It relies on the episodes of a question being played one after the other."""
-    known, wrong, finished = {task.question: task for task in tasks}, mistaken(tasks), Counter[str]()
+    known, finished = {task.question: task for task in tasks}, Counter[str]()
 
     def reply(messages: Sequence[Mapping[str, Any]]) -> str | None:
         question = asked(messages[1]["content"], known)
@@ -80,26 +78,33 @@ def teach_both(questions: Path, output: Path) -> int:
         raise QuorumError(f"question {other.id} has no gold query, which the scripted teacher needs")
     if twice := next((text for text, count in Counter(t.question for t in found.tasks).items() if count > 1), None):
         raise QuorumError(f"the scripted teacher knows a question by its words, and {twice!r} is asked twice")
-    with listener(player(found.tasks), 0) as listening:
+    wrong = mistaken(found.tasks)
+    with listener(player(found.tasks, wrong), 0) as listening:
         threading.Thread(target=listening.serve_forever, daemon=True).start()
         model = [f"model.api=http://{HOST}:{listening.server_port}/v1", "model.name=scripted"]
         places = [f"data.questions={quoted(str(questions))}", f"output={quoted(str(output))}"]
         seen = ["environment.schema_format=compact", "environment.example_values=0", "environment.turns=5"]
         played = ["prompt=agent", f"sampling.n={EPISODES}", "model.requests_per_minute=600000"]
-        config = load(TeachConfig, "data_teach", [*model, *places, *seen, *played])
+        command = module_command("operate.teach", *model, *places, *seen, *played)
         try:
-            status = teach(config)
+            status = subprocess.run(command, check=False).returncode
         finally:
             listening.shutdown()
-    asked_ones = load_jsonl(config.data, None, agents=True, budget=config.execution.budget).questions
-    samples, tools = saved_samples(config, asked_ones, USUAL, output), descriptions(USUAL.tools)
-    write_lines(output / "all.jsonl", (_imitated_only(row(config, one, tools, output)) for one in samples))
+    if not status:
+        kept = map(json.loads, (output / "rows.jsonl").read_bytes().splitlines())
+        write_lines(output / "all.jsonl", (one for row in kept for one in _episodes(row, wrong[row["question"]])))
     return status
 
 
-def _imitated_only(line: dict[str, Any]) -> dict[str, Any]:
-    """Without a gold query, SFT takes a row as it is, also one whose query fails."""
-    return {name: line[name] for name in ("id", "messages", "tools")}
+def _episodes(row: Mapping[str, Any], wrong: str) -> Iterator[dict[str, Any]]:
+    """All episodes of a kept row's question, which differ only in their last query. They name no gold query, so SFT
+    takes them as they are.
+    """
+    for number in range(EPISODES):
+        messages = deepcopy(row["messages"])
+        if number >= RIGHT_EPISODES:
+            messages[-1]["tool_calls"][0]["function"]["arguments"]["sql"] = wrong
+        yield {"id": f"{row['source']['question_id']}-{number}", "messages": messages, "tools": row["tools"]}
 
 
 def main(arguments: Sequence[str]) -> int:
