@@ -4,7 +4,7 @@
 # data.heldout=DIR/heldout.jsonl.
 defaults:
   - override /data: jsonl
-  - override /model: pretrained
+  - override /model: smollm2_135m
   - override /prompt: bare
   - override /environment: sql_agent
   - override /reward: agent
