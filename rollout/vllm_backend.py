@@ -207,6 +207,8 @@ def engine_arguments(spec: EngineSpec) -> dict[str, Any]:
     }
     if spec.accelerator == "cpu":
         arguments["kv_cache_memory_bytes"] = int(engine.kv_cache_gib * GIB)
+        # Only full blocks are shared. With vLLM's 128, each question computes half a small schema again.
+        arguments["block_size"] = engine.block_size or 32
         if engine.prefix_caching and not cpu_misfit():
             # On a GPU blocks are small, and the rest of a prompt is cheap to compute again.
             arguments["kv_transfer_config"] = SHARED_PROMPTS
