@@ -33,7 +33,7 @@ from trainer.evaluate import evaluation_reward
 from trainer.sft.arms import taught
 from trainer.sft.corpus import build_corpus
 from trainer.sft.episodes import check_responses, worked_episodes
-from trainer.sft.plain import plain
+from trainer.sft.plain import plain, unify_style
 
 logger = logging.getLogger(__name__)
 
@@ -235,7 +235,8 @@ def plain_answers(
         schema = dialect.schema(task.databases[0])
         sql = plain(task.gold_sqls[0], schema, dialect, schema_format=config.columns_format)
         if sql is not None:
-            written.append((task, sql))
+            # A follow-up copies from the query before it, and published conversations change style between turns.
+            written.append((task, unify_style(sql) if task.dialog else sql))
     verdicts = Verdicts(evaluation_reward(config.reward, "primary"), pool)
     answers = {}
     for start in range(0, len(written), CHECKED_TOGETHER):

@@ -23,6 +23,9 @@ class SftConfig(Section):
     """Optimizer steps."""
     epochs: PositiveFloat | None = None
     """Passes over the questions (null: `steps` decides)."""
+    tokens: PositiveInt | None = None
+    """Make only the steps that fit into this many tokens of prompts and answers, and at least one. What the questions
+    of a step share counts once. It gives different prompts the same training, on any machine (null: no limit)."""
     batch_size: PositiveInt = 32
     """Questions in one optimizer step."""
     packing: Literal["padded", "shared_prefix"] = "padded"

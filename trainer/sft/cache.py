@@ -72,9 +72,11 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
     add(prompt.model_dump(mode="json"))
     add(mix_weights(config.data))
     # A limit that is not set leaves the name as it is without that setting.
-    limits = {"minutes": config.sft_minutes, "most_checkpoints": sft.most_checkpoints}
+    limits = {"minutes": config.sft_minutes, "most_checkpoints": sft.most_checkpoints, "tokens": sft.tokens}
     stage = sft.model_dump(mode="json", exclude={*SFT_IRRELEVANT, *limits})
     add(stage | {name: limit for name, limit in limits.items() if limit is not None})
+    if any(task.dialog for task in tasks.sft) and (sft.packing == "shared_prefix" or sft.spellings > 1):
+        add([task.dialog for task in tasks.sft])  # they decide the order and the spellings
     add(config.learner.model_dump(mode="json", include={"dtype", "lora"}))
     for task in {task.databases[0]: task for task in tasks.sft if not task.messages}.values():
         columns = (asdict(column).items() for column in schemas.read(task))

@@ -45,6 +45,8 @@ class Example:
     """How its names are written. Questions with the same database and spelling share a schema."""
     source: str = ""
     """The source of the question in a mix."""
+    dialog: str = ""
+    """The conversation of a turn."""
     turns: tuple[tuple[int, int], ...] = ()
     """[start, end) of the tokens with a loss, as places in `input_ids`. Empty: all tokens behind the prompt."""
 
@@ -128,6 +130,7 @@ def build_corpus(
             database=task.databases[0] if worked is None and task.databases else "",
             spelling=spelled.number(task),
             source=task.source,
+            dialog=task.dialog,
             turns=tuple((turn.start, turn.end) for turn in turns if turn.learned),
         )
         examples.append(example)

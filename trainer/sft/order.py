@@ -3,20 +3,22 @@ steps.
 """
 
 import random
+from bisect import bisect_right
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import islice
+from itertools import accumulate, islice
 from math import ceil
 
 from conf.schema.stages import SftConfig
 from rollout.tasks import weighted_order
+from trainer.batch.tree import tree_size
 from trainer.sft.corpus import Example
 
 _BATCHES_PER_POOL = 4
 
 
 def step_count(config: SftConfig, examples: int) -> int:
-    """Optimizer steps of a stage with this many examples."""
+    """Optimizer steps of a stage with this many examples, unless sft.tokens ends it earlier."""
     return config.steps if config.epochs is None else max(1, round(config.epochs * examples / config.batch_size))
 
 
@@ -44,7 +46,17 @@ def steps_of(
     sources = [example.source for example in examples]
     drawn = list(islice(weighted_order(sources, weights or {}, seed=seed), count))
     make = mixed_databases if shared else similar_lengths
-    return make(examples, drawn, config, random.Random(f"sft/{seed}"))
+    order = make(examples, drawn, config, random.Random(f"sft/{seed}"))
+    if config.tokens is None:
+        return order
+    totals = list(accumulate(count_tokens([examples[place] for place in step], config) for step in order))
+    return order[: max(1, bisect_right(totals, config.tokens))]
+
+
+def count_tokens(step: Sequence[Example], config: SftConfig) -> int:
+    """Tokens of a step's prompts and answers. With sft.packing=shared_prefix, a common beginning counts once."""
+    texts = [example.input_ids for example in step]
+    return tree_size(texts) if config.packing == "shared_prefix" else sum(map(len, texts))
 
 
 def similar_lengths(
@@ -77,7 +89,7 @@ def mixed_databases(
     portions: list[_Portion] = []
     for epoch, start in enumerate(range(0, len(drawn), len(examples))):
         by_schema: dict[tuple[str, int], list[int]] = defaultdict(list)
-        for place in drawn[start : start + len(examples)]:
+        for place in _group_turns(examples, drawn[start : start + len(examples)]):
             by_schema[examples[place].database, examples[place].spelling].append(place)
         for (name, spelling), places in by_schema.items():
             parts = ceil(len(places) / size)
@@ -101,6 +113,16 @@ _Portion = tuple[float, str, list[int]]
 """When it comes, in epochs; its database; the places of its examples."""
 _Step = list[tuple[float, int]]
 """When each example comes, and its place."""
+
+
+def _group_turns(examples: Sequence[Example], drawn: Sequence[int]) -> Iterator[int]:
+    """All turns of a conversation come where the first of them was drawn. Each is the beginning of the next one's
+    prompt, so a step that has them all computes the history once.
+    """
+    groups: dict[str | int, list[int]] = defaultdict(list)
+    for position, place in enumerate(drawn):
+        groups[examples[place].dialog or position].append(place)
+    return (place for own in groups.values() for place in sorted(own))
 
 
 def _first(portions: Sequence[_Portion], count: int) -> Iterator[_Portion]:

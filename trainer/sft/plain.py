@@ -36,6 +36,30 @@ from rollout.prompt.schema import SPACED, lower_case
 
 _SPACE = re.compile(r"""("(?:[^"]|"")*"|'(?:[^']|'')*'|`[^`]*`|\[[^\]]*\])|\s+(?=[,;)])|(?<=\()\s+|(\s+)""")
 """Matches text in quotes or brackets, white space that nothing needs, and other white space."""
+_KEYWORDS = (
+    "select|distinct|from|as|join|on|where|and|or|not|in|like|between|is|null|exists|group by|having|order by|asc|desc|"
+    "limit|union|intersect|except"
+)
+_STYLED = re.compile(
+    r""""(?:[^"]|"")*"|'(?:[^']|'')*'|`[^`]*`|\[[^\]]*\]|(?P<comma>,(?=\S))|"""
+    rf"\b(?P<call>count|sum|avg|min|max) ?\(|(?<!\.)(?<!\. )\b(?P<keyword>{_KEYWORDS})\b",
+    re.IGNORECASE,
+)
+
+
+def unify_style(sql: str) -> str:
+    """A single-spaced query with keywords in capitals, and aggregates in lower case and directly before their bracket.
+
+    >>> unify_style("select COUNT (*),breed from dog where name like 'max (%' group by breed")
+    "SELECT count(*), breed FROM dog WHERE name LIKE 'max (%' GROUP BY breed"
+    """
+
+    def restyle(found: re.Match[str]) -> str:
+        if found["call"]:
+            return f"{found['call'].lower()}("
+        return ", " if found["comma"] else found[0].upper() if found["keyword"] else found[0]
+
+    return _STYLED.sub(restyle, sql)
 
 
 def single_spaced(sql: str) -> str:

@@ -52,8 +52,8 @@ def dealt(tasks: Sequence[SqlTask], count: int, portion: int) -> dict[str, int]:
     """
     seen: Counter[str] = Counter()
     numbers = {}
-    # Neighbours in a file are often the same question in other words.
-    for task in sorted(tasks, key=lambda task: crc32(task.id.encode())):
+    # Neighbours in a file are often the same question in other words. The turns of a conversation stay together.
+    for task in sorted(tasks, key=lambda task: crc32((task.dialog or task.id).encode())):
         if not task.evidence and not file_beside(task.databases[0]):
             first = crc32(task.db_id.encode())  # with 0, a database of one portion would never be respelled
             numbers[task.id] = (first + seen[task.databases[0]] // portion) % count
