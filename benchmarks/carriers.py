@@ -85,6 +85,8 @@ class Prediction:
     """The greedily decoded query, if the source made one in addition to the sampled candidates."""
     reasonings: tuple[str, ...] = ()
     """The reasoning before each candidate, and then before the greedy query; empty for the answers of a file."""
+    compiled: tuple[tuple[str, str], ...] = ()
+    """Each query that was compiled from the metric language, with the model's own text."""
     prompt_tokens: int = 0
     completion_tokens: int = 0
     dropped_turns: int = 0

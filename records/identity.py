@@ -95,6 +95,7 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
     fixed |= _section("model", config.model.model_dump(exclude={"path", "revision"}))
     fixed |= _section("prompt", config.prompt.model_dump() | {"rows": config.prompt.rows})
     fixed |= {"prompt.system": config.prompt.system or "null", "prompt.user": config.prompt.user or "null"}
+    fixed |= {"prompt.language": config.prompt.language, "prompt.linking": config.prompt.linking}
     fixed |= _section("environment", config.environment.model_dump(exclude={"executors", "call_timeout_s"}))
     fixed["learner.lora.rank"] = config.learner.lora.rank
     if config.learner.lora.rank:
@@ -116,6 +117,8 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
 
 def setting_fact(name: str, value: object) -> Fact:
     text = str(value).lower() if isinstance(value, bool) else str(value)
+    if name == "prompt.selector":  # thousands of characters
+        return Fact(text, f"of digest {digest_of(text)}", "leave prompt.selector out, and the run keeps its own")
     return Fact(text, text, f"set {name}={text}")
 
 

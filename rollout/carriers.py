@@ -6,9 +6,11 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Literal, Self
 
+from conf.schema.rollout import Language
 from rewards.acts import with_act
 from rewards.carriers import Answer, RewardResult, SqlTask
 from rollout.errors import LogprobsDamaged
+from rollout.semantic.language import compile_completion
 
 Mistake = Literal[
     "no_call", "bad_json", "unknown_tool", "bad_arguments", "trailing_text", "several_calls", "repeated_call",
@@ -32,6 +34,8 @@ class Prompt:
     """Number of columns left out of the schema to meet the token budget."""
     cut_columns: tuple[tuple[str, str], ...] = ()
     """These columns as (table, column), in the schema's order."""
+    unrelated_columns: int = 0
+    """How many of them lie outside of the selector's shortlist. More room would not bring them back one by one."""
     whole_tokens: int = 0
     """Length of the prompt with every column, tokens."""
     dropped_turns: int = 0
@@ -39,6 +43,8 @@ class Prompt:
     opened: str = ""
     """The beginning of the answer that the prompt already contains: "<think>" if the model's chat template ends in an
     open one."""
+    language: Language = "sql"
+    """The setting prompt.language."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -170,6 +176,7 @@ class Group:
                 answer=with_act(
                     Answer(
                         text=prompt.opened + completion.text,
+                        sql=compile_completion(prompt.opened + completion.text, prompt.task, prompt.language),
                         length_share=None if budget is None else len(completion.token_ids) / budget,
                     ),
                     prompt.task,

@@ -9,9 +9,10 @@ from pathlib import Path
 
 from conf.events import report
 from conf.installation import check_engines
+from conf.schema.link import STEPS
 from conf.schema.root import TrainConfig
 from conf.terminal import visible
-from records.identity import SFT_FACTS, Identity, identity_of, sft_facts
+from records.identity import SFT_FACTS, Identity, identity_of, setting_facts, sft_facts
 from records.model_folder import model_folder
 from records.sinks.console import RunConsole
 from rewards.answers.floor import answer_floor
@@ -22,16 +23,18 @@ from rollout.models.shared import shared_copy
 from rollout.preflight import check_context, check_memory, check_model_folder, stop_tokens
 from rollout.processor import cpu_environment
 from rollout.prompt import PromptRenderer
+from rollout.prompt.schema import SchemaReader
 from rollout.prompt.thoughts import drops_thoughts, thoughts_of
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
 from rollout.tasks.check import check_agreement
 from trainer.data import check_heldout
+from trainer.link import fit_selector, teachable
 from trainer.model_check import check_policy
 from trainer.plan.machine import check_plan
 from trainer.resume import Saved
-from trainer.sft.cache import check_writable, may_hold
+from trainer.sft.cache import check_writable, may_hold, seed_of
 
 logger = logging.getLogger(__name__)
 
@@ -126,6 +129,16 @@ def check_known_answers(config: TrainConfig, tasks: TaskSet) -> None:
         logger.info(f"off for questions without a gold query: {', '.join(f'reward.{name}' for name in off)}")
 
 
+def with_selector(config: TrainConfig, inputs: Inputs, console: RunConsole) -> tuple[TrainConfig, Inputs]:
+    """Both with a selector that is learned from the training questions. Raises QuorumError."""
+    with console.stage("learning the selector"):
+        tasks = {task.id: task for task in (*inputs.tasks.train, *inputs.tasks.sft)}
+        weights = fit_selector(teachable(list(tasks.values())), SchemaReader(0), steps=STEPS, seed=seed_of(config))
+    config = config.model_copy(update={"prompt": config.prompt.model_copy(update={"selector": weights})})
+    fact = {"prompt.selector": setting_facts(config)["prompt.selector"]}
+    return config, replace(inputs, identity=Identity(facts=inputs.identity.facts | fact))
+
+
 def located(config: TrainConfig, inputs: Inputs) -> TrainConfig:
     """The configuration with the folder of a pretrained model instead of its name, so that it is searched only once."""
     if inputs.policy is None:
@@ -148,7 +161,7 @@ def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: S
 
 def _check_folder(config: TrainConfig, folder: Path) -> None:
     tokenizer = load_tokenizer(folder)
-    renderer = PromptRenderer(config.prompt, tokenizer)
+    renderer = PromptRenderer(config.prompt.for_estimates(), tokenizer)
     renderer.check(None if config.environment.type == "none" else config.environment.parser)
     if renderer.remark:
         logger.info(renderer.remark)

@@ -2,7 +2,7 @@
 
 It learns from the gold queries of the training questions, on a CPU, and serves any database. The table shows for how
 many held-out questions all columns of the gold query are among the first 5, 10 and 15, beside a ranking by common
-words. Use the file with prompt.linking=predicted prompt.selector=FILE.
+words. Use the file with prompt.linking=predicted prompt.selector=FILE. A training without that file learns its own.
 
 Examples:
   quorum link data=spider data.root=DIR output=selector.txt
@@ -40,11 +40,9 @@ Ranking = Callable[[SqlTask, Described], list[DescribedColumn]]
 def link(config: LinkConfig) -> int:
     """Raises QuorumError."""
     file, tasks, schemas = new_file("output", Path(config.output)), load_tasks(config.data), SchemaReader(3)
-    train, heldout = ([task for task in own if _needed(task) is not None] for own in (tasks.train, tasks.heldout))
-    if not train:
-        raise QuorumError("no training question has a gold query that runs, and the selector learns only from those")
+    train, heldout = teachable(tasks.train), [task for task in tasks.heldout if _needed(task) is not None]
     say(f"learning from {len(train):,} of {len(tasks.train):,} training questions: those with a gold query that runs")
-    weights = fit_selector(train, schemas, steps=config.steps, seed=config.seed)
+    weights = fit_selector(train, SchemaReader(0), steps=config.steps, seed=config.seed)
     try:
         replace_text(file, f"{weights}\n")
     except OSError as error:
@@ -53,6 +51,14 @@ def link(config: LinkConfig) -> int:
         sys.stdout.writelines(f"{line}\n" for line in _recall_table(weights, heldout, schemas))
     sys.stdout.write(f"{visible(str(file))}\n")
     return 0
+
+
+def teachable(tasks: Sequence[SqlTask]) -> list[SqlTask]:
+    """The tasks whose gold query compiles. Raises QuorumError if there is none."""
+    found = [task for task in tasks if _needed(task) is not None]
+    if not found:
+        raise QuorumError("no training question has a gold query that runs, and the selector learns only from those")
+    return found
 
 
 def fit_selector(tasks: Sequence[SqlTask], schemas: Schemas, *, steps: int, seed: int) -> str:

@@ -47,7 +47,7 @@ from trainer.data import PreparedData, check_heldout, checked, rendered, restore
 from trainer.ending import has_ended
 from trainer.guard import Recovery, last_checkpoint
 from trainer.hosts import check_room_for_sft, placed_near_data
-from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_sft
+from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_selector, with_sft
 from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices
 from trainer.preemption import Preempted, Preemption
@@ -183,6 +183,9 @@ class _Session:
         self._config = with_cluster_devices(self._config)
         self._config = with_choices(self._config, inputs.policy, None if self._sft_alone else inputs.tasks)
         check_inputs(self._config, inputs, console, sft_alone=self._sft_alone)
+        if self._config.prompt.lacks_selector:
+            self._config, inputs = with_selector(self._config, inputs, console)
+            self._record.keep_prompt(self._config.prompt)
         config = self._config = located(self._config, inputs)
         if config.pipeline.minutes is not None and not self._sft_alone:
             logger.info(f"the run ends within pipeline.minutes={config.pipeline.minutes:g}")

@@ -9,6 +9,7 @@ from pathlib import Path
 from conf.errors import QuorumError
 from conf.events import report
 from conf.load import to_yaml
+from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint, step_of
 from records.heldout import HeldoutHistory
@@ -54,6 +55,10 @@ class RunRecord:
         self._folder.write_config(to_yaml(self._config))
         self._entry.add_data(tasks)
         self._folder.write_dropped(self._dropped)
+
+    def keep_prompt(self, prompt: PromptConfig) -> None:
+        """Before `begin`: the prompt with the selector that the run has learned."""
+        self._config = self._config.model_copy(update={"prompt": prompt})
 
     def keep_stage(self, stage: BegunStage) -> None:
         """Writes which SFT stage the run has, once the run has begun."""

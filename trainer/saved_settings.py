@@ -21,6 +21,7 @@ from conf.options import FOLDER, chosen_groups, flat, groups, option_values, set
 from conf.paths import kinds
 from conf.schema.base import Kind
 from conf.schema.root import TrainConfig
+from conf.schema.selector import SELECTOR_MARKS
 
 OF_THE_COMMAND = ("run.dir", "run.name", "resume")
 """The settings by which the run was found. It may have been moved or renamed."""
@@ -180,4 +181,6 @@ def _differences(resumed: Mapping[str, Any], today: Mapping[str, Any]) -> Iterat
 
 
 def _shown(value: object) -> str:
+    if isinstance(value, str) and value.startswith(SELECTOR_MARKS):
+        return "the run's own"  # thousands of characters
     return value if isinstance(value, str) else json.dumps(value, separators=(",", ":"))

@@ -88,7 +88,7 @@ def measure(config: DialogBenchmark) -> int:
 
     dialog = Benchmark(
         name="dialog",
-        metrics=(*OWN, *OFFICIAL * published, *(OF_NOTES[config.data.arm] if config.notes else ())),
+        metrics=(*OWN, *OFFICIAL * published, *(OF_NOTES[config.data.arm] if config.scores_form else ())),
         levels=LEVELS,
         load=questions,
         scorer=partial(scorer, config),

@@ -21,11 +21,12 @@ from rewards.outcomes import earned
 from rewards.sql.gold_answer import Gold
 from rewards.sql.levels import NAMES, Level, agrees
 from rollout.semantic.decomposition import DECOMPOSED, decomposition_scores
+from rollout.semantic.metric.replies import REPLY_SCORES, score_reply
 from rollout.tasks.notes import NOTED, slot_scores
 
 OWN, OFFICIAL = ("value", "strict", "strict_folded", "parses", "runs"), ("exact", "exec")
-OF_NOTES = {"context": NOTED, "semantic": DECOMPOSED}
-"""The scores of what an arm writes before its SQL."""
+OF_NOTES = {"context": NOTED, "semantic": DECOMPOSED, "dsl": REPLY_SCORES}
+"""The scores of what an arm writes before its SQL, or in its place."""
 
 
 class DialogScorer(JsonlScorer):
@@ -82,6 +83,8 @@ class DialogScorer(JsonlScorer):
     def _notes(self, question: Question, said: Prediction, chosen: int) -> Mapping[str, float | None]:
         if not question.task.has_gold:
             return dict.fromkeys(OF_NOTES[self._arm])
+        if self._arm == "dsl":
+            return score_reply(dict(said.compiled).get(sql := said.text(chosen), sql), question.task)
         # The right carry is what the user asked to change, whatever the model answered before.
         task = replace(question.task, earlier=tuple((turn.task.question, turn.gold) for turn in question.earlier))
         if self._arm == "context":
@@ -138,4 +141,4 @@ def scorer(config: DialogBenchmark, questions: QuestionSet) -> Iterator[DialogSc
             # The official scripts read text that is not UTF-8 differently.
             official = SpiderScorer(questions, stack.enter_context(Runner(config.execution, "ignore")), Voting("first"))
         runner = stack.enter_context(Runner(config.execution, "replace"))
-        yield DialogScorer(runner, voting, official, arm=config.data.arm, noted=config.notes)
+        yield DialogScorer(runner, voting, official, arm=config.data.arm, noted=config.scores_form)

@@ -14,11 +14,14 @@ from benchmarks.carriers import BenchmarkError, Predictions, Question
 from benchmarks.generation.history import rounds
 from benchmarks.generation.progress import Progress, settings, tokens, tries
 from conf.schema.benchmark import BenchmarkConfig
+from conf.schema.rollout import PromptConfig
+from rewards.carriers import SqlTask
 from rewards.hosted.client import OpenAIEndpoint
 from rewards.hosted.endpoint import Choice, ContextExceeded, Endpoint, EndpointError
 from rewards.hosted.spending import LEDGER, cost_usd
 from rollout.prompt.messages import Message
 from rollout.prompt.whole import MessageWriter
+from rollout.semantic.language import compile_completion
 
 
 def ask(config: BenchmarkConfig, questions: Sequence[Question], output: Path) -> Predictions:
@@ -49,7 +52,7 @@ async def _ask_all(
 
     async def one(question: Question, messages: Sequence[Message]) -> None:
         async with slots:
-            progress.add({"key": question.position} | await _record(config, endpoint, messages))
+            progress.add({"key": question.position} | await _record(config, endpoint, question.task, messages))
 
     try:
         async with endpoint:
@@ -73,11 +76,13 @@ def _prompts(
         yield [(question, writer.write(question.task, history)) for question, history in together]
 
 
-async def _record(config: BenchmarkConfig, endpoint: Endpoint, messages: Sequence[Message]) -> dict[str, Any]:
+async def _record(
+    config: BenchmarkConfig, endpoint: Endpoint, task: SqlTask, messages: Sequence[Message]
+) -> dict[str, Any]:
     """One line of generations.jsonl: n sampled completions, and the greedy one if it is on."""
     sampling = config.sampling
     ask = partial(endpoint.complete, messages, max_tokens=sampling.max_tokens, top_p=sampling.top_p)
-    completion = partial(_completion, thinking=config.prompt.thinking)
+    completion = partial(_completion, task=task, prompt=config.prompt)
     started = time.perf_counter()
     try:
         sampled = await ask(n=sampling.n, temperature=sampling.temperature)
@@ -96,7 +101,8 @@ async def _record(config: BenchmarkConfig, endpoint: Endpoint, messages: Sequenc
     }
 
 
-def _completion(choice: Choice, *, thinking: bool) -> dict[str, Any]:
+def _completion(choice: Choice, *, task: SqlTask, prompt: PromptConfig) -> dict[str, Any]:
     """A hosted model may reason although the prompt does not ask for it."""
-    text = choice.text if thinking else choice.answer
-    return {"text": text, "logprob": None, "tokens": choice.tokens, "finish_reason": choice.finish_reason}
+    text = choice.text if prompt.thinking else choice.answer
+    kept = {"text": text, "logprob": None, "tokens": choice.tokens, "finish_reason": choice.finish_reason}
+    return kept | {"sql": sql} if (sql := compile_completion(text, task, prompt.language)) else kept

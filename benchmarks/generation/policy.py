@@ -175,6 +175,7 @@ def _kept(group: Group) -> list[dict[str, Any]]:
             "logprob": completion.logprob,
             "tokens": len(completion.token_ids),
             "finish_reason": completion.finish_reason,
+            **({"sql": answer.sql} if answer.sql else {}),
         }
         for answer, completion in zip(group.answers, group.completions, strict=True)
     ]

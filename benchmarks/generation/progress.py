@@ -170,10 +170,11 @@ def _prediction(record: Mapping[str, Any], thinking: bool) -> Prediction:
     read, written = tokens(record)
     before = [act_of(reply) for reply in _replies(record, thinking)[:-1]]
     return Prediction(
-        candidates=tuple(_sql(completion["text"], thinking) for completion in completions),
+        candidates=tuple(_sql(completion, thinking) for completion in completions),
         logprobs=None if None in logprobs else tuple(logprobs),
-        greedy=_sql(greedy["text"], thinking) if greedy else None,
+        greedy=_sql(greedy, thinking) if greedy else None,
         reasonings=tuple(extract_sql(completion["text"], thinking=thinking).reasoning for completion in used),
+        compiled=tuple((one["sql"], _reply(one, thinking)) for one in used if "sql" in one),
         prompt_tokens=read,
         completion_tokens=written,
         retried=any(act != "clarify" for act in before),
@@ -186,8 +187,13 @@ def _prediction(record: Mapping[str, Any], thinking: bool) -> Prediction:
 
 
 def _replies(record: Mapping[str, Any], thinking: bool) -> list[str]:
-    return [_sql(one["completions"][0]["text"], thinking) for one in tries(record)]
+    return [_sql(one["completions"][0], thinking) for one in tries(record)]
 
 
-def _sql(text: str, thinking: bool) -> str:
-    return extract_sql(text, thinking=thinking).sql or NO_ANSWER
+def _sql(completion: Mapping[str, Any], thinking: bool) -> str:
+    """A completion has the field `sql` if it was compiled from the metric language."""
+    return completion.get("sql") or _reply(completion, thinking)
+
+
+def _reply(completion: Mapping[str, Any], thinking: bool) -> str:
+    return extract_sql(completion["text"], thinking=thinking).sql or NO_ANSWER

@@ -103,12 +103,14 @@ def _in_place(prediction: Prediction, found: Mapping[str, Sequence[Mend]]) -> Me
     greedy = [] if prediction.greedy is None else [(len(sampled), found[prediction.greedy][0])]
     places, mends = zip(*entries, *greedy, strict=True)
     logprobs, reasonings = prediction.logprobs, prediction.reasonings
+    own = dict(prediction.compiled)
     repaired = replace(
         prediction,
         candidates=tuple(mend.sql for _, mend in entries),
         logprobs=None if logprobs is None else tuple(logprobs[place] for place, _ in entries),
         greedy=mends[-1].sql if greedy else None,
         reasonings=tuple(reasonings[place] for place in places) if reasonings else (),
+        compiled=tuple((mend.sql, own[mend.original]) for mend in mends if mend.original in own),
     )
     by_query = {sql: tuple(own) for sql, own in found.items() if own[0].changes}
     return Mended(prediction=repaired, mends=mends, places=places, by_query=by_query)

@@ -378,6 +378,11 @@ class DialogBenchmark(BenchmarkConfig):
         """Whether the model writes notes before its SQL."""
         return self.generates and self.data.writes_notes
 
+    @property
+    def scores_form(self) -> bool:
+        """Whether the model writes something other than SQL that has scores of its own."""
+        return self.notes or (self.generates and self.data.arm == "dsl")
+
     @model_validator(mode="after")
     def _one_answer_a_turn(self) -> "DialogBenchmark":
         if self.resample:
@@ -395,6 +400,8 @@ class DialogBenchmark(BenchmarkConfig):
             raise ValueError(
                 "some of these turns need a question back, and the prompt allows none: set prompt.template=dialog"
             )
+        if self.generates:
+            self.data.check_language(self.prompt.language)
         if self.notes and not self.prompt.thinking:
             raise ValueError(
                 f"data.arm={self.data.arm} reads notes between <think> and </think>: set prompt.thinking=true"

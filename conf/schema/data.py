@@ -168,10 +168,11 @@ Observations = Literal["none", "failure", "error_or_count", "rows"]
 class Taught(Section):
     """How the turns of conversations are taught and asked."""
 
-    arm: Literal["direct", "context", "semantic", "recovery", "hints"] = "direct"
+    arm: Literal["direct", "context", "semantic", "dsl", "recovery", "hints"] = "direct"
     """The way to the SQL of a turn (docs/dialogs.md), the same in training and benchmarks. direct: the SQL alone.
     context: the policy first notes, within <think>, which tables, columns and values matter, and what has changed since
     the turn before. semantic: the same as JSON with entity, measures, dimensions, filters, order and limit.
+    dsl: the metric language in place of SQL; it needs prompt.language=metric.
     recovery: prompts also say which earlier queries failed or found nothing, and SFT shows half of the
     follow-ups after a wrong query. hints: prompts name the tables and columns of the gold query, which shows what
     knowing them would be worth."""
@@ -188,6 +189,11 @@ class Taught(Section):
     def writes_notes(self) -> bool:
         """Whether the policy writes something within <think> before its SQL."""
         return self.arm in ("context", "semantic")
+
+    def check_language(self, language: str) -> None:
+        """Raises ValueError if the arm does not fit prompt.language."""
+        if self.arm == "dsl" and language != "metric":
+            raise ValueError("data.arm=dsl writes the metric language: set prompt.language=metric")
 
 
 class Conversational(Taught):
@@ -247,8 +253,10 @@ class SparcData(Conversational):
     """Folder of the data set."""
     train_file: PathBelow = "train.json"
     """File of the training conversations, relative to root."""
-    heldout_file: PathBelow = "dev.json"
+    heldout_file: Annotated[PathBelow, NO_FILE] = "dev.json"
     """File of the held-out conversations, relative to root."""
+    heldout_databases: PositiveInt | None = None
+    """Hold out the conversations about this many databases of the training file, instead of using `heldout_file`."""
     database_folder: PathBelow = "database"
     """Folder of the databases, relative to root."""
 
@@ -264,8 +272,10 @@ class CosqlData(Conversational):
     """Folder of the data set."""
     train_file: PathBelow = "sql_state_tracking/cosql_train.json"
     """File of the training conversations, relative to root."""
-    heldout_file: PathBelow = "sql_state_tracking/cosql_dev.json"
+    heldout_file: Annotated[PathBelow, NO_FILE] = "sql_state_tracking/cosql_dev.json"
     """File of the held-out conversations, relative to root."""
+    heldout_databases: PositiveInt | None = None
+    """Hold out the conversations about this many databases of the training file, instead of using `heldout_file`."""
     database_folder: PathBelow = "database"
     """Folder of the databases, relative to root."""
 

@@ -5,6 +5,8 @@ from pydantic import NonNegativeInt, PositiveInt
 from conf.schema.base import PathText, Section
 from conf.schema.data import DataConfig
 
+STEPS = 1500
+
 
 class LinkConfig(Section):
     """Settings of `quorum link`."""
@@ -13,7 +15,7 @@ class LinkConfig(Section):
     """The questions. The selector learns from those for training, and is measured on the held-out ones."""
     output: PathText
     """New file for the selector."""
-    steps: PositiveInt = 1500
+    steps: PositiveInt = STEPS
     """Steps of the optimizer, each on 64 questions."""
     seed: NonNegativeInt = 0
     """Seed of the first weights and of the order of the questions."""

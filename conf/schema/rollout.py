@@ -53,8 +53,9 @@ class EngineConfig(Section):
     prefix_caching: bool = True
     """Compute the common beginning of several prompts only once."""
     block_size: PositiveInt | None = None
-    """Tokens in one block of the key-value cache (null: vLLM's choice). The completions of a group share the full
-    blocks of their prompt. The rest of the prompt is computed again for each on a GPU, and copied on a CPU."""
+    """Tokens in one block of the key-value cache (null: 32 on a CPU, vLLM's choice on a GPU). The completions of a
+    group share the full blocks of their prompt. The rest of the prompt is computed again for each on a GPU, and copied
+    on a CPU."""
     tensor_parallel_size: PositiveInt = 1
     """GPUs that share one engine."""
     threads: Annotated[PositiveInt, ON_CPU] = 1
@@ -119,6 +120,9 @@ class RolloutConfig(Section):
     """How often each worker is replaced after it died, hung or missed new weights."""
 
 
+Language = Literal["sql", "metric"]
+
+
 class PromptConfig(Section):
     """How a question and its database become a prompt."""
 
@@ -150,7 +154,11 @@ class PromptConfig(Section):
     loses the columns that it expects least. oracle: those of the gold query, which gives away a part of the answer,
     and is marked."""
     selector: Annotated[Word | None, BeforeValidator(read_selector), Needs(".linking=predicted")] = None
-    """The file of `quorum link`, from the working directory. Runs and models keep its content, not its path."""
+    """The file of `quorum link`, from the working directory. Runs and models keep its content, not its path (null: a
+    training learns one from its gold queries)."""
+    language: Language = "sql"
+    """What the policy writes. metric: the metric language (docs/metric_language.md), which is compiled to SQL. SFT and
+    earlier turns show queries in it, except those that it cannot say."""
     aggregate_rule: Annotated[bool, Needs(".template=finer", ".template=dialog", off=False)] = False
     """Add a rule for Spider to the system message: with GROUP BY, list aggregates before the grouping columns."""
     thinking: bool = True
@@ -176,11 +184,23 @@ class PromptConfig(Section):
 
     @model_validator(mode="after")
     def _check_selector(self) -> Self:
-        if self.linking == "predicted" and self.selector is None:
-            raise ValueError("prompt.linking=predicted needs prompt.selector=FILE, which `quorum link` makes")
         if self.linking in ("predicted", "oracle") and self._hides_hints:
             raise ValueError("the hints of prompt.linking stand in the place {evidence}: add it to your own user text")
         return self
+
+    @model_validator(mode="after")
+    def _check_language(self) -> Self:
+        if self.language == "metric" and (self.template == "agent" or self.schema_format == "names"):
+            raise ValueError("an agent's tools take only SQL: set prompt.language=sql")
+        return self
+
+    @property
+    def lacks_selector(self) -> bool:
+        return self.linking == "predicted" and self.selector is None
+
+    def for_estimates(self) -> Self:
+        """For counting tokens before a training has learned its selector: the oracle's hints are about as long."""
+        return self.model_copy(update={"linking": "oracle"}) if self.lacks_selector else self
 
     @property
     def _hides_hints(self) -> bool:
@@ -197,7 +217,7 @@ class PromptConfig(Section):
         """The dump names SFT caches and unfinished benchmarks, which a setting that is off must not rename. It has
         the texts of `file` and not its path, so they travel with a model, and another text gives another name.
         """
-        off = {"rows": 0, "system": None, "user": None, "linking": "none", "selector": None}
+        off = {"rows": 0, "system": None, "user": None, "linking": "none", "selector": None, "language": "sql"}
         return {
             name: value for name, value in dump(self).items() if name != "file" and (name, value) not in off.items()
         }

@@ -170,6 +170,8 @@ class TrainConfig(Section):
                 "reward.format.thinking=true reward.format.min_reasoning_chars=0, or choose "
                 f"experiment=dialog_{self.data.arm}"
             )
+        if isinstance(self.data, Taught):
+            self.data.check_language(self.prompt.language)
         hints = isinstance(self.data, Taught) and self.data.arm == "hints"
         if (hints or self.prompt.linking == ORACLE) and ORACLE not in self.run.name:
             setting = "data.arm=hints" if hints else "prompt.linking=oracle"
@@ -179,6 +181,14 @@ class TrainConfig(Section):
             )
         if self.reads_own_answers and self.environment.type != "none":
             raise ValueError("an agent cannot be trained on its own earlier answers: set data.history=gold")
+        return self
+
+    @model_validator(mode="after")
+    def _language_can_be_taught(self) -> "TrainConfig":
+        if self.prompt.language == "metric" and self.environment.type != "none":
+            raise ValueError("an agent's tools take only SQL: set prompt.language=sql")
+        if self.prompt.language == "metric" and self.sft.enabled and self.sft.spellings > 1:
+            raise ValueError("prompt.language=metric needs the names of the semantic model: set sft.spellings=1")
         return self
 
     @model_validator(mode="after")

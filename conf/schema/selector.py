@@ -2,14 +2,14 @@
 
 from pathlib import Path
 
-SELECTOR_MARK = "quorum-selector-1:"
-"""How the content begins. The number changes with the features or the network."""
+SELECTOR_MARKS = ("quorum-selector-1:", "quorum-selector-2:")
+"""How the content begins, in each format. The number changes with the features or the network."""
 _MOST_BYTES = 2**20
 
 
 def read_selector(value: object) -> object:
     """The content of the file that `value` names, or `value` if it is such a content. Raises ValueError."""
-    if not isinstance(value, str) or not value.strip() or value.startswith(SELECTOR_MARK):
+    if not isinstance(value, str) or not value.strip() or value.startswith(SELECTOR_MARKS):
         return value
     try:
         with Path(value).expanduser().open("rb") as file:
@@ -17,6 +17,6 @@ def read_selector(value: object) -> object:
     except (OSError, RuntimeError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else error
         raise ValueError(f"{value} cannot be read ({reason}): `quorum link` makes a selector") from error
-    if not text.startswith(SELECTOR_MARK):
+    if not text.startswith(SELECTOR_MARKS):
         raise ValueError(f"{value} is no selector of this version: `quorum link` makes one")
     return text

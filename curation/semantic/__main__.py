@@ -19,12 +19,13 @@ from conf.errors import QuorumError
 from conf.output import OutputRefused, new_file, refuse_input, replace_text
 from conf.schema.dialogs import SemanticConfig
 from conf.terminal import say, visible
-from curation.semantic.checks import measured, usable_joins
+from curation.semantic.checks import measured
 from curation.semantic.exports import EXPORTS
 from curation.semantic.reader import read_edited
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseSchema
+from rollout.semantic.edited import usable_joins
 from rollout.semantic.model import SemanticModel, semantic_model
 
 

@@ -5,13 +5,13 @@ Cardinalities are facts about the present rows. A join that is one to one today 
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
-from graphlib import CycleError, TopologicalSorter
 
 from conf.errors import QuorumError
 from rewards.sql.examples import MAX_VALUE_CHARS
 from rewards.sql.glossary import unknown_names
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseSchema, Qualified, fold
+from rollout.semantic.edited import usable_joins
 from rollout.semantic.model import Dimension, Entity, Join, SemanticModel
 
 LISTED = 12
@@ -37,34 +37,6 @@ def faults(model: SemanticModel, schema: DatabaseSchema) -> Iterator[str]:
             if not one.column and one.aggregate != "count":
                 yield f"the measure {one.aggregate} of {entity.table} needs a column"
     yield from usable_joins(model, schema)[1]
-
-
-def usable_joins(model: SemanticModel, schema: DatabaseSchema) -> tuple[tuple[Join, ...], list[str]]:
-    """The joins without a fault, and a sentence for each of the others."""
-    kept, refused, entities = list[Join](), [], {fold(entity.table) for entity in model.entities}
-    for join in model.joins:
-        found = [f"there is no entity {table}" for table in (join.table, join.to) if fold(table) not in entities]
-        found += [
-            *unknown_names(join.table, join.columns, schema),
-            *unknown_names(join.to, join.columns.values(), schema),
-        ]
-        if found := found or _cycles([*kept, join]):
-            refused.append(f"the join {join.text}: {found[0]}")
-        elif join not in kept:
-            kept.append(join)
-    return tuple(kept), refused
-
-
-def _cycles(joins: Iterable[Join]) -> list[str]:
-    graph = TopologicalSorter[str]()
-    for join in joins:
-        if fold(join.to) != fold(join.table):  # such as an employee's manager
-            graph.add(fold(join.to), fold(join.table))
-    try:
-        graph.prepare()
-    except CycleError as error:
-        return [f"it closes the cycle {' -> '.join(error.args[1])}"]
-    return []
 
 
 def measured(model: SemanticModel, reader: Reader) -> SemanticModel:

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from conf.errors import QuorumError
 from conf.schema.reward import PRESENT, RewardConfig
+from conf.schema.rollout import Language
 from rewards.acts import act_of
 from rewards.carriers import Execution, SqlTask
 from rewards.components.format import extract
@@ -13,6 +14,7 @@ from rewards.sql.query import Query
 from rewards.sql.repair import Repair, Repaired, repair_query
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.carriers import Completion
+from rollout.semantic.language import compile_completion, explain_failure
 from selection.candidate import Context, executed_candidates
 from selection.voters import VOTERS
 
@@ -66,11 +68,13 @@ def choose(
     executors: ExecutorPool,
     opened: str = "",
     repair: bool = False,
+    language: Language = "sql",
 ) -> VotedAnswer:
     """The chosen answer to the task's question. Its gold queries are not read. `opened` is the beginning of the answer
     in the prompt (Prompt.opened). Raises NoAnswer, and DatabaseUnreadable if the database or an executor is lost.
     """
-    sqls = [extract(opened + completion.text, reward.format).sql or "" for completion in completions]
+    texts = [opened + completion.text for completion in completions]
+    sqls = [compile_completion(text, task, language) or extract(text, reward.format).sql or "" for text in texts]
     acts = [sql for sql in sqls if act_of(sql) != "sql"]
     if 2 * len(acts) > len(sqls):
         act = max(acts, key=acts.count)
@@ -90,7 +94,8 @@ def choose(
     ran = [candidate for candidate in candidates if not candidate.failed]
     if not ran:
         first = next(iter(results.values()))
-        raise NoAnswer(f"none of {len(sqls)} candidates ran; {first.original!r} failed: {first.before.error}")
+        reason = explain_failure(first.original, task, language) or first.before.error
+        raise NoAnswer(f"none of {len(sqls)} candidates ran; {first.original!r} failed: {reason}")
     rows = {one.index: ballots[one.index][1].execution.rows for one in ran}
     index = VOTERS[voter](candidates, Context(question=task.question, rows=rows))
     place, winner = ballots[index]

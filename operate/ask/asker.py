@@ -129,6 +129,7 @@ class Asker:
                 executors=self._executors,
                 opened=sampled.opened,
                 repair=repair,
+                language=self._model.carried.prompt.language,
             )
         except NoAnswer as error:
             error.args = ("; ".join((str(error), *sampled.notes)),)

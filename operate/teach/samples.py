@@ -123,7 +123,7 @@ def _completion(blank: Sample, saved: Mapping[str, Any], thinking: bool) -> Samp
         return replace(blank, dropped="unfinished")
     return replace(
         blank,
-        answer=Answer(text=parts.sql, sql=parts.sql),
+        answer=Answer(text=parts.sql, sql=saved.get("sql", parts.sql)),
         turns=[{"role": "assistant", "content": _content(parts.reasoning, parts.sql)}],
         reasoning=parts.reasoning,
         skeleton=(sql_skeleton(parts.sql),),

@@ -9,22 +9,21 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
+from itertools import pairwise
 
 import numpy as np
 from numpy.typing import NDArray
-from sqlglot import exp
+from scipy.sparse.csgraph import shortest_path
 
 from rewards.carriers import SqlTask
-from rewards.sql.declarations import table_key
 from rewards.sql.dialect import dialect_named
-from rewards.sql.query import ParseFailure
 from rewards.sql.schema import fold
+from rollout.linking.alignment import ALIGNED, Alignment, Numbers, Places, describe_alignment, match_names
+from rollout.linking.roles import ROLES, read_query
 from rollout.linking.values import Match, key_of
 from rollout.prompt.cut import words
 from rollout.prompt.schema import Described, by_table, foreign_keys
 
-Numbers = NDArray[np.float32]
-Places = NDArray[np.int64]
 FindValues = Callable[[str, str], Sequence[Match]]
 """The stored values of a database that a question mentions."""
 
@@ -62,8 +61,16 @@ _QUESTION_CUES = (
     r"\d+",
 )
 _CUES = tuple(re.compile(rf"\b(?:{cue})\b") for cue in _QUESTION_CUES)
-WIDTH = 10 + len(_NAME_CUES) + 3 * 13 + 4 + len(_QUESTION_CUES) + 2
-"""Features of a column: of itself, of its match with three texts, of earlier queries, and of the question."""
+_CAMEL = re.compile(r"(?<=[a-z])(?=[A-Z])")
+FIRST_WIDTH = 10 + len(_NAME_CUES) + 3 * 13 + 4 + len(_QUESTION_CUES) + 2
+"""Features of a column: of itself, of its match with three texts, of earlier queries, and of the question. A selector
+of format 1 reads only these."""
+WIDTH = FIRST_WIDTH + len(ROLES) + ALIGNED
+"""With its roles in the last query, and its alignment with the question."""
+OUTPUTS = 2 + len(ROLES)
+"""What is predicted of a column: that it is read, that its table is, and each of ROLES."""
+MOST_WORDS = 200
+"""Of a longer text, only the beginning is aligned."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -87,11 +94,16 @@ class SchemaFeatures:
         self.columns, self.tables = columns, list(by_table(columns))
         self._place = {c.stored: place for place, c in enumerate(columns)}
         self._table_place = {table: place for place, table in enumerate(dict.fromkeys(c.stored[0] for c in columns))}
-        self._table = np.array([self._table_place[c.stored[0]] for c in columns], dtype=np.int64)
+        self.table = np.array([self._table_place[c.stored[0]] for c in columns], dtype=np.int64)
         pairs = [[self._place[c.stored] for c in pair] for pair in foreign_keys(columns)]
         self._keys = np.array(pairs, dtype=np.int64).reshape(-1, 2)
+        joined = np.zeros((len(self.tables), len(self.tables)))
+        joined[tuple(self.table[self._keys].T)] = 1
+        self.distance: Numbers = shortest_path(joined, directed=False).astype(np.float32)
+        """[tables, tables]: the fewest joins between two tables; infinite where no foreign keys connect them."""
         own, of_table = [_words(c.name) for c in columns], [_words(c.table) for c in columns]
         self._words = sorted(frozenset().union(*own, *of_table))
+        self._number = {word: place for place, word in enumerate(self._words)}
         self._trigrams = [_trigrams(word) for word in self._words]
         # The third kind is what tells `dog_age` from the other columns of `dog`.
         kinds = (own, of_table, [mine - table for mine, table in zip(own, of_table, strict=True)])
@@ -107,33 +119,44 @@ class SchemaFeatures:
         now = f"{task.question} {task.evidence}".strip()
         parts = [self._fixed, *(self._matches(texts, task, find) for texts in ([now], asked[-1:], asked[:-1]))]
         queries = [sql for _, sql in task.earlier if sql]
-        parts += [self.read_by(task, own) for own in (queries[-1:], queries[:-1])]
+        last = self.read_by(task, queries[-1:])
+        parts += [last[:, :2], self.read_by(task, queries[:-1])[:, :2]]
         cues = [*(bool(cue.search(task.question.lower())) for cue in _CUES), bool(asked), bool(queries)]
         parts.append(np.tile(np.array(cues, dtype=np.float32), (len(self.columns), 1)))
+        parts += [last[:, 2:], describe_alignment(self.align(now, task, find), self.table, self.distance)]
         question = np.zeros(len(self.tables), dtype=np.int64)
-        return Graph(features=np.hstack(parts, dtype=np.float32), table=self._table, question=question, keys=self._keys)
+        return Graph(features=np.hstack(parts, dtype=np.float32), table=self.table, question=question, keys=self._keys)
+
+    def align(self, text: str, task: SqlTask, find: FindValues) -> Alignment:
+        """A text against the task's database. Raises QuorumError."""
+        said = key_of(_CAMEL.sub(" ", text)).split()[:MOST_WORDS] or [""]
+        stems = [min(_words(word), default="") for word in said]
+        likeness = np.stack([self._likeness(stem) for stem in stems], axis=1)
+        for place, pair in enumerate(map("".join, pairwise(stems))):  # "high schooler" and `highschooler`
+            if pair in self._number and pair not in stems:
+                likeness[self._number[pair], place : place + 2] = 1
+        own, of_table, specific = (match_names(shares, likeness) for shares in self._shares)
+        values = np.zeros_like(own)
+        for match in find(task.databases[0], text):
+            if (row := self._place.get((fold(match.table), fold(match.column)))) is not None:
+                score, parts = match.score * (0.5 if match.text.isdigit() else 1.2), _words(key_of(match.text))
+                values[row] = np.maximum(values[row], [score * (stem in parts) for stem in stems])
+        return Alignment(words=said, strength=np.stack([np.maximum(own, 0.9 * specific), of_table, values]))
 
     def read_by(self, task: SqlTask, queries: Sequence[str]) -> Numbers:
-        """[columns, 2]: whether one of the queries reads the column, and whether one reads its table."""
-        found = np.zeros((len(self.columns), 2), dtype=np.float32)
+        """[columns, OUTPUTS]: 1 for what one of the queries does."""
+        found = np.zeros((len(self.columns), OUTPUTS), dtype=np.float32)
         for sql in queries:
-            tables, columns = self._reads(task.dialect, task.databases[0], sql)
-            found[columns, 0] = 1
-            found[np.isin(self._table, tables), 1] = 1
+            found[self._reads(task.dialect, task.databases[0], sql)] = 1
         return found
 
-    def _read_places(self, dialect: str, database: str, sql: str) -> tuple[list[int], list[int]]:
-        """The numbers of a query's tables and columns. One that does not compile has no columns."""
-        engine = dialect_named(dialect)
-        read = engine.columns_read(database, sql) or frozenset()
-        try:
-            # count(*) reads no column.
-            named = {table_key(table, self._table_place) for table in engine.parse(sql).find_all(exp.Table)}
-        except ParseFailure:
-            named = set()
-        named |= {table for table, _ in read}
-        tables = [place for name, place in self._table_place.items() if name in named]
-        return tables, [self._place[column] for column in read if column in self._place]
+    def _read_places(self, dialect: str, database: str, sql: str) -> NDArray[np.bool_]:
+        reads = read_query(sql, database, dialect_named(dialect), self._table_place)
+        found = np.zeros((len(self.columns), OUTPUTS), dtype=np.bool_)
+        for output, own in ((0, reads.columns), *enumerate(reads.roles, start=2)):
+            found[[self._place[column] for column in own if column in self._place], output] = True
+        found[:, 1] = np.array([name in reads.tables for name in self._table_place])[self.table]
+        return found
 
     def _matches(self, texts: Sequence[str], task: SqlTask, find: FindValues) -> Numbers:
         """[columns, 13]: equal, similar and all words of each kind, both names as phrases, and stored values."""
@@ -154,11 +177,10 @@ class SchemaFeatures:
     def _word_shares(self, names: Sequence[frozenset[str]]) -> Numbers:
         """[columns, words]: a word's share of a name. A word that many names have counts less."""
         frequency = Counter(word for name in set(names) for word in name)
-        number = {word: place for place, word in enumerate(self._words)}
         shares = np.zeros((len(names), len(self._words)), dtype=np.float32)
         for row, name in zip(shares, names, strict=True):
             for word in name:
-                row[number[word]] = frequency[word] ** -0.5
+                row[self._number[word]] = frequency[word] ** -0.5
         return shares / np.maximum(shares.sum(axis=1, keepdims=True), 1e-9)
 
     def _word_likeness(self, said: str) -> Numbers:
@@ -196,6 +218,7 @@ def _fixed_features(columns: Described, names: Sequence[frozenset[str]]) -> Numb
     return np.array(rows, dtype=np.float32)
 
 
+@lru_cache(maxsize=8192)
 def _words(text: str) -> frozenset[str]:
     """`words` knows only ASCII letters."""
     return (
@@ -205,7 +228,7 @@ def _words(text: str) -> frozenset[str]:
 
 def _phrase(text: str) -> str:
     """The words in their order, without a final s, each between spaces."""
-    return key_of(re.sub(r"(?<=[a-z])(?=[A-Z])", " ", text)).replace("s ", " ")
+    return key_of(_CAMEL.sub(" ", text)).replace("s ", " ")
 
 
 def _trigrams(word: str) -> frozenset[str]:

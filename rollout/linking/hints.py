@@ -5,13 +5,13 @@ knowing them would be worth.
 """
 
 from collections.abc import Callable
-from dataclasses import replace
 
 from sqlglot import exp
 
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.query import ParseFailure
+from rollout.prompt.evidence import add_evidence
 from rollout.semantic.decomposition import qualified
 from rollout.tasks.notes import Notes, notes_of
 
@@ -26,7 +26,7 @@ def hinted(task: SqlTask, select: Selector = notes_of) -> SqlTask:
     selected = select(task)
     hint = Notes(tables=selected.tables, columns=selected.columns).text
     shape = shape_of(task) if select is notes_of else ""
-    return replace(task, evidence="\n".join(part for part in (task.evidence, hint, shape) if part))
+    return add_evidence(add_evidence(task, hint), shape)
 
 
 def shape_of(task: SqlTask) -> str:

@@ -4,21 +4,24 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from conf.errors import QuorumError
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import fold
+from rollout.prompt.evidence import add_evidence
 from rollout.prompt.schema import NAMES, Described, DescribedColumn, Quoted, lower_case
 
 Order = Callable[[Sequence[DescribedColumn]], list[DescribedColumn]]
-"""Puts columns into the order in which a long prompt leaves them out."""
+"""Puts columns into the order in which a long prompt leaves them out. Those that it omits are unrelated to the
+question, and all go first."""
 Linker = Callable[[SqlTask, Described], tuple[SqlTask, Order | None]]
 """The task with its hint, and an order if the linker has one. Raises QuorumError."""
 _SPACED = ("spaced", "qualified")
 
 
 def build_linker(config: PromptConfig) -> Linker:
-    """Raises QuorumError for a damaged selector."""
+    """Raises QuorumError for a missing or damaged selector."""
     return LINKERS[config.linking](config)
 
 
@@ -32,7 +35,7 @@ def _oracle(config: PromptConfig) -> Linker:
     def link(task: SqlTask, columns: Described) -> tuple[SqlTask, None]:
         lines = (line.partition(": ") for line in hinted(replace(task, evidence="")).evidence.splitlines())
         shown = (slot + colon + _as_shown(items, columns, config) for slot, colon, items in lines)
-        return _with_hint(task, "\n".join(shown)), None
+        return add_evidence(task, "\n".join(shown)), None
 
     return link
 
@@ -46,14 +49,15 @@ def _as_shown(sql: str, columns: Described, config: PromptConfig) -> str:
 
 
 def _predicted(config: PromptConfig) -> Linker:
+    if config.selector is None:
+        raise QuorumError("prompt.linking=predicted needs prompt.selector=FILE, which `quorum link` makes")
     from rollout.linking.selector import Selector  # it imports torch
 
-    assert config.selector is not None
     selector = Selector(config.selector)
 
     def link(task: SqlTask, columns: Described) -> tuple[SqlTask, Order]:
         selection = selector.select(task, columns, _names(config, task), _dot(config))
-        return _with_hint(task, selection.hint), selection.least_relevant_first
+        return add_evidence(task, selection.hint), selection.least_relevant_first
 
     return link
 
@@ -62,7 +66,7 @@ def _values(config: PromptConfig) -> Linker:
     from rollout.linking.spelling import Spellings
 
     spellings, dot = Spellings(), _dot(config)
-    return lambda task, columns: (_with_hint(task, spellings.hint(task, columns, _names(config, task), dot)), None)
+    return lambda task, columns: (add_evidence(task, spellings.hint(task, columns, _names(config, task), dot)), None)
 
 
 def _names(config: PromptConfig, task: SqlTask) -> Quoted:
@@ -73,10 +77,6 @@ def _names(config: PromptConfig, task: SqlTask) -> Quoted:
 
 def _dot(config: PromptConfig) -> str:
     return " . " if config.schema_format in _SPACED else "."
-
-
-def _with_hint(task: SqlTask, hint: str) -> SqlTask:
-    return replace(task, evidence="\n".join(part for part in (task.evidence, hint) if part))
 
 
 LINKERS: dict[str, Callable[[PromptConfig], Linker]] = {

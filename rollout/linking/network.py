@@ -12,10 +12,12 @@ import torch
 from torch import Tensor, nn
 
 from conf.errors import QuorumError
-from conf.schema.selector import SELECTOR_MARK
-from rollout.linking.features import WIDTH, Graph, Numbers, join_graphs
+from conf.schema.selector import SELECTOR_MARKS
+from rollout.linking.alignment import Numbers
+from rollout.linking.features import FIRST_WIDTH, OUTPUTS, WIDTH, Graph, join_graphs
 
-HIDDEN = 24
+SHAPES = dict(zip(SELECTOR_MARKS, [(FIRST_WIDTH, 24, 2), (WIDTH, 32, OUTPUTS)], strict=True))
+"""Inputs, hidden units and outputs in each format."""
 ROUNDS = 2
 BATCH = 64
 """Questions in a step."""
@@ -23,30 +25,36 @@ RATE = 1e-2
 
 
 class Network(nn.Module):
-    def __init__(self) -> None:
+    def __init__(self, mark: str = SELECTOR_MARKS[-1]) -> None:
         super().__init__()
-        self.first = nn.Linear(WIDTH, HIDDEN)
-        self.rounds = nn.ModuleList(nn.Linear(5 * HIDDEN, HIDDEN) for _ in range(ROUNDS))
-        self.last = nn.Linear(HIDDEN, 2)
+        self.mark, (inputs, hidden, outputs) = mark, SHAPES[mark]
+        self.first = nn.Linear(inputs, hidden)
+        self.rounds = nn.ModuleList(nn.Linear(5 * hidden, hidden) for _ in range(ROUNDS))
+        self.last = nn.Linear(hidden, outputs)
 
     def forward(self, graph: Graph) -> Tensor:
-        """[columns, 2]: the logit of each column, and that of its table."""
+        """[columns, outputs]: the logit of each column, that of its table, and those of its roles."""
         table, question, keys = (torch.from_numpy(one) for one in (graph.table, graph.question, graph.keys))
         one_end, other_end = torch.cat([keys, keys.flip(1)]).T
-        state = self.first(torch.from_numpy(graph.features)).relu()
+        state = self.first(torch.from_numpy(graph.features[:, : self.first.in_features])).relu()
+        here, there = table[one_end], table[other_end]
         for layer in self.rounds:
             tables = _largest(state, table, len(question))
-            across = _largest(tables[table[other_end]], one_end, len(table))
+            neighbours = tables.index_select(0, there)
+            across = _largest(neighbours, one_end, len(table))
             # A sum, because a table between two needed ones differs from one beside a single one.
-            around = torch.zeros_like(tables).index_add(0, table[one_end], tables[table[other_end]]).log1p()
-            whole = _largest(tables, question, int(question[-1]) + 1)[question]
-            state = state + layer(torch.cat([state, tables[table], across, around[table], whole[table]], dim=1)).relu()
+            around = torch.zeros_like(tables).index_add(0, here, neighbours).log1p()
+            whole = _largest(tables, question, int(question[-1]) + 1).index_select(0, question)
+            # What all columns of a table hear is multiplied once for it.
+            weights = layer.get_parameter("weight").T.chunk(5)
+            shared = tables @ weights[1] + around @ weights[3] + whole @ weights[4] + layer.get_parameter("bias")
+            state = state + (state @ weights[0] + across @ weights[2] + shared.index_select(0, table)).relu()
         logits = self.last(state)
         of_table = torch.zeros(len(question)).index_add(0, table, logits[:, 1]) / torch.bincount(table)
-        return torch.stack([logits[:, 0], of_table[table]], dim=1)
+        return torch.cat([logits[:, :1], of_table[table, None], logits[:, 2:]], dim=1)
 
     def probabilities(self, graph: Graph) -> Numbers:
-        """[columns, 2], as `forward`."""
+        """[columns, outputs], as `forward`."""
         with torch.no_grad():
             return self(graph).sigmoid().numpy()
 
@@ -71,7 +79,7 @@ def fit_network(graphs: Sequence[Graph], needed: Sequence[Numbers], *, steps: in
         losses = nn.functional.binary_cross_entropy_with_logits(logits, right, reduction="none").mean(dim=0)
         optimizer.zero_grad()
         # A table's logit stands once for each of its columns.
-        (losses[0] + 0.3 * losses[1]).backward()
+        (losses[0] + 0.5 * losses[1:].sum()).backward()
         optimizer.step()
     return network
 
@@ -79,15 +87,15 @@ def fit_network(graphs: Sequence[Graph], needed: Sequence[Numbers], *, steps: in
 def write_network(network: Network) -> str:
     """The weights as one line, in half precision."""
     weights = nn.utils.parameters_to_vector(network.parameters()).detach().numpy().astype("<f2")
-    return SELECTOR_MARK + base64.urlsafe_b64encode(weights.tobytes()).decode()
+    return network.mark + base64.urlsafe_b64encode(weights.tobytes()).decode()
 
 
 def read_network(text: str) -> Network:
     """The reverse of `write_network`. Raises QuorumError."""
     with torch.random.fork_rng(devices=[]):
-        network = Network()
+        network = Network(next(mark for mark in SELECTOR_MARKS if text.startswith(mark)))
     try:
-        weights = np.frombuffer(base64.urlsafe_b64decode(text.removeprefix(SELECTOR_MARK)), dtype="<f2")
+        weights = np.frombuffer(base64.urlsafe_b64decode(text.removeprefix(network.mark)), dtype="<f2")
     except ValueError:
         weights = np.zeros(0)
     if len(weights) != sum(one.numel() for one in network.parameters()) or not np.isfinite(weights).all():

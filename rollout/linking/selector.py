@@ -1,7 +1,8 @@
 """Predicts the tables, columns, joins and stored values that a question needs (prompt.linking=predicted).
 
     tables: dog, owner
-    columns: dog.name, owner.city
+    select: dog.name
+    where: owner.city
     joins: dog.owner_id = owner.id
     values: owner.city = 'Leeds'
 
@@ -11,15 +12,20 @@ reads the gold query.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import lru_cache
+from itertools import chain
 
 import numpy as np
 
 from rewards.carriers import SqlTask
 from rewards.sql.examples import literal
 from rewards.sql.schema import fold
-from rollout.linking.features import Numbers, SchemaFeatures
+from rollout.linking.alignment import Numbers
+from rollout.linking.features import OUTPUTS, SchemaFeatures
 from rollout.linking.mentions import Mentions
 from rollout.linking.network import read_network
+from rollout.linking.roles import ROLES
+from rollout.linking.tables import LARGE, choose_tables, shortlist_tables
 from rollout.linking.values import DECAY
 from rollout.prompt.schema import Described, DescribedColumn, Quoted, foreign_keys
 
@@ -29,6 +35,8 @@ MOST_COLUMNS = 12
 MOST_VALUES = 4
 WHOLE = 0.7
 """Least score of a hinted value, unless its column is hinted."""
+_Chosen = tuple[list[str], dict[str, list[DescribedColumn]]]
+"""The hinted tables, and the columns in each line of the hint."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -37,31 +45,36 @@ class Selection:
 
     hint: str
     relevance: dict[tuple[str, str], float]
-    """Of each (table, column). The prompt of a large database leaves out the lowest first."""
+    """Of each (table, column) in the shortlist. A prompt that is too long leaves out the others, then the lowest."""
 
     def least_relevant_first(self, columns: Sequence[DescribedColumn]) -> list[DescribedColumn]:
-        return sorted(reversed(columns), key=lambda column: self.relevance[column.table, column.name])
+        listed = (column for column in reversed(columns) if (column.table, column.name) in self.relevance)
+        return sorted(listed, key=lambda column: self.relevance[column.table, column.name])
 
 
 class Selector:
     """A trained selector. It keeps what it has read of each database.
 
     >>> Selector(config.selector).select(task, columns, quoted).hint  # doctest: +SKIP
-    'tables: dog\\ncolumns: dog.age'
+    'tables: dog\\nselect: dog.age'
     """
 
     def __init__(self, weights: str) -> None:
         """`weights` is the setting prompt.selector. Raises QuorumError."""
         self._network = read_network(weights)
         self._mentions = Mentions()
-        self._schemas: dict[str, SchemaFeatures] = {}
+        self._schemas: dict[str, list[SchemaFeatures]] = {}
+        self._part = lru_cache(maxsize=64)(_describe_part)
 
     def probabilities(self, task: SqlTask, columns: Described) -> Numbers:
-        """[columns, 2]: that the query needs each column, and its table. Raises QuorumError."""
-        known = self._schemas.get(task.databases[0])
-        if known is None or known.columns != columns:
-            known = self._schemas[task.databases[0]] = SchemaFeatures(columns)
-        return self._network.probabilities(known.graph(task, self._mentions.find))
+        """[columns, outputs], as `Network.probabilities`; 0 outside of a large database's shortlist. Raises
+        QuorumError.
+        """
+        part = self._shortlist(task, columns)
+        own = self._network.probabilities(part.graph(task, self._mentions.find))
+        found = np.zeros((len(columns), own.shape[1]), dtype=np.float32)
+        found[[column.table in part.tables for column in columns]] = own
+        return found
 
     def select(self, task: SqlTask, columns: Described, quoted: Quoted, dot: str = ".") -> Selection:
         """`quoted` writes the names of the hint, and `dot` stands between two. Raises QuorumError."""
@@ -69,34 +82,41 @@ class Selector:
         def name(column: DescribedColumn) -> str:
             return quoted(column.table) + dot + quoted(column.name)
 
-        of_column, of_table = self.probabilities(task, columns).T
-        likely = sorted(place for place in np.argsort(-of_column)[:MOST_COLUMNS] if of_column[place] >= NEEDED)
-        chosen = [columns[place] for place in likely]
-        places = {*likely, int(of_table.argmax()), *np.flatnonzero(of_table >= 1 - NEEDED)}
-        tables = dict.fromkeys(columns[place].table for place in sorted(places))
-        joins = [(a, b) for a, b in foreign_keys(c for c in columns if c.table in tables) if a.table != b.table]
-        keys = [column for pair in joins for column in pair]
-        values = self._values(task, columns, of_column)
+        part = self._shortlist(task, columns)
+        columns, found = part.columns, self._network.probabilities(part.graph(task, self._mentions.find))
+        tables, slots = (_choose_roles if found.shape[1] == OUTPUTS else _choose_columns)(part, found)
+        joins, values = _joins_of(columns, tables), self._values(task, columns, found[:, 0])
         lines = {
             "tables": [quoted(table) for table in tables],
-            "columns": [name(column) for column in chosen if column not in keys],
+            **{slot: [name(column) for column in own] for slot, own in slots.items()},
             "joins": [f"{name(a)} = {name(b)}" for a, b in joins],
             "values": [f"{name(column)} = {text}" for column, text in values],
         }
-        hinted = {id(column) for column in (*chosen, *keys, *(column for column, _ in values))}
+        hinted = {id(column) for column in chain(*slots.values(), *joins, (column for column, _ in values))}
         # The columns of a likely table stay together, so that the policy sees whole tables.
-        scores = of_column + of_table + [2 * (id(column) in hinted) for column in columns]
+        scores = found[:, 0] + found[:, 1] + [2 * (id(column) in hinted) for column in columns]
         return Selection(
             hint="\n".join(f"{slot}: {', '.join(items)}" for slot, items in lines.items() if items),
             relevance={(c.table, c.name): float(score) for c, score in zip(columns, scores, strict=True)},
         )
 
+    def _shortlist(self, task: SqlTask, columns: Described) -> SchemaFeatures:
+        """The whole database, or the part of a large one that the conversation is about."""
+        known = self._schemas.setdefault(task.databases[0], [])  # one for each of sft.spellings
+        whole = next((one for one in known if one.columns == columns), None)
+        if whole is None:
+            known.append(whole := SchemaFeatures(columns))
+        if len(whole.tables) <= LARGE:
+            return whole
+        found = [whole.align(text, task, self._mentions.find).by_table(whole.table) for text in _texts_of(task)]
+        weights = np.concatenate([np.full(one.shape[2], DECAY**age) for age, one in enumerate(found)])
+        return self._part(whole, tuple(shortlist_tables(np.concatenate(found, axis=2), weights, whole.distance)))
+
     def _values(self, task: SqlTask, columns: Described, of_column: Numbers) -> list[tuple[DescribedColumn, str]]:
         """Mentioned values as literals, each with the likeliest column that holds it."""
         places = {column.stored: place for place, column in enumerate(columns)}
-        texts = [f"{task.question} {task.evidence}".strip(), *(question for question, _ in reversed(task.earlier))]
         found: list[tuple[float, int, str]] = []
-        for age, text in enumerate(texts):
+        for age, text in enumerate(_texts_of(task)):
             for match in self._mentions.find(task.databases[0], text):
                 place, written = places.get((fold(match.table), fold(match.column))), literal(match.text)
                 if place is None or written is None:
@@ -107,3 +127,44 @@ class Selector:
         for _, place, written in sorted(found):
             best.setdefault(written, place)
         return [(columns[place], written) for written, place in best.items()][:MOST_VALUES]
+
+
+def _texts_of(task: SqlTask) -> list[str]:
+    """What the user has said, the newest first."""
+    return [f"{task.question} {task.evidence}".strip(), *(question for question, _ in reversed(task.earlier))]
+
+
+def _describe_part(whole: SchemaFeatures, tables: tuple[int, ...]) -> SchemaFeatures:
+    return SchemaFeatures(tuple(whole.columns[place] for place in np.flatnonzero(np.isin(whole.table, tables))))
+
+
+def _choose_roles(schema: SchemaFeatures, found: Numbers) -> _Chosen:
+    """Tables that can be joined, and their columns by clause. A likely column without a likely clause gets its best."""
+    numbers = choose_tables(found[np.unique(schema.table, return_index=True)[1], 1], schema.distance)
+    tables, of_column = [schema.tables[number] for number in numbers], found[:, 0] * np.isin(schema.table, numbers)
+    keys = set(chain(*_joins_of(schema.columns, tables)))
+    slots: dict[str, list[DescribedColumn]] = {role: [] for role in ROLES}
+    for place in _likeliest(of_column):
+        column, roles = schema.columns[place], found[place, 2:]
+        least = NEEDED if column in keys else min(NEEDED, roles.max())
+        for role in np.flatnonzero(roles >= least):
+            slots[ROLES[role]].append(column)
+    return tables, slots
+
+
+def _choose_columns(schema: SchemaFeatures, found: Numbers) -> _Chosen:
+    """For a selector of format 1, which knows no roles. Its models have learned to read these lines."""
+    columns, (of_column, of_table) = schema.columns, found.T
+    likely = _likeliest(of_column)
+    places = {*likely, int(of_table.argmax()), *np.flatnonzero(of_table >= 1 - NEEDED)}
+    tables = list(dict.fromkeys(columns[place].table for place in sorted(places)))
+    keys = set(chain(*_joins_of(columns, tables)))
+    return tables, {"columns": [columns[place] for place in likely if columns[place] not in keys]}
+
+
+def _likeliest(of_column: Numbers) -> list[int]:
+    return sorted(place for place in np.argsort(-of_column)[:MOST_COLUMNS] if of_column[place] >= NEEDED)
+
+
+def _joins_of(columns: Described, tables: Sequence[str]) -> list[tuple[DescribedColumn, DescribedColumn]]:
+    return [(a, b) for a, b in foreign_keys(c for c in columns if c.table in tables) if a.table != b.table]

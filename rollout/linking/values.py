@@ -11,7 +11,6 @@ import sqlite3
 from collections.abc import Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
-from difflib import SequenceMatcher
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unicodedata import category, normalize
@@ -78,6 +77,19 @@ def key_of(text: str) -> str:
     plain = normalize("NFC", re.sub(r"(?<=[a-z])[\u0300-\u036f]+", "", normalize("NFKD", text).casefold()))
     letters = "".join(letter if category(letter)[0] in "LMN" else " " for letter in plain)
     return f" {' '.join(letters.split())} "
+
+
+def common_substring(first: str, second: str) -> int:
+    """Length of the longest one. difflib finds the same, but takes most of a search's time.
+
+    >>> common_substring(" sao paulo ", " in sao paolo ")
+    7
+    """
+    longest = 0
+    for start in range(len(first)):
+        while start + longest < len(first) and first[start : start + longest + 1] in second:
+            longest += 1
+    return longest
 
 
 def build_index(reader: Reader, file: Path, rows: int | None = None) -> None:
@@ -151,13 +163,12 @@ class ValueIndex:
         """The values that the questions of a conversation may mention, the best first. The newest question is last."""
         best: dict[tuple[str, str, str], float] = {}
         for age, question in enumerate(reversed(questions)):
-            matcher = SequenceMatcher(b=key_of(question), autojunk=False)
-            for table, column, text, key in self._candidates(key_of(question)):
-                matcher.set_seq1(key)
-                common = matcher.find_longest_match().size
+            said, folded = key_of(question), normalize("NFKC", question).casefold()
+            for table, column, text, key in self._candidates(said):
+                common = common_substring(key, said)
                 # Short values and everyday words are in many questions by chance.
                 score = common / (len(key) + 2) * (0.5 if key.isascii() and not words(key) else 1.0)
-                score += 0.05 * (normalize("NFKC", text).casefold() in normalize("NFKC", question).casefold())
+                score += 0.05 * (normalize("NFKC", text).casefold() in folded)
                 best[table, column, text] = max(best.get((table, column, text), 0.0), score * DECAY**age)
         ranked = sorted(best.items(), key=lambda one: (-one[1], one[0]))
         return [Match(table=table, column=column, text=text, score=score) for (table, column, text), score in ranked]

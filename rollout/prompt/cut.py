@@ -11,6 +11,7 @@ import json
 import re
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
+from functools import lru_cache
 from pathlib import Path
 
 from conf.terminal import visible
@@ -33,6 +34,7 @@ _EVERYDAY = frozenset(
 """Words that are in every question, so they say nothing about a column such as `is_open`."""
 
 
+@lru_cache(maxsize=16384)
 def words(text: str) -> frozenset[str]:
     """Lower-case words without plural endings. snake_case and camelCase names are split."""
     return frozenset(_stem(word.lower()) for word in _WORD.findall(text)) - _EVERYDAY

@@ -21,11 +21,13 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rollout.carriers import Prompt
 from rollout.prompt.chat import Chat, ChatTokenizer, Rendered, rendered
+from rollout.prompt.evidence import split_evidence
 from rollout.prompt.glossary import glossary_text
 from rollout.prompt.messages import Message, TemplateUnfit, opened_by
 from rollout.prompt.renderer import PromptRenderer, PromptTooLong
 from rollout.prompt.results import result_text
 from rollout.prompt.schema import Schemas
+from rollout.semantic.language import show_query
 
 Exchange = tuple[str, str]
 """An earlier question and the SQL that answered it."""
@@ -34,12 +36,6 @@ OUTCOME = "\n-- "
 """Stands between a query and what its user saw."""
 ROWS = 3
 """Rows that data.observations=rows shows."""
-
-
-class Background(str):
-    """Evidence about a whole conversation. A prompt shows it before the first question, and other evidence before the
-    question that is asked.
-    """
 
 
 def continued(template: Template, history: Sequence[Exchange]) -> Template:
@@ -55,15 +51,15 @@ def continued(template: Template, history: Sequence[Exchange]) -> Template:
         schema += glossary_text(task, (first, *later))
         if not history:
             return template(config, task, schema)
-        background = task.evidence if isinstance(task.evidence, Background) else ""
-        if task.evidence and not background:
+        background, own = split_evidence(task.evidence)
+        if own:
             bare = config.template == "bare"
-            later[-1] = (
-                f"{task.evidence}\n{later[-1]}" if bare else f"Evidence: {task.evidence}\n\nQuestion: {later[-1]}"
-            )
+            later[-1] = f"{own}\n{later[-1]}" if bare else f"Evidence: {own}\n\nQuestion: {later[-1]}"
         found = template(config, replace(task, question=first, evidence=background), schema)
-        for (_, sql), question in zip(history, later, strict=True):
-            found += [{"role": "assistant", "content": sql}, {"role": "user", "content": question}]
+        for (_, reply), question in zip(history, later, strict=True):
+            sql, mark, seen = reply.partition(OUTCOME)
+            shown = show_query(sql, task, config) + mark + seen
+            found += [{"role": "assistant", "content": shown}, {"role": "user", "content": question}]
         return found
 
     return messages
@@ -123,7 +119,7 @@ class DialogRenderer(PromptRenderer):
                 prompt = PromptRenderer.render(self._after(history[dropped:]), task)
             except PromptTooLong:
                 continue
-            if last or not prompt.dropped_columns:
+            if last or prompt.dropped_columns == prompt.unrelated_columns:
                 return replace(prompt, dropped_turns=dropped)
         return replace(PromptRenderer.render(self._after(()), task), dropped_turns=len(history))
 

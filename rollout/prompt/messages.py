@@ -21,6 +21,14 @@ _TASK = (
     "You translate questions into SQL for {engine}. Answer with exactly one {engine} statement that reads the database "
     "and returns what the question asks for."
 )
+_METRIC_TASK = (
+    "You translate questions into a metric language, whose compiler finds the joins. A statement begins with ROWS "
+    "t.c, ... [DISTINCT], or with measures [BY t.c, ...]. Measures are COUNT(t), COUNT DISTINCT(t.c) and "
+    "MEASURE(t.sum_c), also with avg, min or max. These clauses may follow, in this order: VIA t (also joins it), "
+    "WHERE condition, WITH t or WITHOUT t [WHERE condition], PER t.c (groups), HAVING condition, and ORDER BY key "
+    "[DESC] or TOP n BY key [ASC]. UNION, INTERSECT and EXCEPT combine statements. Only where this cannot say the "
+    "answer, write one {engine} statement."
+)
 _PLAIN_ANSWER = "Write the statement alone: no explanation, no comments, no code fences."
 _THINKING_ANSWER = (
     "First reason between <think> and </think> about the tables, columns and conditions that the question needs. "
@@ -41,7 +49,8 @@ _AGENT = (
 
 def finer_messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Message]:
     """FINER-SQL's messages in our own words: a system message, then schema, evidence (if any) and question."""
-    rules = [_TASK.format(engine=dialect_of(task).title), _THINKING_ANSWER if config.thinking else _PLAIN_ANSWER]
+    job = _METRIC_TASK if config.language == "metric" else _TASK
+    rules = [job.format(engine=dialect_of(task).title), _THINKING_ANSWER if config.thinking else _PLAIN_ANSWER]
     if config.aggregate_rule:
         rules.append(_AGGREGATE_RULE)
     parts = [f"Database Schema:\n{schema}"]

@@ -128,15 +128,17 @@ class PromptRenderer:
         order = selected(columns) if selected else ranked(columns, f"{task.question} {task.evidence}")
 
         def without(count: int) -> Prompt:
-            gone = {id(column) for column in order[:count]}
-            kept = [column for column in columns if id(column) not in gone]
+            shown = {id(column) for column in order[count:]}
+            kept = [column for column in columns if id(column) in shown]
             # An agent can read a table that its prompt does not name.
             more = len(by_table(columns)) - len(by_table(kept)) if self._config.schema_format == "names" else 0
             prompt = self._prompt(task, kept, f" and {more} more" if more else "")
-            cut = tuple((column.table, column.name) for column in columns if id(column) in gone)
-            return replace(prompt, dropped_columns=count, cut_columns=cut)
+            cut = tuple((column.table, column.name) for column in columns if id(column) not in shown)
+            return replace(prompt, dropped_columns=len(cut), cut_columns=cut, unrelated_columns=len(cut) - count)
 
         limit = self._config.max_tokens
+        if len(order) < len(columns) and len((listed := without(0)).token_ids) <= limit:
+            return listed
         too_few, enough = 0, max(len(order) - 1, 0)
         best = without(enough)
         if len(best.token_ids) > limit:
@@ -168,4 +170,5 @@ class PromptRenderer:
             text=rendered.text,
             token_ids=self._encoder.encode(parts),
             opened=rendered.opened,
+            language=self._config.language,
         )

@@ -1,15 +1,23 @@
 """The semantic model that holds for a task: the one that its user has edited, or else that of the schema."""
 
+from collections.abc import Iterable
+from graphlib import CycleError, TopologicalSorter
+
 from conf.errors import QuorumError, first_line
 from rewards.carriers import SqlTask
-from rewards.sql.dialect import dialect_of
+from rewards.sql.dialect import Dialect, dialect_of
 from rewards.sql.glossary import file_beside, stated, undeclared, unknown_names
-from rollout.semantic.model import SemanticModel, semantic_model
+from rewards.sql.schema import DatabaseSchema, fold
+from rollout.semantic.model import Join, SemanticModel, semantic_model
 
 
 def model_of(task: SqlTask) -> SemanticModel:
+    """The model of a task's primary database. Raises QuorumError."""
+    return read_model(task.databases[0], dialect_of(task))
+
+
+def read_model(database: str, dialect: Dialect) -> SemanticModel:
     """A file without entities adds its glossary and joins to the model of the schema. Raises QuorumError."""
-    database, dialect = task.databases[0], dialect_of(task)
     schema = dialect.schema(database)
     if (found := stated(database, dialect)) is None:
         return semantic_model(schema)
@@ -27,3 +35,31 @@ def model_of(task: SqlTask) -> SemanticModel:
         for fault in unknown_names(entity.table, (*entity.key, *named), schema):
             raise QuorumError(f"{file_beside(database)}: {fault}")
     return model
+
+
+def usable_joins(model: SemanticModel, schema: DatabaseSchema) -> tuple[tuple[Join, ...], list[str]]:
+    """The joins without a fault, and a sentence for each of the others."""
+    kept, refused, entities = list[Join](), [], {fold(entity.table) for entity in model.entities}
+    for join in model.joins:
+        found = [f"there is no entity {table}" for table in (join.table, join.to) if fold(table) not in entities]
+        found += [
+            *unknown_names(join.table, join.columns, schema),
+            *unknown_names(join.to, join.columns.values(), schema),
+        ]
+        if found := found or _cycles([*kept, join]):
+            refused.append(f"the join {join.text}: {found[0]}")
+        elif join not in kept:
+            kept.append(join)
+    return tuple(kept), refused
+
+
+def _cycles(joins: Iterable[Join]) -> list[str]:
+    graph = TopologicalSorter[str]()
+    for join in joins:
+        if fold(join.to) != fold(join.table):  # such as an employee's manager
+            graph.add(fold(join.to), fold(join.table))
+    try:
+        graph.prepare()
+    except CycleError as error:
+        return [f"it closes the cycle {' -> '.join(error.args[1])}"]
+    return []

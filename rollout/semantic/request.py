@@ -1,11 +1,11 @@
 """What the prompt of data.arm=semantic adds: the semantic model, and the form of rollout/semantic/decomposition.py."""
 
 from collections.abc import Callable
-from dataclasses import replace
 
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import fold
+from rollout.prompt.evidence import add_evidence
 from rollout.semantic.decomposition import PARTS
 from rollout.semantic.edited import model_of
 from rollout.semantic.model import Entity, spoken
@@ -18,11 +18,11 @@ FORM = (
 
 
 def with_semantic_model(task: SqlTask) -> SqlTask:
-    """The task with the model of its database and FORM as evidence. Raises QuorumError."""
+    """The task with the model of its database and FORM as evidence for its whole conversation. Raises QuorumError."""
     model, quoted = model_of(task), dialect_of(task).quoted
     lines = ["Semantic model:", *(_entity(entity, quoted) for entity in model.entities)]
     lines += [f"join {join.text}" for join in model.joins]
-    return replace(task, evidence="\n".join(part for part in (task.evidence, *lines, FORM) if part))
+    return add_evidence(task, background="\n".join((*lines, FORM)))
 
 
 def _entity(entity: Entity, quoted: Callable[[str], str]) -> str:

@@ -29,6 +29,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import instance_files
 from rollout.tasks.carriers import DataError, TaskSet
 from rollout.tasks.demo.dialogs import demo_dialogs
+from rollout.tasks.heldout import choose_heldout
 from rollout.tasks.interact import User
 from rollout.tasks.jsonl import read_question_records, read_tasks
 from rollout.tasks.records import Record, read_json_list
@@ -73,11 +74,13 @@ def made_dialogs(config: MadeDialogs, count: int) -> list[Dialog]:
 def load_published(config: SparcData | CosqlData) -> TaskSet:
     """The turns of SParC or CoSQL as tasks. Raises DataError."""
     root, acts = Path(config.root), config.type == "cosql" and config.acts
-    train, heldout = (
-        read_published_dialogs(root / file, root / config.database_folder, config.type, acts=acts)
-        for file in (config.train_file, config.heldout_file)
-    )
-    return _task_set(config, train, heldout)
+    read = partial(read_published_dialogs, databases=root / config.database_folder, source=config.type, acts=acts)
+    dialogs = read(root / config.train_file)
+    if config.heldout_databases is None:
+        return _task_set(config, dialogs, read(root / config.heldout_file))
+    apart = {task.db_id for task in choose_heldout([one.turns[0] for one in dialogs], config.heldout_databases)}
+    train = [one for one in dialogs if one.turns[0].db_id not in apart]
+    return _task_set(config, train, [one for one in dialogs if one.turns[0].db_id in apart])
 
 
 def _task_set(config: Conversational, train: Sequence[Dialog], heldout: Sequence[Dialog]) -> TaskSet:

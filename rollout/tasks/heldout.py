@@ -25,16 +25,21 @@ def hold_out(
     DataError when no database remains for training.
     """
     assert config.heldout_databases is not None
-    names = sorted({task.db_id for task in found.tasks}, key=lambda name: sha256(name.encode()).digest())
-    chosen = set(names[: config.heldout_databases])
-    files = {file for task in found.tasks if task.db_id in chosen for file in task.databases}
-    heldout = [task for task in found.tasks if task.db_id in chosen or not files.isdisjoint(task.databases)]
-    if found.tasks and len(heldout) == len(found.tasks):
+    return _split(found, choose_heldout(found.tasks, config.heldout_databases), config, traces)
+
+
+def choose_heldout(tasks: Sequence[SqlTask], databases: int) -> list[SqlTask]:
+    """The questions that `hold_out` holds out. Raises DataError."""
+    names = sorted({task.db_id for task in tasks}, key=lambda name: sha256(name.encode()).digest())
+    chosen = set(names[:databases])
+    files = {file for task in tasks if task.db_id in chosen for file in task.databases}
+    heldout = [task for task in tasks if task.db_id in chosen or not files.isdisjoint(task.databases)]
+    if tasks and len(heldout) == len(tasks):
         raise DataError(
-            f"data.heldout_databases={config.heldout_databases} leaves nothing to train on: the training file asks "
+            f"data.heldout_databases={databases} leaves nothing to train on: the training file asks "
             f"about {len(names)} databases that are there, so hold out fewer"
         )
-    return _split(found, heldout, config, traces)
+    return heldout
 
 
 def hold_out_share(found: Loaded, config: JsonlData, traces: Mapping[str, Trace]) -> TaskSet:

@@ -78,12 +78,12 @@ def test_the_oracle_hint_stands_with_its_question_and_has_the_shape_of_the_query
     assert shape_of(replace(task, gold_sqls=(crossed,))) == "joins: item.buyer = customer.id\nselect: customer.id"
 
 
-@pytest.mark.parametrize(("arm", "told"), [("hints", "select: dog.name"), ("semantic", FORM)])
-def test_a_benchmark_tells_the_last_question_only(arm: str, told: str, tmp_path: Path, serve: Serve) -> None:
+@pytest.mark.parametrize(("arm", "told", "place"), [("hints", "select: dog.name", 3), ("semantic", FORM, 1)])
+def test_a_hint_stands_with_the_last_question_and_the_model_with_the_first(arm, told, place, tmp_path, serve):
     server = serve(lambda number, body: answer(f"<think>x</think>{NAMES}"))
     assert measure(hosted(server.url, tmp_path, f"data.arm={arm}")) == 0
     shown = [[told in message["content"] for message in body["messages"]] for body in server.bodies]
-    assert shown == [[False, True], [False, False, False, True]]
+    assert shown == [[False, True], [at == place for at in range(4)]]
 
 
 def test_the_semantic_arm_is_taught_with_the_edited_model(task: SqlTask) -> None:

@@ -1,6 +1,7 @@
 """prompt.linking: a selector that learned on some databases gives hints about another, and never reads the gold."""
 
 import json
+import re
 import sqlite3
 from contextlib import closing
 from dataclasses import replace
@@ -84,7 +85,8 @@ def dog_task(folder, question, gold="SELECT rank FROM owner", **more):
 
 
 HINT = """tables: owner, dog
-columns: owner . town, dog . stamina
+select: dog . stamina
+where: owner . town
 joins: dog . keeper_id = owner . id
 values: owner . town = 'São Paulo'
 """
@@ -102,7 +104,7 @@ def test_only_the_oracle_reads_gold_queries(tmp_path, selector):
     other = replace(task, gold_sqls=("SELECT breed FROM dog",), earlier=(("Ranks?", "SELECT rank FROM owner"),))
     fair, oracle = renderer(linking="predicted", selector=str(selector)), renderer(linking="oracle")
     assert fair.render(task).text == fair.render_turn(other, ()).text
-    assert "columns: dog . breed\n" in fair.render(task).text
+    assert "select: dog . breed\n" in fair.render(task).text
     assert "columns: owner . rank\n" in oracle.render(task).text
 
 
@@ -149,6 +151,23 @@ def test_a_database_of_300_tables_is_cut_to_what_the_question_needs(tmp_path, se
     assert not needed & set(prompt.cut_columns)
 
 
+def test_unrelated_tables_take_no_room_from_a_conversation(tmp_path, selector):
+    task = dog_task(tmp_path, "And in sao paulo?", more_tables=298)
+    history = questions(WORLDS[-1])[-3:]
+    prompt = renderer(linking="predicted", selector=str(selector), max_tokens=400).render_turn(task, history)
+    assert (prompt.dropped_turns, prompt.dropped_columns) == (0, 3 * 298)
+    assert "shelf" not in prompt.text
+
+
+@pytest.mark.parametrize("more_tables", [0, 40])
+@pytest.mark.parametrize("question", ["?", "犬は何匹いますか", "dog " * 300], ids=["no word", "Japanese", "long"])
+def test_any_question_gets_a_table(tmp_path, selector, question, more_tables):
+    task = dog_task(tmp_path, question, more_tables=more_tables)
+    assert re.search(
+        r"\ntables: (dog|owner|shelf)", renderer(linking="predicted", selector=str(selector)).render(task).text
+    )
+
+
 def test_a_model_carries_the_selector_without_its_file(tmp_path, selector):
     copy = tmp_path / "copy.txt"
     copy.write_text(selector.read_text(), encoding="utf-8-sig", newline="\r\n")
@@ -159,9 +178,11 @@ def test_a_model_carries_the_selector_without_its_file(tmp_path, selector):
 
 def test_a_missing_foreign_or_damaged_selector_is_refused(tmp_path, selector):
     (tmp_path / "other.txt").write_text("hello")
-    for value, message in [(None, "needs prompt.selector"), ("absent", "cannot be read"), ("other.txt", "no selector")]:
+    for value, message in [("absent", "cannot be read"), ("other.txt", "no selector")]:
         with pytest.raises(ValidationError, match=message):
-            PromptConfig(linking="predicted", selector=value and str(tmp_path / value))
+            PromptConfig(linking="predicted", selector=str(tmp_path / value))
+    with pytest.raises(QuorumError, match="needs prompt.selector"):
+        renderer(linking="predicted")
     with pytest.raises(QuorumError, match="damaged"):
         renderer(linking="predicted", selector=selector.read_text()[:-40])
 

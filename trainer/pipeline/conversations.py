@@ -94,7 +94,7 @@ class Conversations:
         if not played:
             return self._renderer.render(task)
         last, answer = played[-1].group.prompt.task, played[-1].group.answers[0]
-        shown = extract_sql(answer.text, thinking=self._thinking).sql or NO_ANSWER
+        shown = answer.sql or extract_sql(answer.text, thinking=self._thinking).sql or NO_ANSWER
         if self._observe is not None:
             [shown] = await asyncio.to_thread(self._observe, [(last, shown)])
         own = (*last.earlier, (last.question, shown))

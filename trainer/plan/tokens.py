@@ -36,7 +36,7 @@ def tree_size(prompts: Sequence[Ids]) -> int:
 
 def count_tokens(config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer) -> Tokens:
     """Raises DataError for data without a training question."""
-    renderer, sft = DialogRenderer(config.prompt, tokenizer), config.sft
+    renderer, sft = DialogRenderer(config.prompt.for_estimates(), tokenizer), config.sft
 
     def prompts_of(chosen: Sequence[SqlTask]) -> list[Ids]:
         return [prompt.token_ids for prompt in check_prompts(chosen, renderer.render)[0]]
@@ -58,6 +58,8 @@ def count_tokens(config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer) 
         tokens = sum(tree_size(step) if sft.packing == "shared_prefix" else sum(map(len, step)) for step in fitting)
         sft_prompts = sft.batch_size * tokens / max(1, count)
         sft_steps = step_count(sft, len(tasks.sft) * count // (STEPS * sft.batch_size))
+        if sft.tokens is not None:
+            sft_steps = min(sft_steps, max(1, int(sft.tokens / (sft_prompts + sft.batch_size * answer))))
     heldout = prompts_of(evenly_spaced(tasks.heldout, config.evaluation.tasks))
     return Tokens(
         answer=answer,

@@ -18,6 +18,7 @@ from rewards.verdicts import CHECKED_TOGETHER, Comparison, Verdicts
 from rollout.linking.hints import hinted
 from rollout.prompt.dialog import observed, with_failure
 from rollout.semantic.decomposition import decomposition
+from rollout.semantic.language import show_query
 from rollout.semantic.request import with_semantic_model
 from rollout.tasks.carriers import TaskSet
 from rollout.tasks.notes import notes_of
@@ -41,6 +42,18 @@ def _noted(tasks: TaskSet, notes: Callable[[SqlTask], str]) -> TaskSet:
     """The reasoning to imitate is the notes on each gold query."""
     noted = {task.id: replace(trace_of(task, tasks), reasoning=notes(task)) for task in tasks.sft}
     return replace(tasks, traces={**tasks.traces, **noted})
+
+
+def _translate(tasks: TaskSet, config: TrainConfig) -> TaskSet:
+    """The answers to imitate in prompt.language. A row of messages keeps its own."""
+    traces, kept = dict(tasks.traces), 0
+    shown = {t.id: t for t in (*tasks.train, *tasks.sft) if t.transcript is None and (t.has_gold or t.id in traces)}
+    for task in shown.values():
+        trace = trace_of(task, tasks)
+        traces[task.id] = replace(trace, sql=show_query(trace.sql, task, config.prompt))
+        kept += traces[task.id] == trace
+    logger.info(f"{kept} of {len(shown)} answers stay SQL, because the metric language cannot say them")
+    return replace(tasks, traces=traces)
 
 
 def _context(tasks: TaskSet, config: TrainConfig) -> TaskSet:
@@ -142,13 +155,16 @@ ARMS: Mapping[str, Callable[[TaskSet, TrainConfig], TaskSet]] = {
     "direct": lambda tasks, config: tasks,
     "context": _context,
     "semantic": lambda tasks, config: _noted(_told(tasks, with_semantic_model), decomposition),
+    "dsl": lambda tasks, config: tasks,  # prompt.language does it, so that the model carries it
     "recovery": _recovery,
     "hints": lambda tasks, config: _told(tasks, hinted),
 }
 
 
 def taught(tasks: TaskSet, config: TrainConfig) -> TaskSet:
-    """Checked tasks as data.arm teaches them. Raises QuorumError."""
+    """Checked tasks as data.arm and prompt.language teach them. Raises QuorumError."""
+    if config.prompt.language != "sql":
+        tasks = _translate(tasks, config)
     if not isinstance(config.data, Taught):
         return tasks
     found = ARMS[config.data.arm](tasks, config)

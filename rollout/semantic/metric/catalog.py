@@ -4,7 +4,8 @@ from collections.abc import Mapping
 from difflib import get_close_matches
 from typing import TypeVar
 
-from rewards.sql.schema import fold
+from rewards.sql.schema import DatabaseSchema, Qualified, fold
+from rollout.semantic.edited import usable_joins
 from rollout.semantic.metric import nodes
 from rollout.semantic.metric.printer import term
 from rollout.semantic.model import Dimension, Entity, Join, Measure, SemanticModel
@@ -46,6 +47,15 @@ class Catalog:
         measures = sorted(entity.measures, key=lambda one: one.aggregate != "count_distinct")
         known = {fold(f"{one.aggregate}_{one.column}" if one.column else one.aggregate): one for one in measures}
         return _found(node.name, known, f"{term(entity.table)} has no measure")
+
+
+def build_catalog(model: SemanticModel, schema: DatabaseSchema) -> Catalog:
+    """The catalog of a model, without the joins that do not fit its database."""
+    # A model has plain texts, which do not tell a schema from a dot in a name.
+    qualified = {fold(table.name): table.name for table in schema.tables if isinstance(table.name, Qualified)}
+    entities = tuple(e.model_copy(update={"table": qualified.get(fold(e.table), e.table)}) for e in model.entities)
+    model = model.model_copy(update={"entities": entities, "joins": usable_joins(model, schema)[0]})
+    return Catalog(model)
 
 
 def pairs_of(join: Join) -> frozenset[frozenset[tuple[str, str]]]:

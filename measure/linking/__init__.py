@@ -1,0 +1,1 @@
+"""Measures the selector on a schema of hundreds of tables."""
