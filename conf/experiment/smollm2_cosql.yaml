@@ -6,6 +6,7 @@ defaults:
   - override /data: cosql
   - _self_
 run: {name: smollm2_cosql}
+prompt: {linking: predicted}
 sft: {spellings: 1, databases: 2, max_tokens: 1152, evaluate: false}
 algo: {credit: comb}
 evaluation: {n: 0}
