@@ -4,6 +4,8 @@ from pathlib import Path
 
 SELECTOR_MARKS = ("quorum-selector-1:", "quorum-selector-2:")
 """How the content begins, in each format. The number changes with the features or the network."""
+SELECTOR_MARK = SELECTOR_MARKS[-1]
+"""The format that is written."""
 _MOST_BYTES = 2**20
 
 

@@ -12,7 +12,7 @@ import torch
 from torch import Tensor, nn
 
 from conf.errors import QuorumError
-from conf.schema.selector import SELECTOR_MARKS
+from conf.schema.selector import SELECTOR_MARK, SELECTOR_MARKS
 from rollout.linking.alignment import Numbers
 from rollout.linking.features import FIRST_WIDTH, OUTPUTS, WIDTH, Graph, join_graphs
 
@@ -25,7 +25,7 @@ RATE = 1e-2
 
 
 class Network(nn.Module):
-    def __init__(self, mark: str = SELECTOR_MARKS[-1]) -> None:
+    def __init__(self, mark: str = SELECTOR_MARK) -> None:
         super().__init__()
         self.mark, (inputs, hidden, outputs) = mark, SHAPES[mark]
         self.first = nn.Linear(inputs, hidden)
