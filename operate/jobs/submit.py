@@ -31,8 +31,8 @@ NOT_SENT = (
     *("curation", "measure", "operate", "quorum"),
     *("benchmarks.agent", "benchmarks.head_to_head", "benchmarks.study", "benchmarks.report.study_page"),
     *("benchmarks.compare", "benchmarks.comparison", "benchmarks.dialog.needed", "benchmarks.report.compare_page"),
-    *("trainer.link", "trainer.planned_runs", "trainer.plan.__main__", "trainer.sft.rows"),
-    *("records.index.__main__", "records.bucket.reading", "records.metrics_page", "rollout.semantic.metric"),
+    *("trainer.planned_runs", "trainer.plan.__main__", "trainer.sft.rows"),
+    *("records.index.__main__", "records.bucket.reading", "records.metrics_page"),
 )
 """Packages and modules that serve only commands which are no jobs. A test proves that no job imports them."""
 APART = ("benchmarks", "trainer")
