@@ -25,7 +25,6 @@ from rollout.prompt.dialog import continued
 from rollout.prompt.messages import TEMPLATES
 from rollout.semantic.request import FORM, with_semantic_model
 from rollout.tasks import TaskSet
-from tests.unit.chat_server import Serve
 from tests.unit.test_arms import hosted
 from tests.unit.test_benchmark_dialog import NAMES
 from tests.unit.test_head_to_head import answer
