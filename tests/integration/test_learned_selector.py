@@ -21,7 +21,7 @@ def train(folder, *more):
     command = [sys.executable, "-m", "trainer", *SETTINGS, *more]
     done = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=600)
     assert done.returncode == 0, done.stderr
-    return done.stderr
+    return done.stdout + done.stderr
 
 
 def test_a_run_learns_its_selector_once(tmp_path):
