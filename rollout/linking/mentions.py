@@ -1,12 +1,16 @@
 """The stored values that questions mention, for all databases of a process.
 
-A database gets its value index when it is first asked about. The index holds the user's data, so it lies in a private
-temporary folder, which is removed with this object.
+A database gets its value index when it is first asked about, and a new one when it has changed. The index holds the
+user's data, so it lies in a private temporary folder, which is removed with this object.
 """
 
+import os
 import threading
+import time
 import weakref
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 from shutil import rmtree
@@ -19,6 +23,18 @@ from rollout.linking.values import Match, ValueIndex, build_index
 
 LIKELY = 0.6
 """Least score of a value that counts as mentioned. A whole text of three letters has 0.71, an everyday word half."""
+FRESH_S = 60.0
+"""Seconds between two looks at whether a database has changed."""
+BUILD_SHARE = 0.02
+"""Largest share of the time that goes into indexing a database which never stops changing."""
+
+
+@dataclass(kw_only=True, slots=True)
+class _Built:
+    index: ValueIndex
+    file: Path
+    stamp: object
+    trusted_until: float
 
 
 class Mentions:
@@ -28,28 +44,56 @@ class Mentions:
     'Rex'
     """
 
-    def __init__(self, *, least: float = LIKELY, rows: int | None = None) -> None:
+    def __init__(
+        self, *, least: float = LIKELY, rows: int | None = None, clock: Callable[[], float] = time.monotonic
+    ) -> None:
         """`least`: the lowest score that counts. `rows` limits the index, as in `build_index`."""
-        self._least, self._rows = least, rows
+        self._least, self._rows, self._clock = least, rows, clock
         self._folder = Path(mkdtemp(prefix="quorum-values-"))
         self._pool = ExecutorPool(1)
-        self._indexes: dict[str, ValueIndex] = {}
+        self._indexes: dict[str, _Built] = {}
         self._lock = threading.Lock()
-        self.find = lru_cache(maxsize=4096)(self._find)
+        self._search = lru_cache(maxsize=4096)(lambda index, question: index.search([question]))
         self.close = weakref.finalize(self, _release, self._pool, self._indexes, self._folder)
 
-    def _find(self, database: str, question: str) -> Sequence[Match]:
+    def find(self, database: str, question: str) -> Sequence[Match]:
         """The likely values, the best first. Raises QuorumError."""
         with self._lock:
-            if database not in self._indexes:
-                reader = Reader(database=database, pool=self._pool, budget=OFFICIAL_BUDGET)
-                build_index(reader, file := self._folder / str(len(self._indexes)), self._rows)
-                self._indexes[database] = ValueIndex(reader, file)
-            return tuple(match for match in self._indexes[database].search([question]) if match.score >= self._least)
+            return tuple(one for one in self._search(self._index(database), question) if one.score >= self._least)
+
+    def _index(self, database: str) -> ValueIndex:
+        known, began = self._indexes.get(database), self._clock()
+        if known is not None and began < known.trusted_until:
+            return known.index
+        reader = Reader(database=database, pool=self._pool, budget=OFFICIAL_BUDGET)
+        stamp = _read_stamp(reader)  # before the values, so that a write in between counts as a change
+        if known is not None and stamp == known.stamp:
+            known.trusted_until = began + FRESH_S
+            return known.index
+        file = self._folder / str(len(self._indexes)) if known is None else known.file
+        build_index(reader, file, self._rows)
+        index, ended = ValueIndex(reader, file, verify=False), self._clock()
+        until = ended + max(FRESH_S, (ended - began) / BUILD_SHARE)
+        self._indexes[database] = _Built(index=index, file=file, stamp=stamp, trusted_until=until)
+        if known is not None:
+            known.index.close()
+        return index
 
 
-def _release(pool: ExecutorPool, indexes: dict[str, ValueIndex], folder: Path) -> None:
-    for index in indexes.values():
-        index.close()
+def _read_stamp(reader: Reader) -> object:
+    """Changes with the content. The digest of a file would too, but reads all of it, which a sample avoids."""
+    if not os.path.isfile(reader.database):
+        return reader.dialect.content_key(reader.database)
+    found = []
+    for log in ("", "-wal", ".wal"):  # of SQLite, and of DuckDB
+        with suppress(FileNotFoundError):
+            status = os.stat(os.path.realpath(reader.database) + log)
+            found.append((status.st_ino, status.st_size, status.st_mtime_ns))
+    return found
+
+
+def _release(pool: ExecutorPool, indexes: dict[str, _Built], folder: Path) -> None:
+    for built in indexes.values():
+        built.index.close()
     pool.close()
     rmtree(folder, ignore_errors=True)

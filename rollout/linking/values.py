@@ -141,14 +141,14 @@ class ValueIndex:
     'São Paulo'
     """
 
-    def __init__(self, reader: Reader, file: Path) -> None:
-        """Raises QuorumError if the file is no index of the database as it is now."""
+    def __init__(self, reader: Reader, file: Path, *, verify: bool = True) -> None:
+        """Raises QuorumError if the file is no index, or, with `verify`, none of the database as it is now."""
         try:
             self._index = sqlite3.connect(f"{file.absolute().as_uri()}?mode=ro", uri=True, check_same_thread=False)
             digest = self._index.execute("SELECT digest FROM source").fetchone()
         except sqlite3.Error as error:
             raise QuorumError(f"{file} is not a value index: {error}") from error
-        if digest != (None,) and digest != (reader.dialect.content_key(reader.database),):
+        if verify and digest != (None,) and digest != (reader.dialect.content_key(reader.database),):
             self.close()
             raise QuorumError(f"{reader.database} has changed since {file} was made: remove the index to make it again")
 
