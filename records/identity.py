@@ -107,6 +107,7 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
     fixed["sft.enabled"] = config.sft.enabled
     if config.sft.enabled:
         fixed |= _section("sft", config.sft.model_dump(exclude={*SFT_IRRELEVANT}))
+        fixed["sft.scripts"] = config.sft.scripts
         fixed["sft.seed"] = "null" if config.sft.seed is None else config.sft.seed
     if config.reward.memory.enabled:
         # Vectors of another embedder are no neighbours of the checkpoint's.

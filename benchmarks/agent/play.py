@@ -44,6 +44,8 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
             "seed": config.seed,
             "questions": split_digest([question.task for question in questions]).whole,
         }
+        if not config.environment.repair:  # older outputs continue without it
+            del made_with["environment"]["repair"]
         if (wording := read_wording(config.language, config.tools)) != USUAL:  # older outputs continue without it
             made_with["wording"] = {"language": wording.language, "tools": descriptions(wording.tools)}
         with Progress(output, made_with, len(questions)) as progress:

@@ -13,20 +13,22 @@ run: {name: agent_spider}
 data: {denotation: spider}
 # SFT teaches the tools, so the prompt does not describe them.
 prompt: {schema_format: names, max_tokens: 256}
-environment: {schema_format: qualified, example_values: 0, turns: 5, rows: 3, chars: 1000}
+environment: {schema_format: qualified, example_values: 0, turns: 5, rows: 1, chars: 2400, repair: true}
 sft:
   epochs: 1.0
-  minutes: 35
+  minutes: 60
+  scripts: draft
+  batch_size: 6
   # Without descriptions of tools, episodes have no common beginning.
   packing: padded
-  learning_rate: 3.0e-4
+  learning_rate: 2.5e-4
   frozen: [embeddings]
   frozen_layers: 8
   max_tokens: 1024
   evaluate: false
 rollout:
   group_size: 8
-  sampling: {max_tokens: 768}
+  sampling: {max_tokens: 1280}
   engine: {dtype: auto}
 learner:
   dtype: auto

@@ -56,6 +56,8 @@ class SqlAgent(Episode):
     interactive: bool = False
     """A question back does not end the episode: a user answers it, and it costs 0.1 of the reward. Make the questions
     with `quorum data twins interactive=true`."""
+    repair: bool = False
+    """The error of a query ends with a repaired query that runs, if there is one. The agent may take it or not."""
     rows: PositiveInt = 20
     """Most rows of a result that the policy sees."""
     chars: int = Field(default=1500, ge=200)

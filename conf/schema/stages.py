@@ -63,6 +63,9 @@ class SftConfig(Section):
     """How the gold query of a question without a worked answer is written for imitation. gold: as it is. plain: with
     the names of the schema, without T1 and T2, if it then still gives the same result. A small model copies such names
     more reliably. With prompt.schema_format=spaced or qualified, they are written as the prompt shows them."""
+    scripts: Annotated[Literal["direct", "draft"], Needs("environment.type=sql_agent", off="direct")] = "direct"
+    """What an agent imitates. direct: it reads the needed tables, and decides from their schema. draft: it reads their
+    neighbours too, always runs a draft of the query, and decides from the result or the error."""
     search_minutes: NonNegativeFloat = 0.0
     """Longest search, without a model, for queries that give the answers of questions without SQL. The stage imitates
     what is found (0: no search)."""
@@ -82,9 +85,9 @@ class SftConfig(Section):
     it, even without an SFT stage."""
 
 
-SFT_IRRELEVANT = frozenset(("enabled", "cache", "seed", "threads", "stall_timeout_s", "search_minutes"))
+SFT_IRRELEVANT = frozenset(("enabled", "cache", "seed", "threads", "stall_timeout_s", "search_minutes", "scripts"))
 """Settings of SftConfig that do not change the result of an SFT stage, or are recorded in another way (the seed,
-and the search by what it found)."""
+the search by what it found, and the scripts by their episodes)."""
 
 
 class PipelineConfig(Section):

@@ -16,6 +16,7 @@ from rewards.carriers import Execution, SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
+from rewards.sql.repair import repair_query
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseUnreadable, Table, fold, name_parts
 from rollout.environments.protocol import EpisodeLost
@@ -43,11 +44,18 @@ class Lookup:
         """The first `rows` rows of a result, but no more than environment.rows, or the error. Raises EpisodeLost."""
         shown = min(rows or self._config.rows, self._config.rows)
         is_sorted = dialect_of(task).is_sorted(sql)
+        failures: list[Execution] = []
 
         def show(execution: Execution) -> str:
+            if execution.status == "error":
+                failures.append(execution)
             return self.wording.result(result_text(execution, shown=shown, is_sorted=is_sorted))
 
-        return await self._once(("execute", *_place(task), sql, str(shown)), lambda: self._run(task, sql, show))
+        async def reply() -> str:
+            text = await self._run(task, sql, show)
+            return text + await self._suggest(task, sql, failures[0]) if failures and self._config.repair else text
+
+        return await self._once(("execute", *_place(task), sql, str(shown)), reply)
 
     async def describe(self, task: SqlTask, names: Sequence[str]) -> tuple[str, list[str]]:
         """The description of tables, which ends with an error for each unknown one, and the names of those that exist.
@@ -79,6 +87,17 @@ class Lookup:
                 parts.append(self.wording.say("error: there is no table {}, but {}", name, ", ".join(near)))
         return "\n".join(parts), [own[0].table for own in found]
 
+    async def _suggest(self, task: SqlTask, sql: str, failure: Execution) -> str:
+        """A further line with the repaired query, or nothing. Raises EpisodeLost."""
+        try:
+            found = await asyncio.to_thread(repair_query, self._query(task, sql), self._pool, execution=failure)
+        except (DatabaseUnreadable, QuorumError, RuntimeError, OSError) as error:
+            raise EpisodeLost(str(error)) from error
+        return "\n" + self.wording.say("This query runs: {}", found.sql) if found.repairs else ""
+
+    def _query(self, task: SqlTask, sql: str) -> Query:
+        return Query(database=task.databases[0], sql=sql, budget=self._budget, dialect=task.dialect)
+
     async def _table(self, task: SqlTask, columns: Sequence[DescribedColumn]) -> str:
         quoted, table = dialect_of(task).quoted, self._declared[_place(task)][columns[0].table]
         sql = f"SELECT count(*) FROM {quoted(table.name)}"
@@ -109,8 +128,7 @@ class Lookup:
 
     async def _sent(self, task: SqlTask, sql: str, show: Callable[[Execution], str]) -> str:
         loop = asyncio.get_running_loop()
-        query = Query(database=task.databases[0], sql=sql, budget=self._budget, dialect=task.dialect)
-        request = _Request(query=query, show=show, reply=loop.create_future())
+        request = _Request(query=self._query(task, sql), show=show, reply=loop.create_future())
         self._waiting.append(request)
         if len(self._waiting) == 1:  # the others of this turn of the event loop travel with it
             loop.call_soon(self._send)

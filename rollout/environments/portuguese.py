@@ -19,6 +19,7 @@ PHRASES = {
     ", sorted for display": ", ordenadas para exibição",
     ", the first {} are shown": ", as primeiras {} são mostradas",
     "error: there is no table {}, but {}": "erro: não existe a tabela {}, mas existem {}",
+    "This query runs: {}": "Esta consulta funciona: {}",
     "no tool was called": "nenhuma ferramenta foi chamada",
     "no tool was called: write {}": "nenhuma ferramenta foi chamada: escreva {}",
     "the call is no JSON: {}": "a chamada não é JSON: {}",
