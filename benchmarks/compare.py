@@ -1,6 +1,6 @@
 """quorum compare: compares benchmark runs on the same questions, as a leaderboard.
 
-  metric=NAME      the metric to compare (default: exec for Spider, ex for BIRD)
+  metric=NAME      the metric to compare (default: exec for Spider, ex for BIRD, overall for agents)
   output=FILE      the page (default: compare.html); only an earlier such page is overwritten
 
 Shows paired differences with 95 % intervals and a significance test, the questions on which the runs disagree, and a

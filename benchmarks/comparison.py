@@ -23,12 +23,13 @@ from records.statistics.significance import holm, mcnemar, paired_difference, ra
 from rewards.cases import load_json
 
 ALPHA = 0.05
-HEADLINE = {"spider": "exec", "bird": "ex", "jsonl": "exec", "dialog": "value"}
+HEADLINE = {"spider": "exec", "bird": "ex", "jsonl": "exec", "dialog": "value", "agent": "overall"}
 FIELDS = {
     "spider": ("index", "hardness"),
     "bird": ("question_id", "difficulty"),
     "jsonl": ("question_id", "difficulty"),
     "dialog": ("index", "level"),
+    "agent": ("question_id", "expected"),
 }
 """For each benchmark, the fields of its verdicts with a question's name and its level."""
 SCORES: Mapping[str, type] = {"benchmark": str, "data": str, "totals": dict, "by_level": dict}
@@ -68,7 +69,11 @@ class Run:
         return [float(self.verdicts[key][metric]) for key in keys]
 
     def dialogs(self, keys: Sequence[int]) -> list[str]:
-        """The conversation of each turn; empty for questions that stand alone."""
+        """The cluster of each question: a turn's conversation, or an agent's question, which twins share. Empty for
+        questions that stand alone.
+        """
+        if self.scores["benchmark"] == "agent":
+            return [f"{self.verdicts[key]['db_id']}/{self.verdicts[key]['question']}" for key in keys]
         return [str(self.verdicts[key]["dialog"]) for key in keys] if self.scores["benchmark"] == "dialog" else []
 
 

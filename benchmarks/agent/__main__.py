@@ -4,7 +4,7 @@
   model.path=RUN       the policy; an agent's run plays with the prompt, environment and token budget of its training
   model.api=URL        or a hosted model that speaks the OpenAI protocol; model.name=NAME
   language=pt-BR       system text, tools and observations in Portuguese; tools=FILE has a model's own names of tools
-  output=DIR           receives scores.json, report.html with all episodes, and generations.jsonl
+  output=DIR           receives scores.json, verdicts.jsonl, report.html with all episodes, and generations.jsonl
 
 The accuracies are those of greedy episodes. `sampling.n` further episodes of each question show how reliable the agent
 is. The same command continues an interrupted run.
@@ -24,6 +24,7 @@ from benchmarks.agent.metrics import KINDS, NONE, Played, Question, Record, summ
 from benchmarks.agent.page import page
 from benchmarks.agent.plain_words import plain_response
 from benchmarks.agent.play import play
+from benchmarks.agent.verdicts import gather_totals, make_verdict
 from benchmarks.answers import floor_figures
 from benchmarks.carriers import BenchmarkError
 from benchmarks.folder import SCORES, held, refuse_results, write_whole
@@ -78,7 +79,9 @@ def measure(config: AgentBenchmark) -> int:
         title = f"{config.model.source} as an agent{', with constrained calls' if config.constrained else ''}"
         write_whole(output / "config.yaml", to_yaml(config))
         write_whole(output / "report.html", page(found, scored, records, title=title))
-        write_whole(output / SCORES, json.dumps(about | found, indent=1) + "\n")
+        verdicts = map(make_verdict, scored, records)
+        write_whole(output / "verdicts.jsonl", "".join(f"{json.dumps(one)}\n" for one in verdicts))
+        write_whole(output / SCORES, json.dumps(about | found | gather_totals(found), indent=1) + "\n")
     _show(found, output)
     if reason := too_many_unscored(found["lost"], len(tasks)):
         say(reason)

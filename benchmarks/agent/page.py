@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from benchmarks.agent.metrics import KINDS, NONE, Question, Record
+from benchmarks.agent.verdicts import describe_response
 from benchmarks.report.page import PACKAGE
 from records.report.page import Tile, interval, render, share
 from rewards.acts import gold_reply
@@ -146,18 +147,13 @@ def _episode(question: Question, record: Record) -> dict[str, Any]:
         "database": task.db_id,
         "right": None if question.main.right is None else _is_right(question),
         "responses": [
-            ["right", question.kind, _named(question.kind, golds, expected.options, expected.missing)],
+            ["right", question.kind, describe_response(question.kind, golds, expected.options, expected.missing)],
             [
                 "given",
                 question.main.response,
-                _named(question.main.response, answer["sql"], answer["options"], answer["missing"]),
+                describe_response(question.main.response, answer["sql"], answer["options"], answer["missing"]),
             ],
         ],
         "turns": shown["turns"],
         "ended": shown["ended"],
     }
-
-
-def _named(kind: str, sql: str | None, options: Sequence[str], missing: str | None) -> str:
-    """What a response says: its query, its options, or what is missing."""
-    return {"sql": sql or "", "clarify": ", ".join(options), "unanswerable": missing or ""}.get(kind, "")

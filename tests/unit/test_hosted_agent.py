@@ -9,6 +9,8 @@ from typing import Any
 import pytest
 
 from benchmarks.agent.__main__ import measure
+from benchmarks.compare import main as compare_folders
+from benchmarks.comparison import compare, read_run
 from conf.errors import ConfigError
 from conf.load import load
 from conf.schema.agent import AgentBenchmark
@@ -64,3 +66,26 @@ def test_a_server_without_tools_gets_their_descriptions(serve: Serve, tmp_path: 
 def test_one_model_plays(model: list[str]) -> None:
     with pytest.raises(ConfigError, match="exactly one of model.path=FOLDER and model.api=URL"):
         load(AgentBenchmark, "benchmark_agent", ["data.questions=q", "output=o", *model])
+
+
+def test_two_agents_are_compared_on_the_questions_that_neither_lost(serve, tmp_path):
+    def answering(number, body):
+        if body["messages"][1]["content"].endswith("0?"):
+            return 400, {"error": {"code": "context_length_exceeded", "message": "no"}}, {}
+        return 200, {"choices": [{"message": {"content": written(*FINAL)}}]}, {}
+
+    def declining(number, body):
+        said = written("final_answer", {"outcome": "unanswerable", "missing": "<b>boats"})
+        return 200, {"choices": [{"message": {"content": said}}]}, {}
+
+    folders = []
+    for model in (declining, answering):
+        (folder := tmp_path / model.__name__).mkdir()
+        play(serve(model), folder)
+        folders.append(str(folder / "out"))
+    for metric in (None, "right"):
+        found = compare([read_run(folder) for folder in folders], metric)
+        [pair] = found.pairs
+        assert (found.keys, pair.first, pair.difference.mean, pair.only_first) == ((1, 2), folders[1], -1, 2)
+    assert compare_folders([*folders, f"output={tmp_path / 'page.html'}"]) == 0
+    assert "-- unanswerable: &lt;b&gt;boats" in (tmp_path / "page.html").read_text()
