@@ -68,3 +68,14 @@ def test_bad_input_is_refused_before_anything_is_written(command, more, line, me
     assert command([str(file), str(tmp_path / "out"), *more]) != 0
     assert message in capsys.readouterr().err
     assert not (tmp_path / "out").exists()
+
+
+def test_a_teacher_without_tools_is_right_as_often(tmp_path):
+    assert teach_both([str(questions(tmp_path)), str(tmp_path / "out"), "answers"]) == 0
+
+    def verdicts(name):
+        turns = (row["messages"][-2:] for row in read(tmp_path / "out" / name))
+        return [said["content"] == GOLDS[asked["content"].splitlines()[-1]] for asked, said in turns]
+
+    assert verdicts("all.jsonl") == [True, True, False, False, False] * 3
+    assert verdicts("rows.jsonl") == [True] * 3
