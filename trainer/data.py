@@ -245,7 +245,7 @@ def plain_answers(
             if found.usable and found.of(sql).executed.level == RIGHT:
                 answers[task.id] = Trace(reasoning="", sql=sql)
     if say:
-        logger.info(f"{len(answers)} of {len(tasks)} gold queries are imitated in plain form")
+        logger.info(f"{len(answers)} of {sum(task.has_gold for task in tasks)} gold queries are imitated in plain form")
     return answers
 
 

@@ -56,4 +56,6 @@ def load_tokenizer(path: str | Path, revision: str | None = None) -> "PreTrained
         raise QuorumError(
             f"the tokenizer of {path} has no eos_token, so no completion would ever stop: set one in its config"
         )
+    # A prompt is encoded whole to learn that it must be cut. transformers would warn that the model will fail on it.
+    tokenizer.deprecation_warnings["sequence-length-is-longer-than-the-specified-maximum"] = True
     return tokenizer
