@@ -35,17 +35,16 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
     """The records of all questions, and how many episodes were played in a second. Raises BenchmarkError."""
     try:
         identity, play_missing = _choose_player(config)
+        off = () if config.environment.repair else ("repair",)  # older outputs continue without it
         made_with = {
             "model": identity,
             "sampling": config.sampling.model_dump(),
             "prompt": config.prompt.model_dump(),
-            "environment": config.environment.model_dump(exclude={"executors", "call_timeout_s"}),
+            "environment": config.environment.model_dump(exclude={"executors", "call_timeout_s", *off}),
             "constrained": config.constrained,
             "seed": config.seed,
             "questions": split_digest([question.task for question in questions]).whole,
         }
-        if not config.environment.repair:  # older outputs continue without it
-            del made_with["environment"]["repair"]
         if (wording := read_wording(config.language, config.tools)) != USUAL:  # older outputs continue without it
             made_with["wording"] = {"language": wording.language, "tools": descriptions(wording.tools)}
         with Progress(output, made_with, len(questions)) as progress:
