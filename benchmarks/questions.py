@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any, Literal
 
 from benchmarks.carriers import BenchmarkError, Key, Question, QuestionSet
-from conf.schema.benchmark import BirdQuestions, JsonlQuestions, SpiderQuestions
 from conf.schema.data import DemoData, Denotation, JsonlData
+from conf.schema.question_sets import BirdQuestions, JsonlQuestions, SpiderQuestions
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import SqlTask
 from rewards.sql.files import instance_files

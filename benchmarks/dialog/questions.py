@@ -7,8 +7,8 @@ from typing import Any
 
 from benchmarks.carriers import BenchmarkError, Question, QuestionSet
 from benchmarks.questions import first_place
-from conf.schema.benchmark import DialogLines, DialogQuestions, InteractQuestions
 from conf.schema.data import MadeDialogs
+from conf.schema.question_sets import DialogLines, DialogQuestions, InteractQuestions
 from rewards.carriers import SqlTask
 from rollout.prompt.evidence import Background
 from rollout.tasks.dialogs import Dialog, made_dialogs, read_own_dialogs, read_published_dialogs

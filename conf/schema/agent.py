@@ -5,10 +5,11 @@ from typing import Annotated, Self
 from pydantic import NonNegativeInt, PositiveInt, model_validator
 
 from conf.schema.base import ModelText, Needs, PathText, Section, Word
-from conf.schema.benchmark import BenchmarkExecution, BenchmarkSampling, JsonlQuestions
+from conf.schema.benchmark import BenchmarkExecution, BenchmarkSampling
 from conf.schema.data import DemoLanguage
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.environment import SqlAgent
+from conf.schema.question_sets import JsonlQuestions
 from conf.schema.rollout import EngineConfig, PromptConfig
 from conf.schema.stages import ClusterConfig
 

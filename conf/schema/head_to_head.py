@@ -6,8 +6,9 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, ValidationError, model_validator
 
 from conf.schema.base import Needs, PathText, Section, Word
-from conf.schema.benchmark import BenchmarkExecution, BenchmarkSampling, JsonlQuestions
+from conf.schema.benchmark import BenchmarkExecution, BenchmarkSampling
 from conf.schema.endpoint import EndpointSettings, JudgeSettings
+from conf.schema.question_sets import JsonlQuestions
 from conf.schema.rollout import EngineConfig, PromptConfig
 from conf.schema.stages import ClusterConfig
 

@@ -11,7 +11,7 @@ from typing import Literal
 from benchmarks.carriers import QuestionSet
 from benchmarks.predictions import read_predictions
 from benchmarks.questions import load_bird, load_spider
-from conf.schema.benchmark import BirdQuestions, SpiderQuestions
+from conf.schema.question_sets import BirdQuestions, SpiderQuestions
 from rewards.carriers import ScoreRequest, SqlTask, plain_answers
 from rewards.instances.mutants import mutants
 from rewards.sql.query import ParseFailure
