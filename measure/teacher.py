@@ -119,7 +119,7 @@ def _episodes(row: Mapping[str, Any], wrong: str) -> Iterator[dict[str, Any]]:
 def write_demo(output: Path) -> Path:
     """Writes the demo's questions, each wording once, and returns the file for the teacher. Raises QuorumError."""
     new_folder(output)
-    tasks = load_tasks(DemoData(sft_size=1, train_size=DEMO_QUESTIONS))
+    tasks = load_tasks(DemoData(root=str(output.absolute() / "demo"), sft_size=1, train_size=DEMO_QUESTIONS))
     for name, split in (("train", tasks.train), ("heldout", tasks.heldout)):
         once = {task.question: task for task in split}.values()
         lines = ({"question": one.question, "sql": one.gold_sqls[0], "databases": one.databases} for one in once)
