@@ -1,5 +1,8 @@
 """The minutes and the peak memory of a run on a CPU."""
 
+import json
+import sqlite3
+from contextlib import closing
 from dataclasses import replace
 
 import pytest
@@ -46,6 +49,23 @@ def test_minutes_follow_the_machine_and_the_length_of_the_run():
     assert minutes(cores=64) == minutes(cores=2), "the recipe has two threads and two engines"
     assert minutes("sft=none", "evaluation=none").evaluations == 0
     assert minutes("sft=none").sft == 0
+
+
+def test_the_time_limit_of_sft_bounds_its_minutes():
+    assert minutes("sft.minutes=3").sft == pytest.approx(3)
+    assert minutes("sft.minutes=300") == minutes()
+
+
+def test_a_run_that_searches_for_its_queries_is_not_planned_as_one_without_sft(tmp_path):
+    with closing(sqlite3.connect(tmp_path / "dogs.sqlite")) as database:
+        database.executescript("CREATE TABLE dog (name TEXT); INSERT INTO dog VALUES ('Rex');")
+    settings = ["experiment=own_data", "pipeline.minutes=null"]
+    for split, question in (("train", "Who is there?"), ("heldout", "Name the dogs.")):
+        file = tmp_path / f"{split}.jsonl"
+        file.write_text(json.dumps({"question": question, "answer": "Rex", "database": "dogs.sqlite"}))
+        settings.append(f"data.{split}={file}")
+    config = load(TrainConfig, "train", settings)
+    assert "the queries that the search finds" in describe_duration(config, shape_of(config.model), tmp_path)
 
 
 def test_questions_about_one_database_count_its_schema_once(tmp_path, tiny_policy):

@@ -11,6 +11,7 @@ from rollout.tasks import TaskSet, load_tasks
 from trainer.plan.minutes import estimate_minutes
 from trainer.plan.probe import probe_core
 from trainer.plan.tokens import count_tokens
+from trainer.search.stage import can_search
 
 
 def describe_duration(config: TrainConfig, shape: ModelShape, policy: Path | None, tasks: TaskSet | None = None) -> str:
@@ -26,7 +27,10 @@ def describe_duration(config: TrainConfig, shape: ModelShape, policy: Path | Non
     if config.environment.type != "none" or config.reads_own_answers:
         return "no minutes: they are not modelled for episodes of several turns"
     try:
-        tokens = count_tokens(config, tasks or load_tasks(config.data), load_tokenizer(policy))
+        tasks = tasks or load_tasks(config.data)
+        if can_search(config, tasks):
+            return "no minutes: SFT depends on the queries that the search finds (pipeline.minutes sets a limit)"
+        tokens = count_tokens(config, tasks, load_tokenizer(policy))
     except QuorumError as error:  # a plan is also made without data
         return f"no minutes: they need the data and the tokenizer ({error})"
     core = probe_core(shape, config.learner.dtype)

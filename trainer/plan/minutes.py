@@ -146,13 +146,16 @@ def estimate_minutes(config: TrainConfig, shape: ModelShape, core: Core, tokens:
     """The minutes of `quorum train` with all its steps. A stage that ends early, or is in the cache, takes less."""
     costs = _Costs(config=config, shape=shape, core=core, cores=cores)
     sft, evaluation, steps = config.sft, config.evaluation, config.pipeline.steps
-    in_sft = 1 + ceil(tokens.sft_steps / sft.every) if sft.enabled and sft.evaluate else 0
+    sft_step_s, sft_steps = costs.sft_step_s(tokens), float(tokens.sft_steps)
+    if sft.minutes is not None:
+        sft_steps = min(sft_steps, 60 * sft.minutes / sft_step_s)
+    in_sft = 1 + ceil(sft_steps / sft.every) if sft.enabled and sft.evaluate else 0
     in_grpo = evaluation.before + evaluation.after + ((steps - 1) // evaluation.every if evaluation.every else 0)
     evaluations = in_sft * costs.evaluation_s(tokens, 0) + in_grpo * costs.evaluation_s(tokens, evaluation.n)
     starts = 1 + 0.5 * sft.enabled + 0.5 * bool(in_sft)
     return Minutes(
         start=core.import_s * (starts * START_IMPORTS + tokens.questions * CHECK_IMPORTS) / 60,
-        sft=tokens.sft_steps * costs.sft_step_s(tokens) / 60 if sft.enabled else 0.0,
+        sft=sft_steps * sft_step_s / 60 if sft.enabled else 0.0,
         grpo=steps * costs.grpo_step_s(tokens) / 60,
         evaluations=evaluations / 60,
     )
