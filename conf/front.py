@@ -4,6 +4,7 @@ It imports no other package of the product, so help is quick and the import laye
 output leaves (`quorum jobs logs RUN | head`), the verb ends quietly, as Unix tools do.
 """
 
+import io
 import os
 import runpy
 import select
@@ -21,6 +22,9 @@ __all__ = ["GROUPS", "SETTINGS", "VERBS", "main", "overview", "schema_of"]
 
 def main() -> None:
     """Runs `quorum VERB [SETTINGS]`; an unknown verb exits with code 2."""
+    # ASCII is what a process gets without a locale. Questions, names and rows need more.
+    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.encoding == "ascii":
+        sys.stdout.reconfigure(encoding="utf-8", errors=sys.stdout.errors)
     with _quiet_without_reader():
         _run(sys.argv[1:])
 

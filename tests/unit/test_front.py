@@ -5,9 +5,10 @@ import re
 import runpy
 import shlex
 import signal
+import sqlite3
 import subprocess
 import sys
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 
 import pytest
 
@@ -235,3 +236,12 @@ def test_showing_the_configuration_takes_no_setting_away(
     told = capsys.readouterr()
     assert ("name: quickstart" in told.out) is (code == 0)
     assert ("write --cfg job" in told.err) is (code == 2)
+
+
+def test_text_beyond_ascii_is_printed_without_a_locale(tmp_path):
+    file = tmp_path / "shop.sqlite"
+    with closing(sqlite3.connect(file)) as database:
+        database.execute("CREATE TABLE café (name TEXT)")
+    bare = {**os.environ, "LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0", "PYTHONIOENCODING": ""}
+    command = [sys.executable, "-m", "conf.front", "prompt", f"data.database={file}", "question=Names"]
+    assert "café" in subprocess.run(command, env=bare, capture_output=True, check=True).stdout.decode()
