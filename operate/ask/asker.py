@@ -73,7 +73,10 @@ def open_sampler(model: AskedModel, *, seed: int = 0, server: str | None = None)
 def check_single_turn(model: AskedModel) -> None:
     """Raises QuorumError for an agent."""
     if model.is_agent:
-        raise QuorumError(f"{model.name} is an agent, which plays episodes: use `quorum ask` or `quorum chat`")
+        raise QuorumError(
+            f"{model.name} is an agent, which plays episodes: use `quorum ask` or `quorum chat`, or `quorum serve` "
+            "without --db for its tool calls"
+        )
 
 
 class Asker:
