@@ -5,6 +5,7 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing, nullcontext
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -21,6 +22,7 @@ from conf.schema.stages import SftConfig
 from records.carried import read_carried
 from records.heldout import Evaluated
 from rollout.tasks import TaskSet, load_tasks
+from trainer.sft.task import show
 
 pytestmark = pytest.mark.integration
 
@@ -182,6 +184,18 @@ def test_the_step_in_which_time_ends_is_evaluated_and_kept(tasks, tmp_path):
     assert list(held) == [0, 1]
     weights = load_file(policy.folder / "model.safetensors")
     torch.testing.assert_close(weights["model.embed_tokens.weight"], held[1], rtol=0, atol=0)
+
+
+def test_a_slow_stage_shows_its_loss_before_a_tenth_of_its_steps(tasks, tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr("trainer.sft.trainer.REPORT_EVERY_S", 0.0)
+    monkeypatch.setattr("trainer.sft.progress.REPORTS", 2)
+    told = []
+    tuned(tasks, tmp_path, steps=6, report=told.append)
+    assert [one.step for one in told] == [1, 2, 3, 4, 5, 6]
+    monkeypatch.undo()
+    with caplog.at_level("INFO"):
+        show(replace(told[-1], steps=500))
+    assert caplog.messages[-1].startswith("SFT step 6/500  loss")
 
 
 def test_adapters_are_trained_alone_and_merged_in_the_end(tasks, tmp_path):

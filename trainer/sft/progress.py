@@ -13,6 +13,8 @@ REPORTS = 100
 ACCURACY = "eval_greedy_ex"
 ANSWERS, KEPT = "heldout", "kept_step"
 """Further keys of an evaluation in the trainer's history. The stages of earlier releases lack them."""
+BY_TIME = "by_time"
+"""Marks a report of the loss that the clock asked for."""
 _EVALUATED = TypeAdapter(Evaluated)
 
 
@@ -41,6 +43,8 @@ class SftProgress:
     """The answers behind `greedy_ex`."""
     kept_step: int | None = None
     """Of an evaluation: the step whose policy the stage keeps if it ends here; 0: the model that it began with."""
+    by_time: bool = False
+    """The clock asked for this report."""
 
     @property
     def ends_tenth(self) -> bool:
@@ -66,6 +70,7 @@ class SftProgress:
             tokens=entry["tokens"],
             learning_rate=entry["learning_rate"],
             grad_norm=entry["grad_norm"],
+            by_time=entry.get(BY_TIME, False),
         )
 
 

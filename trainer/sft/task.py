@@ -68,13 +68,13 @@ class Due:
 
 
 def show(progress: SftProgress) -> None:
-    """Logs the progress after each tenth of the steps, and every evaluation."""
+    """Logs the progress after each tenth of the steps, every few minutes, and at every evaluation."""
     done = f"SFT step {progress.step}/{progress.steps}"
     if progress.greedy_ex is not None:
         found = progress.heldout
         count = f" ({len(found.right)} of {len(found.verdicts)})" if found else ""
         logger.info(f"{done}  greedy EX {100 * progress.greedy_ex:.1f} %{count}")
-    elif progress.ends_tenth:
+    elif progress.ends_tenth or progress.by_time:
         logger.info(f"{done}  loss {progress.loss:.3f}")
 
 

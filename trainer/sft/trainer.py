@@ -26,10 +26,12 @@ from trainer.learner.policy import Policy
 from trainer.sft.corpus import Example
 from trainer.sft.offload import HostAdamW
 from trainer.sft.packing import packed
-from trainer.sft.progress import ACCURACY, ANSWERS, KEPT, SftProgress, choose_step, report_interval
+from trainer.sft.progress import ACCURACY, ANSWERS, BY_TIME, KEPT, SftProgress, choose_step, report_interval
 
 _STATE = "trainer_state.json"
 _WEIGHTS = "model.safetensors"
+REPORT_EVERY_S = 180.0
+"""Reports by steps alone are too rare where sft.minutes end a stage after a small part of its steps."""
 SAVE_EVERY_S = 120.0
 """Longest time without a checkpoint, seconds, if saving is quick."""
 SAVE_SHARE = 0.05
@@ -57,7 +59,7 @@ class PackedTrainer(SFTTrainer):
         self._policy, self._autocast, self._evaluate_policy = policy, autocast, evaluate
         self.control: Any
         self._tokens = 0
-        self._began = time.monotonic()
+        self._began = self._reported = time.monotonic()
 
     def training_step(self, model: Any, inputs: dict[str, list[PackedBatch]], num_items_in_batch: Any = None) -> Any:
         """Computes the gradient of the mean cross-entropy of a step's answer tokens, one forward pass after the
@@ -90,8 +92,14 @@ class PackedTrainer(SFTTrainer):
         """Adds what the run's records need. The trainer's history is saved in its checkpoints."""
         if "loss" in logs:
             logs["tokens"], self._tokens = self._tokens, 0
+            if self.report_due:
+                logs[BY_TIME], self._reported = True, time.monotonic()
         logs["seconds"] = self.seconds
         super().log(logs, start_time)
+
+    @property
+    def report_due(self) -> bool:
+        return time.monotonic() - self._reported >= REPORT_EVERY_S
 
     @property
     def seconds(self) -> float:
@@ -129,6 +137,10 @@ class _Reporting(TrainerCallback):
         self.trainer.go_on()
         for entry in state.log_history:
             self._tell(entry, state.max_steps)
+
+    def on_step_end(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        assert self.trainer is not None
+        control.should_log |= self.trainer.report_due
 
     def on_log(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
         self._tell(state.log_history[-1], state.max_steps)
