@@ -37,6 +37,8 @@ def columns_read(database: str, sql: str) -> frozenset[Read] | None:
 
 def _joined_by(sql: str, schema: DatabaseSchema) -> set[Read]:
     """The columns of USING and NATURAL, which SQLite does not report."""
+    if not any(word in sql.upper() for word in ("USING", "NATURAL")):  # parsing costs more than all the rest
+        return set()
     try:
         tree = parse_query(sql)
     except ParseFailure:
