@@ -210,8 +210,9 @@ def documented() -> Iterator[tuple[str, str, list[str]]]:
 
 
 def test_every_command_of_the_documentation_parses(tmp_path, monkeypatch) -> None:
-    # These two files are read with the settings.
-    (tmp_path / "selector.txt").write_text(SELECTOR_MARK)
+    # These files are read with the settings.
+    for name in ("selector.txt", "cosql.txt"):
+        (tmp_path / name).write_text(SELECTOR_MARK)
     (tmp_path / "mine.yaml").write_text('user: "{schema} {question}"')
     monkeypatch.chdir(tmp_path)
     known, tried, refused = commands(), 0, []
