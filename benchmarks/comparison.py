@@ -76,6 +76,15 @@ class Run:
             return [f"{self.verdicts[key]['db_id']}/{self.verdicts[key]['question']}" for key in keys]
         return [str(self.verdicts[key]["dialog"]) for key in keys] if self.scores["benchmark"] == "dialog" else []
 
+    def mean(self, metric: str, keys: Sequence[int]) -> Interval:
+        """The score with the interval that its benchmark gives: an agent's is clustered by database. Differences keep
+        the smaller clusters, because a test of whole databases can show nothing where there are only a few.
+        """
+        is_agent = self.scores["benchmark"] == "agent"
+        clusters = [self.verdicts[key]["db_id"] for key in keys] if is_agent else self.dialogs(keys)
+        values = self.values(metric, keys)
+        return clustered_share(values, clusters) if clusters else mean_interval(values)
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Pair:
@@ -219,9 +228,7 @@ def compare(runs: Sequence[Run], metric: str | None) -> Comparison:
     keys = tuple(k for k in runs[0].verdicts if all(run.counts(metric, k) for run in runs))
     if not keys:
         raise BenchmarkError("there is no question that all runs could score")
-    dialogs = runs[0].dialogs(keys)
-    values = {run.name: run.values(metric, keys) for run in runs}
-    means = {name: clustered_share(own, dialogs) if dialogs else mean_interval(own) for name, own in values.items()}
+    means = {run.name: run.mean(metric, keys) for run in runs}
     ranked = tuple(sorted(runs, key=lambda run: -means[run.name].mean))
     return Comparison(metric=metric, runs=ranked, keys=keys, means=means, pairs=_pairs(ranked, metric, keys))
 

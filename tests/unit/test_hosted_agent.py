@@ -3,6 +3,7 @@
 import json
 import sqlite3
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -21,11 +22,12 @@ LOOK = ("get_table_schema", {"tables": ["boat"]})
 FINAL = ("final_answer", {"outcome": "sql", "sql": "SELECT count(*) FROM boat", "options": None})
 
 
-def play(server: Server, folder: Path) -> dict[str, Any]:
+def play(server: Server, folder: Path, db_ids=("boats",) * 3) -> dict[str, Any]:
     with closing(sqlite3.connect(folder / "boats.sqlite")) as connection:
         connection.executescript("CREATE TABLE boat (name TEXT); INSERT INTO boat VALUES ('Ada'), ('Bo');")
     lines = [
-        {"question": f"How many boats, {n}?", "database": "boats.sqlite", "sql": FINAL[1]["sql"]} for n in range(3)
+        {"question": f"How many boats, {n}?", "database": "boats.sqlite", "db_id": db_id, "sql": FINAL[1]["sql"]}
+        for n, db_id in enumerate(db_ids)
     ]
     (folder / "boats.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
     model = [f"model.api={server.url}", "model.name=m", "model.requests_per_minute=600000", "sampling.n=1"]
@@ -89,3 +91,16 @@ def test_two_agents_are_compared_on_the_questions_that_neither_lost(serve, tmp_p
         assert (found.keys, pair.first, pair.difference.mean, pair.only_first) == ((1, 2), folders[1], -1, 2)
     assert compare_folders([*folders, f"output={tmp_path / 'page.html'}"]) == 0
     assert "-- unanswerable: &lt;b&gt;boats" in (tmp_path / "page.html").read_text()
+
+
+def test_a_comparison_gives_an_agent_the_interval_of_its_benchmark(serve, tmp_path):
+    def knows_one_database(number, body):
+        known = int(body["messages"][1]["content"][-2]) < 4
+        said = written(*FINAL) if known else written("final_answer", {"outcome": "unanswerable", "missing": "boats"})
+        return 200, {"choices": [{"message": {"content": said}}]}, {}
+
+    scores = play(serve(knows_one_database), tmp_path, db_ids="aaaabbbb")
+    run = read_run(str(tmp_path / "out"))
+    found = compare([run, replace(run, name="again")], None).means[run.name]
+    assert found.mean == 0.5
+    assert list(found) == scores["totals"]["overall"]
