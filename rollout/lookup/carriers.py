@@ -1,0 +1,36 @@
+"""What goes into a look-up, and what comes out."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class KnownQuestion:
+    """A question with a query that answers it.
+
+    >>> known = KnownQuestion("How old is Rex?", "SELECT age FROM dog WHERE name = 'Rex'")
+    """
+
+    question: str
+    sql: str
+    evidence: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Proposal:
+    """A query for a new question. It has not been executed.
+
+    >>> known = KnownQuestion("How old is Rex?", "SELECT age FROM dog WHERE name = 'Rex'")
+    >>> proposal = Proposal("SELECT age FROM dog WHERE name = 'Ace'", likeness=1.0, probability=0.97, known=known)
+    """
+
+    sql: str
+    likeness: float
+    """Of the new question to `known`, from 0 to 1. At 1 they have the same words apart from values."""
+    probability: float
+    """An estimate that this query is right. It is low for all proposals if nothing known fits."""
+    known: KnownQuestion
+    """The question whose query this one was made from."""
+    composed: bool = False
+    """Parts of the known query were exchanged, added or dropped, and not only its values."""
+    complete: bool = True
+    """It uses every value that the question names, and no value that is a guess."""

@@ -1,0 +1,111 @@
+"""The literals of a query, each with the column that it is compared with. It reads tokens, because parsing thousands of
+queries would take seconds.
+"""
+
+from collections.abc import Container, Sequence
+from dataclasses import dataclass
+
+from rewards.sql.query import Token
+from rewards.sql.schema import DatabaseSchema, name_parts
+
+_COMPARISONS = frozenset({"=", "==", "!=", "<>", "<", "<=", ">", ">=", "like", "ilike", "glob", "between", "in"})
+_NAMES = ("word", "quoted")
+
+
+def bare(name: str) -> str:
+    """A name without its quotes, in lower case."""
+    return name.strip('"`[]').lower()
+
+
+class Columns:
+    """The columns of a schema, under names such as dog.age."""
+
+    def __init__(self, schema: DatabaseSchema) -> None:
+        self.of_table: dict[str, set[str]] = {}
+        self.declared: dict[str, tuple[str, str]] = {}
+        for table in schema.tables:
+            name = name_parts(table.name)[-1].lower()
+            for column in table.columns:
+                self.of_table.setdefault(name, set()).add(column.name.lower())
+                self.declared.setdefault(f"{name}.{column.name.lower()}", (table.name, column.name))
+        self.names = frozenset(name for names in self.of_table.values() for name in names)
+
+    def find(self, tokens: Sequence[Token], at: int) -> str:
+        """The column that the token at a place names; '' if it is none. The nearest table that fits is taken."""
+        name = bare(tokens[at].text)
+        if tokens[at].kind not in _NAMES or name not in self.names:
+            return ""
+        owner = bare(tokens[at - 2].text) if at > 1 and tokens[at - 1].text == "." else ""
+        if name in self.of_table.get(owner, ()):
+            return f"{owner}.{name}"
+        fitting = []
+        for place in (*range(at - 1, -1, -1), *range(at + 1, len(tokens))):
+            if name in self.of_table.get(table := bare(tokens[place].text), ()):
+                if not owner or owner in (bare(token.text) for token in tokens[place + 1 : place + 3]):
+                    return f"{table}.{name}"
+                fitting.append(table)
+        return f"{fitting[0]}.{name}" if fitting else ""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Literal:
+    at: int
+    """Its place among the tokens."""
+    text: str
+    """Without quotes."""
+    is_text: bool
+    is_pattern: bool
+    """It stands after LIKE."""
+    column: str
+    """'' if it is not compared with a column."""
+    context: str
+    """The column, or else the tokens before it."""
+
+
+def is_literal(tokens: Sequence[Token], at: int, dialect: str, columns: Container[str] = ()) -> bool:
+    """Whether a token is a value. SQLite reads a name in double quotes as a text if no column has it."""
+    kind, text = tokens[at]
+    if kind != "quoted":
+        return kind in ("string", "number")
+    if dialect != "sqlite" or text[0] != '"' or bare(text) in columns:
+        return False
+    return _compared(tokens, at) is not None and not (at + 1 < len(tokens) and tokens[at + 1].text == ".")
+
+
+def find_literals(tokens: Sequence[Token], dialect: str, columns: Columns) -> list[Literal]:
+    """The literals that can be exchanged: decimal numbers, and texts in plain quotes."""
+    found = []
+    for at, (kind, text) in enumerate(tokens):
+        if kind in ("word", "op") or not is_literal(tokens, at, dialect, columns.names):
+            continue
+        if text[0] in "'\"":
+            text = text[1:-1].replace(text[0] * 2, text[0])
+        elif not text.replace(".", "", 1).isdecimal():
+            continue
+        left = _compared(tokens, at)
+        column = "" if left is None else columns.find(tokens, left)
+        before = " ".join(token.text.lower() for token in tokens[max(0, at - 2) : at] if token.kind == "op")
+        context = column or before or tokens[at - 1].text.lower()
+        like = left is not None and any(token.text.lower() in ("like", "ilike") for token in tokens[left:at])
+        found.append(
+            Literal(at=at, text=text, is_text=kind != "number", is_pattern=like, column=column, context=context)
+        )
+    return found
+
+
+def _compared(tokens: Sequence[Token], at: int) -> int | None:
+    """The place of the last token of what a literal is compared with, through lists, BETWEEN, lower() and upper()."""
+    place = at - 1
+    while place > 1 and tokens[place].text == "," and tokens[place - 1].kind in ("string", "number", "quoted"):
+        place -= 2
+    if place > 2 and tokens[place].text.lower() == "and" and tokens[place - 2].text.lower() == "between":
+        place -= 2
+    if place > 1 and tokens[place].text == "(":
+        place -= 2 if tokens[place - 1].text.lower() in ("lower", "upper") else 1
+    if place < 1 or tokens[place].text.lower() not in _COMPARISONS:
+        return None
+    place -= 2 if tokens[place - 1].text.lower() == "not" else 1
+    if tokens[place].text == ")":
+        around = {token.text.lower() for token in tokens[max(0, place - 5) : place]}
+        place -= bool(around & {"lower", "upper", "trim"})
+    return place
