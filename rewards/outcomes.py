@@ -6,15 +6,13 @@ missing must name it, and must have read the tables in which it would be. So a p
 declines, fails.
 """
 
-import re
 from collections.abc import Sequence
-from unicodedata import combining, normalize
 
 from rewards.carriers import Answer, Expected
+from rewards.words import word_set
 
 NAMED = 0.5
 """Smallest overlap (F1) that counts as having named the options, or the missing thing."""
-_WORD = re.compile(r"[^\W_]+")
 
 
 def is_bare(expected: Expected | None) -> bool:
@@ -57,8 +55,8 @@ def options_named(options: Sequence[str], meanings: Sequence[str]) -> float:
     >>> options_named(["the name", "the first name"], ["name", "first_name"])
     1.0
     """
-    wanted = [words(meaning) for meaning in meanings]
-    named = [[own for own in wanted if own <= words(option)] for option in options]
+    wanted = [word_set(meaning) for meaning in meanings]
+    named = [[own for own in wanted if own <= word_set(option)] for option in options]
     clear = [max(found, key=len) for found in named if found and frozenset[str]().union(*found) == max(found, key=len)]
     return _f1(len(set(clear)), len(options), len(meanings))
 
@@ -69,14 +67,8 @@ def words_shared(text: str, other: str) -> float:
     >>> words_shared("the price", "book_price")
     0.5
     """
-    one, two = words(text), words(other)
+    one, two = word_set(text), word_set(other)
     return _f1(len(one & two), len(one), len(two))
-
-
-def words(text: str) -> frozenset[str]:
-    """The words of a text, without case and accents."""
-    letters = (letter for letter in normalize("NFKD", text) if not combining(letter))
-    return frozenset(_WORD.findall("".join(letters).casefold()))
 
 
 def _f1(common: int, one: int, two: int) -> float:

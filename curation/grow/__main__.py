@@ -39,6 +39,7 @@ from rewards.carriers import SqlTask
 from rewards.hosted.endpoint import EndpointError
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.gold_joins import seen_keys
 from rewards.sql.reader import Reader
 from rollout.tasks.carriers import DataError
 from rollout.tasks.jsonl import read_question_records, read_split
@@ -56,7 +57,9 @@ def run(config: GrowConfig) -> int:
         heldout = [task for file in config.heldout for task in read_tasks(file, reader)]
         with fill_folder(Path(config.output)) as output:
             sieve, dice = Sieve(reader, own, heldout), Dice(config.seed)
-            subjects, dice.links = find_links(read_subjects(reader))
+            golds = [sql for task in own for sql in task.gold_sqls]
+            seen = seen_keys(golds, reader.dialect.schema(reader.database), reader.dialect)
+            subjects, dice.links = find_links(read_subjects(reader), reader, seen=seen)
             variants = [one for task in own for one in vary_question(dice, task, subjects, sieve, config.variants)]
             drawn = draw_questions(dice, subjects, sieve, config.count)
             if not variants and not drawn:
@@ -68,7 +71,7 @@ def run(config: GrowConfig) -> int:
             write_lines(output / TRAIN, make_lines(own, [*variants, *drawn], config))
     report = [f"{output / TRAIN}: {len(own) + len(variants) + len(drawn):,} questions"]
     report += describe_questions(own, variants, drawn, config)
-    report += [f"  evident key: {link.on}" for link in dice.links if not link.declared]
+    report += [f"  evident key: {link.on}" for link in dice.links if link.inferred]
     report += [f"  dropped: {count:,}, {reason}" for reason, count in sieve.dropped.most_common()]
     if not heldout:
         report.append("nothing was compared with held-out questions: name their files in heldout=[FILE,...]")

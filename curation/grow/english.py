@@ -4,23 +4,24 @@ import re
 from collections.abc import Collection
 from dataclasses import dataclass
 
-from rollout.semantic.model import spoken
+from rewards.words import IRREGULAR_PLURALS, UNCOUNTED, singular, spoken
 
 _SHORT = dict(
     pair.split("=")
     for pair in (
         "addr=address amt=amount avg=average cust=customer dept=department desc=description dob=date_of_birth "
-        "emp=employee fname=first_name firstname=first_name lname=last_name lastname=last_name max=maximum "
+        "emp=employee fname=first_name firstname=first_name hrs=hours lname=last_name lastname=last_name max=maximum "
         "min=minimum num=number pct=percentage qty=quantity"
     ).split()
 )
-_IRREGULAR = {"person": "people", "child": "children", "man": "men", "woman": "women", "movie": "movies"}
-_UNCOUNTED = frozenset("staff data info information equipment aircraft series species news personnel software".split())
 _PLACES = frozenset(
     "area building category city class continent country county department district division group league location "
-    "neighborhood province region room section state store team town warehouse zone".split()
+    "neighborhood province region room section state store subcategory team territory town warehouse zone".split()
 )
-_KINDS = frozenset("brand breed color genre job kind level method position role size status type".split())
+_KINDS = frozenset(
+    "brand breed color currency genre job kind language level measure method position reason role size status "
+    "type".split()
+)
 _PREPOSITIONS = {
     **dict.fromkeys(_PLACES, "in"),
     **dict.fromkeys("artist author composer creator director manufacturer publisher writer".split(), "by"),
@@ -113,11 +114,7 @@ def make_singular(words: str) -> str:
     ['country', 'order status', 'address', 'person', 'course']
     """
     before, head, after = _split_head(words)
-    irregular = next((one for one, many in _IRREGULAR.items() if many == head), None)
-    if irregular is None and head not in _UNCOUNTED:
-        head = re.sub(r"(?<=..)ies$", "y", head)
-        head = re.sub(r"(?:(?<=ss|ch|sh)|(?<=x)|(?<=[^aeiou]us))es$|(?<=.[^sui])s$", "", head)
-    return before + (irregular or head) + after
+    return before + singular(head) + after
 
 
 def make_plural(words: str) -> str:
@@ -127,8 +124,8 @@ def make_plural(words: str) -> str:
     ['cities', 'dates of birth', 'addresses', 'notes', 'staff']
     """
     before, head, after = _split_head(make_singular(words))
-    if head in _IRREGULAR or head in _UNCOUNTED or head.endswith("ed") or not head.isalpha():
-        return before + _IRREGULAR.get(head, head) + after
+    if head in IRREGULAR_PLURALS or head in UNCOUNTED or head.endswith("ed") or not head.isalpha():
+        return before + IRREGULAR_PLURALS.get(head, head) + after
     if re.search("[^aeiou]y$", head):
         return f"{before}{head[:-1]}ies{after}"
     return before + head + ("es" if head.endswith(("s", "x", "ch", "sh")) else "s") + after

@@ -1,20 +1,18 @@
-"""The ways from one table to another: declared foreign keys of one column, and evident ones.
-
-A key is evident if it leads to a column that identifies the rows of another table, if nearly all its values are there,
-and if either its name says so or its values are texts. Numbers alone prove nothing, since most ids count from 1.
-"""
+"""The ways from one table to another that questions can take: the keys of one column in the graph of keys."""
 
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import islice
 
 from curation.grow.english import say_name
-from curation.grow.profile import SAMPLED_ROWS, Field, Subject
-from rewards.sql.schema import DatabaseSchema, fold
-from rollout.semantic.model import semantic_model
+from curation.grow.profile import Field, Subject
+from rewards.sql.keys import Key, read_keys
+from rewards.sql.probe import Probe
+from rewards.sql.query import Query
+from rewards.sql.reader import Reader
+from rewards.sql.schema import fold
 
-CONTAINED = 0.9
-"""Least share of a column's values that an evident key finds."""
 _ENDING = re.compile(r" ?\b(id|code|name|key|number|no)$")
 
 
@@ -26,7 +24,7 @@ class Link:
     field: Field
     parent: Subject
     key: Field
-    declared: bool
+    inferred: bool
 
     @property
     def role(self) -> str:
@@ -45,16 +43,18 @@ class Link:
         return f"{self.field.sql} = {self.key.sql}"
 
 
-def find_links(subjects: Sequence[Subject]) -> tuple[list[Subject], list[Link]]:
-    """The links between different tables, and the tables, in which every column with a link is now a key."""
-    declared = list(_find_declared(subjects))
-    taken = {link.field for link in declared}
-    links = [*declared]
-    for child in subjects:
-        for field in child.fields:
-            found = [] if field in taken or field is child.label else list(_find_evident(child, field, subjects))
-            named = [link for link in found if link.role == link.parent.noun]
-            links += named[:1] or (found if len(found) == 1 else [])
+def find_links(
+    subjects: Sequence[Subject], reader: Reader, *, seen: Sequence[Key] = (), infer: bool = True
+) -> tuple[list[Subject], list[Link]]:
+    """The links between different tables, and the tables, in which every column with a link is now a key. `seen` are
+    the keys of gold queries. Raises QuorumError.
+    """
+    query = Query(database=reader.database, sql="", budget=reader.budget, dialect=reader.dialect.name)
+    probe = Probe(query=query, executors=reader.pool) if infer else None
+    by_field: dict[Field, list[Link]] = {}
+    for link in _make_links(subjects, read_keys(reader.database, reader.dialect, seen=seen, infer=probe)):
+        by_field.setdefault(link.field, []).append(link)
+    links = [link for found in by_field.values() for link in _choose_links(found)]
     keys = {link.field: replace(link.field, role="key", scales=()) for link in links}
     new = {one: replace(one, fields=tuple(keys.get(field, field) for field in one.fields)) for one in subjects}
     return list(new.values()), [
@@ -62,35 +62,36 @@ def find_links(subjects: Sequence[Subject]) -> tuple[list[Subject], list[Link]]:
     ]
 
 
-def _find_declared(subjects: Sequence[Subject]) -> Iterator[Link]:
+def _make_links(subjects: Sequence[Subject], keys: Sequence[Key]) -> Iterator[Link]:
     columns = {
         (fold(one.table.name), fold(field.column.name)): (one, field) for one in subjects for field in one.fields
     }
-    for join in semantic_model(DatabaseSchema(tables=tuple(one.table for one in subjects))).joins:
-        (column, other), *more = join.columns.items()
-        start, end = columns.get((fold(join.table), fold(column))), columns.get((fold(join.to), fold(other)))
-        if start and end and not more and start[0] is not end[0] and end[1].unique:
-            yield Link(child=start[0], field=start[1], parent=end[0], key=end[1], declared=True)
+    for key in keys:
+        (column, other), *more = key.columns
+        start, end = columns.get((key.child, fold(column))), columns.get((key.parent, fold(other)))
+        if start and end and not more and start[0] is not end[0]:
+            # Only a schema says which side refers to the other.
+            both = (
+                Link(child=child, field=field, parent=parent, key=target, inferred=key.inferred)
+                for (child, field), (parent, target) in ((start, end), (end, start))
+            )
+            yield from islice(filter(_leads_to_one_row, both), 1)
 
 
-def _find_evident(child: Subject, field: Field, subjects: Sequence[Subject]) -> Iterator[Link]:
-    name, values = say_name(field.column.name), set(field.values)
-    for parent in subjects:
-        for key in _identifiers(parent) if parent is not child and values else ():
-            own = say_name(key.column.name)
-            # Two tables may both call their own key "id", or "no".
-            shared = name == own and _ENDING.sub("", own) and not _is_own_key(child, field)
-            named = shared or name in (f"{parent.noun} {own}", f"{parent.noun}{own}", parent.noun)
-            found = len(values & set(key.values)) >= CONTAINED * len(values)
-            texts = field.role in ("category", "text") and len(values) >= 3
-            if (named and (found or len(parent.rows) == SAMPLED_ROWS)) or (texts and found):
-                yield Link(child=child, field=field, parent=parent, key=key, declared=False)
+def _leads_to_one_row(link: Link) -> bool:
+    """Whether the key identifies the parent. Two columns that refer to a third table do not link their own tables."""
+    key, table = link.key, link.parent.table
+    if not key.unique or (link.inferred and link.field is link.child.label):
+        return False
+    if [column for column in table.columns if column.primary_key] == [key.column]:
+        return True
+    if any(fold(one.column) == fold(key.column.name) for one in table.foreign_keys):
+        return False
+    return not link.inferred or key.role == "key" or key is link.parent.label
 
 
-def _identifiers(subject: Subject) -> list[Field]:
-    return [one for one in subject.fields if one.unique and (one is subject.label or _is_own_key(subject, one))]
-
-
-def _is_own_key(subject: Subject, field: Field) -> bool:
-    primary = [column for column in subject.table.columns if column.primary_key]
-    return primary == [field.column] if primary else say_name(field.column.name) in ("id", f"{subject.noun} id")
+def _choose_links(found: Sequence[Link]) -> Sequence[Link]:
+    """Of the links of one column, the certain ones. A guess counts if its name fits, or if it is the only one."""
+    certain = [link for link in found if not link.inferred]
+    named = [link for link in found if link.role == link.parent.noun]
+    return certain or named[:1] or (found if len(found) == 1 else [])

@@ -16,6 +16,7 @@ from rewards.carriers import Value
 from rewards.sql.examples import literal
 from rewards.sql.reader import Reader
 from rewards.sql.schema import Column, Table, fold
+from rewards.words import NO_IDS
 
 SAMPLED_ROWS = 5000
 
@@ -24,11 +25,15 @@ Role = Literal["key", "measure", "year", "date", "flag", "category", "text", "fa
 is asked for, but not searched by, such as a phone number or a number that is stored as text."""
 Row = tuple[Value, ...]
 
-_KEY = re.compile(r"(^| )(id|key|no|uuid)$|^id |^[a-z]{1,3}(?<!pa)(?<!gr)(?<!b)(?<!ac)id$")
+_KEY = re.compile(r"(^| )(id|key|no|uuid)$|^id |^[a-z]{1,3}id$")
 _FACT = re.compile(
     r"(^| )(number|code|zip|phone|fax|email|url|address|street|password|latitude|longitude|lat|lon)\d*\b"
 )
 _QUANTITY = re.compile(r"number (of )?(?=.*s$)")
+_NEEDS_NOUN = re.compile(r"number|line ?\d*")
+"""The product number of a product is not "the number of" it."""
+_CODES = ("bin", "month", "sequence", "status", "type")
+"""Last words of numbers that measure nothing."""
 _PLACEHOLDERS = frozenset(("-", "?", "n/a", "nan", "none", "null", "unknown"))
 _UNNAMED = ("highest", "lowest", "average", "maximum", "minimum")
 """Columns that do not say what they measure."""
@@ -122,7 +127,8 @@ def _describe(table: Table, noun: str, column: Column, sql: str, place: int, row
         role = "key"
     elif column.primary_key and role in ("measure", "fact") and sum(c.primary_key for c in table.columns) == 1:
         role = "key"
-    words = words.removeprefix(f"{noun} ").removesuffix(f" of {noun}") if role != "key" else words
+    short = words.removeprefix(f"{noun} ").removesuffix(f" of {noun}")
+    words = words if role == "key" or _NEEDS_NOUN.fullmatch(short) else short
     if role == "measure" and (_QUANTITY.match(words) or make_singular(words) != words) and " of " not in words:
         words = f"number of {words.removeprefix('number ')}"
     return Field(
@@ -139,7 +145,7 @@ def _describe(table: Table, noun: str, column: Column, sql: str, place: int, row
 
 def _find_role(words: str, column: Column, values: Sequence[Value], *, shared: bool) -> Role:
     texts = [str(value) for value in values]
-    if _KEY.search(words):
+    if _KEY.search(words) and words not in NO_IDS:
         return "key"
     if all(text.lower() in _TRUE + _FALSE for text in texts):
         return "flag"
@@ -151,7 +157,7 @@ def _find_role(words: str, column: Column, values: Sequence[Value], *, shared: b
     if _FACT.search(words) and not _QUANTITY.match(words):
         return "category" if shared and words.endswith("code") and all(map(str.isalpha, texts)) else "fact"
     if all(isinstance(value, int | float) for value in values):
-        return "measure" if len(values) > 1 and words not in _UNNAMED else "fact"
+        return "measure" if len(values) > 1 and words not in _UNNAMED and words.split()[-1] not in _CODES else "fact"
     # Texts of digits sort as texts, so "the highest" would get a wrong query.
     if len(values) == 1 or "DATE" in column.type or sum(any(map(str.isalpha, text)) for text in texts) < len(texts) / 2:
         return "fact"

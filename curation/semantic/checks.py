@@ -8,11 +8,11 @@ from collections.abc import Collection, Iterable, Iterator
 
 from conf.errors import QuorumError
 from rewards.sql.examples import MAX_VALUE_CHARS
-from rewards.sql.glossary import unknown_names
+from rewards.sql.glossary import Join, unknown_names
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseSchema, Qualified, fold
 from rollout.semantic.edited import usable_joins
-from rollout.semantic.model import Dimension, Entity, Join, SemanticModel
+from rollout.semantic.model import Dimension, Entity, SemanticModel
 
 LISTED = 12
 """A dimension with more different values lists none."""

@@ -11,8 +11,9 @@ from unicodedata import normalize
 
 from conf.terminal import say
 from rewards.sql.dialect import Dialect
+from rewards.sql.glossary import Join
 from rewards.sql.schema import fold, name_parts
-from rollout.semantic.model import GRAINS, Entity, Join, SemanticModel, spoken
+from rollout.semantic.model import GRAINS, Entity, SemanticModel, default_label
 
 Document = dict[str, Any]
 NO_TIME = "CAST('1970-01-01' AS DATE)"
@@ -33,7 +34,7 @@ class Names:
     def __call__(self, *parts: str) -> str:
         key = tuple(map(fold, parts))
         if key not in self._given:
-            letters = normalize("NFKD", spoken(" ".join(parts))).encode("ascii", "ignore").decode()
+            letters = normalize("NFKD", default_label(" ".join(parts))).encode("ascii", "ignore").decode()
             name = "_".join(re.findall("[a-z0-9]+", letters))
             name = first = name if re.match("[a-z].", name) else f"item_{name}".rstrip("_")
             number = 1

@@ -14,11 +14,10 @@ from pathlib import Path
 from typing import Literal
 
 from conf.schema.data import DemoLanguage
-from rewards.outcomes import words
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import engine_of
 from rewards.sql.schema import Column, DatabaseSchema, Table, fold
-from rollout.semantic.model import spoken
+from rewards.words import spoken, word_set
 
 Change = Literal["missing", "divided"]
 DIVIDED: dict[DemoLanguage, tuple[tuple[str, str], ...]] = {
@@ -123,8 +122,8 @@ def _plain(schema: DatabaseSchema, table: Table, column: Column) -> bool:
         fold(key.other_column) for other in schema.tables for key in other.foreign_keys
     }
     names = [fold(other.name) for each in schema.tables for other in each.columns]
-    own = words(spoken(column.name))
-    near = any(own < words(spoken(other.name)) for other in table.columns if fold(other.name) not in keys)
+    own = word_set(spoken(column.name))
+    near = any(own < word_set(spoken(other.name)) for other in table.columns if fold(other.name) not in keys)
     return not near and fold(column.name) not in keys and names.count(fold(column.name)) == 1
 
 

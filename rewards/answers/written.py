@@ -18,11 +18,11 @@ from sqlglot import exp
 from rewards.answers.equality import Number, Plain, plain_cell
 from rewards.answers.outputs import Outputs, Tracer, branches
 from rewards.carriers import Execution, SqlTask, Value
-from rewards.outcomes import words
 from rewards.sql.constants import reads_table
 from rewards.sql.dialect import Dialect, dialect_of
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.words import word_set
 
 CONSTANT = Execution(
     status="error", error_kind="forbidden", error="the query writes its result as a constant instead of reading it"
@@ -53,7 +53,7 @@ class _Said:
     """The words and numbers of a question."""
 
     def __init__(self, text: str) -> None:
-        self._text, self._words = text.casefold(), words(text)
+        self._text, self._words = text.casefold(), word_set(text)
         self._numbers = {plain_cell(one) for found in _NUMBERS.findall(text) for one in (found, found.lstrip("-"))}
 
     def has(self, text: str, share: float = 1.0) -> bool:
@@ -62,7 +62,7 @@ class _Said:
             return True
         if not text.isascii() and text.casefold() in self._text:  # some scripts have no spaces between words
             return True
-        own = words(text)
+        own = word_set(text)
         return len(own & self._words) >= share * len(own)
 
 

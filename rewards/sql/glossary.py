@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from difflib import get_close_matches
 from functools import lru_cache
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import yaml
 from pydantic import Field
@@ -24,14 +24,19 @@ from rewards.sql.schema import DatabaseSchema, fold
 SUFFIX = ".semantic.yaml"
 
 
-class StatedJoin(Section):
+class Join(Section):
     """Rows of `table` refer to rows of `to`. `columns` maps the columns of the first to those of the second."""
 
     table: str
     to: str
     columns: dict[str, str] = Field(min_length=1)
-    cardinality: str | None = None
+    cardinality: Literal["one_to_one", "many_to_one", "one_to_many", "many_to_many"] | None = None
     orphans: float | None = None
+    """Share of the references that find no row."""
+
+    @property
+    def text(self) -> str:
+        return f"{self.table}({', '.join(self.columns)}) -> {self.to}({', '.join(self.columns.values())})"
 
 
 class Stated(Section):
@@ -43,7 +48,7 @@ class Stated(Section):
 
     glossary: dict[str, str] = Field(default_factory=dict)
     """For each term, the SQL expression or condition that it means."""
-    joins: tuple[StatedJoin, ...] = ()
+    joins: tuple[Join, ...] = ()
     entities: tuple[dict[str, Any], ...] = ()
 
 
@@ -119,9 +124,9 @@ def _nearest(name: str, known: Iterable[str]) -> str:
     return "".join(f", but {other}" for other in get_close_matches(fold(name), known, n=1))
 
 
-def undeclared(joins: Iterable[StatedJoin], schema: DatabaseSchema) -> list[StatedJoin]:
+def undeclared(joins: Iterable[Join], schema: DatabaseSchema) -> list[Join]:
     """The joins that are no foreign keys, with their names as the schema writes them. All names must be known."""
-    tables, found = {fold(table.name): table for table in schema.tables}, list[StatedJoin]()
+    tables, found = {fold(table.name): table for table in schema.tables}, list[Join]()
     for join in joins:
         child, parent = tables[fold(join.table)], tables[fold(join.to)]
         declared = {(fold(key.column), fold(key.other_table), fold(key.other_column)) for key in child.foreign_keys}

@@ -17,11 +17,12 @@ from scipy.sparse.csgraph import shortest_path
 
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_named
+from rewards.sql.keys import Key
 from rewards.sql.schema import fold
 from rollout.linking.alignment import ALIGNED, Alignment, Numbers, Places, describe_alignment, match_names
 from rollout.linking.roles import ROLES, read_query
 from rollout.linking.values import Match, key_of
-from rollout.prompt.cut import words
+from rollout.prompt.cut import ascii_words
 from rollout.prompt.schema import Described, by_table, foreign_keys
 
 FindValues = Callable[[str, str], Sequence[Match]]
@@ -90,12 +91,17 @@ class Graph:
 class SchemaFeatures:
     """The part of the features that only depends on a database."""
 
-    def __init__(self, columns: Described) -> None:
-        self.columns, self.tables = columns, list(by_table(columns))
+    def __init__(self, columns: Described, stated: Sequence[Key] = ()) -> None:
+        """`stated` are the keys that the columns do not declare."""
+        self.columns, self.stated, self.tables = columns, stated, list(by_table(columns))
         self._place = {c.stored: place for place, c in enumerate(columns)}
         self._table_place = {table: place for place, table in enumerate(dict.fromkeys(c.stored[0] for c in columns))}
         self.table = np.array([self._table_place[c.stored[0]] for c in columns], dtype=np.int64)
         pairs = [[self._place[c.stored] for c in pair] for pair in foreign_keys(columns)]
+        ends = (((key.child, fold(a)), (key.parent, fold(b))) for key in stated for a, b in key.columns)
+        pairs += [[self._place[a], self._place[b]] for a, b in ends if a in self._place and b in self._place]
+        self.joins = [(columns[a], columns[b]) for a, b in pairs]
+        """The referring and the referenced columns."""
         self._keys = np.array(pairs, dtype=np.int64).reshape(-1, 2)
         joined = np.zeros((len(self.tables), len(self.tables)))
         joined[tuple(self.table[self._keys].T)] = 1
@@ -220,10 +226,10 @@ def _fixed_features(columns: Described, names: Sequence[frozenset[str]]) -> Numb
 
 @lru_cache(maxsize=8192)
 def _words(text: str) -> frozenset[str]:
-    """`words` knows only ASCII letters."""
-    return (
-        words(text) if text.isascii() else frozenset(w for part in key_of(text).split() for w in words(part) or [part])
-    )
+    """Stored selectors depend on just these words."""
+    if text.isascii():
+        return ascii_words(text)
+    return frozenset(word for part in key_of(text).split() for word in ascii_words(part) or [part])
 
 
 def _phrase(text: str) -> str:

@@ -17,6 +17,7 @@ from pathlib import Path
 from conf.terminal import visible
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import fold
+from rewards.words import split_words
 from rollout.carriers import Prompt
 from rollout.prompt.schema import DescribedColumn, by_table
 
@@ -37,6 +38,11 @@ _EVERYDAY = frozenset(
 @lru_cache(maxsize=16384)
 def words(text: str) -> frozenset[str]:
     """Lower-case words without plural endings. snake_case and camelCase names are split."""
+    return ascii_words(text) if text.isascii() else frozenset(map(_stem, split_words(text))) - _EVERYDAY
+
+
+def ascii_words(text: str) -> frozenset[str]:
+    """`words` that knows only ASCII letters. Trained prompts and stored selectors depend on just these words."""
     return frozenset(_stem(word.lower()) for word in _WORD.findall(text)) - _EVERYDAY
 
 

@@ -5,7 +5,6 @@ SQL literals in one line, so that a query can copy them, and no cell can add a l
 """
 
 import atexit
-import re
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -45,7 +44,7 @@ class RowReader:
         key = (task.dialect, task.databases[0])
         if key not in self._known:
             self._known[key] = _read_rows(task, columns)
-        asked, written = _words(task.question), lower_case(dialect_of(task).quoted)
+        asked, written = words(task.question), lower_case(dialect_of(task).quoted)
         return "".join(
             f"\n{written(table)}: {row.text}"
             for table, rows in self._known[key].items()
@@ -76,14 +75,9 @@ def _read_rows(task: SqlTask, columns: Described) -> dict[str, list[_Row]]:
         raise DatabaseUnreadable(f"rows of {database} cannot be read: {lost.error}")
     texts = ([", ".join(map(write_cell, row)) for row in run.rows] for run in runs)
     return {
-        table: [_Row(text=text, words=_words(text)) for text in own]
+        table: [_Row(text=text, words=words(text)) for text in own]
         for table, own in zip(statements, texts, strict=True)
     }
-
-
-def _words(text: str) -> frozenset[str]:
-    """`words` knows only ASCII letters."""
-    return words(text) | {word for word in re.findall(r"\w+", text.casefold()) if not word.isascii()}
 
 
 def write_cell(cell: Value) -> str:

@@ -6,9 +6,9 @@ from graphlib import CycleError, TopologicalSorter
 from conf.errors import QuorumError, first_line
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import Dialect, dialect_of
-from rewards.sql.glossary import file_beside, stated, undeclared, unknown_names
+from rewards.sql.glossary import Join, file_beside, stated, undeclared, unknown_names
 from rewards.sql.schema import DatabaseSchema, fold
-from rollout.semantic.model import Join, SemanticModel, semantic_model
+from rollout.semantic.model import SemanticModel, semantic_model
 
 
 def model_of(task: SqlTask) -> SemanticModel:

@@ -11,7 +11,10 @@ from typing import Literal
 from pydantic import Field
 
 from conf.schema.base import Section
+from rewards.sql.glossary import Join
+from rewards.sql.keys import declared_joins
 from rewards.sql.schema import Column, DatabaseSchema, Table, fold
+from rewards.words import spoken
 
 Kind = Literal["number", "time", "boolean", "text"]
 Aggregate = Literal["count", "count_distinct", "sum", "avg", "min", "max"]
@@ -57,21 +60,6 @@ class Entity(Section):
     measures: tuple[Measure, ...] = ()
 
 
-class Join(Section):
-    """Rows of `table` refer to rows of `to`. `columns` maps the columns of the first to those of the second."""
-
-    table: str
-    to: str
-    columns: dict[str, str] = Field(min_length=1)
-    cardinality: Literal["one_to_one", "many_to_one", "one_to_many", "many_to_many"] | None = None
-    orphans: float | None = None
-    """Share of the references that find no row."""
-
-    @property
-    def text(self) -> str:
-        return f"{self.table}({', '.join(self.columns)}) -> {self.to}({', '.join(self.columns.values())})"
-
-
 class SemanticModel(Section):
     """Entities, joins and a glossary.
 
@@ -84,13 +72,13 @@ class SemanticModel(Section):
     """For each term of the user, the SQL expression or condition that it means."""
 
 
-def spoken(name: str) -> str:
-    """A name as words.
+def default_label(name: str) -> str:
+    """The label of a table or column that nobody has edited. Stored models and trained prompts depend on its form.
 
-    >>> spoken("PetType"), spoken("first_name")
+    >>> default_label("PetType"), default_label("first_name")
     ('pet type', 'first name')
     """
-    return re.sub(r"(?<=[a-z])(?=[A-Z])|_", " ", name).lower()
+    return spoken(name, acronyms=False)
 
 
 def kind_of(column: Column) -> Kind:
@@ -102,14 +90,13 @@ def semantic_model(schema: DatabaseSchema) -> SemanticModel:
     """Every column is a dimension and can be counted. Numbers that are no keys also have sums and means. The joins are
     the declared foreign keys, which may be wrong.
     """
-    joins = (join for table in schema.tables for join in _joins(table, schema))
-    return SemanticModel(entities=tuple(map(_entity, schema.tables)), joins=tuple(joins))
+    return SemanticModel(entities=tuple(map(_entity, schema.tables)), joins=tuple(declared_joins(schema)))
 
 
 def _entity(table: Table) -> Entity:
     return Entity(
         table=table.name,
-        label=spoken(table.name),
+        label=default_label(table.name),
         key=tuple(column.name for column in table.columns if column.primary_key),
         dimensions=tuple(map(_dimension, table.columns)),
         measures=(Measure(aggregate="count"), *_measures(table)),
@@ -118,7 +105,7 @@ def _entity(table: Table) -> Entity:
 
 def _dimension(column: Column) -> Dimension:
     grains = () if kind_of(column) != "time" else GRAINS if "TIME" in column.type else GRAINS[1:]
-    return Dimension(column=column.name, label=spoken(column.name), type=kind_of(column), grains=grains)
+    return Dimension(column=column.name, label=default_label(column.name), type=kind_of(column), grains=grains)
 
 
 def _measures(table: Table) -> Iterator[Measure]:
@@ -130,16 +117,3 @@ def _measures(table: Table) -> Iterator[Measure]:
         if kind_of(column) == "number" and not column.primary_key and fold(column.name) not in foreign:
             aggregates += ["sum", "avg"]
         yield from (Measure(aggregate=aggregate, column=column.name) for aggregate in aggregates)
-
-
-def _joins(table: Table, schema: DatabaseSchema) -> Iterator[Join]:
-    """A schema lists foreign keys column by column. Those that together cover a primary key are one join."""
-    primary = {fold(one.name): {fold(c.name) for c in one.columns if c.primary_key} for one in schema.tables}
-    keys = list(table.foreign_keys)
-    while keys:
-        other = keys[0].other_table
-        wanted = primary.get(fold(other), set())
-        covered = {fold(key.other_column) for key in keys[: len(wanted)] if key.other_table == other}
-        width = len(wanted) if wanted and covered == wanted else 1
-        yield Join(table=table.name, to=other, columns={key.column: key.other_column for key in keys[:width]})
-        del keys[:width]

@@ -8,7 +8,7 @@ from rewards.sql.schema import fold
 from rollout.prompt.evidence import add_evidence
 from rollout.semantic.decomposition import PARTS
 from rollout.semantic.edited import model_of
-from rollout.semantic.model import Entity, spoken
+from rollout.semantic.model import Entity, default_label
 
 FORM = (
     f"Between <think> and </think> write only a JSON object with those of {', '.join(PARTS)} that this query or the "
@@ -43,4 +43,4 @@ def _entity(entity: Entity, quoted: Callable[[str], str]) -> str:
 
 
 def _label(name: str, label: str) -> str:
-    return f" ({label})" if label and label != spoken(name) else ""
+    return f" ({label})" if label and label != default_label(name) else ""

@@ -14,7 +14,7 @@ from pydantic import BaseModel, ValidationError
 
 from conf.errors import first_line
 from rewards.carriers import SqlTask
-from rewards.outcomes import words
+from rewards.words import word_set
 from rollout.tasks.carriers import DataError
 from rollout.tasks.records import Record, read_questions
 
@@ -47,7 +47,7 @@ def _names(question: str, term: str) -> bool:
     >>> [_names(question, "Body Mass Index (BMI)") for question in ("What is BMI?", "Which mass index?", "Whose body?")]
     [True, True, False]
     """
-    return any(2 * len(own & words(question)) > len(own) for own in map(words, term.split("(")))
+    return any(2 * len(own & word_set(question)) > len(own) for own in map(word_set, term.split("(")))
 
 
 class _Ambiguity(BaseModel):

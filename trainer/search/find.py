@@ -13,14 +13,16 @@ from conf.schema.reward import BudgetConfig
 from rewards.answers.equality import Number, plain_rows
 from rewards.carriers import KnownAnswer, SqlTask
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.keys import Key
+from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rewards.sql.repair.probe import Probe
+from rewards.words import split_words
 from trainer.search.lexicon import Lexicon, Reading
 from trainer.search.mentions import find_numbers, find_texts
 from trainer.search.outputs import Found, Outputs
 from trainer.search.selects import Selects
 from trainer.search.tables import Tables
-from trainer.search.words import split_words, stem
+from trainer.search.words import stem
 
 MAX_CELLS = 3_000_000
 """Most cells in memory, of all databases together."""
@@ -53,11 +55,11 @@ class _Question:
 
     def __init__(self, task: SqlTask, answer: KnownAnswer, tables: Tables) -> None:
         self.task, self._answer, self._tables = task, answer, tables
-        words = split_words(f"{task.question} {task.evidence}")
+        words = split_words(f"{task.question} {task.evidence}", names=False)
         self._texts, self._numbers = list(find_texts(words, tables)), list(find_numbers(words))
-        self._stems = [stem(word) for word in words]
+        self._words = words
         named = {place for text in self._texts for place in text.places}
-        self.counted = [None if place in named else word for place, word in enumerate(self._stems)]
+        self.counted = [None if place in named else stem(word) for place, word in enumerate(words)]
         self.shares: dict[str, float] = {}
         self._found: list[Found] = []
 
@@ -80,7 +82,7 @@ class _Question:
         return self._found[0].sql if fit.score > WORST_FIT and fit.weakest >= CALLED_FOR[guessable] else None
 
     def _reading(self, lexicon: Lexicon) -> Reading:
-        return Reading(lexicon, self._stems, self.counted, self.shares)
+        return Reading(lexicon, self._words, self.counted, self.shares)
 
     def _keep(self, found: Sequence[Found]) -> None:
         self._found = nlargest(KEPT, found, key=lambda one: one.fit.score)
@@ -97,10 +99,12 @@ def find_queries(
     budget: BudgetConfig,
     *,
     seconds: float,
+    seen: Sequence[Key] = (),
     clock: Callable[[], float] = time.monotonic,
 ) -> Search:
     """Searches for tasks whose answers have rows. If `seconds` do not suffice, it takes a random part of them, database
-    by database. Otherwise the result is the same on every machine. Raises DatabaseUnreadable.
+    by database. Otherwise the result is the same on every machine. Subqueries also follow the keys `seen` in gold
+    queries. Raises DatabaseUnreadable.
     """
     started, databases = clock(), dict[str, Tables]()
     questions: list[_Question] = []
@@ -110,7 +114,7 @@ def find_queries(
             break
         if (database := task.databases[0]) not in databases:
             probe = Probe(query=Query(database=database, sql="", budget=budget, dialect=task.dialect), executors=pool)
-            databases[database] = Tables(probe, MAX_CELLS - sum(one.cells for one in databases.values()))
+            databases[database] = Tables(probe, MAX_CELLS - sum(one.cells for one in databases.values()), seen)
         assert task.answer is not None
         questions.append(_Question(task, task.answer, databases[database]))
         questions[-1].search(unlearned)
@@ -133,7 +137,8 @@ def _shuffled(tasks: Sequence[SqlTask]) -> list[SqlTask]:
 
 def _unlearned(tasks: Sequence[SqlTask]) -> Lexicon:
     """A lexicon that knows only how usual each word is."""
-    return Lexicon([[stem(word) for word in split_words(task.question)] for task in tasks], [{}] * len(tasks))
+    stems = [[stem(word) for word in split_words(task.question, names=False)] for task in tasks]
+    return Lexicon(stems, [{}] * len(tasks))
 
 
 def _learn(questions: Sequence[_Question]) -> Lexicon:

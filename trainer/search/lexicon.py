@@ -11,6 +11,7 @@ from collections.abc import Container, Mapping, Sequence
 from math import log
 from typing import NamedTuple
 
+from rewards.words import singular
 from trainer.search.words import stem
 
 NAMED = 0.5
@@ -32,14 +33,16 @@ class Part(NamedTuple):
 
     name: str
     stems: frozenset[str]
-    """The words that call for it before anything is learned."""
+    """The stems that call for it before anything is learned."""
     prior: float = UNNAMED
     needs_word: bool = False
     """A query in which no word calls for it is taken for chance."""
+    cues: frozenset[str] = frozenset()
+    """Like `stems`, but whole words in the singular: "country" does not ask for a count."""
 
 
 def _operation(name: str, cues: str) -> Part:
-    return Part(name, frozenset(map(stem, cues.split())), UNCUED, needs_word=True)
+    return Part(name, frozenset(), UNCUED, needs_word=True, cues=frozenset(cues.split()))
 
 
 OPERATIONS = {
@@ -59,10 +62,10 @@ OPERATIONS = {
             "ascending",
         ),
         _operation("group", "each per most least fewest common often"),
-        Part("distinct", frozenset(map(stem, ("different", "distinct", "unique")))),
+        Part("distinct", frozenset(), cues=frozenset(("different", "distinct", "unique"))),
         _operation("same", "same also both"),
-        _operation("not", "not no never without except other besides t"),
-        _operation(">", "more over above after next exceed greater higher larger longer older bigger later"),
+        _operation("not", "not no never without except other beside t"),
+        _operation(">", "more over above after next exceed exceeding greater higher larger longer older bigger later"),
         _operation("<", "less fewer under below before previous lower smaller shorter younger cheaper earlier"),
         _operation(">=", "least since"),
         _operation("<=", "most until"),
@@ -114,11 +117,12 @@ class Lexicon:
 
 
 class Reading:
-    """The lexicon for one question. `stems` has all its words, `counted` those that the lexicon counts, and `own` is
+    """The lexicon for one question. `words` has all its words, `counted` those that the lexicon counts, and `own` is
     what it has contributed.
     """
 
-    def __init__(self, lexicon: Lexicon, stems: Sequence[str], counted: Sequence[str | None], own: Shares) -> None:
+    def __init__(self, lexicon: Lexicon, words: Sequence[str], counted: Sequence[str | None], own: Shares) -> None:
+        stems, self._words = [stem(word) for word in words], [singular(word) for word in words]
         self._lexicon, self._stems, self._counted, self._own = lexicon, stems, counted, own
         self._usual = [
             (lexicon.asked[word] + 0.5) / (lexicon.questions + 10 * DOUBT) for word in stems
@@ -140,8 +144,8 @@ class Reading:
         lexicon, own = self._lexicon, self._own.get(part.name, 0.0)
         pairs, others = lexicon.pairs.get(part.name, {}), lexicon.parts.get(part.name, 0.0) - own
         likely, gains = part.prior, []
-        for word, counted, usual in zip(self._stems, self._counted, self._usual, strict=True):
-            named = NAMED * (word in part.stems)
+        for whole, word, counted, usual in zip(self._words, self._stems, self._counted, self._usual, strict=True):
+            named = NAMED * (word in part.stems or whole in part.cues)
             together = 0.0 if counted is None else max(0.0, pairs.get(word, 0.0) - own)
             likely = max(likely, named, together / (lexicon.words[word] - bool(self._own) + DOUBT))
             gains.append(log(max(usual, named, together / (others + DOUBT)) / usual))

@@ -12,11 +12,11 @@ from numpy.typing import NDArray
 
 from rewards.answers.equality import Number, Plain, plain_cell
 from rewards.carriers import Value
-from rewards.sql.repair.inference import infer_keys
-from rewards.sql.repair.keys import Key, declared_keys
-from rewards.sql.repair.probe import Probe
+from rewards.sql.keys import Key, read_keys
+from rewards.sql.probe import Probe
 from rewards.sql.schema import Table, fold
-from trainer.search.words import split_words, stems_of_name
+from rewards.words import split_words
+from trainer.search.words import stems_of_name
 
 MAX_ROWS = 50_000
 """A table with more rows is not searched."""
@@ -68,7 +68,7 @@ class Sheet:
 class Tables:
     """The tables of one database, as far as they fit into `room` cells. Raises DatabaseUnreadable."""
 
-    def __init__(self, probe: Probe, room: int) -> None:
+    def __init__(self, probe: Probe, room: int, seen: Sequence[Key] = ()) -> None:
         self.cells = 0
         self.sheets: list[Sheet] = []
         self.left_out: list[str] = []
@@ -91,7 +91,7 @@ class Tables:
         """The columns and codes of the texts that a question can name."""
         self._link_texts()
         if len(self.sheets) > 1:
-            self._link_keys(declared_keys(schema) + infer_keys(schema, probe))
+            self._link_keys(read_keys(probe.query.database, probe.dialect, seen=seen, infer=probe))
 
     def _read(self, table: Table, probe: Probe, room: int) -> int:
         """Adds a table of at most `room` rows, and returns the number of its cells."""
@@ -128,7 +128,7 @@ class Tables:
         for one in self._named.values():
             texts = [code for code in np.unique(one.codes).tolist() if isinstance(self.values[code], str)]
             for code in texts:
-                if 0 < len(words := split_words(str(self.values[code]))) <= MAX_VALUE_WORDS:
+                if 0 < len(words := split_words(str(self.values[code]), names=False)) <= MAX_VALUE_WORDS:
                     self.by_words[words].append((one, code))
             if one.order is None and len(texts) >= SHARED_TEXTS:
                 names[one] = set(texts)

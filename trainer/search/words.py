@@ -1,24 +1,10 @@
-"""The words of questions, names and stored values, as the search compares them."""
+"""The stems by which the search compares the words of questions with names, and counts what it learns."""
 
-import re
 from functools import lru_cache
-from unicodedata import combining, normalize
 
-from rollout.semantic.model import spoken
+from rewards.words import singular, split_words
 
 STEM_LETTERS = 5
-_WORD = re.compile(r"\d+(?:[.,]\d+)*|[^\W\d_]+")
-
-
-def split_words(text: str) -> tuple[str, ...]:
-    """The words and numbers of a text in their order, without case and accents.
-
-    >>> split_words("São Paulo's 1,200 U-boats")
-    ('sao', 'paulo', 's', '1,200', 'u', 'boats')
-    """
-    if not text.isascii():
-        text = "".join(letter for letter in normalize("NFKD", text) if not combining(letter))
-    return tuple(_WORD.findall(text.casefold()))
 
 
 @lru_cache(maxsize=2**16)
@@ -31,7 +17,7 @@ def stem(word: str) -> str:
     """
     if word.endswith("est") or word in ("larger", "higher", "longer", "smaller", "shorter", "greater", "younger"):
         return word
-    return re.sub(r"(?<=..[^su])s$", "", re.sub(r"(?<=..)ies$", "y", word))[:STEM_LETTERS]
+    return singular(word)[:STEM_LETTERS]
 
 
 def stems_of_name(name: str) -> frozenset[str]:
@@ -40,4 +26,4 @@ def stems_of_name(name: str) -> frozenset[str]:
     >>> sorted(stems_of_name("unitPrices"))
     ['price', 'unit']
     """
-    return frozenset(map(stem, split_words(spoken(name))))
+    return frozenset(map(stem, split_words(name)))

@@ -5,10 +5,12 @@ from dataclasses import dataclass, field, replace
 
 from sqlglot import exp
 
-from rewards.sql.repair.keys import Key, shortest_paths
-from rewards.sql.repair.scopes import Catalog, Source, column_names, owners, stem
+from rewards.sql.keys import Key
+from rewards.sql.repair.keys import shortest_paths
+from rewards.sql.repair.scopes import Catalog, Source, column_names, owners
 from rewards.sql.repair.text import Edits, Span, Text, quote_text, span_of
 from rewards.sql.schema import Table, fold
+from rewards.words import name_stem
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -143,7 +145,9 @@ def _homes(scope: Scope, column: exp.Column, sources: Sequence[Source]) -> list[
 
 def _is_form_of(written: str, column: str, table: str) -> bool:
     """Whether two names differ only in separators, a plural, or the table's name in front."""
-    return stem(written) in (stem(column), stem(table) + stem(column)) or stem(table) + stem(written) == stem(column)
+    return name_stem(written) in (name_stem(column), name_stem(table) + name_stem(column)) or name_stem(
+        table
+    ) + name_stem(written) == name_stem(column)
 
 
 def _nearest(keys: Sequence[Key], tables: Sequence[Table], sources: Sequence[Source]) -> Sequence[Table]:

@@ -3,8 +3,9 @@
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
+from rewards.sql.keys import Key
 from rewards.sql.repair.columns import Scope
-from rewards.sql.repair.keys import Key, shortest_paths
+from rewards.sql.repair.keys import shortest_paths
 from rewards.sql.repair.scopes import Source
 from rewards.sql.repair.text import Edits
 from rewards.sql.schema import fold

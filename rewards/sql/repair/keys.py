@@ -1,53 +1,12 @@
-"""The keys along which tables are joined, and the shortest paths over them."""
+"""Paths over the graph of keys (rewards/sql/keys.py), as a repair follows them."""
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
 
-from rewards.sql.dialect import Dialect
-from rewards.sql.glossary import stated, undeclared
-from rewards.sql.schema import DatabaseSchema, fold
+from rewards.sql.keys import Key
+from rewards.sql.schema import fold
 
 MAX_PATHS = 16
 """Most paths of one length that are followed to one table."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Key:
-    """A foreign key. Tables have folded names."""
-
-    child: str
-    parent: str
-    columns: tuple[tuple[str, str], ...]
-    """Pairs of the child's and the parent's column."""
-    inferred: bool = False
-
-    def other(self, table: str) -> str:
-        return self.parent if table == self.child else self.child
-
-
-def declared_keys(schema: DatabaseSchema) -> tuple[Key, ...]:
-    """The foreign keys whose tables and columns exist. Columns that together refer to a primary key are one key."""
-    tables = {fold(table.name): table for table in schema.tables}
-    keys: list[Key] = []
-    for child, table in tables.items():
-        pairs: dict[str, list[tuple[str, str]]] = {}
-        for key in dict.fromkeys(table.foreign_keys):
-            parent = tables.get(fold(key.other_table))
-            stored = {fold(column.name): column.name for column in parent.columns} if parent else {}
-            if fold(key.other_column) in stored:
-                pairs.setdefault(fold(key.other_table), []).append((key.column, stored[fold(key.other_column)]))
-        for name, found in pairs.items():
-            primary = sorted(column.name for column in tables[name].columns if column.primary_key)
-            groups = [found] if sorted(there for _, there in found) == primary else [[pair] for pair in found]
-            keys += [Key(child=child, parent=name, columns=tuple(group)) for group in groups]
-    return tuple(keys)
-
-
-def stated_keys(database: str, dialect: Dialect) -> tuple[Key, ...]:
-    """The joins that only the edited semantic model beside the database has. Raises QuorumError."""
-    found = stated(database, dialect)
-    joins = undeclared(found.joins, dialect.schema(database)) if found else []
-    return tuple(Key(child=fold(one.table), parent=fold(one.to), columns=tuple(one.columns.items())) for one in joins)
 
 
 def is_key(keys: Sequence[Key], left: tuple[str, str], right: tuple[str, str]) -> bool:

@@ -7,10 +7,10 @@ from dataclasses import dataclass, replace
 from rewards.carriers import Execution
 from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.keys import Key, read_keys
+from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rewards.sql.repair.inference import infer_keys
-from rewards.sql.repair.keys import declared_keys, shortest_paths, stated_keys
-from rewards.sql.repair.probe import Probe
+from rewards.sql.repair.keys import shortest_paths
 from rewards.sql.repair.scopes import Catalog
 from rewards.sql.repair.selects import rewrite_query, selects_of
 from rewards.sql.repair.spelling import respell
@@ -66,9 +66,12 @@ class Repaired:
         return self.repairs[0].changes if self.repairs else ()
 
 
-def repair_query(query: Query, executors: ExecutorPool, *, execution: Execution | None = None) -> Repaired:
+def repair_query(
+    query: Query, executors: ExecutorPool, *, execution: Execution | None = None, seen: Sequence[Key] = ()
+) -> Repaired:
     """Executes a query, unless its `execution` is given, and repairs it if it fails or returns no row. A query that
-    exceeds a limit or is forbidden stays as it is. Thread-safe.
+    exceeds a limit or is forbidden stays as it is. Tables are also joined along the keys `seen` in gold queries.
+    Thread-safe.
 
     Raises DatabaseUnreadable if the database or an executor fails during the repair, and QuorumError for a semantic
     model beside the database that does not fit it.
@@ -84,32 +87,35 @@ def repair_query(query: Query, executors: ExecutorPool, *, execution: Execution 
     catalog = Catalog(schema=probe.dialect.schema(query.database), dialect=probe.dialect)
     sql = query.sql.lstrip(LEADING_SPACE)  # as the parser does, whose positions the edits use
     if failed:
-        repairs = _mend(sql, catalog, probe)
+        repairs = _mend(sql, catalog, probe, seen)
     else:
         respelled = _respell(Draft(sql=sql), catalog, probe)
         repairs = [] if respelled is None else [respelled]
     return Repaired(original=query.sql, before=before, repairs=tuple(repairs))
 
 
-def repair_queries(queries: Sequence[Query], executors: ExecutorPool) -> list[Repaired]:
+def repair_queries(queries: Sequence[Query], executors: ExecutorPool, *, seen: Sequence[Key] = ()) -> list[Repaired]:
     """`repair_query` for each query, in order. The queries as written run in parallel."""
     executions = executors.run(queries)
-    return [repair_query(query, executors, execution=ran) for query, ran in zip(queries, executions, strict=True)]
+    return [
+        repair_query(query, executors, execution=ran, seen=seen) for query, ran in zip(queries, executions, strict=True)
+    ]
 
 
 def _is_empty(execution: Execution) -> bool:
     return execution.status == "ok" and not execution.rows
 
 
-def _mend(sql: str, catalog: Catalog, probe: Probe) -> list[Repair]:
+def _mend(sql: str, catalog: Catalog, probe: Probe, seen: Sequence[Key]) -> list[Repair]:
     """Inferred keys are tried only if those of the schema and the user give no repair and leave tables unconnected."""
     if not selects_of(sql, catalog):
         return []
-    keys = declared_keys(catalog.schema) + stated_keys(probe.query.database, catalog.dialect)
+    keys = read_keys(probe.query.database, catalog.dialect, seen=seen)
     repairs = _try(rewrite_query(sql, catalog, keys), catalog, probe)
     first, *others = [fold(table.name) for table in catalog.schema.tables] or [""]
     if not repairs and not all(shortest_paths(keys, first, {other}) for other in others):
-        repairs = _try(rewrite_query(sql, catalog, keys + infer_keys(catalog.schema, probe)), catalog, probe)
+        keys = read_keys(probe.query.database, catalog.dialect, seen=seen, infer=probe)
+        repairs = _try(rewrite_query(sql, catalog, keys), catalog, probe)
     return repairs
 
 

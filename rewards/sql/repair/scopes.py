@@ -3,7 +3,6 @@
 sqlglot's own scopes expect a valid query. These also describe one with unknown or repeated tables.
 """
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
@@ -13,19 +12,10 @@ from rewards.sql.declarations import table_key
 from rewards.sql.dialect import Dialect
 from rewards.sql.repair.text import Text
 from rewards.sql.schema import DatabaseSchema, Table, fold, name_parts
+from rewards.words import name_stem
 
 _IMPLICIT = frozenset(("*", "rowid"))
 """Names that a table has without declaring them."""
-
-
-def stem(name: str) -> str:
-    """A name without its case, separators and English plural.
-
-    >>> stem("Order_Items"), stem("cities"), stem("addresses"), stem("address")
-    ('orderitem', 'city', 'address', 'address')
-    """
-    letters = re.sub(r"[\W_]", "", name.lower())
-    return re.sub(r"(?<=ss)es$|(?<=x)es$|(?<=[cs]h)es$|(?<=[^ao]us)es$|(?<=[^su])s$", "", re.sub(r"ies$", "y", letters))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True, eq=False)
@@ -69,7 +59,9 @@ class Catalog:
     def table(self, name: str) -> Table | None:
         """The table with this name, or else the only one with this stem, in whichever schema."""
         found = [table for table in self.schema.tables if fold(table.name) == fold(name)]
-        found = found or [table for table in self.schema.tables if stem(name_parts(table.name)[-1]) == stem(name)]
+        found = found or [
+            table for table in self.schema.tables if name_stem(name_parts(table.name)[-1]) == name_stem(name)
+        ]
         return found[0] if len(found) == 1 else None
 
     def source(self, table: Table, beside: Sequence[Source]) -> Source:

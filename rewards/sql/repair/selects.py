@@ -8,10 +8,11 @@ from itertools import islice
 
 from sqlglot import exp
 
+from rewards.sql.keys import Key
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.columns import Placement, Scope, named_table, place_columns, protect_columns
 from rewards.sql.repair.joins import Condition, Joined, connect, write_from
-from rewards.sql.repair.keys import Key, is_key
+from rewards.sql.repair.keys import is_key
 from rewards.sql.repair.scopes import Catalog, Source, outer_sources, own_columns, owners, sources_of
 from rewards.sql.repair.text import Draft, Edits, Text, apply_edits, span_of
 from rewards.sql.schema import fold

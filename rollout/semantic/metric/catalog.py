@@ -4,11 +4,12 @@ from collections.abc import Mapping
 from difflib import get_close_matches
 from typing import TypeVar
 
+from rewards.sql.glossary import Join
 from rewards.sql.schema import DatabaseSchema, Qualified, fold
 from rollout.semantic.edited import usable_joins
 from rollout.semantic.metric import nodes
 from rollout.semantic.metric.printer import term
-from rollout.semantic.model import Dimension, Entity, Join, Measure, SemanticModel
+from rollout.semantic.model import Dimension, Entity, Measure, SemanticModel
 
 T = TypeVar("T")
 

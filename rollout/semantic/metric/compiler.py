@@ -7,13 +7,13 @@ from collections.abc import Sequence
 
 from sqlglot import exp
 
+from rewards.sql.glossary import Join
 from rewards.sql.schema import Qualified, fold
 from rollout.semantic.metric import nodes
 from rollout.semantic.metric.catalog import Catalog
 from rollout.semantic.metric.nodes import MetricError
 from rollout.semantic.metric.paths import cheapest, entities_of, joins_of, repeating, walk
 from rollout.semantic.metric.printer import term
-from rollout.semantic.model import Join
 
 AGGREGATES = {"count": exp.Count, "sum": exp.Sum, "avg": exp.Avg, "min": exp.Min, "max": exp.Max}
 OPERATORS = {"=": exp.EQ, "!=": exp.NEQ, "<": exp.LT, "<=": exp.LTE, ">": exp.GT, ">=": exp.GTE, "LIKE": exp.Like}

@@ -10,6 +10,7 @@ from typing import NoReturn
 from sqlglot import exp
 
 from rewards.sql.dialect import dialect_named
+from rewards.sql.glossary import Join
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import DatabaseSchema, fold
 from rollout.semantic.metric import nodes
@@ -19,7 +20,6 @@ from rollout.semantic.metric.nodes import MetricError
 from rollout.semantic.metric.parser import parse
 from rollout.semantic.metric.paths import entities_of, joins_of, referring, repeating, walk
 from rollout.semantic.metric.printer import printed, term
-from rollout.semantic.model import Join
 
 
 def decompile(sql: str, catalog: Catalog, schema: DatabaseSchema, dialect: str = "sqlite") -> nodes.Query:

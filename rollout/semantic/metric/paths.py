@@ -7,12 +7,12 @@ to tell whether the cheapest one is the only one.
 from collections.abc import Collection, Iterator, Sequence
 from itertools import product
 
+from rewards.sql.glossary import Join
 from rewards.sql.schema import fold
 from rollout.semantic.metric import nodes
 from rollout.semantic.metric.catalog import Catalog
 from rollout.semantic.metric.nodes import MetricError
 from rollout.semantic.metric.printer import term
-from rollout.semantic.model import Join
 
 MAX_ENTITIES = 8
 """The search takes 3^n steps for n entities that no named join connects."""

@@ -10,11 +10,10 @@ from dataclasses import dataclass
 from itertools import permutations
 
 from rewards.carriers import Execution
-from rewards.sql.repair.keys import Key
-from rewards.sql.repair.probe import Probe
-from rewards.sql.repair.scopes import stem
+from rewards.sql.probe import Probe
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import Column, DatabaseSchema, Table, fold
+from rewards.words import NO_IDS, name_stem
 
 SAMPLED_ROWS = 1000
 """Rows of a table that suggest keys, and of a child that are looked up in the parent."""
@@ -26,7 +25,10 @@ MAX_CHECKS = 300
 """Most pairs of columns that are checked in one database."""
 _ID_ENDINGS = ("id", "code", "key", "no", "num", "number")
 
-_known = BoundedCache[tuple[str, str], tuple[Key, ...]](256)
+Reference = tuple[tuple[str, str], tuple[str, str]]
+"""A folded table name with a column, and the same of what it refers to."""
+
+_known = BoundedCache[tuple[str, str], tuple[Reference, ...]](256)
 _lock = threading.Lock()
 
 
@@ -39,8 +41,8 @@ class _Sampled:
     """Whether no value repeats in the sample."""
 
 
-def infer_keys(schema: DatabaseSchema, probe: Probe) -> tuple[Key, ...]:
-    """Keys for columns without a declared one, found once for each content. Raises DatabaseUnreadable."""
+def find_references(schema: DatabaseSchema, probe: Probe) -> tuple[Reference, ...]:
+    """For columns without a declared key, found once for each content. Raises DatabaseUnreadable."""
     content = probe.query.dialect, probe.dialect.content_key(probe.query.database)
     with _lock:
         keys = _known.get(content)
@@ -51,19 +53,18 @@ def infer_keys(schema: DatabaseSchema, probe: Probe) -> tuple[Key, ...]:
     return keys
 
 
-def _infer(schema: DatabaseSchema, probe: Probe) -> tuple[Key, ...]:
+def _infer(schema: DatabaseSchema, probe: Probe) -> tuple[Reference, ...]:
     tables = [table for table in schema.tables if table.kind != "virtual"]
     pairs = list(_suggest([list(_sample(table, probe)) for table in tables]))
     pairs = sorted(pairs, key=lambda pair: -_name_fit(*pair))[:MAX_CHECKS]
     checks = probe.run([_check(child, parent, probe) for child, parent in pairs])
-    keys: dict[frozenset[tuple[str, str]], Key] = {}
+    keys: dict[frozenset[tuple[str, str]], Reference] = {}
     best: dict[tuple[str, str], int] = {}
     for (child, parent), check in zip(pairs, checks, strict=True):
         own, other = (fold(child.table.name), child.column.name), (fold(parent.table.name), parent.column.name)
         fit = _name_fit(child, parent)
         if _confirms(check) and fit >= best.setdefault(own, fit):
-            key = Key(child=own[0], parent=other[0], columns=((own[1], other[1]),), inferred=True)
-            keys.setdefault(frozenset((own, other)), key)
+            keys.setdefault(frozenset((own, other)), (own, other))
     return tuple(keys.values())
 
 
@@ -84,6 +85,8 @@ def _suggest(tables: Sequence[Sequence[_Sampled]]) -> Iterator[tuple[_Sampled, _
         for child in children:
             if any(fold(key.column) == fold(child.column.name) for key in child.table.foreign_keys):
                 continue
+            if name_stem(child.column.name) == f"{name_stem(child.table.name)}id":  # the table's own id
+                continue
             for parent in parents:
                 if parent.unique and (_name_fit(child, parent) or len(child.texts & parent.texts) >= MIN_TEXTS):
                     yield child, parent
@@ -93,8 +96,8 @@ def _name_fit(child: _Sampled, parent: _Sampled) -> int:
     """2: the child's name points to the parent's table, as owner_id does to owners.id. 1: it points to the end of
     that table's name, or both have the same name, which is that of an identifier. 0: neither.
     """
-    own, other, table = stem(child.column.name), stem(parent.column.name), stem(parent.table.name)
-    identifies = parent.column.primary_key or other.endswith(_ID_ENDINGS)
+    own, other, table = name_stem(child.column.name), name_stem(parent.column.name), name_stem(parent.table.name)
+    identifies = parent.column.primary_key or (other.endswith(_ID_ENDINGS) and other not in NO_IDS)
     if own.endswith(table + other.removeprefix(table)) and (identifies or other.removeprefix(table) == "name"):
         return 2
     if own.endswith(table) and (parent.column.primary_key or other.removeprefix(table) in _ID_ENDINGS):

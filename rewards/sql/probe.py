@@ -1,4 +1,4 @@
-"""Runs a repair's own queries, on the database and under the limits of the query that is being repaired."""
+"""Runs queries that look into a database, such as those of a repair, under the limits of one query about it."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

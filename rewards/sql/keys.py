@@ -1,0 +1,103 @@
+"""The one graph of keys of a database: the pairs of columns along which its tables are joined.
+
+A key is declared in the schema, stated in the semantic model beside the database, seen in the user's gold queries, or
+inferred from names and contents. None of them proves that every reference finds a row.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+
+from rewards.sql.dialect import Dialect
+from rewards.sql.glossary import Join, stated, undeclared
+from rewards.sql.inference import find_references
+from rewards.sql.probe import Probe
+from rewards.sql.schema import DatabaseSchema, fold
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Key:
+    """A foreign key. Tables have folded names, and columns those of the schema.
+
+    >>> Key(child="dog", parent="owner", columns=(("owner_id", "id"),)).other("dog")
+    'owner'
+    """
+
+    child: str
+    parent: str
+    columns: tuple[tuple[str, str], ...]
+    """Pairs of the child's and the parent's column."""
+    inferred: bool = False
+
+    def other(self, table: str) -> str:
+        return self.parent if table == self.child else self.child
+
+    @property
+    def equalities(self) -> frozenset[frozenset[tuple[str, str]]]:
+        """The folded (table, column) pairs that it makes equal: the same for a key and for its reverse."""
+        return frozenset(frozenset({(self.child, fold(own)), (self.parent, fold(to))}) for own, to in self.columns)
+
+
+def read_keys(
+    database: str, dialect: Dialect, *, seen: Sequence[Key] = (), infer: Probe | None = None
+) -> tuple[Key, ...]:
+    """The declared keys, then the stated ones, then those `seen` in gold queries, then with `infer` the inferred ones.
+    A key that is there already, in either direction, is not added again. Nor is a seen one whose tables or columns the
+    database lacks. Only inference reads rows, through `infer`, once for each content.
+
+    Raises DatabaseUnreadable, and QuorumError for a semantic model that does not fit the database.
+    """
+    schema = dialect.schema(database)
+    found = [*declared_keys(schema), *stated_keys(database, dialect), *_keep_existing(seen, schema)]
+    keys: dict[object, Key] = {}
+    for key in found if infer is None else (*found, *infer_keys(schema, infer)):
+        keys.setdefault(key.equalities, key)
+    return tuple(keys.values())
+
+
+def declared_keys(schema: DatabaseSchema) -> tuple[Key, ...]:
+    """The foreign keys whose tables and columns exist. Columns that together refer to a primary key are one key."""
+    return tuple(dict.fromkeys(_keep_existing(map(_to_key, declared_joins(schema)), schema)))
+
+
+def stated_keys(database: str, dialect: Dialect) -> tuple[Key, ...]:
+    """The joins that only the edited semantic model beside the database has. Raises QuorumError."""
+    found = stated(database, dialect)
+    return tuple(map(_to_key, undeclared(found.joins, dialect.schema(database)))) if found else ()
+
+
+def infer_keys(schema: DatabaseSchema, probe: Probe) -> tuple[Key, ...]:
+    """Keys for columns without a declared one (rewards/sql/inference.py). Raises DatabaseUnreadable."""
+    return tuple(
+        Key(child=child, parent=parent, columns=((own, other),), inferred=True)
+        for (child, own), (parent, other) in find_references(schema, probe)
+    )
+
+
+def declared_joins(schema: DatabaseSchema) -> Iterator[Join]:
+    """The foreign keys as they are written, also those that lead nowhere. A schema lists them column by column, and
+    neighbours that together cover a primary key are one join.
+    """
+    primary = {fold(one.name): {fold(c.name) for c in one.columns if c.primary_key} for one in schema.tables}
+    for table in schema.tables:
+        keys = list(table.foreign_keys)
+        while keys:
+            other = keys[0].other_table
+            wanted = primary.get(fold(other), set())
+            covered = {fold(key.other_column) for key in keys[: len(wanted)] if key.other_table == other}
+            width = len(wanted) if wanted and covered == wanted else 1
+            yield Join(table=table.name, to=other, columns={key.column: key.other_column for key in keys[:width]})
+            del keys[:width]
+
+
+def _to_key(join: Join) -> Key:
+    return Key(child=fold(join.table), parent=fold(join.to), columns=tuple(join.columns.items()))
+
+
+def _keep_existing(keys: Iterable[Key], schema: DatabaseSchema) -> Iterator[Key]:
+    """The keys whose columns all exist, with these spelled as in the schema."""
+    stored = {(fold(table.name), fold(one.name)): one.name for table in schema.tables for one in table.columns}
+    for key in keys:
+        pairs = [((key.child, fold(own)), (key.parent, fold(other))) for own, other in key.columns]
+        if all(own in stored and other in stored for own, other in pairs):
+            columns = tuple((stored[own], stored[other]) for own, other in pairs)
+            yield Key(child=key.child, parent=key.parent, columns=columns, inferred=key.inferred)
