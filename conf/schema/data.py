@@ -1,8 +1,17 @@
 """Where the questions come from. Each task source of rollout/tasks has its own variant here."""
 
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
-from pydantic import BeforeValidator, Field, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
+from pydantic import (
+    BeforeValidator,
+    Field,
+    NonNegativeInt,
+    PositiveFloat,
+    PositiveInt,
+    SerializerFunctionWrapHandler,
+    model_serializer,
+    model_validator,
+)
 
 from conf.schema.base import Needs, PathBelow, PathText, Section, Word
 
@@ -145,6 +154,9 @@ class JsonlData(Section):
     """Hold out this share of the questions of `train`, such as 0.1, instead of using `heldout` (null: none)."""
     sft: Annotated[PathText | None, Needs("sft.enabled=true"), NO_FILE, NO_SHARE] = None
     """File of the questions for supervised fine-tuning (null: the training questions that have SQL)."""
+    grown: Annotated[PathText | None, Needs("sft.enabled=true")] = None
+    """File of made questions with SQL, which supervised fine-tuning imitates besides the others. They are never
+    sampled or held out (null: none)."""
     database: PathText | None = None
     """The database file of all lines that name none (null: each line names its own)."""
     databases: PathText | None = None
@@ -160,6 +172,14 @@ class JsonlData(Section):
     """When two results are equal. value: the same rows equally often, in the same order if the gold query sorts; floats
     up to 1e-6. relaxed: also with more columns, in another order, or rounded. spider: exact numbers; columns may be in
     another order. bird: the same set of rows."""
+
+    @model_serializer(mode="wrap")
+    def _omit_unused_grown(self, dump: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        """The dump names SFT caches and identifies runs, which a setting that is off must not rename."""
+        values: dict[str, Any] = dump(self)
+        if self.grown is None:
+            values.pop("grown", None)
+        return values
 
 
 Observations = Literal["none", "failure", "error_or_count", "rows"]

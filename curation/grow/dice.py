@@ -2,10 +2,12 @@
 
 import random
 from collections.abc import Sequence
+from functools import cached_property
 from typing import TypeVar
 
 from curation.grow.keys import Link
-from curation.grow.profile import Subject
+from curation.grow.profile import Row, Subject
+from rewards.carriers import Value
 
 T = TypeVar("T")
 
@@ -34,6 +36,19 @@ class Dice(random.Random):
 
     def children(self, subject: Subject) -> list[Link]:
         return [link for link in self.links if link.parent is subject]
+
+    def follow(self, link: Link, row: Row) -> Row:
+        """The parent of a row. Raises Unsuited if the sample lacks it."""
+        if link not in self._rows_by_key:
+            self._rows_by_key[link] = {one[link.key.place]: one for one in link.parent.rows}
+        value = row[link.field.place]
+        if value is None or value not in self._rows_by_key[link]:
+            raise Unsuited
+        return self._rows_by_key[link][value]
+
+    @cached_property
+    def _rows_by_key(self) -> dict[Link, dict[Value, Row]]:
+        return {}
 
     def is_only(self, link: Link) -> bool:
         """Whether no other link joins its tables, so that a question need not name its role."""

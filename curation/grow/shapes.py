@@ -107,7 +107,7 @@ def list_values(dice: Dice, subject: Subject) -> Draft:
     return Draft(words=words, sql=f"SELECT DISTINCT {field.sql} {rows.source()}")
 
 
-def _draw_aggregate(dice: Dice, fields: Sequence[Field]) -> tuple[str, str]:
+def draw_aggregate(dice: Dice, fields: Sequence[Field]) -> tuple[str, str]:
     """An aggregate of one of the columns, as SQL and in words."""
     field = dice.pick(fields)
     function = dice.pick(["avg", "avg", "max", "min", *(() if _NO_SUM & set(field.words.split()) else ("sum", "sum"))])
@@ -122,7 +122,7 @@ def _draw_aggregate(dice: Dice, fields: Sequence[Field]) -> tuple[str, str]:
 
 def aggregate(dice: Dice, subject: Subject) -> Draft:
     rows = draw_rows(dice, subject, 0, 1, 1)
-    sql, words = _draw_aggregate(dice, rows.free(*subject.having("measure")))
+    sql, words = draw_aggregate(dice, rows.free(*subject.having("measure")))
     words = ask_for(dice, f"{words} {dice.say('of', 'of the', 'of all')} {rows.words}")
     return Draft(words=words, sql=f"SELECT {sql} {rows.source()}", second_row=rows.second_row)
 
@@ -193,7 +193,7 @@ def per_group(dice: Dice, subject: Subject) -> Draft:
         number = ask_for(dice, f"number of {subject.plural} {dice.say(each, f'per {noun}', f'by {noun}')}")
         words = dice.say(f"how many {subject.plural} are there {each}", number)
         return Draft(words=words, sql=f"SELECT {shown}, count(*) {groups}")
-    sql, words = _draw_aggregate(dice, subject.having("measure"))
+    sql, words = draw_aggregate(dice, subject.having("measure"))
     thing = f"{words} of {subject.plural}"
     words = dice.say(ask_for(dice, f"{thing} {dice.say(each, f'by {noun}')}"), f"for each {noun}, what is the {thing}")
     return Draft(words=words, sql=f"SELECT {shown}, {sql} {groups}")

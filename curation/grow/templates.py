@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from curation.grow.checks import Grown, Sieve
 from curation.grow.dice import Dice, Unsuited
+from curation.grow.parts import Draft
 from curation.grow.profile import Subject
 from curation.grow.shapes import SHAPES
 
@@ -46,6 +47,11 @@ def _draw_question(dice: Dice, subject: Subject) -> Grown | None:
         draft = SHAPES[name][0](dice, subject)
     except Unsuited:
         return None
+    return finish_draft(dice, draft, name)
+
+
+def finish_draft(dice: Dice, draft: Draft, name: str) -> Grown:
+    """The question of a draft of the shape `name`, mostly as a whole sentence."""
     words = draft.words
     if dice.random() < 0.7:  # the others stay as people type into a search box
         words = words[0].upper() + words[1:] + ("?" if words.split()[0] in _QUESTION_WORDS else ".")

@@ -17,6 +17,7 @@ from rewards.carriers import Expected, KnownAnswer, SqlTask
 from rewards.outcomes import is_bare
 from rewards.sql.files import SERVER, SUFFIXES, engine_of, instance_files, on_server
 from rewards.tables.keys import parse_cells, read_keyed
+from rewards.words import split_words
 from rollout.tasks.carriers import DataError, Dropped, TaskSet, Trace
 from rollout.tasks.heldout import hold_out, hold_out_share
 from rollout.tasks.messages import MESSAGE_FIELDS, MessageRow, read_message_row
@@ -31,6 +32,9 @@ FIELDS = frozenset(
 NEEDED = (("question",), ("sql", "answer", "expected"))
 """A file has one key of each group."""
 
+GROWN = "grown"
+"""The `source` of the tasks of data.grown."""
+
 _EXPECTED = TypeAdapter(Expected)
 _EXPECTED_FIELDS = frozenset(field.name for field in fields(Expected))
 _MISSING = "correct their paths in the file, or set data.databases to the folder that holds them"
@@ -41,6 +45,8 @@ def load_jsonl(config: JsonlData) -> TaskSet:
     DataError.
     """
     found = _load_splits(config)
+    if config.grown is not None:
+        found = _add_grown(found, config, Path(config.grown))
     unscored = (
         Dropped(id=task.id, reason="gold missing", detail="a held-out row needs 'sql', 'answer' or 'expected'")
         for task in found.heldout
@@ -80,6 +86,30 @@ def _load_splits(config: JsonlData) -> TaskSet:
         dropped=train.dropped + heldout.dropped + (sft.dropped if sft is not train else ()),
         traces=traces,
     )
+
+
+def _add_grown(found: TaskSet, config: JsonlData, file: Path) -> TaskSet:
+    """The tasks with those of `file` for SFT, except any that would give away a held-out question or database. Raises
+    DataError.
+    """
+    grown, traces = read_split(config, file, "sft", None)
+    with_databases(grown, _MISSING)
+    if bare := next((task for task in grown.tasks if not task.gold_sqls), None):
+        raise DataError(f"data.grown={file}: {bare.id} has no 'sql', and made questions are only imitated")
+    asked = {split_words(task.question, names=False) for task in found.heldout}
+    hidden = {path for task in found.heldout for path in task.databases if config.heldout_databases is not None}
+    taken = {task.id for task in (*found.sft, *found.train, *found.heldout)}
+    tasks, shown = list(found.sft), dict(found.traces)
+    for task in grown.tasks:
+        if split_words(task.question, names=False) not in asked and hidden.isdisjoint(task.databases):
+            name = f"{GROWN}:{task.id}"
+            while name in taken:
+                name += "+"
+            taken.add(name)
+            tasks.append(replace(task, id=name, source=GROWN))
+            if task.id in traces:
+                shown[name] = traces[task.id]
+    return replace(found, sft=tuple(tasks), traces=shown, dropped=found.dropped + grown.dropped)
 
 
 def read_split(
