@@ -4,7 +4,6 @@ A part comes from a known SELECT on the same tables. A condition on one column a
 other conditions with it, so that a period that was asked of one date can be asked of another.
 """
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import combinations
 from typing import NamedTuple
@@ -59,7 +58,6 @@ class Library:
 
     def __init__(self, queries: Iterable[Part], facts: dict[str, Facts]) -> None:
         self.parts: dict[Place, dict[str, Part]] = {}
-        self.uses: Counter[str] = Counter()
         for select in {select.key: select for query in queries for select in selects_in(query)}.values():
             for part in select.parts:
                 tables = {bare(column.table) for column in _columns(part).values()}
@@ -67,7 +65,6 @@ class Library:
                     places = _places(select, part.clause)
                     own = (part.clause, " ".join(tables))
                     self.parts.setdefault(own if own in places else places[0], {}).setdefault(part.key, part)
-                    self.uses[part.key] += 1
         self._lend(facts)
         for parts in self.parts.values():
             for part in parts.values():

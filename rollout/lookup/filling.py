@@ -44,6 +44,11 @@ def _cues(wording: Wording, mention: Mention) -> list[str]:
     return [f"{before} _", f"_ {after}", *[size] * (mention.kind == "number")]
 
 
+def _digits(number: Mention) -> int:
+    """Its size tells a year, an id and a count apart."""
+    return len(number.value.partition(".")[0].lstrip("-0"))
+
+
 class Roles:
     """What the known questions show about the roles of values. `shared`: as `StoredTexts.shared` gives it."""
 
@@ -57,6 +62,7 @@ class Roles:
         self._kinds: Counter[str] = Counter()
         self.together: set[tuple[str, str]] = set()
         """Pairs of roles that have had the same value."""
+        self._lengths: dict[str, Counter[int]] = {}
         self._patterns: set[str] = set()
         self._spellings: dict[str, Counter[str]] = {}
         for wording, links in known:
@@ -67,6 +73,8 @@ class Roles:
                 self._any.update((kind, cue) for cue in cues)
                 self._roles[kind, role] += 1
                 self._kinds[kind] += 1
+                if kind == "number":
+                    self._lengths.setdefault(role, Counter())[_digits(mention)] += 1
             for one, other in combinations(values, 2):
                 if values[one] is values[other]:
                     self.together |= {(one.role, other.role), (other.role, one.role)}
@@ -86,6 +94,9 @@ class Roles:
             related = max((self._shared.get((role, column), 0.0) for column in mention.stored), default=0.0)
             is_pattern = role in self._patterns
             cost += 0.5 if is_pattern else UNSTORED * (1 if mention.kind == "free" else 1.5 - 1.2 * related)
+        if kind == "number" and (lengths := self._lengths.get(role)):
+            apart = min(abs(length - _digits(mention)) for length in lengths)
+            cost += min(apart, 2) * min(2.0, log(lengths.total()) / len(lengths) / 2)
         usual = (self._roles[kind, role] + 1) / (self._kinds[kind] + 2)
         odds = sum(
             log((self._cues[kind, role, cue] + 2 * usual) / (self._any[kind, cue] + 2) / usual)

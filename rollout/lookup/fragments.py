@@ -4,14 +4,18 @@ A part gives its text, its form (the text without its columns, which questions a
 single columns, keywords and slots.
 """
 
+import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
 from rollout.lookup.literals import bare
+from rollout.lookup.mentions import text_key
 from rollout.lookup.slots import Slot, Variable
-from rollout.lookup.tree import Column, Part, Select, key_of
+from rollout.lookup.tree import Column, Item, Part, Select, key_of
 
 _SILENT = frozenset({"(", ")", ",", "as", "by", "on", "inner", "select", "from", "and"})
+
+_NAMED = re.compile(r"(?:from |(?:shows|\w+ has) \w+\.)([\w ]+)")
 
 
 class Facts(NamedTuple):
@@ -20,15 +24,15 @@ class Facts(NamedTuple):
     fragments: frozenset[str]
     variables: frozenset[Variable]
     form: str
+    column: str
+    """Its own first one."""
 
 
 def facts_of(part: Part, kept: dict[str, Facts]) -> Facts:
     """`kept` has the facts of other parts by their keys, and gets the new ones."""
     if (facts := kept.get(part.key)) is None:
-        form = " ".join(
-            "@" if isinstance(item, Column) else "..." if isinstance(item, Select) else key_of(item)
-            for item in part.items
-        )
+        form = " ".join("@" if isinstance(item, Column) else _outline(item) for item in part.items)
+        column = next((key_of(item) for item in part.items if isinstance(item, Column)), "")
         fragments = set(_own(part, form))
         variables = {item.variable for item in part.items if isinstance(item, Slot)}
         for number, select in enumerate(part.inner):
@@ -36,14 +40,32 @@ def facts_of(part: Part, kept: dict[str, Facts]) -> Facts:
                 below = facts_of(inner, kept)
                 fragments |= below.fragments
                 variables |= below.variables
+                if inner.clause == "where" and len(select.tables) > 1 and below.column:
+                    fragments.add(f"{' '.join(sorted(select.tables))} by {below.column}")
                 if len(part.inner) > 1 and inner.clause != "from":  # sets alone would not say which of two has what
                     fragments.add(f"{number} of {part.clause}: {below.form}")
                 elif inner.clause in ("select", "order"):
                     fragments.add(f"in {part.clause}: {below.form}")
                 if part.clause == "query" and inner.clause == "select":
                     fragments.update(f"shows {key_of(item)}" for item in inner.items if isinstance(item, Column))
-        facts = kept[part.key] = Facts(frozenset(fragments), frozenset(variables), form)
+        facts = kept[part.key] = Facts(frozenset(fragments), frozenset(variables), form, column)
     return facts
+
+
+def name_words(fragment: str) -> list[str]:
+    """The words in the name of a fragment's table or column; none for other fragments.
+
+    >>> name_words("shows dog.birth_dates"), name_words("order has desc")
+    (['birth', 'date'], [])
+    """
+    match = _NAMED.fullmatch(fragment)
+    return text_key(match[1]).split() if match else []
+
+
+def _outline(item: Item) -> str:
+    if isinstance(item, Select):
+        return "..."
+    return item.outline if isinstance(item, Slot) else key_of(item)
 
 
 def _own(part: Part, form: str) -> Iterator[str]:
@@ -55,7 +77,7 @@ def _own(part: Part, form: str) -> Iterator[str]:
         yield " ".join(["reads", *sorted({bare(item.table) for item in part.items if isinstance(item, Column)})])
         return
     yield f"form {form}"
-    yield " ".join("..." if isinstance(item, Select) else key_of(item) for item in part.items)
+    yield " ".join(map(_outline, part.items))
     for item in part.items:
-        if not isinstance(item, Select) and (key := key_of(item)) not in _SILENT:
+        if not isinstance(item, Select) and (key := _outline(item)) not in _SILENT:
             yield f"{part.clause} has {key}"

@@ -46,7 +46,7 @@ class Learned:
         named = sorted({link.literal.column for own in links for link in own if link.mention.kind == "text"})
         self._texts = StoredTexts(source, {name: columns.declared[name] for name in named}, seen)
         self.roles = Roles(zip((pair.wording for pair in pairs), links, strict=True), self._texts.shared())
-        self._habits = Habits()
+        self._habits = Habits(self._texts.unstored)
         questions = [self._study(*each) for each in zip(pairs, quantities, links, strict=True)]
         parsed: dict[tuple[str | Slot, ...], Part] = {}
         self.templates = [_template(*each, columns, parsed) for each in zip(usable, pairs, links, strict=True)]

@@ -18,6 +18,10 @@ class Signs(NamedTuple):
     """How far its fragments were not expected."""
     agreement: float
     """Of its fragments with the expected ones, from 0 to 1 (Dice's coefficient)."""
+    unexplained: float
+    """How far words of the question tell fragments better than any that it has."""
+    novel: float
+    """The number of its fragments that no known query has."""
     likeness: float
     sameness: float
     """Near 1 only for a known query whose question has nearly the same words."""
@@ -32,7 +36,22 @@ class Signs(NamedTuple):
     constant: float = 1.0
 
 
-WEIGHTS = Signs(-1, -1, 5, 2, 2, 0.3, -0.5, -0.5, -1, -3, 0, -2)
+WEIGHTS = Signs(
+    missing=-1.48,
+    surplus=-2.82,
+    agreement=3.92,
+    unexplained=-1.77,
+    novel=-0.41,
+    likeness=-0.67,
+    sameness=2.59,
+    support=0.39,
+    composed=0.75,
+    changes=-1.43,
+    misfit=-0.68,
+    unused=-2.15,
+    strangeness=-3.27,
+    constant=-0.14,
+)
 
 
 def score(signs: Signs) -> float:

@@ -2,9 +2,10 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from itertools import groupby
+from functools import cached_property
+from itertools import groupby, pairwise
 
 from rewards.words import split_words
 from rollout.lookup.mentions import Mention, Wording, text_key
@@ -58,7 +59,9 @@ def longest(mentions: Iterable[Mention]) -> list[Mention]:
 class Habits:
     """How often the known questions mean a phrase as a value."""
 
-    def __init__(self) -> None:
+    def __init__(self, unstored: Container[str]) -> None:
+        self._unstored = unstored
+        self._free_words = 0
         self._seen: Counter[str] = Counter()
         self._used: Counter[str] = Counter()
         self._plain: Counter[str] = Counter()
@@ -70,7 +73,15 @@ class Habits:
                 self._seen[phrase := _phrase(wording, one)] += 1
                 self._used[phrase] += one in used
         covered = {at for one in used for at in range(one.start, one.end)}
-        self._plain.update({word for at, word in enumerate(wording.words[: wording.asked]) if at not in covered})
+        plain = ["" if at in covered else word for at, word in enumerate(wording.words[: wording.asked])]
+        self._plain.update({*plain, *map(" ".join, pairwise(plain))})
+        self._free_words += sum(one.end - one.start for one in used if one.value in self._unstored)
+
+    @cached_property
+    def _novelty(self) -> float:
+        """How likely an unknown word is part of a value. Words seen once stand for the unknown ones (Good-Turing)."""
+        once = sum(count == 1 and " " not in word for word, count in self._plain.items())
+        return (self._free_words + 0.5) / (self._free_words + once + 5)
 
     def read(self, wording: Wording, mentions: Sequence[Mention]) -> Reading:
         """Weighs the mentions, and adds quoted and unknown words as free texts."""
@@ -90,8 +101,9 @@ class Habits:
             return 0.3
         if mention.kind == "text":
             words = mention.value.split()
+            plain = min(self._plain[run] for run in [*map(" ".join, pairwise(words))] or words)
             if len(mention.value) <= 2 or all(self._plain[word] for word in words):
-                prior = 0.35 if len(words) == 1 else 0.7
+                prior = (0.4 if len(mention.value) <= 2 else 0.8) / (1 + plain)
         elif mention.written.lower() == "one":
             prior = 0.3
         phrase = _phrase(wording, mention)
@@ -111,7 +123,7 @@ class Habits:
                 places = list(group)
                 written = wording.written(places[0], places[-1] + 1)
                 is_name = places[0] > 0 and written.istitle()
-                runs.setdefault((places[0], places[-1] + 1), (written, 0.45 if is_name else 0.1))
+                runs.setdefault((places[0], places[-1] + 1), (written, max(0.45 * is_name, self._novelty)))
         for (start, end), (written, chance) in runs.items():
             yield Mention(start=start, end=end, kind="free", value=text_key(written), written=written), chance
 

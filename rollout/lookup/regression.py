@@ -3,7 +3,6 @@
 It has a closed form, so that learning from thousands of questions takes a fraction of a second and needs no seed.
 """
 
-from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from math import log
@@ -11,12 +10,20 @@ from math import log
 import numpy as np
 from numpy.typing import NDArray
 from scipy.linalg import cho_factor, cho_solve
-from scipy.sparse import csr_array
+from scipy.sparse import coo_array, csr_array
+
+from rollout.lookup.fragments import name_words
 
 Vector = NDArray[np.float64]
 MAX_TAUGHT = 4_000
 """Most questions of the regression, whose memory grows with their square. They are spread evenly over all."""
-P = dict(ridge=0.15, idf=1.0, cols=0.25, ev=0.3, sq=0.3, uni=1.0, sw=1.0)
+RIDGE = 0.04
+LEAST_WEIGHT = 0.05
+"""Of a term that tells nothing, or that no known question has."""
+DOUBT = 2.0
+"""Added to the variances in a correlation, in questions, so that a pair seen once or twice counts less."""
+NAMED = 0.5
+"""How well a word tells a column or table whose name has it, if the known questions do not show more."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -47,12 +54,19 @@ def incidence(rows: Sequence[Collection[str]]) -> tuple[dict[str, int], csr_arra
 
 
 class Space:
-    """Sets of terms as vectors of length 1, in which rare terms weigh more."""
+    """Sets of terms as vectors of length 1. With `fragments` (rows, fragments), a term weighs by how well it tells one
+    of them. Without, rare terms weigh more.
+    """
 
-    def __init__(self, rows: Sequence[Collection[str]]) -> None:
+    def __init__(self, rows: Sequence[Collection[str]], fragments: csr_array | None = None) -> None:
         self._numbers, matrix = incidence(rows)
-        self._unseen = log(len(rows) + 2) ** P["idf"]
-        self._weights = np.log((len(rows) + 2) / (matrix.sum(axis=0) + 1)) ** P["idf"]
+        if fragments is None:
+            self._weights, self._unseen = np.log((len(rows) + 2) / (matrix.sum(axis=0) + 1)), log(len(rows) + 2)
+        else:
+            telling = np.zeros(len(self._numbers))
+            found = _correlations(matrix, fragments)
+            np.maximum.at(telling, found.row, found.data)
+            self._weights, self._unseen = LEAST_WEIGHT + telling, LEAST_WEIGHT
         weighted = matrix.multiply(self._weights[None, :]).tocsr()
         lengths = np.sqrt(weighted.power(2).sum(axis=1))
         self.matrix = weighted.multiply(1 / np.maximum(lengths, 1e-9)[:, None]).tocsr()
@@ -68,33 +82,62 @@ class Space:
         return self.matrix @ vector / max(1e-9, np.sqrt(vector @ vector + unseen * self._unseen**2))
 
 
+def _correlations(terms: csr_array, fragments: csr_array) -> coo_array:
+    """(terms, fragments), for the pairs that occur together."""
+    count = terms.shape[0]
+    both = (terms.T @ fragments).tocoo()
+    of_term, of_fragment = terms.sum(axis=0)[both.row], fragments.sum(axis=0)[both.col]
+    spreads = [seen * (1 - seen / count) + DOUBT for seen in (of_term, of_fragment)]
+    both.data = (both.data - of_term * of_fragment / count) / np.sqrt(spreads[0] * spreads[1])
+    return both
+
+
 def _kernel(words: Vector, runs: Vector, columns: Vector, evidence: Vector) -> Vector:
-    said = (P["uni"] * words + runs) / (1 + P["uni"]) + P["cols"] * columns + P["ev"] * evidence
-    return said + P["sq"] * said * said + 0.1
+    said = 0.8 * words + 0.2 * runs + 0.25 * columns + 0.4 * evidence
+    return said + 0.6 * said * said + 0.1  # the square learns what two terms say together
 
 
 class Regression:
     """`questions` and `fragments` have one entry for each known question."""
 
     def __init__(self, questions: Sequence[Masked], fragments: Sequence[Collection[str]]) -> None:
-        self._spaces = [Space(rows) for rows in zip(*(question.terms() for question in questions), strict=True)]
-        self._taught = np.unique(np.linspace(0, len(questions) - 1, min(len(questions), MAX_TAUGHT)).astype(int))
-        self.numbers, matrix = incidence(fragments)
-        self.matrix = matrix
-        """(known questions, fragments)"""
-        self._targets = matrix[self._taught].T.tocsr()
-        taught = [space.matrix[self._taught] for space in self._spaces]
-        kernel = _kernel(*((rows @ rows.T).toarray() for rows in taught))
-        kernel[np.diag_indices_from(kernel)] += P["ridge"]
+        self.numbers, self.matrix = incidence(fragments)
+        """The column of each fragment, and the matrix (known questions, fragments)."""
+        terms = [question.terms() for question in questions]
+        self._plain = Space([[*words, *runs] for words, runs, _, _ in terms])
+        taught = np.unique(np.linspace(0, len(questions) - 1, min(len(questions), MAX_TAUGHT)).astype(int))
+        targets = self.matrix[taught]
+        self._spaces = [Space(rows, targets) for rows in zip(*(terms[at] for at in taught), strict=True)]
+        self._targets = targets.T.tocsr()
+        kernel = _kernel(*((space.matrix @ space.matrix.T).toarray() for space in self._spaces))
+        kernel[np.diag_indices_from(kernel)] += RIDGE
         self._factor = cho_factor(kernel, overwrite_a=True, check_finite=False)
-        self._counts = Counter(word for question in questions for word in set(question.words))
+        self._words, matrix = incidence([question.words for question in questions])
+        self._told = _correlations(matrix, self.matrix).tocsr()
+        self._naming: dict[str, list[int]] = {}
+        for fragment, number in self.numbers.items():
+            for word in name_words(fragment):
+                self._naming.setdefault(word, []).append(number)
 
     def predict(self, question: Masked) -> tuple[Vector, Vector]:
         """How far each fragment is expected in its query, and its likeness to each known question. Both 0 to 1."""
-        cosines = [space.cosines(terms) for space, terms in zip(self._spaces, question.terms(), strict=True)]
-        shares = cho_solve(self._factor, _kernel(*cosines)[self._taught], check_finite=False)
-        return np.clip(self._targets @ shares, 0, 1), np.clip((cosines[0] + cosines[1]) / 2, 0, 1).round(9)
+        terms = question.terms()
+        cosines = [space.cosines(own) for space, own in zip(self._spaces, terms, strict=True)]
+        shares = cho_solve(self._factor, _kernel(*cosines), check_finite=False)
+        likeness = self._plain.cosines([*terms[0], *terms[1]])
+        return np.clip(self._targets @ shares, 0, 1), np.clip(likeness, 0, 1).round(9)
+
+    def telling(self, question: Masked) -> Vector:
+        """(fragments, its different words): how well a word tells a fragment, from 0 to 1."""
+        words = sorted({*question.words, *(word for word in question.evidence if word in self._naming)})
+        told = np.zeros((len(self.numbers), len(words)))
+        for at, word in enumerate(words):
+            told[self._naming.get(word, []), at] = NAMED
+            if (row := self._words.get(word)) is not None:
+                own = slice(*self._told.indptr[row : row + 2])
+                told[self._told.indices[own], at] = np.maximum(told[self._told.indices[own], at], self._told.data[own])
+        return told
 
     def strangeness(self, question: Masked) -> float:
         """The share of its words that no known question has."""
-        return sum(word not in self._counts for word in question.words) / max(1, len(question.words))
+        return sum(word not in self._words for word in question.words) / max(1, len(question.words))

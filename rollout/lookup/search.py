@@ -76,6 +76,8 @@ class Search:
         self._wanted = {fragment: worth for fragment, worth in self._worths.items() if worth > 0}
         self._fit = regression.matrix @ (predicted - EXPECTED)
         self._squares = float(predicted @ predicted)
+        self._numbers, self._told = regression.numbers, regression.telling(masked)
+        self._most_told = self._told.max(axis=0, initial=0.0)
         self._strangeness = regression.strangeness(masked)
 
     def run(self) -> list[Candidate]:
@@ -126,16 +128,19 @@ class Search:
         if same:
             origin, changes = same[int(self._likeness[same].argmax())], 0
             query = self._learned.templates[origin].query
-        fragments, variables, _ = facts_of(query, self._facts)
+        fragments, variables, _, _ = facts_of(query, self._facts)
         filling = self._filler.fill(variables)
         had = fsum(map(self._wanted.get, fragments, repeat(0.0)))
         likeness = float(self._likeness[origin])
+        told = self._told[[self._numbers[one] for one in fragments if one in self._numbers]]
         signs = Signs(
             missing=fsum(self._wanted.values()) - had,
             surplus=had - self._worth(fragments),
             agreement=2
             * fsum(map(self._expected.get, fragments, repeat(0.0)))
             / (len(fragments) + self._squares + 1e-9),
+            unexplained=float((self._most_told**2 - told.max(axis=0, initial=0.0) ** 2).sum()),
+            novel=len(fragments) - len(told),
             likeness=likeness,
             sameness=likeness**4 * bool(same),
             support=log(len(same) or 1),

@@ -61,6 +61,12 @@ class Slot:
 
     @property
     def key(self) -> str:
+        """The same only for equal slots."""
+        return f"{self.outline}{self.variable.role}:{self.form}:{self.quoted:d}"
+
+    @property
+    def outline(self) -> str:
+        """The same for slots that differ only in their role and spelling."""
         kind, _, rank = self.variable
         return f"<{self.before}{kind}{rank or ''}{self.after}{self.plus or ''}>"
 

@@ -70,7 +70,10 @@ class StoredTexts:
                 self._large[name] = selects[name]
             else:
                 _add(self._texts, ((name, text) for text in texts))
-        _add(self._texts, seen)
+        keyed = [(column, text, text_key(text)) for column, text in seen]
+        self.unstored = {key for column, _, key in keyed if key not in self._texts and column not in self._large}
+        """The keys of the known queries' texts that no row holds, such as the parts that LIKE looks for."""
+        _add(self._texts, ((column, text) for column, text, _ in keyed))
         self._longest: dict[str, int] = {}
         for key in self._texts:
             first = key.partition(" ")[0]
@@ -104,7 +107,7 @@ class StoredTexts:
         runs = (wording.written(at, at + n) for n in range(1, ASKED_WORDS + 1) for at in range(count - n + 1))
         listed, room = [], self._source.budget.sql_chars - 1_000
         # SQLite's lower() changes ASCII letters only, so a run is also asked for as it was typed.
-        for run in dict.fromkeys(form for run in runs for form in (run.lower(), run) if run.isprintable()):
+        for run in dict.fromkeys(form for typed in runs for form in (typed.lower(), typed) if typed.isprintable()):
             listed.append(quote_text(run))
             if (room := room - len(listed[-1]) - 10) < 0:
                 listed.pop()
