@@ -45,6 +45,8 @@ class Prompt:
     open one."""
     language: Language = "sql"
     """The setting prompt.language."""
+    learned: str | None = None
+    """The setting prompt.database."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -176,7 +178,9 @@ class Group:
                 answer=with_act(
                     Answer(
                         text=prompt.opened + completion.text,
-                        sql=compile_completion(prompt.opened + completion.text, prompt.task, prompt.language),
+                        sql=compile_completion(
+                            prompt.opened + completion.text, prompt.task, prompt.language, prompt.learned
+                        ),
                         length_share=None if budget is None else len(completion.token_ids) / budget,
                     ),
                     prompt.task,

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import (
+    AfterValidator,
     BeforeValidator,
     Field,
     NonNegativeInt,
@@ -15,6 +16,7 @@ from pydantic import (
 )
 
 from conf.schema.base import ON_CPU, ON_GPU, Needs, PathText, Section, Word
+from conf.schema.learned import check_learned
 from conf.schema.selector import read_selector
 from conf.schema.wording import check_wording, places_in, read_wording
 
@@ -120,17 +122,19 @@ class RolloutConfig(Section):
     """How often each worker is replaced after it died, hung or missed new weights."""
 
 
-Language = Literal["sql", "metric"]
+Language = Literal["sql", "metric", "short"]
+SELECTED = ("predicted", "names")
+"""The values of prompt.linking that need a selector."""
 
 
 class PromptConfig(Section):
     """How a question and its database become a prompt."""
 
-    schema_format: Literal["ddl", "columns", "compact", "spaced", "qualified", "names"] = "ddl"
+    schema_format: Literal["ddl", "columns", "compact", "spaced", "qualified", "names", "none"] = "ddl"
     """How the database is described. ddl: CREATE TABLE statements with example values. columns: FINER-SQL's list of
     table.column. compact: one line a table. spaced: the same with every name in lower case and after a space, so
     that it has the same tokens in a query. qualified: like spaced, and every column has its table's name. names: only
-    the names of the tables, for agents."""
+    the names of the tables, for agents. none: not at all, for a model that learns the names of one database."""
     template: Literal["finer", "bare", "agent", "dialog"] = "finer"
     """The text around it. finer: our own wording of FINER-SQL's messages. bare: only schema and question, for tiny
     policies. agent: what an agent should do, and its tools. dialog: as finer, and a turn of a conversation may ask back
@@ -148,17 +152,24 @@ class PromptConfig(Section):
     rows: Annotated[NonNegativeInt, Needs(".schema_format!=names")] = 0
     """Rows of each table after the schema: those that share most words with the question (0: none). A prompt that is
     too long shows fewer."""
-    linking: Literal["none", "values", "predicted", "oracle"] = "none"
+    linking: Literal["none", "values", "predicted", "oracle", "names"] = "none"
     """Hints after the schema. values: the stored texts that the question mentions in another spelling. predicted: the
     tables, columns, joins and stored values that `selector` expects the question to need; a prompt that is too long
     loses the columns that it expects least. oracle: those of the gold query, which gives away a part of the answer,
-    and is marked."""
-    selector: Annotated[Word | None, BeforeValidator(read_selector), Needs(".linking=predicted")] = None
+    and is marked. names: a few of the columns and values of `predicted`, in one short line."""
+    selector: Annotated[Word | None, BeforeValidator(read_selector), Needs(".linking=predicted", ".linking=names")] = (
+        None
+    )
     """The file of `quorum link`, from the working directory. Runs and models keep its content, not its path (null: a
     training learns one from its gold queries)."""
     language: Language = "sql"
     """What the policy writes. metric: the metric language (docs/metric_language.md), which is compiled to SQL. SFT and
-    earlier turns show queries in it, except those that it cannot say."""
+    earlier turns show queries in it, except those that it cannot say. short: SQL with a list of tables in place of
+    their joins, which code writes (docs/one_database.md)."""
+    database: Annotated[Word | None, AfterValidator(check_learned), Needs(".language=short", ".schema_format=none")] = (
+        None
+    )
+    """The names and joins that the model has learned, as JSON (null: a training on one database writes them here)."""
     aggregate_rule: Annotated[bool, Needs(".template=finer", ".template=dialog", off=False)] = False
     """Add a rule for Spider to the system message: with GROUP BY, list aggregates before the grouping columns."""
     thinking: bool = True
@@ -184,19 +195,19 @@ class PromptConfig(Section):
 
     @model_validator(mode="after")
     def _check_selector(self) -> Self:
-        if self.linking in ("predicted", "oracle") and self._hides_hints:
+        if self.linking in (*SELECTED, "oracle") and self._hides_hints:
             raise ValueError("the hints of prompt.linking stand in the place {evidence}: add it to your own user text")
         return self
 
     @model_validator(mode="after")
     def _check_language(self) -> Self:
-        if self.language == "metric" and (self.template == "agent" or self.schema_format == "names"):
+        if self.language != "sql" and (self.template == "agent" or self.schema_format == "names"):
             raise ValueError("an agent's tools take only SQL: set prompt.language=sql")
         return self
 
     @property
     def lacks_selector(self) -> bool:
-        return self.linking == "predicted" and self.selector is None
+        return self.linking in SELECTED and self.selector is None
 
     def for_estimates(self) -> Self:
         """For counting tokens before a training has learned its selector: the oracle's hints are about as long."""
@@ -218,6 +229,7 @@ class PromptConfig(Section):
         the texts of `file` and not its path, so they travel with a model, and another text gives another name.
         """
         off = {"rows": 0, "system": None, "user": None, "linking": "none", "selector": None, "language": "sql"}
+        off |= {"database": None}
         return {
             name: value for name, value in dump(self).items() if name != "file" and (name, value) not in off.items()
         }

@@ -48,12 +48,27 @@ def _as_shown(sql: str, columns: Described, config: PromptConfig) -> str:
     return pieces.sub(lambda found: _dot(config) if found["dot"] else names.get(fold(found[0]), found[0]), sql)
 
 
-def _predicted(config: PromptConfig) -> Linker:
+def _weights(config: PromptConfig) -> str:
     if config.selector is None:
-        raise QuorumError("prompt.linking=predicted needs prompt.selector=FILE, which `quorum link` makes")
+        raise QuorumError(f"prompt.linking={config.linking} needs prompt.selector=FILE, which `quorum link` makes")
+    return config.selector
+
+
+def _few_names(config: PromptConfig) -> Linker:
+    weights = _weights(config)
+    from rollout.linking.mentions import Mentions
+    from rollout.linking.selector import Selector  # it imports torch
+    from rollout.linking.spelling import ROWS
+
+    selector = Selector(weights, Mentions(rows=ROWS, similar=False))
+    return lambda task, columns: (add_evidence(task, selector.name_few(task, columns, _names(config, task))), None)
+
+
+def _predicted(config: PromptConfig) -> Linker:
+    weights = _weights(config)
     from rollout.linking.selector import Selector  # it imports torch
 
-    selector = Selector(config.selector)
+    selector = Selector(weights)
 
     def link(task: SqlTask, columns: Described) -> tuple[SqlTask, Order]:
         selection = selector.select(task, columns, _names(config, task), _dot(config))
@@ -84,5 +99,6 @@ LINKERS: dict[str, Callable[[PromptConfig], Linker]] = {
     "values": _values,
     "predicted": _predicted,
     "oracle": _oracle,
+    "names": _few_names,
 }
 """By prompt.linking."""

@@ -45,10 +45,15 @@ class Mentions:
     """
 
     def __init__(
-        self, *, least: float = LIKELY, rows: int | None = None, clock: Callable[[], float] = time.monotonic
+        self,
+        *,
+        least: float = LIKELY,
+        rows: int | None = None,
+        similar: bool = True,
+        clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        """`least`: the lowest score that counts. `rows` limits the index, as in `build_index`."""
-        self._least, self._rows, self._clock = least, rows, clock
+        """`least`: the lowest score that counts. `rows` and `similar` limit the index, as in `build_index`."""
+        self._least, self._rows, self._similar, self._clock = least, rows, similar, clock
         self._folder = Path(mkdtemp(prefix="quorum-values-"))
         self._pool = ExecutorPool(1)
         self._indexes: dict[str, _Built] = {}
@@ -71,7 +76,7 @@ class Mentions:
             known.trusted_until = began + FRESH_S
             return known.index
         file = self._folder / str(len(self._indexes)) if known is None else known.file
-        build_index(reader, file, self._rows)
+        build_index(reader, file, self._rows, similar=self._similar)
         index, ended = ValueIndex(reader, file, verify=False), self._clock()
         until = ended + max(FRESH_S, (ended - began) / BUILD_SHARE)
         self._indexes[database] = _Built(index=index, file=file, stamp=stamp, trusted_until=until)

@@ -18,16 +18,19 @@ from itertools import chain
 import numpy as np
 
 from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_of
 from rewards.sql.examples import literal
+from rewards.sql.keys import stated_keys
 from rewards.sql.schema import fold
+from rewards.words import spoken
 from rollout.linking.alignment import Numbers
 from rollout.linking.features import OUTPUTS, SchemaFeatures
 from rollout.linking.mentions import Mentions
 from rollout.linking.network import read_network
 from rollout.linking.roles import ROLES
 from rollout.linking.tables import LARGE, choose_tables, shortlist_tables
-from rollout.linking.values import DECAY
-from rollout.prompt.schema import Described, DescribedColumn, Quoted, foreign_keys
+from rollout.linking.values import DECAY, key_of
+from rollout.prompt.schema import Described, DescribedColumn, Quoted
 
 NEEDED = 0.4
 """Least probability of a hinted table or column. A missing hint costs more than one too many."""
@@ -35,6 +38,10 @@ MOST_COLUMNS = 12
 MOST_VALUES = 4
 WHOLE = 0.7
 """Least score of a hinted value, unless its column is hinted."""
+FEW, WORTH_NAMING = 6, 0.25
+"""Most columns of `name_few` apart from those of values, and their least probability."""
+UNLIKELY = 0.2
+"""Below this sum of the probabilities of a column and its table, one word in another case is no mention of a value."""
 _Chosen = tuple[list[str], dict[str, list[DescribedColumn]]]
 """The hinted tables, and the columns in each line of the hint."""
 
@@ -59,10 +66,12 @@ class Selector:
     'tables: dog\\nselect: dog.age'
     """
 
-    def __init__(self, weights: str) -> None:
-        """`weights` is the setting prompt.selector. Raises QuorumError."""
+    def __init__(self, weights: str, mentions: Mentions | None = None) -> None:
+        """`weights` is the setting prompt.selector. `mentions` finds stored values (None: among all texts, also
+        misspelt). Raises QuorumError.
+        """
         self._network = read_network(weights)
-        self._mentions = Mentions()
+        self._mentions = mentions or Mentions()
         self._schemas: dict[str, list[SchemaFeatures]] = {}
         self._part = lru_cache(maxsize=64)(_describe_part)
 
@@ -85,7 +94,7 @@ class Selector:
         part = self._shortlist(task, columns)
         columns, found = part.columns, self._network.probabilities(part.graph(task, self._mentions.find))
         tables, slots = (_choose_roles if found.shape[1] == OUTPUTS else _choose_columns)(part, found)
-        joins, values = _joins_of(columns, tables), self._values(task, columns, found[:, 0])
+        joins, values = _joins_of(part, tables), self._values(task, columns, found[:, 0])
         lines = {
             "tables": [quoted(table) for table in tables],
             **{slot: [name(column) for column in own] for slot, own in slots.items()},
@@ -100,12 +109,53 @@ class Selector:
             relevance={(c.table, c.name): float(score) for c, score in zip(columns, scores, strict=True)},
         )
 
+    def name_few(self, task: SqlTask, columns: Described, quoted: Quoted) -> str:
+        """One line for a prompt without a schema: the likeliest columns by table, and the stored values that the
+        question mentions. Keys that only join are left out, since the short form has none. Raises QuorumError.
+
+        >>> selector.name_few(task, columns, quoted)  # doctest: +SKIP
+        "use dog: name; owner: city = 'Leeds'"
+        """
+        found = self.probabilities(task, columns)
+        # The chance of a place in a clause other than FROM. A selector of format 1 knows no clauses.
+        scores = np.minimum(found[:, 0], found[:, 2:].sum(axis=1)) if found.shape[1] == OUTPUTS else found[:, 0]
+        likely = [int(place) for place in np.argsort(-scores, kind="stable")[:FEW] if scores[place] >= WORTH_NAMING]
+        values = self._whole_values(task, columns, found[:, 0] + found[:, 1])
+        tables: dict[str, list[str]] = {columns[int(found[:, 1].argmax())].table: []} if not likely else {}
+        for place in dict.fromkeys((*likely, *(place for place, _ in values))):
+            name = quoted(columns[place].name)
+            texts = [f"{name} = {text}" for at, text in values if at == place]
+            tables.setdefault(columns[place].table, []).extend(texts or [name])
+        return "use " + "; ".join(f"{quoted(table)}: {', '.join(own)}".rstrip(": ") for table, own in tables.items())
+
+    def _whole_values(self, task: SqlTask, columns: Described, scores: Numbers) -> list[tuple[int, str]]:
+        """The values that the question has whole, as literals, each with the place of the likeliest column that holds
+        it. A value inside a longer one is none, and nor is one that only repeats a name of the schema.
+        """
+        places, text = {column.stored: place for place, column in enumerate(columns)}, _texts_of(task)[0]
+        said, names = key_of(text), {_spoken_key(name) for one in columns for name in (one.table, one.name)}
+        best: dict[str, tuple[float, int, str]] = {}
+        for match in self._mentions.find(task.databases[0], text):
+            place, written = places.get((fold(match.table), fold(match.column))), literal(match.text)
+            key = key_of(match.text)
+            if place is None or written is None or match.score < WHOLE or key not in said:
+                continue
+            stray = len(key.split()) == 1 and scores[place] < UNLIKELY and match.text not in text[1:]
+            called = f"{match.text}(".casefold() in text.casefold()  # evidence names functions
+            if f"'{match.text}'" in text or not (stray or called or key in names or key.replace(" ", "").isdigit()):
+                best[key] = max(best.get(key, (-1.0, 0, "")), (float(scores[place]), place, written))
+        inside = {key for key in best for other in best if key != other and said.count(key) <= other.count(key)}
+        longest = [key for key in best if key not in inside]
+        kept = sorted(longest, key=lambda key: -best[key][0])[:MOST_VALUES]
+        return [best[key][1:] for key in sorted(kept, key=said.index)]
+
     def _shortlist(self, task: SqlTask, columns: Described) -> SchemaFeatures:
         """The whole database, or the part of a large one that the conversation is about."""
         known = self._schemas.setdefault(task.databases[0], [])  # one for each of sft.spellings
-        whole = next((one for one in known if one.columns == columns), None)
+        stated = stated_keys(task.databases[0], dialect_of(task))
+        whole = next((one for one in known if one.columns == columns and one.stated == stated), None)
         if whole is None:
-            known.append(whole := SchemaFeatures(columns))
+            known.append(whole := SchemaFeatures(columns, stated))
         if len(whole.tables) <= LARGE:
             return whole
         found = [whole.align(text, task, self._mentions.find).by_table(whole.table) for text in _texts_of(task)]
@@ -129,20 +179,26 @@ class Selector:
         return [(columns[place], written) for written, place in best.items()][:MOST_VALUES]
 
 
+@lru_cache(maxsize=2**14)
+def _spoken_key(name: str) -> str:
+    return key_of(spoken(name))
+
+
 def _texts_of(task: SqlTask) -> list[str]:
     """What the user has said, the newest first."""
     return [f"{task.question} {task.evidence}".strip(), *(question for question, _ in reversed(task.earlier))]
 
 
 def _describe_part(whole: SchemaFeatures, tables: tuple[int, ...]) -> SchemaFeatures:
-    return SchemaFeatures(tuple(whole.columns[place] for place in np.flatnonzero(np.isin(whole.table, tables))))
+    columns = tuple(whole.columns[place] for place in np.flatnonzero(np.isin(whole.table, tables)))
+    return SchemaFeatures(columns, whole.stated)
 
 
 def _choose_roles(schema: SchemaFeatures, found: Numbers) -> _Chosen:
     """Tables that can be joined, and their columns by clause. A likely column without a likely clause gets its best."""
     numbers = choose_tables(found[np.unique(schema.table, return_index=True)[1], 1], schema.distance)
     tables, of_column = [schema.tables[number] for number in numbers], found[:, 0] * np.isin(schema.table, numbers)
-    keys = set(chain(*_joins_of(schema.columns, tables)))
+    keys = set(chain(*_joins_of(schema, tables)))
     slots: dict[str, list[DescribedColumn]] = {role: [] for role in ROLES}
     for place in _likeliest(of_column):
         column, roles = schema.columns[place], found[place, 2:]
@@ -158,7 +214,7 @@ def _choose_columns(schema: SchemaFeatures, found: Numbers) -> _Chosen:
     likely = _likeliest(of_column)
     places = {*likely, int(of_table.argmax()), *np.flatnonzero(of_table >= 1 - NEEDED)}
     tables = list(dict.fromkeys(columns[place].table for place in sorted(places)))
-    keys = set(chain(*_joins_of(columns, tables)))
+    keys = set(chain(*_joins_of(schema, tables)))
     return tables, {"columns": [columns[place] for place in likely if columns[place] not in keys]}
 
 
@@ -166,5 +222,5 @@ def _likeliest(of_column: Numbers) -> list[int]:
     return sorted(place for place in np.argsort(-of_column)[:MOST_COLUMNS] if of_column[place] >= NEEDED)
 
 
-def _joins_of(columns: Described, tables: Sequence[str]) -> list[tuple[DescribedColumn, DescribedColumn]]:
-    return [(a, b) for a, b in foreign_keys(c for c in columns if c.table in tables) if a.table != b.table]
+def _joins_of(schema: SchemaFeatures, tables: Sequence[str]) -> list[tuple[DescribedColumn, DescribedColumn]]:
+    return [(a, b) for a, b in schema.joins if a.table != b.table and a.table in tables and b.table in tables]

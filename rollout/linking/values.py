@@ -36,9 +36,9 @@ CREATE TABLE source (digest TEXT);
 CREATE TABLE value (of_table TEXT, of_column TEXT, text TEXT, key TEXT);
 CREATE VIRTUAL TABLE trigrams USING fts5(key, content=value, tokenize=trigram);
 """
-_FINISH = """
-CREATE INDEX by_key ON value (key);
-INSERT INTO trigrams (trigrams) VALUES ('rebuild');
+_BY_KEY = "CREATE INDEX by_key ON value (key);"
+_TRIGRAMS = "INSERT INTO trigrams (trigrams) VALUES ('rebuild');"
+_FREQUENCY = """
 CREATE VIRTUAL TABLE temp.terms USING fts5vocab(main, trigrams, row);
 CREATE TABLE frequency (term TEXT PRIMARY KEY, count INT) WITHOUT ROWID;
 INSERT INTO frequency SELECT term, doc FROM terms;
@@ -92,11 +92,12 @@ def common_substring(first: str, second: str) -> int:
     return longest
 
 
-def build_index(reader: Reader, file: Path, rows: int | None = None) -> None:
+def build_index(reader: Reader, file: Path, rows: int | None = None, *, similar: bool = True) -> None:
     """Writes the index of a database. The file appears when it is complete. Raises QuorumError.
 
     With `rows` it is a sample, which stays valid while others write to the database: the short texts in that many rows
-    of each plain table, without the columns that cannot be read.
+    of each plain table, without the columns that cannot be read. Without `similar` it has no trigrams, and finds only
+    whole values, many times faster.
     """
     try:
         with TemporaryDirectory(prefix=".index-", dir=file.parent) as folder:
@@ -105,7 +106,7 @@ def build_index(reader: Reader, file: Path, rows: int | None = None) -> None:
                 digest = None if rows else reader.dialect.content_key(reader.database)
                 index.execute("INSERT INTO source VALUES (?)", (digest,))
                 index.executemany("INSERT INTO value VALUES (?, ?, ?, ?)", _stored(reader, rows))
-                index.executescript(_FINISH)
+                index.executescript(_BY_KEY + _TRIGRAMS * similar + _FREQUENCY)
             made.replace(file)
     except (OSError, sqlite3.Error) as error:
         raise QuorumError(f"{file} cannot be written: {error}") from error

@@ -112,6 +112,9 @@ class PromptRenderer:
             if len(prompt.token_ids) <= self._config.max_tokens:
                 break
         whole = len(prompt.token_ids)
+        if whole > self._config.max_tokens and self._config.schema_format == "none":
+            limit = self._config.max_tokens
+            raise PromptTooLong(f"task {task.id}: {whole} tokens, the budget is prompt.max_tokens={limit}")
         if whole > self._config.max_tokens:
             plain = without_comments(columns)
             if plain != columns:
@@ -171,4 +174,5 @@ class PromptRenderer:
             token_ids=self._encoder.encode(parts),
             opened=rendered.opened,
             language=self._config.language,
+            learned=self._config.database,
         )

@@ -345,6 +345,7 @@ SERIALISERS: dict[str, Callable[[Sequence[DescribedColumn], Quoted], str]] = {
     "spaced": serialise_spaced,
     "qualified": serialise_qualified,
     "names": serialise_names,
+    "none": lambda columns, quoted: "",
 }
 """The functions by prompt.schema_format."""
 SPACED = ("spaced", "qualified")

@@ -25,6 +25,7 @@ from rollout.tasks.notes import notes_of
 from trainer.evaluate import evaluation_reward
 from trainer.sft.corpus import trace_of
 from trainer.sft.own_answers import wrong_histories
+from trainer.sft.short import short_answers
 
 logger = logging.getLogger(__name__)
 
@@ -48,6 +49,10 @@ def _translate(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     """The answers to imitate in prompt.language. A row of messages keeps its own."""
     traces, kept = dict(tasks.traces), 0
     shown = {t.id: t for t in (*tasks.train, *tasks.sft) if t.transcript is None and (t.has_gold or t.id in traces)}
+    if config.prompt.language == "short":
+        with ExecutorPool(config.reward.server.executors) as pool:
+            answers = [(task, trace_of(task, tasks)) for task in shown.values() if task.needs_query]
+            return replace(tasks, traces=traces | short_answers(answers, config, pool))
     for task in shown.values():
         trace = trace_of(task, tasks)
         traces[task.id] = replace(trace, sql=show_query(trace.sql, task, config.prompt))

@@ -114,7 +114,8 @@ def train(
     examples cannot share their schemas as sft.packing asks.
     """
     steps = steps_of(examples, config.sft, seed=seed_of(config), weights=mix_weights(config.data))
-    if config.sft.packing == "shared_prefix":
+    # Without a schema there is little to share, but a row without padding is still the fastest.
+    if config.sft.packing == "shared_prefix" and config.prompt.schema_format != "none":
         check_sharing(examples, steps)
     limits = {"every": checkpoint_interval(config.sft, len(steps)), "minutes": config.sft_minutes}
     threads = torch.get_num_threads()

@@ -1,0 +1,135 @@
+"""Writes the SQL of a reply in the short form: joins for each list of tables, and tables for the columns that need one.
+
+A reply without such a list is SQL already, and only loses its spaces.
+"""
+
+from collections.abc import Iterator, Sequence
+
+from sqlglot import exp
+
+from rewards.sql.keys import Key
+from rewards.sql.query import ParseFailure
+from rewards.sql.repair.scopes import Catalog, Source, own_columns, owners, sources_of
+from rewards.sql.repair.text import Span, Text, span_of
+from rewards.sql.schema import Table, fold
+from rollout.short.graph import JoinGraph, equated_by
+from rollout.short.tokens import KEYWORDS, NotShort, Piece, Pieces
+
+BETWEEN_TABLES = "AND"
+
+
+def expand(reply: str, catalog: Catalog, graph: JoinGraph) -> str:
+    """Raises NotShort with the reason why the reply stands for no query."""
+    pieces = Pieces(reply, catalog.dialect.name)
+    lists = list(_find_lists(pieces.all))
+    if lists:
+        # With commas it can be parsed, and every name keeps its place.
+        text = reply
+        for one in (one for _, between in lists for one in between):
+            text = text[: one.start] + ",".ljust(one.end - one.start) + text[one.end :]
+        try:
+            tree = catalog.dialect.parse(text)
+        except ParseFailure as error:
+            raise NotShort("it is no query, also apart from its list of tables") from error
+        selects = {_first_table(select): select for select in tree.find_all(exp.Select)}
+        for span, between in lists:
+            if span[0] not in selects:
+                raise NotShort("its list of tables belongs to no SELECT")
+            sources = sources_of(selects[span[0]], catalog, Text(sql=text, dialect=catalog.dialect.name))
+            _join(selects[span[0]], sources, len(between) + 1, span, pieces, catalog, graph)
+    return pieces.printed(for_policy=False)
+
+
+def result_names(select: exp.Select) -> set[str]:
+    """The aliases of a SELECT's results, folded."""
+    return {fold(one.alias) for one in select.expressions if isinstance(one, exp.Alias)}
+
+
+def _find_lists(pieces: Sequence[Piece]) -> Iterator[tuple[Span, list[Piece]]]:
+    """Each FROM with several tables and AND between them: where the tables stand, and these words."""
+    for place, piece in enumerate(pieces):
+        if piece.word != "from" or (place and pieces[place - 1].word == "distinct"):  # IS DISTINCT FROM
+            continue
+        end = place + 1
+        while end + 2 < len(pieces) and pieces[end + 1].word in (".", BETWEEN_TABLES.lower()):
+            end += 2
+        names, between = (
+            pieces[place + 1 : end + 1 : 2],
+            [one for one in pieces[place + 2 : end : 2] if one.text != "."],
+        )
+        if between:
+            if any(one.word in KEYWORDS or one.text in "()," for one in names):
+                raise NotShort("its list of tables holds something that is no table")
+            yield (names[0].start, names[-1].end), between
+
+
+def _first_table(select: exp.Select) -> int | None:
+    first = select.args.get("from_")
+    span = span_of(first.this.parts[0]) if first and isinstance(first.this, exp.Table) and first.this.parts else None
+    return None if span is None else span[0]
+
+
+def _join(
+    select: exp.Select,
+    sources: Sequence[Source],
+    count: int,
+    span: Span,
+    pieces: Pieces,
+    catalog: Catalog,
+    graph: JoinGraph,
+) -> None:
+    """Replaces the list, which holds the first `count` sources, by its joins."""
+    listed = {}
+    for source in sources[:count]:
+        if source.table is None or source.misnamed:
+            name = source.node.name if source.node is not None else source.written
+            raise NotShort(f"the database has no table {name}")
+        if source.node is not None and source.node.alias:
+            raise NotShort(f"the table {source.table.name} has an alias in a list of tables")
+        if fold(source.table.name) in listed:
+            raise NotShort(f"it lists the table {source.table.name} twice, which needs aliases and a join condition")
+        listed[fold(source.table.name)] = source.table
+    keys = graph.connect(list(listed))
+    tables = {fold(table.name): table for table in catalog.schema.tables}
+    added = [tables[name] for key in keys for name in (key.child, key.parent) if name not in listed]
+    _qualify(select, sources, added, keys, pieces, catalog)
+    pieces.replace(span, _write_from(next(iter(listed)), keys, tables, catalog))
+
+
+def _qualify(
+    select: exp.Select,
+    sources: Sequence[Source],
+    added: Sequence[Table],
+    keys: Sequence[Key],
+    pieces: Pieces,
+    catalog: Catalog,
+) -> None:
+    """Gives a column its table if a join or an added table would make it ambiguous. One that the reply itself leaves
+    open stays so, and fails.
+    """
+    same, results, quoted = equated_by(keys), result_names(select), catalog.dialect.quoted
+    for column in own_columns(select):
+        name, span = fold(column.name), span_of(column)
+        if column.table or span is None or (name in results and not column.find_ancestor(exp.Alias)):
+            continue
+        having = [one.table for one in owners(column, sources) if one.table is not None]
+        places = {(fold(table.name), name) for table in having}
+        beside = any(fold(one.name) == name for table in added for one in table.columns)
+        if (len(having) == 1 and beside) or (len(having) > 1 and any(places <= one for one in same)):
+            pieces.replace(span, f"{quoted(having[0].name)}.{pieces.within(span)[0].text}")
+    for star in select.expressions:
+        if added and isinstance(star, exp.Star) and (span := span_of(star)) is not None:
+            pieces.replace(span, ", ".join(f"{one.written}.*" for one in sources))
+
+
+def _write_from(first: str, keys: Sequence[Key], tables: dict[str, Table], catalog: Catalog) -> str:
+    quoted, placed = catalog.dialect.quoted, {first}
+    parts = [quoted(tables[first].name)]
+    for key in keys:
+        forward = key.child in placed
+        here, there = (quoted(tables[name].name) for name in (key.child, key.parent)[:: 1 if forward else -1])
+        pairs = (pair if forward else pair[::-1] for pair in key.columns)
+        on = " AND ".join(f"{here}.{quoted(near)} = {there}.{quoted(far)}" for near, far in pairs)
+        parts.append(f"JOIN {there} ON {on}")
+        placed |= {key.child, key.parent}
+    return " ".join(parts)

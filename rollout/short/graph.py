@@ -1,0 +1,95 @@
+"""Joins a list of tables along the graph of keys.
+
+Two tables get the join that gold queries use most, or else their only key. Tables without a key between them are
+joined over the shortest path. Where two ways are equally good, nothing is guessed.
+"""
+
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass
+
+from rewards.sql.gold_joins import Place
+from rewards.sql.keys import Key
+from rewards.sql.schema import fold
+from rollout.short.tokens import NotShort
+
+MOST_ADDED = 4
+"""Most tables on the path between two listed ones."""
+_Cost = tuple[int, int, int, int]
+"""Of a path: its keys, those that no gold uses, the tables to which both neighbours refer, the ranks in the golds."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class JoinGraph:
+    """The keys of one database. Tables have folded names.
+
+    >>> key = Key(child="dog", parent="owner", columns=(("owner_id", "id"),))
+    >>> JoinGraph(keys=(key,)).connect(["owner", "dog"]) == [key]
+    True
+    """
+
+    keys: tuple[Key, ...]
+    seen: int = 0
+    """So many of the first keys are joins of gold queries, the most used first."""
+
+    def connect(self, tables: Sequence[str]) -> list[Key]:
+        """The keys that join the tables, each of which adds one table to the first and those before. Raises
+        NotShort.
+        """
+        inside, joins = [tables[0]], list[Key]()
+        while outside := [table for table in tables if table not in inside]:
+            for key in self._path(inside, outside):
+                inside.append(key.parent if key.child in inside else key.child)
+                joins.append(key)
+        return joins
+
+    def _path(self, inside: Collection[str], outside: Sequence[str]) -> list[Key]:
+        """The best path from a joined table to one of the others."""
+        paths, passed = {table: [tuple[int, ...]()] for table in inside}, set(inside)
+        for _ in range(MOST_ADDED + 1):
+            longer: dict[str, list[tuple[int, ...]]] = {}
+            for rank, key in enumerate(self.keys):
+                for here, there in ((key.child, key.parent), (key.parent, key.child)):
+                    if here in paths and there not in passed:
+                        longer.setdefault(there, []).extend((*path, rank) for path in paths[here])
+            paths = {table: sorted(found, key=self._cost)[:4] for table, found in longer.items()}
+            if reached := [table for table in outside if table in paths]:
+                goal = min(reached, key=lambda table: self._cost(paths[table][0]))
+                return self._only_best(paths[goal], inside, goal)
+            passed |= paths.keys()
+        raise NotShort(f"no key connects {outside[0]} with {', '.join(inside)}")
+
+    def _only_best(self, paths: Sequence[tuple[int, ...]], inside: Collection[str], goal: str) -> list[Key]:
+        best, *rivals = (
+            [self.keys[rank] for rank in path] for path in paths if self._cost(path) == self._cost(paths[0])
+        )
+        if rivals:
+            ways = " or on ".join(" and ".join(map(_describe, path)) for path in (best, rivals[0]))
+            raise NotShort(f"{goal} can be joined with {', '.join(inside)} on {ways}")
+        return best
+
+    def _cost(self, path: tuple[int, ...]) -> _Cost:
+        shared_parents = len(path) - len({self.keys[rank].parent for rank in path})
+        unseen = sum(rank >= self.seen for rank in path)
+        return len(path), unseen, shared_parents, sum(rank for rank in path if rank < self.seen)
+
+
+def equated(pairs: Iterable[tuple[Place, Place]]) -> set[frozenset[Place]]:
+    """The sets of columns that these equalities give one value.
+
+    >>> [sorted(one) for one in equated([(("a", "x"), ("b", "x")), (("b", "x"), ("c", "y"))])]
+    [[('a', 'x'), ('b', 'x'), ('c', 'y')]]
+    """
+    sets: set[frozenset[Place]] = set()
+    for pair in pairs:
+        touched = {one for one in sets if not one.isdisjoint(pair)}
+        sets = sets - touched | {frozenset(pair).union(*touched)}
+    return sets
+
+
+def equated_by(keys: Iterable[Key]) -> set[frozenset[Place]]:
+    """The same for the columns of keys."""
+    return equated(((key.child, fold(own)), (key.parent, fold(other))) for key in keys for own, other in key.columns)
+
+
+def _describe(key: Key) -> str:
+    return " and ".join(f"{key.child}.{own} = {key.parent}.{other}" for own, other in key.columns)

@@ -1,0 +1,184 @@
+"""The short form of queries: what a policy is taught, and which SQL its replies stand for."""
+
+from dataclasses import replace
+
+import pytest
+
+from conf.load import load
+from conf.schema.learned import read_learned
+from conf.schema.reward import BudgetConfig
+from conf.schema.root import TrainConfig
+from rewards.sql.dialect import dialect_of
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.query import Query
+from rollout.carriers import Completion, Group, Prompt
+from rollout.short.learned import describe_difference, learn_database
+from rollout.short.replies import compile_reply, find_fault, write_reply
+from rollout.tasks.carriers import Trace
+from tests.kennel import write_kennel
+from trainer.sft.short import short_answers
+
+
+@pytest.fixture(scope="module", params=["sqlite", "duckdb", "postgres"])
+def any_engine(request, tmp_path_factory):
+    return write_kennel(tmp_path_factory.mktemp("kennel"), request.param)
+
+
+@pytest.fixture(scope="module")
+def task(tmp_path_factory):
+    return write_kennel(tmp_path_factory.mktemp("kennel"))
+
+
+@pytest.fixture(scope="module")
+def pool():
+    with ExecutorPool(1) as opened:
+        yield opened
+
+
+def run(sql, task, pool):
+    return pool.run([Query(database=task.databases[0], sql=sql, budget=BudgetConfig(), dialect=task.dialect)])[0]
+
+
+def learn(task, *golds):
+    return learn_database(dialect_of(task).schema(task.databases[0]), dialect_of(task), *golds).model_dump_json()
+
+
+OWNED = "dog AS T1 INNER JOIN owner AS T2 ON T1.owner_id = T2.owner_id"
+SKILLED = "dog d JOIN skill s ON s.dog_id = d.dog_id JOIN trick t ON t.trick_id = s.trick_id"
+FORMS = [
+    (f"select T1.AGE as years from {OWNED} where T2.city='York';", "SELECT age FROM dog AND owner WHERE city = 'York'", [(4,)]),
+    (f"SELECT T2.name FROM {OWNED} WHERE T1.age = 4", "SELECT owner . name FROM owner AND dog WHERE age = 4", [("Ben",)]),
+    # The join gives both columns one value, so neither needs its table.
+    (f"SELECT T1.owner_id FROM {OWNED} WHERE city = 'York'", "SELECT owner_id FROM dog AND owner WHERE city = 'York'", [(2,)]),
+    # The table between the two is not listed.
+    (f"SELECT MAX(d.dog_id) FROM {SKILLED} WHERE t.title = 'roll'", "SELECT max( dog_id) FROM dog AND trick WHERE title = 'roll'", [(1,)]),
+    (
+        "SELECT count(*) FROM dog, owner WHERE dog.owner_id = owner.owner_id AND city = 'Leeds'",
+        "SELECT count(*) FROM owner AND dog WHERE city = 'Leeds'",
+        [(2,)],
+    ),
+    (
+        f"SELECT city FROM owner o WHERE o.owner_id IN (SELECT d.owner_id FROM {SKILLED} WHERE title = 'roll')",
+        "SELECT city FROM owner WHERE owner_id IN (SELECT owner_id FROM dog AND trick WHERE title = 'roll')",
+        [("Leeds",)],
+    ),
+    (
+        "SELECT o.city FROM owner o LEFT JOIN dog d ON d.owner_id = o.owner_id WHERE d.age IS NULL",
+        "SELECT city FROM owner LEFT JOIN dog ON dog . owner_id = owner . owner_id WHERE age IS NULL",
+        [("Hull",)],
+    ),
+    (
+        "SELECT b.name FROM dog a JOIN dog b ON a.owner_id = b.owner_id WHERE a.age > b.age",
+        "SELECT t2 . name FROM dog AS t1 JOIN dog AS t2 ON t1 . owner_id = t2 . owner_id WHERE t1 . age > t2 . age",
+        [("Bo",)],
+    ),
+    (
+        "SELECT a.name FROM dog a WHERE a.age < (SELECT max(b.age) FROM dog b WHERE b.owner_id = a.owner_id)",
+        "SELECT name FROM dog AS t1 WHERE age < (SELECT max( age) FROM dog WHERE owner_id = t1 . owner_id)",
+        [("Bo",)],
+    ),
+    # Two keys connect these tables, so the condition says which is meant.
+    (
+        "SELECT s.price FROM sale s JOIN owner o ON s.buyer_id = o.owner_id WHERE o.name = 'Ben'",
+        "SELECT price FROM sale JOIN owner ON sale . buyer_id = owner . owner_id WHERE name = 'Ben'",
+        [(100,)],
+    ),
+    ("SELECT 1.5 * -age FROM dog WHERE name LIKE 'R%, a AND b' OR age = 2", "SELECT 1.5 * -age FROM dog WHERE name LIKE 'R%, a AND b' OR age = 2", [(-3,)]),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize(("gold", "short", "rows"), FORMS)
+def test_a_gold_is_written_short_and_gives_its_rows_when_it_is_expanded(gold, short, rows, any_engine, pool):
+    assert write_reply(gold, any_engine, None) == short
+    assert list(run(compile_reply(short, any_engine, None), any_engine, pool).rows) == rows
+
+
+def test_a_reply_that_was_not_expanded_runs_on_no_engine(any_engine, pool):
+    assert run("SELECT count(*) FROM dog AND owner", any_engine, pool).status == "error"
+
+
+@pytest.mark.parametrize(
+    ("reply", "sql"),
+    [
+        (
+            "SELECT count( title), dog_id FROM trick AND dog GROUP BY dog_id",
+            "SELECT count(title), dog.dog_id FROM trick JOIN skill ON trick.trick_id = skill.trick_id "
+            "JOIN dog ON skill.dog_id = dog.dog_id GROUP BY dog.dog_id",
+        ),
+        (
+            "SELECT * FROM trick AND dog",
+            "SELECT trick.*, dog.* FROM trick JOIN skill ON trick.trick_id = skill.trick_id "
+            "JOIN dog ON skill.dog_id = dog.dog_id",
+        ),
+        ("SELECT max( dog . age) FROM dog WHERE name = 'a . b'", "SELECT max(dog.age) FROM dog WHERE name = 'a . b'"),
+        ("SELECT 1 FROM dog WHERE age IS DISTINCT FROM owner_id AND age", None),
+    ],
+)
+def test_users_see_plain_sql(reply, sql, task):
+    assert compile_reply(reply, task, None) == (sql or reply)
+
+
+@pytest.mark.parametrize(
+    ("reply", "reason"),
+    [
+        ("SELECT age FROM dog AND vet", "no key connects vet with dog"),
+        ("SELECT age FROM dog AND cat", "the database has no table cat"),
+        ("SELECT age FROM dog AND dog", "it lists the table dog twice, which needs aliases and a join condition"),
+        ("SELECT age FROM dog AND WHERE age", "its list of tables holds something that is no table"),
+        ("SELECT FROM dog AND owner WHERE", "it is no query, also apart from its list of tables"),
+        (
+            "SELECT price FROM sale AND owner",
+            "owner can be joined with sale on sale.seller_id = owner.owner_id or on sale.buyer_id = owner.owner_id",
+        ),
+    ],
+)
+def test_what_cannot_be_joined_fails_with_its_reason(reply, reason, task, pool):
+    assert compile_reply(reply, task, None) == reply
+    assert sorted(find_fault(reply, task, None).split()) == sorted(reason.split())
+    assert run(reply, task, pool).status == "error"
+
+
+def test_the_graph_learns_the_joins_of_gold_queries(task, pool):
+    bought, sold = (f"SELECT 1 FROM sale JOIN owner ON {role}_id = owner_id" for role in ("buyer", "seller"))
+    local = "SELECT 1 FROM vet, owner WHERE town = city"
+    # Made questions come after the user's own, however many they are.
+    learned = learn(task, [sold, bought, bought, local, "no query"], [sold] * 3)
+    for reply, rows in {
+        "SELECT price FROM sale AND owner WHERE name = 'Ben'": ((100,),),
+        "SELECT age FROM dog AND vet WHERE vet_name = 'Dora'": ((4,),),
+    }.items():
+        assert run(compile_reply(reply, task, learned), task, pool).rows == rows
+    assert write_reply(bought, task, learned) == "SELECT 1 FROM sale AND owner"
+    assert "ON sale . seller_id = owner . owner_id" in write_reply(sold, task, learned)
+
+
+def test_rewards_get_the_expanded_query(task):
+    learned = learn(task, ["SELECT 1 FROM vet, owner WHERE town = city"])
+    prompt = Prompt(task=task, text="", token_ids=(1,), language="short", learned=learned)
+    same = {"token_ids": (1,), "logprobs": (-1.0,), "version_spans": ((0, 0),), "finish_reason": "stop"}
+    group = Group.of(id="0", prompt=prompt, completions=[Completion(text="SELECT name FROM owner AND vet", **same)])
+    assert group.answers[0].sql == "SELECT name FROM owner JOIN vet ON owner.city = vet.town"
+
+
+def test_a_gold_whose_short_form_gives_other_rows_keeps_its_conditions(task, pool, monkeypatch):
+    golds = {"same": f"SELECT age FROM {OWNED}", "other": f"SELECT age FROM {OWNED} WHERE city = 'York'"}
+
+    def faulty(sql, task, learned, *, keep_conditions):
+        reply = write_reply(sql, task, learned, keep_conditions=keep_conditions)
+        return reply if keep_conditions else reply.replace("York", "Leeds")
+
+    monkeypatch.setattr("trainer.sft.short.write_reply", faulty)
+    answers = [(replace(task, id=name, gold_sqls=(sql,)), Trace(reasoning="", sql=sql)) for name, sql in golds.items()]
+    taught = short_answers(answers, load(TrainConfig, "train", ["prompt.language=short"]), pool)
+    assert {name: trace.sql for name, trace in taught.items()} == {
+        "same": "SELECT age FROM dog AND owner",
+        "other": "SELECT age FROM dog JOIN owner ON dog . owner_id = owner . owner_id WHERE city = 'York'",
+    }
+
+
+def test_a_model_names_what_differs_from_the_schema_that_it_learned(task, tmp_path):
+    other = write_kennel(tmp_path, more="DROP TABLE vet; ALTER TABLE dog RENAME COLUMN age TO years;")
+    learned, schema = read_learned(learn(task, [])), dialect_of(task).schema
+    assert describe_difference(learned, schema(task.databases[0])) == ""
+    said = describe_difference(learned, schema(other.databases[0]))
+    assert "this database lacks vet, dog.age; the model has not learned dog.years;" in said
