@@ -2,8 +2,8 @@
 
 No language model is involved. mentions.py and texts.py find the values that a question names, and slots.py their places
 in a known query. tree.py splits queries into parts, and regression.py learns which words predict which parts.
-compose.py exchanges parts between known queries, filling.py puts the new values in, and ranking.py weighs the results.
-learned.py holds what is learned for one database, and search.py answers one question with it.
+compose.py exchanges parts for those of library.py, filling.py puts the new values in, and ranking.py weighs the
+results. learned.py holds what is learned for one database, and search.py answers one question with it.
 """
 
 from rollout.lookup.carriers import KnownQuestion, Proposal

@@ -33,4 +33,4 @@ class Proposal:
     composed: bool = False
     """Parts of the known query were exchanged, added or dropped, and not only its values."""
     complete: bool = True
-    """It uses every value that the question names, and no value that is a guess."""
+    """It uses every value that the question names, and none as a guess or in a place that it does not fit."""

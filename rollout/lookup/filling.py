@@ -5,7 +5,7 @@ negative logarithms of rough odds, and ranking.py weighs them.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations
 from math import log
@@ -19,6 +19,7 @@ UNSTORED = 3.0
 """The cost of a text that the column is not known to hold."""
 SHARED = 3.0
 """The cost of one value for two roles that never had the same."""
+_SPELLINGS: dict[str, Callable[[str], str]] = {"typed": str, "lower": str.lower, "upper": str.upper, "title": str.title}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -116,9 +117,6 @@ class Roles:
         return slot.write(_SPELLINGS[usual](mention.written))
 
 
-_SPELLINGS = {"typed": str, "lower": str.lower, "upper": str.upper, "title": str.title}
-
-
 class Filler:
     """Fills queries for one question."""
 
@@ -175,5 +173,5 @@ class Filler:
             if not covered.issuperset(range(one.start, one.end)) and (one.kind == "number" or one.value not in used)
         ]
         guessed = any(one.kind == "free" and self._reading.chances[one] < 0.4 for one in values.values())
-        complete = not guessed and max(left, default=0.0) < 0.5
+        complete = not guessed and misfit < UNSTORED + len(values) / 2 and max(left, default=0.0) < 0.5
         return Filling(values=values, misfit=misfit, unused=sum(left), complete=complete)

@@ -32,7 +32,7 @@ def facts_of(part: Part, kept: dict[str, Facts]) -> Facts:
     """`kept` has the facts of other parts by their keys, and gets the new ones."""
     if (facts := kept.get(part.key)) is None:
         form = " ".join("@" if isinstance(item, Column) else _outline(item) for item in part.items)
-        column = next((key_of(item) for item in part.items if isinstance(item, Column)), "")
+        column = next(iter(part.columns), "")
         fragments = set(_own(part, form))
         variables = {item.variable for item in part.items if isinstance(item, Slot)}
         for number, select in enumerate(part.inner):

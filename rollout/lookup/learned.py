@@ -5,9 +5,9 @@ from dataclasses import dataclass, replace
 
 from rewards.sql.dialect import dialect_named
 from rollout.lookup.carriers import KnownQuestion
-from rollout.lookup.compose import Library
 from rollout.lookup.filling import Roles
 from rollout.lookup.fragments import Facts, facts_of
+from rollout.lookup.library import Library
 from rollout.lookup.literals import Columns, find_literals
 from rollout.lookup.mentions import Mention, Wording
 from rollout.lookup.reading import Habits, Reading, mask
@@ -52,8 +52,9 @@ class Learned:
         self.templates = [_template(*each, columns, parsed) for each in zip(usable, pairs, links, strict=True)]
         self.facts: dict[str, Facts] = {}
         fragments = [facts_of(template.query, self.facts).fragments for template in self.templates]
-        self.library = Library(parsed.values(), self.facts)
-        self.regression = Regression(questions, fragments) if questions else None
+        self.library = Library(parsed.values(), self.facts, columns, dialect.quoted)
+        possible = {fragment for facts in self.facts.values() for fragment in facts.fragments}
+        self.regression = Regression(questions, fragments, possible) if questions else None
         self.by_query: dict[str, list[int]] = {}
         """The places in `templates` of each query's questions."""
         for number, template in enumerate(self.templates):
@@ -91,9 +92,10 @@ def _template(
         parsed[key] = parse_parts(key, columns.of_table)
     pieces: list[str | Slot] = []
     start = end = 0
+    commented = "--" in known.sql or "/*" in known.sql
     for token, item in zip(pair.tokens, tokens, strict=True):
         at = known.sql.find(token.text, end)
-        if known.sql[end : at + 2].lstrip().startswith(("--", "/*")):  # a comment may repeat the token
+        if commented and known.sql[end : at + 2].lstrip().startswith(("--", "/*")):  # a comment may repeat the token
             return Template(known=known, pieces=tuple(x for one in tokens for x in (one, " "))[:-1], query=parsed[key])
         end = at + len(token.text)
         if isinstance(item, Slot):

@@ -1,7 +1,8 @@
 """The look-up as its callers see it. It learns from the known questions when a database is first asked about."""
 
 import threading
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from conf.schema.reward import BudgetConfig
@@ -52,11 +53,13 @@ class Lookup:
         # Other evidence may name other values.
         own = [Proposal(one.sql, 1.0, 1.0, one) for one in same if task.evidence in ("", one.evidence)]
         distinct: dict[str, Proposal] = {}
-        for proposal in (*own, *self._search(task)):
+        for proposal in chain(own, self._search(task)):
             distinct.setdefault(proposal.sql, proposal)
-        return list(distinct.values())[:count]
+            if len(distinct) == count:
+                break
+        return list(distinct.values())
 
-    def _search(self, task: SqlTask) -> list[Proposal]:
+    def _search(self, task: SqlTask) -> Iterator[Proposal]:
         # numpy and scipy are slow to import, and most commands never ask.
         from rollout.lookup.learned import Learned
         from rollout.lookup.search import find_proposals
@@ -68,7 +71,7 @@ class Lookup:
                 source = Source(database=key[1], dialect=key[0], pool=self._pool, budget=BudgetConfig())
                 learned = Learned(self.known, source)
                 self._learned.put(key, learned)
-        return find_proposals(learned, task.question, task.evidence)
+        yield from find_proposals(learned, task.question, task.evidence)
 
 
 def _plain(question: str) -> str:

@@ -1,7 +1,7 @@
 """Turns what is known about each candidate into the probability that it is right.
 
 The model is a softmax over the candidates and "none of them". Its weights are the same for every database: they were
-fitted by maximum likelihood to held-out training questions of four databases, with 100 to 1,200 known questions.
+fitted by maximum likelihood to held-out training questions of four databases, with 30 to 1,200 known questions.
 """
 
 from collections.abc import Sequence
@@ -20,11 +20,10 @@ class Signs(NamedTuple):
     """Of its fragments with the expected ones, from 0 to 1 (Dice's coefficient)."""
     unexplained: float
     """How far words of the question tell fragments better than any that it has."""
-    novel: float
-    """The number of its fragments that no known query has."""
-    likeness: float
     sameness: float
     """Near 1 only for a known query whose question has nearly the same words."""
+    identity: float
+    """1 for a known query whose question has the same words."""
     support: float
     """The logarithm of the number of known questions with this query."""
     composed: float
@@ -33,24 +32,29 @@ class Signs(NamedTuple):
     unused: float
     strangeness: float
     """The share of the question's words that no known question has."""
+    skill: float
+    """Of the regression on the known questions."""
+    trusted: float
+    """`missing` and `surplus` together, times the square of `skill`: the better it is, the more its verdict counts."""
     constant: float = 1.0
 
 
 WEIGHTS = Signs(
-    missing=-1.48,
-    surplus=-2.82,
-    agreement=3.92,
-    unexplained=-1.77,
-    novel=-0.41,
-    likeness=-0.67,
-    sameness=2.59,
-    support=0.39,
-    composed=0.75,
-    changes=-1.43,
-    misfit=-0.68,
-    unused=-2.15,
-    strangeness=-3.27,
-    constant=-0.14,
+    missing=-0.2,
+    surplus=-1.43,
+    agreement=2.68,
+    unexplained=-2.23,
+    sameness=1.35,
+    identity=1.03,
+    support=0.1,
+    composed=0.82,
+    changes=-1.7,
+    misfit=-0.78,
+    unused=-1.48,
+    strangeness=-1.35,
+    skill=5.73,
+    trusted=-2.7,
+    constant=-2.36,
 )
 
 

@@ -3,6 +3,7 @@
 It has a closed form, so that learning from thousands of questions takes a fraction of a second and needs no seed.
 """
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from math import log
@@ -17,11 +18,15 @@ from rollout.lookup.fragments import name_words
 Vector = NDArray[np.float64]
 MAX_TAUGHT = 4_000
 """Most questions of the regression, whose memory grows with their square. They are spread evenly over all."""
+CHECKED = 200
+"""Known questions on which the regression tests itself."""
 RIDGE = 0.04
 LEAST_WEIGHT = 0.05
 """Of a term that tells nothing, or that no known question has."""
 DOUBT = 2.0
 """Added to the variances in a correlation, in questions, so that a pair seen once or twice counts less."""
+SPELLED_OUT = 0.8
+"""How far a column or table is expected whose name the question has, if no known question has it."""
 NAMED = 0.5
 """How well a word tells a column or table whose name has it, if the known questions do not show more."""
 
@@ -98,11 +103,14 @@ def _kernel(words: Vector, runs: Vector, columns: Vector, evidence: Vector) -> V
 
 
 class Regression:
-    """`questions` and `fragments` have one entry for each known question."""
+    """`questions` and `fragments` have one entry for each known question. `possible` has further fragments."""
 
-    def __init__(self, questions: Sequence[Masked], fragments: Sequence[Collection[str]]) -> None:
-        self.numbers, self.matrix = incidence(fragments)
-        """The column of each fragment, and the matrix (known questions, fragments)."""
+    def __init__(
+        self, questions: Sequence[Masked], fragments: Sequence[Collection[str]], possible: Collection[str]
+    ) -> None:
+        self.numbers, matrix = incidence([*fragments, possible])
+        self.matrix = matrix[: len(fragments)]
+        """(known questions, fragments), with the fragments in the order of `numbers`."""
         terms = [question.terms() for question in questions]
         self._plain = Space([[*words, *runs] for words, runs, _, _ in terms])
         taught = np.unique(np.linspace(0, len(questions) - 1, min(len(questions), MAX_TAUGHT)).astype(int))
@@ -112,12 +120,27 @@ class Regression:
         kernel = _kernel(*((space.matrix @ space.matrix.T).toarray() for space in self._spaces))
         kernel[np.diag_indices_from(kernel)] += RIDGE
         self._factor = cho_factor(kernel, overwrite_a=True, check_finite=False)
+        self.skill = self._skill()
+        """The share of the fragments' variance that it predicts for a question that is left out, from 0 to 1."""
         self._words, matrix = incidence([question.words for question in questions])
         self._told = _correlations(matrix, self.matrix).tocsr()
         self._naming: dict[str, list[int]] = {}
-        for fragment, number in self.numbers.items():
-            for word in name_words(fragment):
+        self._names = [name_words(fragment) for fragment in self.numbers]
+        self._uses = Counter(word for question in questions for word in set(question.words))
+        for number, name in enumerate(self._names):
+            for word in name:
                 self._naming.setdefault(word, []).append(number)
+
+    def _skill(self) -> float:
+        count = self._targets.shape[1]
+        sample = np.unique(np.linspace(0, count - 1, min(count, CHECKED)).astype(int))
+        units = np.zeros((count, len(sample)))
+        units[sample, np.arange(len(sample))] = 1
+        inverse = cho_solve(self._factor, units, check_finite=False)
+        # The errors of leaving one out need no new fit: they follow from the inverse of the kernel.
+        errors = self._targets @ inverse / (inverse * units).sum(axis=0)
+        spread = self._targets[:, sample].toarray() - (self._targets.sum(axis=1) / count)[:, None]
+        return float(max(0.0, 1 - (errors**2).sum() / max(1e-9, (spread**2).sum())))
 
     def predict(self, question: Masked) -> tuple[Vector, Vector]:
         """How far each fragment is expected in its query, and its likeness to each known question. Both 0 to 1."""
@@ -125,7 +148,13 @@ class Regression:
         cosines = [space.cosines(own) for space, own in zip(self._spaces, terms, strict=True)]
         shares = cho_solve(self._factor, _kernel(*cosines), check_finite=False)
         likeness = self._plain.cosines([*terms[0], *terms[1]])
-        return np.clip(self._targets @ shares, 0, 1), np.clip(likeness, 0, 1).round(9)
+        predicted = self._targets @ shares
+        said = {*question.words, *question.evidence}
+        for number in {number for word in said for number in self._naming.get(word, ())}:
+            if said.issuperset(name := self._names[number]):
+                # A name says much where the known questions have taught little about its words.
+                predicted[number] += SPELLED_OUT / (1 + min(self._uses[word] for word in name))
+        return np.clip(predicted, 0, 1), np.clip(likeness, 0, 1).round(9)
 
     def telling(self, question: Masked) -> Vector:
         """(fragments, its different words): how well a word tells a fragment, from 0 to 1."""

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import repeat
-from math import fsum, log
+from math import fsum, inf, log
 
 import numpy as np
 
@@ -18,10 +18,12 @@ from rollout.lookup.regression import Regression
 from rollout.lookup.slots import Slot
 from rollout.lookup.tree import Part, flatten, join_tokens
 
-KNOWN = 40
+KNOWN = 24
 """Known queries that are weighed, of those whose slots the question can fill."""
 BEAMS = (5, 3, 2)
 """Queries that are changed in each round."""
+HOPELESS = 6.0
+"""A query whose score is this far below the best is not changed."""
 KEPT = 32
 """Most proposals."""
 EXPECTED = 0.4
@@ -33,6 +35,7 @@ class Candidate:
     query: Part
     origin: int
     """The place of the template that it was made from."""
+    likeness: float
     changes: int
     filling: Filling | None
     """None: the question lacks a value for it, which a further change may mend."""
@@ -40,26 +43,21 @@ class Candidate:
     score: float
 
 
-def find_proposals(learned: Learned, question: str, evidence: str) -> list[Proposal]:
-    """At most KEPT different queries, the likeliest first."""
+def find_proposals(learned: Learned, question: str, evidence: str) -> Iterator[Proposal]:
+    """At most KEPT queries, the likeliest first. Two may have the same text."""
     if learned.regression is None:
-        return []
+        return
     search = Search(learned, learned.regression, learned.read(question, evidence))
-    written: dict[str, Candidate] = {}
-    for candidate in search.run():
-        written.setdefault(search.write(candidate), candidate)
-    chances = probabilities([candidate.score for candidate in written.values()])
-    return [
-        Proposal(
-            sql,
-            likeness=one.signs.likeness,
+    candidates = search.run()
+    for one, chance in zip(candidates, probabilities([one.score for one in candidates]), strict=True):
+        yield Proposal(
+            search.write(one),
+            likeness=one.likeness,
             probability=chance,
             known=learned.templates[one.origin].known,
             composed=one.changes > 0,
             complete=one.filling is not None and one.filling.complete,
         )
-        for (sql, one), chance in zip(written.items(), chances, strict=True)
-    ]
 
 
 class Search:
@@ -74,9 +72,11 @@ class Search:
         self._expected = dict(zip(regression.numbers, predicted.tolist(), strict=True))
         self._worths = dict(zip(regression.numbers, (predicted - EXPECTED).tolist(), strict=True))
         self._wanted = {fragment: worth for fragment, worth in self._worths.items() if worth > 0}
+        self._all_wanted = fsum(self._wanted.values())
         self._fit = regression.matrix @ (predicted - EXPECTED)
         self._squares = float(predicted @ predicted)
         self._numbers, self._told = regression.numbers, regression.telling(masked)
+        self._skill = regression.skill
         self._most_told = self._told.max(axis=0, initial=0.0)
         self._strangeness = regression.strangeness(masked)
 
@@ -89,7 +89,8 @@ class Search:
         changed: set[str] = set()
         for beam in BEAMS:
             waiting = sorted((one for key, one in found.items() if key not in changed), key=lambda one: -one.score)
-            for parent in waiting[:beam]:
+            best = max((one.score for one in found.values() if one.filling), default=-inf)
+            for parent in (one for one in waiting[:beam] if one.score > best - HOPELESS):
                 changed.add(parent.query.key)
                 for query in composer.variants(parent.query):
                     if query.key not in found:
@@ -133,21 +134,31 @@ class Search:
         had = fsum(map(self._wanted.get, fragments, repeat(0.0)))
         likeness = float(self._likeness[origin])
         told = self._told[[self._numbers[one] for one in fragments if one in self._numbers]]
+        missing, surplus = self._all_wanted - had, had - self._worth(fragments)
         signs = Signs(
-            missing=fsum(self._wanted.values()) - had,
-            surplus=had - self._worth(fragments),
+            missing=missing,
+            surplus=surplus,
             agreement=2
             * fsum(map(self._expected.get, fragments, repeat(0.0)))
             / (len(fragments) + self._squares + 1e-9),
             unexplained=float((self._most_told**2 - told.max(axis=0, initial=0.0) ** 2).sum()),
-            novel=len(fragments) - len(told),
-            likeness=likeness,
             sameness=likeness**4 * bool(same),
+            identity=float(likeness == 1 and bool(same)),
             support=log(len(same) or 1),
             composed=float(changes > 0),
             changes=changes,
             misfit=filling.misfit if filling else 2.0,
             unused=filling.unused if filling else 0.0,
             strangeness=self._strangeness,
+            skill=self._skill,
+            trusted=(missing + surplus) * self._skill**2,
         )
-        return Candidate(query=query, origin=origin, changes=changes, filling=filling, signs=signs, score=score(signs))
+        return Candidate(
+            query=query,
+            origin=origin,
+            likeness=likeness,
+            changes=changes,
+            filling=filling,
+            signs=signs,
+            score=score(signs),
+        )

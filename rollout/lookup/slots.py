@@ -87,9 +87,11 @@ class Link(NamedTuple):
 
 
 def reads_day_first(pairs: Sequence[Pair]) -> bool:
-    """Whether more known queries read 03/06 as the third of June than as the sixth of March."""
+    """Whether the known questions mean the third of June by 03/06, and not the sixth of March."""
     votes = 0
     for pair in pairs:
+        for first, second in re.findall(r"\b([0-9]{1,2})[-/.]([0-9]{1,2})[-/.][0-9]{4}", pair.wording.text):
+            votes += (int(first) > 12) - (int(second) > 12)
         if re.search(r"\b(0?[1-9]|1[012])[-/.](0?[1-9]|1[012])[-/.][0-9]{4}", pair.wording.text):
             for day_first in (True, False):
                 days = [one.value for one in pair.wording.quantities(day_first=day_first) if one.kind != "number"]

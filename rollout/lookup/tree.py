@@ -7,6 +7,7 @@ query. A table that a SELECT reads twice, or that an inner one reads again and r
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
 from rollout.lookup.literals import bare
@@ -18,6 +19,10 @@ MAX_DEPTH = 40
 _STARTS = {name: name for name in CLAUSES} | {"having": "group", "limit": "order"}
 _ENDS = frozenset({"union", "intersect", "except", ";"})
 _AFTER_TABLE = frozenset("on using join inner left right full cross natural outer , ) ( indexed not".split())
+_BEFORE_BRACKET = frozenset(
+    "select from where and or not in as on join over exists by when then else having union all except intersect "
+    "between distinct using filter".split()
+)
 _NAME = re.compile(r'[^\W\d]|["`\[]')
 
 
@@ -35,17 +40,24 @@ def key_of(item: Item) -> str:
     """The same text for items that differ only in the case and quotes of names."""
     if isinstance(item, str):
         return item if item[0] == "'" else bare(item)
-    return f"{bare(item.table)}.{bare(item.name)}" if isinstance(item, Column) else item.key
+    return _column_key(item) if isinstance(item, Column) else item.key
+
+
+@lru_cache(maxsize=10_000)
+def _column_key(column: Column) -> str:
+    return f"{bare(column.table)}.{bare(column.name)}"
 
 
 class Part:
     """A clause with its keywords, or one condition of WHERE without them."""
 
-    __slots__ = ("clause", "inner", "items", "key")
+    __slots__ = ("clause", "columns", "inner", "items", "key")
 
     def __init__(self, clause: str, items: Sequence[Item]) -> None:
         self.clause, self.items = clause, tuple(items)
-        self.key = " ".join(map(key_of, items))
+        keys = list(map(key_of, items))
+        self.key = " ".join(keys)
+        self.columns = {key: item for key, item in zip(keys, items, strict=True) if isinstance(item, Column)}
         self.inner = tuple(item for item in items if isinstance(item, Select))
 
 
@@ -222,9 +234,3 @@ def join_tokens(tokens: Iterable[str]) -> str:
         written.append(token if joined else f" {token}")
         previous = token
     return "".join(written)
-
-
-_BEFORE_BRACKET = frozenset(
-    "select from where and or not in as on join over exists by when then else having union all except intersect "
-    "between distinct using filter".split()
-)

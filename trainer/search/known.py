@@ -28,7 +28,7 @@ COMMON = 0.6
 """The least probability of a query whose answer is empty, 0, 1 or that of many questions."""
 SMALL = 0.05
 """The same for another count below 10."""
-RARE = 0.0005
+RARE = 0.002
 """The same for any other answer."""
 
 
