@@ -18,6 +18,7 @@ from conf.schema.learner import PretrainedModel
 from conf.terminal import say
 from records.carried import Carried, read_carried
 from rollout.errors import RolloutError
+from rollout.lookup import Lookup, read_lookup
 
 Config = TypeVar("Config", bound=BenchmarkConfig)
 _TEXTS = {"prompt.system", "prompt.user"}
@@ -42,6 +43,16 @@ def carried_by(path: str | None, revision: str | None = None) -> Carried | None:
             raise BenchmarkError(str(error)) from error
     carried = read_carried(place)
     return carried if carried is not None and carried.environment.type == "none" else None
+
+
+def lookup_of(path: str | None, revision: str | None = None) -> Lookup | None:
+    """The known questions of the model at `model.path`, if it has some. Raises QuorumError."""
+    carried = carried_by(path, revision)
+    if path is None or carried is None or carried.weights is None:
+        return None
+    from records.model_folder import model_folder  # its imports are slow
+
+    return read_lookup(model_folder(PretrainedModel(path=path, revision=revision)))
 
 
 def apply_carried(config: Config) -> tuple[Config, dict[str, Any] | None]:

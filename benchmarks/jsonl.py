@@ -28,7 +28,8 @@ from functools import cache, partial
 from typing import Any
 
 from benchmarks.answers import floor_figures
-from benchmarks.carriers import BenchmarkError, Prediction, Question, QuestionSet, ScoredQuestion
+from benchmarks.carried import lookup_of
+from benchmarks.carriers import BenchmarkError, Prediction, Question, QuestionSet, ScoredQuestion, Table
 from benchmarks.questions import load_jsonl
 from benchmarks.run import Benchmark, run
 from benchmarks.scoring.runner import Known, Runner, accepted, exhibit
@@ -39,8 +40,10 @@ from rewards.answers.equality import is_answer
 from rewards.answers.written import refuse_constant
 from rewards.carriers import Execution, SqlTask
 from rewards.gold_check import checked
+from rewards.sql.completion import NO_ANSWER
 from rewards.sql.gold_answer import Gold
 from rewards.sql.levels import CLOSE, agrees
+from rollout.lookup import Lookup
 
 
 class JsonlScorer:
@@ -174,15 +177,34 @@ def load(config: JsonlBenchmark) -> QuestionSet:
     return replace(found, name=name, questions=audited)
 
 
+def _floors(
+    config: JsonlBenchmark, questions: QuestionSet, lookup: Lookup | None
+) -> tuple[dict[str, Any], list[Table]]:
+    """What needs no model: a constant guess, and the first query of the model's look-up."""
+    figures, tables = floor_figures(questions)
+    if lookup is None:
+        return figures, tables
+    proposed = (lookup.propose(question.task, 1) for question in questions.questions)
+    predictions = [Prediction(candidates=(found[0].sql if found else NO_ANSWER,)) for found in proposed]
+    with Runner(config.execution, "replace") as runner:
+        scored = JsonlScorer(runner, Voting.configured(config, questions.questions)).score(
+            questions.questions, predictions
+        )
+        verdicts = [one.verdict["exec"] for one in scored if one.verdict["exec"] is not None]
+    row = ["the look-up of the model's known questions", f"{100 * sum(verdicts) / max(1, len(verdicts)):.1f}"]
+    floor = {"right": sum(verdicts), "questions": len(verdicts)}
+    return figures | {"lookup": floor}, [*tables, ("Floor", ["without a model", "%"], [row])]
+
+
 def measure(config: JsonlBenchmark) -> int:
     """Runs one configuration. Raises BenchmarkError and DataError."""
-    questions = cache(lambda: load(config))
+    questions, lookup = cache(lambda: load(config)), lookup_of(config.model.path, config.model.revision)
     jsonl = Benchmark(
         name="jsonl",
         metrics=("exec", "exec_relaxed"),
         load=questions,
         scorer=partial(scorer, config),
-        analyse=lambda scored: floor_figures(questions()),
+        analyse=lambda scored: _floors(config, questions(), lookup),
     )
     return run(config, jsonl)
 

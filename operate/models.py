@@ -1,4 +1,4 @@
-"""quorum models: lists the pretrained models on this machine, and fetches more of them.
+"""quorum models: lists the pretrained models on this machine, fetches more of them, and makes starter adapters.
 
 Examples:
   quorum models list
@@ -92,17 +92,31 @@ def _list(arguments: argparse.Namespace) -> str:
 
 
 def _get(arguments: argparse.Namespace) -> str:
-    group = FOLDER / "model" / f"{arguments.name}.yaml"
-    path = _entry_of_group(group) if group.is_file() else arguments.name
+    model = _named(arguments.name)
     with listening(Lines(say)):
-        return f"{visible(str(model_folder(PretrainedModel(path=path, revision=arguments.revision))))}\n"
+        folder = model_folder(model.model_copy(update={"revision": arguments.revision or model.revision}))
+    return f"{visible(str(folder))}\n"
 
 
-def _entry_of_group(group: Path) -> str:
-    return str(yaml.safe_load(group.read_text(encoding="utf-8")).get("path", group.stem))
+def _starter(arguments: argparse.Namespace) -> str:
+    from operate.starter import write_starter  # it imports torch
+
+    with listening(Lines(say)):
+        return (
+            f"{visible(write_starter(arguments.run, _named(arguments.base), arguments.to, credit=arguments.credit))}\n"
+        )
 
 
-VERBS = {"list": _list, "get": _get}
+def _named(name: str) -> PretrainedModel:
+    """The model of a choice of model=, or else the one with this path."""
+    group = FOLDER / "model" / f"{name}.yaml"
+    chosen = yaml.safe_load(group.read_text(encoding="utf-8")) if group.is_file() else {}
+    return PretrainedModel(
+        path=str(chosen.get("path", name)), revision=chosen.get("revision"), starter=chosen.get("starter")
+    )
+
+
+VERBS = {"list": _list, "get": _get, "starter": _starter}
 
 
 def main() -> int:

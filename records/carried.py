@@ -5,9 +5,9 @@ config.yaml. Nothing about a machine is carried: no engine, no path, no database
 """
 
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
-from pydantic import NonNegativeInt, ValidationError
+from pydantic import FiniteFloat, NonNegativeInt, SerializerFunctionWrapHandler, ValidationError, model_serializer
 
 from conf.errors import first_line
 from conf.schema.base import Section
@@ -20,6 +20,7 @@ from conf.schema.stages import EvaluationConfig
 from records.files import RecordsDamaged, write_atomically
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
+from selection.weighing import CANDIDATES, SIGNALS
 
 CARRIED = "quorum.json"
 
@@ -49,6 +50,13 @@ class Carried(Section):
     environment: EnvironmentConfig = PlainAnswer()
     history: Observations | None = None
     """For a model that was trained on conversations: what a comment behind each earlier query says."""
+    weights: dict[str, FiniteFloat] | None = None
+    """For a model with a look-up of known questions beside it: how their results are weighed, in place of `voter`."""
+
+    @model_serializer(mode="wrap")
+    def _omit_unused_weights(self, dump: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        """Earlier releases then still read the file of a model without a look-up."""
+        return {name: value for name, value in dump(self).items() if name != "weights" or value is not None}
 
 
 def read_carried(place: Path) -> Carried | None:
@@ -73,7 +81,7 @@ def write_carried(folder: Path, carried: Carried) -> None:
 
 def carried_by_run(settings: RunSettings) -> Carried:
     """What the policies of a run carry. Raises RecordsDamaged."""
-    values = {
+    values: dict[str, object] = {
         "prompt": settings.prompt,
         "sampling": settings.sampling,
         "candidates": settings.candidates,
@@ -84,6 +92,8 @@ def carried_by_run(settings: RunSettings) -> Carried:
         "environment": settings.environment,
         "history": settings.history,
     }
+    if settings.saved("evaluation.lookup"):
+        values |= {"candidates": settings.candidates or CANDIDATES, "weights": SIGNALS}
     return Carried.model_validate(values)
 
 

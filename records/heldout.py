@@ -107,9 +107,9 @@ class HeldoutHistory:
         scores = [row.accuracy for row in self._rows]
         return len(scores) - 1 - scores.index(max(scores)) if scores else 0
 
-    def conclusion(self, step: int, databases: Mapping[str, str]) -> str | None:
+    def conclusion(self, step: int, databases: Mapping[str, str], steps: int | None = None) -> str | None:
         """One sentence that compares the kept checkpoint, of `step`, with the policy before the first step, question by
-        question. None if one of them was not evaluated.
+        question. None if one of them was not evaluated. `steps`: all that the run made.
 
         `databases` has the database of each task: questions about one database are not independent. The interval does
         not allow for the choice of the checkpoint on the same questions, and the sentence says among how many it was.
@@ -121,6 +121,8 @@ class HeldoutHistory:
         both = [name for name in before if name in after]
         if not both:
             return None
+        if list(by_step) == [0] and steps == 0:
+            return "GRPO made no step, and so added nothing."
         first, last = (100 * sum(verdicts[name] for name in both) / len(both) for verdicts in (before, after))
         start, kept = f"{first:.1f} % of {len(both)} held-out questions", f"the run's model is that of step {step}"
         if last <= first:

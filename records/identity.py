@@ -92,7 +92,7 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
         if isinstance(config.data, Taught):
             fixed["data.arm"] = config.data.arm
             fixed["data.observations"] = config.data.observed
-    fixed |= _section("model", config.model.model_dump(exclude={"path", "revision"}))
+    fixed |= _section("model", config.model.model_dump(exclude={"path", "revision", "starter"}))
     fixed |= _section("prompt", config.prompt.model_dump() | {"rows": config.prompt.rows})
     fixed |= {"prompt.system": config.prompt.system or "null", "prompt.user": config.prompt.user or "null"}
     fixed |= {"prompt.language": config.prompt.language, "prompt.linking": config.prompt.linking}
@@ -120,6 +120,8 @@ def setting_fact(name: str, value: object) -> Fact:
     text = str(value).lower() if isinstance(value, bool) else str(value)
     if name == "prompt.selector":  # thousands of characters
         return Fact(text, f"of digest {digest_of(text)}", "leave prompt.selector out, and the run keeps its own")
+    if name == "prompt.database":
+        return Fact(text, f"of digest {digest_of(text)}", "leave prompt.database out, and the run keeps its own")
     return Fact(text, text, f"set {name}={text}")
 
 

@@ -4,13 +4,16 @@ from pathlib import Path
 
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import PromptConfig
+from records.carried import CARRIED
 from records.checkpoint import check_whole
+from records.digests import weights_digest
 from records.index.collect import best_checkpoint, checkpoints
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import read_settings
 from rollout.errors import ModelFolderMissing
 from rollout.models.gguf import converted
 from rollout.models.hub import NAME, Patterns, downloaded
+from rollout.models.starter import apply_starter, read_about
 
 
 def model_folder(model: PretrainedModel, files: Patterns = None) -> Path:
@@ -18,13 +21,19 @@ def model_folder(model: PretrainedModel, files: Patterns = None) -> Path:
 
     `model.path` may be such a folder, the folder of a run (`local_folder` says which checkpoint), a GGUF file, which is
     converted once, or a name on the hub, which is downloaded. `files` are patterns of the files that are needed; None:
-    all. Raises ModelFolderMissing, and CheckpointInvalid for a run's damaged checkpoint.
+    all, and then model.starter is added. Raises ModelFolderMissing, and CheckpointInvalid for a run's damaged
+    checkpoint.
 
     >>> model_folder(PretrainedModel(path="runs/quickstart"))  # doctest: +SKIP
     PosixPath('runs/quickstart/checkpoints/step-000040/policy')
     """
+    if model.starter is not None:
+        read_about(model.starter)  # before a download
     here = local_folder(model.path)
-    return downloaded(model.path, model.revision, files) if here is None else here
+    base = downloaded(model.path, model.revision, files) if here is None else here
+    if model.starter is None or files is not None:
+        return base
+    return apply_starter(model.starter, base, weights_digest(base), name=model.path, carried_file=CARRIED)
 
 
 def local_folder(path: str) -> Path | None:

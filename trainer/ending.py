@@ -1,12 +1,17 @@
-"""When a run ends before pipeline.steps: its time is used up, or its held-out accuracy has levelled off."""
+"""When a run ends before pipeline.steps: time is up, its groups teach nothing, or accuracy has levelled off."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from conf.options import flat
 from conf.schema.root import TrainConfig
 from conf.schema.stages import PipelineConfig
 from records.run_folder import read_config, read_summary
+
+LEAST_S = 45.0
+"""The shortest GRPO stage that is worth beginning, seconds."""
+LESSON_STEPS, TEACHING_SHARE = 4, 0.15
+"""GRPO goes on while this share of the groups of so many steps is trained on."""
 
 
 @dataclass(slots=True)
@@ -18,6 +23,7 @@ class Ending:
     """evaluation.patience."""
     evaluation_s: float = 0.0
     """Time of the latest evaluation, seconds."""
+    _lessons: list[tuple[int, int]] = field(default_factory=list)
 
     def out_of_time(self, elapsed_s: float, step_s: float) -> str | None:
         """Whether one more step like the latest, and an evaluation after it, would not fit."""
@@ -25,6 +31,18 @@ class Ending:
         if minutes is None or elapsed_s + step_s + self.evaluation_s <= 60 * minutes:
             return None
         return f"no further one fits into pipeline.minutes={minutes:g}"
+
+    def no_time_to_begin(self, elapsed_s: float) -> str | None:
+        """With pipeline.paced: whether so few steps would fit that their evaluation costs more than they teach."""
+        return self.out_of_time(elapsed_s, LEAST_S) if self.pipeline.paced else None
+
+    def out_of_lessons(self, taught: int, groups: int) -> str | None:
+        """With pipeline.paced: whether the latest steps taught too little. `taught` of this step's `groups` did."""
+        self._lessons = [*self._lessons[1 - LESSON_STEPS :], (taught, groups)]
+        taught, groups = map(sum, zip(*self._lessons, strict=True))
+        if not self.pipeline.paced or len(self._lessons) < LESSON_STEPS or taught >= TEACHING_SHARE * groups:
+            return None
+        return f"only {taught} of the last {groups} groups taught anything (pipeline.paced)"
 
     def out_of_patience(self, without_gain: int) -> str | None:
         """`without_gain`: evaluations since the held-out accuracy last rose above all earlier ones."""

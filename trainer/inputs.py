@@ -12,6 +12,7 @@ from conf.installation import check_engines
 from conf.schema.link import STEPS
 from conf.schema.root import TrainConfig
 from conf.terminal import visible
+from records.carried import read_carried
 from records.identity import SFT_FACTS, Identity, identity_of, setting_facts, sft_facts
 from records.model_folder import model_folder
 from records.sinks.console import RunConsole
@@ -75,7 +76,12 @@ def _for_workers(config: TrainConfig, policy: Path) -> Path:
     """A folder that the user named is the user's to share. A downloaded or converted model lies in the driver's own
     cache, which other machines do not see.
     """
-    if config.cluster.address is None or config.model.type != "pretrained" or Path(config.model.path).is_dir():
+    model = config.model
+    if (
+        config.cluster.address is None
+        or model.type != "pretrained"
+        or (Path(model.path).is_dir() and not model.starter)
+    ):
         return policy
     return shared_copy(policy, Path(config.run.dir))
 
@@ -130,10 +136,15 @@ def check_known_answers(config: TrainConfig, tasks: TaskSet) -> None:
 
 
 def with_selector(config: TrainConfig, inputs: Inputs, console: RunConsole) -> tuple[TrainConfig, Inputs]:
-    """Both with a selector that is learned from the training questions. Raises QuorumError."""
-    with console.stage("learning the selector"):
-        tasks = {task.id: task for task in (*inputs.tasks.train, *inputs.tasks.sft)}
-        weights = fit_selector(teachable(list(tasks.values())), SchemaReader(0), steps=STEPS, seed=seed_of(config))
+    """Both with a selector that is learned from the training questions. For prompt.linking=names, a model that has
+    learned to read a selector's names keeps that one. Raises QuorumError.
+    """
+    carried = read_carried(inputs.policy) if inputs.policy and config.prompt.linking == "names" else None
+    weights = carried.prompt.selector if carried else None
+    if weights is None:
+        with console.stage("learning the selector"):
+            tasks = {task.id: task for task in (*inputs.tasks.train, *inputs.tasks.sft)}
+            weights = fit_selector(teachable(list(tasks.values())), SchemaReader(0), steps=STEPS, seed=seed_of(config))
     config = config.model_copy(update={"prompt": config.prompt.model_copy(update={"selector": weights})})
     fact = {"prompt.selector": setting_facts(config)["prompt.selector"]}
     return config, replace(inputs, identity=Identity(facts=inputs.identity.facts | fact))
@@ -143,7 +154,8 @@ def located(config: TrainConfig, inputs: Inputs) -> TrainConfig:
     """The configuration with the folder of a pretrained model instead of its name, so that it is searched only once."""
     if inputs.policy is None:
         return config
-    return config.model_copy(update={"model": config.model.model_copy(update={"path": str(inputs.policy.resolve())})})
+    found = {"path": str(inputs.policy.resolve()), "starter": None}  # the folder has its adapters
+    return config.model_copy(update={"model": config.model.model_copy(update=found)})
 
 
 def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: Saved | None = None) -> Identity:

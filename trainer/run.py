@@ -48,6 +48,9 @@ from trainer.ending import has_ended
 from trainer.guard import Recovery, last_checkpoint
 from trainer.hosts import check_room_for_sft, placed_near_data
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_selector, with_sft
+from trainer.known_questions import build_lookup
+from trainer.learned_database import with_database
+from trainer.pace import with_sft_minutes
 from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices
 from trainer.preemption import Preempted, Preemption
@@ -185,7 +188,8 @@ class _Session:
         check_inputs(self._config, inputs, console, sft_alone=self._sft_alone)
         if self._config.prompt.lacks_selector:
             self._config, inputs = with_selector(self._config, inputs, console)
-            self._record.keep_prompt(self._config.prompt)
+        self._config, inputs = with_database(self._config, inputs)
+        self._record.keep_prompt(self._config.prompt)
         config = self._config = located(self._config, inputs)
         if config.pipeline.minutes is not None and not self._sft_alone:
             logger.info(f"the run ends within pipeline.minutes={config.pipeline.minutes:g}")
@@ -230,6 +234,7 @@ class _Session:
                 preemption=self._preemption,
                 clock=self._clock,
                 started=self._started,
+                lookup=build_lookup(config, tasks),
             )
             recovery = Recovery(
                 config=config,
@@ -324,7 +329,9 @@ class _Session:
         self._record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         rows = StageRows(self._folder.path)
         with self._in_sft_stage():
-            policy = asyncio.run(fine_tuned(config, tasks, rows, name=name))
+            # After its name is known: another machine, with other minutes left, still finds the stage in the cache.
+            paced = with_sft_minutes(config, tasks, elapsed_s=time.monotonic() - self._started)
+            policy = asyncio.run(fine_tuned(paced, tasks, rows, name=name))
         rows.end(policy)
         if rows.sentence:
             logger.info(rows.sentence)
@@ -353,7 +360,9 @@ class _Session:
         identity = with_sft(self._config, inputs, policy)
         record.end(self._clock.take_step())
         state = record.state(wall_s=time.monotonic() - self._started)
-        keep = partial(keep_policy, policy, identity, carried_by_training(self._config))
+        keep = partial(
+            keep_policy, policy, identity, carried_by_training(self._config), build_lookup(self._config, tasks)
+        )
         asyncio.run(self._checkpoints.save(state, keep))
         sys.stdout.write(f"{policy}\n")
 

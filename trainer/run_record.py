@@ -19,9 +19,11 @@ from records.index.register import Registration
 from records.report.run_page import write_report
 from records.run_folder import DROPPED, RunFolder
 from records.summary import Status, engine_versions, summarise
+from records.weighed import read_weighed
 from rollout.prompt.cut import CUT, CutPrompt
 from rollout.tasks import Dropped, TaskSet
 from trainer.data import PreparedData
+from trainer.pace import advise_sft
 from trainer.sft.begun import BegunStage
 
 logger = logging.getLogger(__name__)
@@ -111,7 +113,9 @@ class RunRecord:
         )
         try:
             if status == "finished":
-                summary = replace(summary, conclusion=self._conclusion())
+                summary = replace(summary, conclusion=self._conclusion(summary.steps))
+                if advice := advise_sft(self._config, self._folder.path):
+                    logger.info(advice)
             self._folder.finish(summary)
             logger.info(f"report: {write_report(self._folder.path)}")
             self._entry.end(summary)
@@ -122,10 +126,16 @@ class RunRecord:
             logger.info(summary.conclusion)
         return bool(rows)
 
-    def _conclusion(self) -> str | None:
-        """What GRPO added, for the checkpoint that the run's folder stands for. Raises RecordsDamaged."""
+    def _conclusion(self, steps: int) -> str | None:
+        """What GRPO added, for the checkpoint that the run's folder stands for. With a look-up, first how many answers
+        are right. Raises RecordsDamaged.
+        """
         best = best_checkpoint(self._folder.path) if self._config.checkpoint.best else None
-        return None if best is None else HeldoutHistory(self._folder.path).conclusion(step_of(best), self._databases)
+        if best is None:
+            return None
+        added = HeldoutHistory(self._folder.path).conclusion(step_of(best), self._databases, steps)
+        weighed = read_weighed(self._folder.path).get(step_of(best))
+        return added if weighed is None else " ".join(filter(None, (weighed.sentence, added)))
 
 
 def missing_folders(path: Path) -> list[Path]:

@@ -25,6 +25,8 @@ from conf.schema.selector import SELECTOR_MARKS
 
 OF_THE_COMMAND = ("run.dir", "run.name", "resume")
 """The settings by which the run was found. It may have been moved or renamed."""
+_OWN = "the run's own"
+"""Stands for a value of thousands of characters."""
 WHEN_ABSENT = {"reward.execution.budget.clock": "present"}
 """For a run that is older than a setting, the value that behaves as that run did, if it is not the schema's default."""
 
@@ -177,10 +179,10 @@ def _differences(resumed: Mapping[str, Any], today: Mapping[str, Any]) -> Iterat
     defaults = dict(flat(today))
     for name, value in flat(resumed):
         if defaults.get(name, value) != value:
-            yield f"{name}={_shown(value)} (default: {_shown(defaults[name])})"
+            yield f"{name}={_OWN if name == 'prompt.database' else _shown(value)} (default: {_shown(defaults[name])})"
 
 
 def _shown(value: object) -> str:
     if isinstance(value, str) and value.startswith(SELECTOR_MARKS):
-        return "the run's own"  # thousands of characters
+        return _OWN
     return value if isinstance(value, str) else json.dumps(value, separators=(",", ":"))

@@ -25,17 +25,21 @@ from records.metrics import Sinks, StepMetrics
 from records.run_folder import RunFolder
 from records.sinks.console import RunConsole
 from records.states import shown
+from records.weighed import add_weighed, read_weighed
 from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
+from rollout.lookup import Lookup, write_lookup
 from rollout.prompt.dialog import observed
 from rollout.replayed_lengths import ReplayedLengths, read_lengths
 from rollout.tasks.records import evenly_spaced
+from selection.weighing import count_candidates
 from trainer.batch.advantage import component_weights
 from trainer.batch.batcher import Batcher
 from trainer.data import PreparedData, restore
 from trainer.ending import Ending
 from trainer.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
 from trainer.learner.agreement import difference_limit
+from trainer.pace import advise_grpo
 from trainer.pipeline.buffer import GroupBuffer
 from trainer.pipeline.conversations import Conversations
 from trainer.pipeline.fresh import FreshCheck
@@ -48,6 +52,7 @@ from trainer.services import Services
 from trainer.skipped import SkippedSteps
 from trainer.step_metrics import MemoryWatch, ledger_row, outcome_metrics, reward_server_metrics
 from trainer.timing import StageClock, StepProfiler
+from trainer.weigh import weigh
 
 logger = logging.getLogger(__name__)
 
@@ -71,6 +76,8 @@ class Training:
     """Has the time of the stages before the training, which is written to the first row."""
     started: float
     """time.monotonic() at the start of this process, minus the seconds of the earlier processes of the run."""
+    lookup: Lookup | None = None
+    """The known questions, with evaluation.lookup."""
 
     def __post_init__(self) -> None:
         if self.resumed:
@@ -105,6 +112,8 @@ class Training:
     async def _run(self) -> None:
         if self.done == 0:
             await self._before_the_first_step()
+            if self.config.pipeline.paced and await self._ends_at_once():
+                return
         outcome_reward = self.config.reward.outcome
         floors = None if self.done else self.data.floors
         responses = ResponseWatch(outcome_reward.max_share, floors, outcome_reward.floor_margin)
@@ -120,7 +129,8 @@ class Training:
                     await self.skipped_steps.add(outcome)
                 if outcome_reward.enabled:
                     responses.after(outcome.step, outcome.groups)
-                if await self._close_step(outcome.step, step_s):
+                idle = self.ending.out_of_lessons(len(outcome.filtered.kept), len(outcome.groups))
+                if await self._close_step(outcome.step, step_s, idle):
                     break
                 await profiler.before(outcome.step + 1)
                 step_began = time.monotonic()
@@ -137,17 +147,32 @@ class Training:
             if self._is_best(0):
                 await self._checkpoint(0)
 
-    async def _close_step(self, step: int, step_s: float) -> bool:
-        """Evaluates and saves what is due after a step. Returns whether that was the last one."""
+    async def _ends_at_once(self) -> bool:
+        """Whether the time is over before the first step. The run then has a checkpoint of step 0."""
+        if self.ending.no_time_to_begin(time.monotonic() - self.started) is None:
+            return False
+        logger.info(f"GRPO makes no step: too few fit into pipeline.minutes={self.config.pipeline.minutes:g}")
+        if not self._is_best(0):
+            await self._checkpoint(0)
+        return True
+
+    async def _close_step(self, step: int, step_s: float, idle: str | None = None) -> bool:
+        """Evaluates and saves what is due after a step. Returns whether that was the last one. `idle`: why further
+        steps would teach nothing.
+        """
         evaluation = self.config.evaluation
-        why = self.ending.out_of_time(time.monotonic() - self.started, step_s)
+        why = idle or self.ending.out_of_time(time.monotonic() - self.started, step_s)
         last = why is not None or step == self.config.pipeline.steps
         if last and evaluation.after or evaluation.every and step % evaluation.every == 0:
             await self._evaluate(step)
             why = why or self.ending.out_of_patience(self.heldout.without_gain)
         if why is not None and step < self.config.pipeline.steps:
             logger.info(f"step {step} is the last: {why}")
-            if short := self.ending.advice(self.buffer.consumed, len(self.data.stream), self.heldout.without_gain):
+            short = self.ending.advice(self.buffer.consumed, len(self.data.stream), self.heldout.without_gain)
+            if self.config.pipeline.paced:
+                timed = idle is None and self.ending.out_of_patience(self.heldout.without_gain) is None
+                short = advise_grpo(self.config) if timed else None
+            if short:
                 logger.info(short)
             last = True
         if checkpoint_due(self.config.checkpoint, step, last=last) or self._is_best(step):
@@ -253,8 +278,14 @@ class Training:
                     max_unscorable_share=self.config.reward.max_unscorable_share,
                 )
             )
-        self.ending.evaluation_s = time.monotonic() - began
-        self.heldout.add(record_answers(step, answers))
+            self.heldout.add(record_answers(step, answers))
+            if self.lookup is not None and self.heldout.best_step == step:
+                episodes = Episodes(self.services.pool)
+                n = self.config.evaluation.n or count_candidates(metrics["eval/tokens_mean"])
+                weighed = weigh(step, prompts, self.lookup, episodes, n=n, config=self.config, pool=self._executors)
+                add_weighed(self.folder.path, await self.preemption.interruptible(weighed))
+        # The next one may be the best again, and then takes as long as the longest.
+        self.ending.evaluation_s = max(time.monotonic() - began, self.ending.evaluation_s if self.lookup else 0.0)
         self._emit(step, metrics)
         nothing = nothing_scored(metrics)
         if nothing is not None:
@@ -299,7 +330,7 @@ class Training:
     async def _checkpoint(self, step: int) -> None:
         async def write(folder: Path) -> None:
             await self.services.learner.save(folder.resolve())
-            write_carried(folder / "policy", carried_by_training(self.config))
+            self._write_carried(folder / "policy", step)
             if self.config.reward.memory.enabled:
                 await self.services.rewards.save(str((folder / "memory.sqlite").resolve()))
             write_atomically(folder / STREAM, json.dumps(self.data.stream.state_dict()))
@@ -323,6 +354,17 @@ class Training:
                 why = f"{error}; the run goes on without it (checkpoint.on_failure=continue)"
                 report("checkpoint_failed", f"checkpoint of step {step}", why)
         self._emit(step, {})
+
+    def _write_carried(self, policy: Path, step: int) -> None:
+        """A look-up goes with the weights of the latest evaluation that fitted some."""
+        carried = carried_by_training(self.config)
+        if self.lookup is not None:
+            write_lookup(policy, self.lookup)
+            if fitted := [one for one in read_weighed(self.folder.path).values() if one.step <= step]:
+                carried = carried.model_copy(
+                    update={"weights": fitted[-1].weights, "candidates": fitted[-1].candidates}
+                )
+        write_carried(policy, carried)
 
 
 def checkpoint_due(config: CheckpointConfig, step: int, *, last: bool) -> bool:

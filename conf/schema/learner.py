@@ -53,6 +53,9 @@ class PretrainedModel(Section):
     """Branch, tag or commit of a model on the hub (null: the newest)."""
     random_weights: bool = False
     """Read only the folder's config.json and start from random weights, to measure speed."""
+    starter: ModelText | None = None
+    """Adapters that are added to these weights before training: smollm2_135m, which come with Quorum, or a file of
+    `quorum models starter` (null: none)."""
 
 
 ModelConfig = Annotated[TinyModel | PretrainedModel, Field(discriminator="type")]

@@ -29,7 +29,7 @@ TOKEN_LOSSES = ("dapo", "dr_grpo", "bnpo", "cispo")
 ORACLE = "oracle"
 """A word in the names of runs that know a part of the answers."""
 SFT_SHARE = 2 / 3
-"""The most that an SFT stage takes of pipeline.minutes."""
+"""The most that an SFT stage takes of pipeline.minutes, unless pipeline.paced decides (trainer/pace.py)."""
 
 
 def _only_the_total(instead: list[str]) -> str:
@@ -142,8 +142,8 @@ class TrainConfig(Section):
     @property
     def sft_minutes(self) -> float | None:
         """The time after which the SFT stage ends; None: no limit."""
-        whole = self.pipeline.minutes
-        return self.sft.minutes or (None if whole is None else SFT_SHARE * whole)
+        whole, share = self.pipeline.minutes, 1.0 if self.pipeline.paced else SFT_SHARE
+        return self.sft.minutes or (None if whole is None else share * whole)
 
     @property
     def engines_sleep(self) -> bool:
@@ -185,10 +185,16 @@ class TrainConfig(Section):
 
     @model_validator(mode="after")
     def _language_can_be_taught(self) -> "TrainConfig":
-        if self.prompt.language == "metric" and self.environment.type != "none":
+        if self.prompt.language != "sql" and self.environment.type != "none":
             raise ValueError("an agent's tools take only SQL: set prompt.language=sql")
         if self.prompt.language == "metric" and self.sft.enabled and self.sft.spellings > 1:
             raise ValueError("prompt.language=metric needs the names of the semantic model: set sft.spellings=1")
+        return self
+
+    @model_validator(mode="after")
+    def _lookup_can_be_weighed(self) -> "TrainConfig":
+        if self.evaluation.lookup and self.environment.type != "none":
+            raise ValueError("an agent has no candidates for the look-up to compete with: set evaluation.lookup=false")
         return self
 
     @model_validator(mode="after")

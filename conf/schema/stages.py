@@ -98,6 +98,9 @@ class PipelineConfig(Section):
     minutes: PositiveFloat | None = None
     """Time for the whole run, with its start, SFT stage and evaluations. It ends after the last step that fits, and
     makes at least one (null: no limit)."""
+    paced: Annotated[bool, Needs(".minutes!=null", off=False)] = False
+    """Give the minutes to the stage that needs them. SFT may take all but what the last evaluation needs, unless
+    sft.minutes is set. GRPO gets the rest, and only while its groups teach: it may make no step."""
     probe: bool = False
     """Before the first step, sample a few training questions. A policy that writes no SQL yet is refused, unless there
     are gold queries to imitate."""
@@ -136,6 +139,9 @@ class EvaluationConfig(Section):
     """Sampling temperature of the candidates."""
     selection: Literal["value_aware", "majority", "first", "log_probability"] = "value_aware"
     """The voter that chooses among the candidates. `quorum ask` uses it too."""
+    lookup: bool = False
+    """For one database: the model carries a look-up of the training questions, whose queries compete with its own.
+    Held-out questions decide how both are weighed, in place of `selection`. The look-up also finds queries for SFT."""
 
 
 class CheckpointConfig(Section):

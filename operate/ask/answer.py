@@ -6,17 +6,19 @@ from dataclasses import dataclass
 from conf.errors import QuorumError
 from conf.schema.reward import PRESENT, RewardConfig
 from conf.schema.rollout import Language
+from conf.terminal import visible
 from rewards.acts import act_of
 from rewards.carriers import Execution, SqlTask
 from rewards.components.format import extract
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.query import Query
-from rewards.sql.repair import Repair, Repaired, repair_query
-from rewards.sql.schema import DatabaseUnreadable
 from rollout.carriers import Completion
+from rollout.lookup import Proposal
 from rollout.semantic.language import compile_completion, explain_failure
-from selection.candidate import Context, executed_candidates
+from rollout.short.learned import seen_joins
+from selection.ballots import Ballot, Entry, cast_ballots
+from selection.candidate import Context
 from selection.voters import VOTERS
+from selection.weighing import Weights, best_place, list_options
 
 
 class NoAnswer(QuorumError):
@@ -43,7 +45,7 @@ class VotedAnswer:
     sql: str
     execution: Execution
     agreeing: int
-    """Number of candidates with the same result."""
+    """Number of the model's candidates with the same result."""
     ran: int
     """Number of candidates that ran, as written or repaired."""
     candidates: int
@@ -52,7 +54,7 @@ class VotedAnswer:
     written_sql: str | None = None
     """The query as the model wrote it, if it was repaired."""
     notes: tuple[str, ...] = ()
-    """Sentences for the user about the prompt."""
+    """Sentences for the user about the prompt, the database, and where the query comes from."""
 
     @property
     def repaired(self) -> bool:
@@ -69,62 +71,56 @@ def choose(
     opened: str = "",
     repair: bool = False,
     language: Language = "sql",
+    learned: str | None = None,
+    proposals: Sequence[Proposal] = (),
+    weights: Weights | None = None,
 ) -> VotedAnswer:
     """The chosen answer to the task's question. Its gold queries are not read. `opened` is the beginning of the answer
-    in the prompt (Prompt.opened). Raises NoAnswer, and DatabaseUnreadable if the database or an executor is lost.
+    in the prompt (Prompt.opened), and `learned` the setting prompt.database. With `weights` in place of the voter, the
+    look-up's `proposals` compete too.
+
+    Raises NoAnswer, and DatabaseUnreadable if the database or an executor is lost.
     """
     texts = [opened + completion.text for completion in completions]
-    sqls = [compile_completion(text, task, language) or extract(text, reward.format).sql or "" for text in texts]
+    sqls = [
+        compile_completion(text, task, language, learned) or extract(text, reward.format).sql or "" for text in texts
+    ]
     acts = [sql for sql in sqls if act_of(sql) != "sql"]
     if 2 * len(acts) > len(sqls):
         act = max(acts, key=acts.count)
         raise ReplyWithoutQuery(f"{len(acts)} of {len(sqls)} candidates ask back or decline: {act[:200]!r}", act)
-    if not any(sqls):
-        raise NoAnswer(f"none of {len(sqls)} candidates holds a query; the first said: {completions[0].text[:200]!r}")
-    results = _execute(list(dict.fromkeys(filter(None, sqls))), task, reward, executors, repair=repair)
-    # The vote decides between equally good repairs. A single candidate has no vote, and takes the likeliest.
-    most = 1 if len(sqls) == 1 else None
-    ballots = [(place, one) for place, sql in enumerate(sqls) if sql for one in _versions(results[sql])[:most]]
-    candidates = executed_candidates(
-        [one.sql for _, one in ballots],
-        {one.sql: one.execution for _, one in ballots},
-        task=task,
-        logprobs=[completions[place].logprob for place, _ in ballots],
-    )
-    ran = [candidate for candidate in candidates if not candidate.failed]
-    if not ran:
-        first = next(iter(results.values()))
-        reason = explain_failure(first.original, task, language) or first.before.error
-        raise NoAnswer(f"none of {len(sqls)} candidates ran; {first.original!r} failed: {reason}")
-    rows = {one.index: ballots[one.index][1].execution.rows for one in ran}
-    index = VOTERS[voter](candidates, Context(question=task.question, rows=rows))
-    place, winner = ballots[index]
-    return VotedAnswer(
-        sql=winner.sql,
-        execution=winner.execution,
-        agreeing=len({ballots[one.index][0] for one in ran if one.digest == candidates[index].digest}),
-        ran=len({ballots[one.index][0] for one in ran}),
-        candidates=len(sqls),
-        changes=winner.changes,
-        written_sql=sqls[place] if winner.changes else None,
-    )
-
-
-def _execute(
-    sqls: Sequence[str], task: SqlTask, reward: RewardConfig, executors: ExecutorPool, *, repair: bool
-) -> dict[str, Repaired]:
+    entries = [Entry(sql=sql, logprob=one.logprob) for sql, one in zip(sqls, completions, strict=True)]
+    entries += [Entry(sql=one.sql, known=one.known.question, probability=one.probability) for one in proposals]
     # The present, and one for all candidates: a question about today is not about the day that rewards take for it.
     budget = reward.execution.budget.model_copy(update={"clock": PRESENT})
-    queries = [Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect) for sql in sqls]
-    executions = executors.run(queries)
-    if lost := next((one for one in executions if one.lost), None):
-        raise DatabaseUnreadable(f"a query could not be run: {lost.error}")
-    return {
-        query.sql: repair_query(query, executors, execution=ran) if repair else Repaired(original=query.sql, before=ran)
-        for query, ran in zip(queries, executions, strict=True)
-    }
+    seen = seen_joins(learned)
+    ballots = cast_ballots(entries, task=task, budget=budget, executors=executors, repair=repair, seen=seen)
+    own = [one for one in ballots if one.entry.known is None]
+    winner = _vote(own, task, voter) if weights is None else _weigh(ballots, task, weights)
+    if winner is None and not own:
+        raise NoAnswer(f"none of {len(sqls)} candidates holds a query; the first said: {completions[0].text[:200]!r}")
+    if winner is None:
+        reason = explain_failure(own[0].entry.sql, task, language, learned) or own[0].execution.error
+        raise NoAnswer(f"none of {len(sqls)} candidates ran; {own[0].entry.sql!r} failed: {reason}")
+    known, ran = winner.entry.known, [one for one in own if not one.candidate.failed]
+    return VotedAnswer(
+        sql=winner.candidate.sql,
+        execution=winner.execution,
+        agreeing=len({one.place for one in ran if one.candidate.digest == winner.candidate.digest}),
+        ran=len({one.place for one in ran}),
+        candidates=len(sqls),
+        changes=winner.changes,
+        written_sql=winner.entry.sql if winner.changes else None,
+        notes=() if known is None else (visible(f"the query comes from that of the known question {known!r}"),),
+    )
 
 
-def _versions(result: Repaired) -> tuple[Repair, ...]:
-    """The repairs of a query, or else the query itself, without changes."""
-    return result.repairs or (Repair(sql=result.original, execution=result.before, changes=()),)
+def _vote(ballots: Sequence[Ballot], task: SqlTask, voter: str) -> Ballot | None:
+    rows = {one.candidate.index: one.execution.rows for one in ballots if not one.candidate.failed}
+    context = Context(question=task.question, rows=rows)
+    return ballots[VOTERS[voter]([one.candidate for one in ballots], context)] if rows else None
+
+
+def _weigh(ballots: Sequence[Ballot], task: SqlTask, weights: Weights) -> Ballot | None:
+    options = list_options(ballots, task)
+    return options[best_place([one.signals for one in options], weights)].ballot if options else None

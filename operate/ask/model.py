@@ -20,6 +20,7 @@ from records.carried import CARRIED, Carried, carried_by_run, find_run, read_car
 from records.index.collect import checkpoints
 from records.model_folder import model_folder
 from records.run_folder import CHECKPOINTS
+from rollout.lookup import Lookup, read_lookup
 from rollout.models.hub import NAME
 
 PLAIN = Carried(prompt=PromptConfig(thinking=False), sampling=SamplingConfig(max_tokens=512), candidates=1)
@@ -68,6 +69,10 @@ class AskedModel:
         """Longest prompt with its completion, tokens."""
         return self.engine.max_model_len or self.carried.prompt.max_tokens + self.carried.sampling.max_tokens
 
+    def read_lookup(self) -> Lookup | None:
+        """The known questions beside the weights. Raises QuorumError if they are damaged."""
+        return read_lookup(self.folder) if self.folder and self.carried.weights is not None else None
+
     @property
     def is_agent(self) -> bool:
         return self.carried.environment.type != "none"
@@ -86,10 +91,12 @@ def open_model(
         chosen_here = checkpoint is None and run.folder == Path(source) and not served
         if chosen_here and run.checkpoint != checkpoints(run.folder)[-1]:
             say(f"{source}: step {run.step} answers, the best evaluated checkpoint; {source}@last is the newest")
-        return model_of_run(run)
-    if checkpoint is not None:
+        model = model_of_run(run)
+    elif checkpoint is not None:
         raise NotUsable(f"{source} is no run, so it has no checkpoint {checkpoint}")
-    model = _open_hosted(source, name) if hosted else _open_folder(source)
+    else:
+        model = _open_hosted(source, name) if hosted else _open_folder(source)
+    model.read_lookup()  # a damaged one is refused before an engine starts
     if model.plain:
         say(f"{source} carries no {CARRIED}, so it gets a general prompt, which may not be the one of its training")
     return model

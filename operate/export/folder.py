@@ -22,6 +22,7 @@ from records.index.index import RunIndex, RunRow
 from records.index.register import index_path
 from records.run_settings import RunSettings
 from records.statistics.intervals import share_interval
+from records.weighed import read_weighed
 from rewards.components.list import COMPONENTS
 
 
@@ -92,6 +93,7 @@ def card(run: TrainedRun, *, code: str, data: dict[str, str]) -> str:
         exact=exact,
         n=int(evaluation.get("eval/n", 0)) or config.saved("evaluation.n"),
         scores=scores(run),
+        weighed=read_weighed(run.folder).get(run.step),
         rewards=[name for name in COMPONENTS if _rewarded(config, name)],
     )
 

@@ -1,8 +1,9 @@
 """quorum new: starts a project from your database and your questions.
 
 It checks every line of the questions, holds out a part, and writes FOLDER with quorum.yaml, train.jsonl and
-heldout.jsonl. It prints what it read, one whole prompt, what the training will need, and the next commands. A question
-has `sql`, `answer` or both (docs/data.md). Without questions, templates make some from the database.
+heldout.jsonl. Templates make questions about what yours leave out, for grown.jsonl. It prints what it read, one whole
+prompt, what the training will need, and the next commands. A question has `sql`, `answer` or both (docs/data.md).
+Without questions, the made ones are trained on and held out.
 
 It reads the model's tokenizer, but not its weights. A folder with content is never changed.
 
@@ -22,9 +23,16 @@ from conf.errors import QuorumError
 from conf.events import Lines, listening
 from conf.terminal import say, tell, visible
 from curation.folders import fill_folder
-from operate.new.outlook import describe_needs, describe_precision, describe_prompt, open_model
-from operate.new.project import MINUTES_WITH_SQL, Project
-from operate.new.questions import check_questions, make_questions, read_schema, split_questions
+from operate.new.outlook import (
+    choose_recipe,
+    describe_needs,
+    describe_precision,
+    describe_prompt,
+    open_model,
+    open_renderer,
+)
+from operate.new.project import ONE_DATABASE, Project
+from operate.new.questions import check_questions, cover_gaps, make_questions, read_schema, split_questions
 from operate.new.report import describe_database, describe_next, describe_questions
 from rewards.sql.executor import ExecutorPool
 
@@ -52,18 +60,22 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str]) -> It
             found = make_questions(project.database, config, pool)
         else:
             found = check_questions(file, project.database, columns, config, pool)
-    policy, renderer = open_model(config)
-    found, prompts = found.with_prompts(renderer)
+    policy = open_model(config)
+    recipe = choose_recipe(config, policy)
+    project.write_settings(recipe)
+    config = project.read_settings()
+    found, prompts = found.with_prompts(open_renderer(config, policy))
     train, heldout = split_questions(found)
     project.write_splits(train, heldout, found.problems)
-    if all(one.task.has_gold for one in train):
-        project.write_settings(MINUTES_WITH_SQL)
-        config = project.read_settings()
-    yield from describe_questions(project, found, len(train), len(heldout))
+    made = cover_gaps(project.database, train, heldout, config) if file and recipe is ONE_DATABASE else []
+    if made:
+        project.write_grown(made)
+        project.write_settings(recipe, grown=True)
+    yield from describe_questions(project, found, len(train), len(heldout), len(made))
     yield from ("", *describe_prompt(prompts, train[0].task, config), "")
     yield from describe_needs(config, policy)
     yield describe_precision(len(heldout))
-    yield from ("", *describe_next(project, found, len(train), heldout[0].task.question))
+    yield from ("", *describe_next(project, found, len(train) + len(made), heldout[0].task.question))
 
 
 def main() -> int:

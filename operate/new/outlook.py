@@ -5,12 +5,15 @@ from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
+from operate.new.project import ONE_DATABASE, WITH_SCHEMA, Recipe
+from records.carried import Carried
 from records.model_folder import model_folder
 from records.statistics.intervals import share_interval
 from records.statistics.significance import questions_needed
 from rewards.carriers import SqlTask
 from rollout.carriers import Prompt
 from rollout.models.hub import FILES
+from rollout.models.starter import read_about
 from rollout.preflight import check_model_folder
 from rollout.prompt import PromptRenderer
 from rollout.prompt.cut import cut_prompts
@@ -23,17 +26,36 @@ from trainer.plan.machine import here
 
 DISCORDANCE = 0.2
 """Assumed share of the questions that only one of two models answers."""
+READS_SCHEMAS = 450e6
+"""From this number of weights on, a model gets the schema in its prompt. That includes the models called 0.5B."""
 
 
-def open_model(config: TrainConfig) -> tuple[Path, PromptRenderer]:
-    """The model's folder, for which no weights are downloaded, and the maker of its prompts. Raises QuorumError."""
+def open_model(config: TrainConfig) -> Path:
+    """The model's folder, for which no weights are downloaded. Raises QuorumError."""
     if config.model.type != "pretrained":
         raise QuorumError("a project starts from a pretrained model")
     folder = model_folder(config.model, [pattern for pattern in FILES if pattern != "*.safetensors"])
     check_model_folder(folder, weights=False)
-    renderer = PromptRenderer(config.prompt, load_tokenizer(folder))
+    return folder
+
+
+def choose_recipe(config: TrainConfig, policy: Path) -> Recipe:
+    """A model whose size is unknown counts as large."""
+    try:
+        return ONE_DATABASE if shape_of(config.model, policy).parameters < READS_SCHEMAS else WITH_SCHEMA
+    except ShapeUnknown:
+        return WITH_SCHEMA
+
+
+def open_renderer(config: TrainConfig, policy: Path) -> PromptRenderer:
+    """The maker of the training's prompts, with the selector of its starter. Raises QuorumError."""
+    prompt = config.prompt
+    if prompt.lacks_selector and config.model.type == "pretrained" and config.model.starter is not None:
+        carried = Carried.model_validate_json(read_about(config.model.starter).carried)
+        prompt = prompt.model_copy(update={"selector": carried.prompt.selector})
+    renderer = PromptRenderer(prompt, load_tokenizer(policy))
     renderer.check(None)
-    return folder, renderer
+    return renderer
 
 
 def describe_prompt(prompts: Sequence[Prompt], task: SqlTask, config: TrainConfig) -> Iterator[str]:

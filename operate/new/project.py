@@ -17,10 +17,12 @@ from conf.own_files import HERE, read_command_line
 from conf.paths import absolute, plain_path
 from conf.schema.root import TrainConfig
 from curation.folders import write_lines
+from curation.grow.checks import Grown
 from operate.new.questions import Problem, Usable
 from rollout.models.hub import NAME
 
 SETTINGS, TRAIN, HELDOUT, LEFT_OUT = "quorum.yaml", "train.jsonl", "heldout.jsonl", "left_out.txt"
+GROWN = "grown.jsonl"
 TEMPLATE = """\
 # The settings of this project. In this folder:
 #
@@ -29,29 +31,58 @@ TEMPLATE = """\
 # A setting on the command line wins over this file. `quorum train --help` explains all of them.
 # {here} is the folder of this file.
 defaults:
-  # SFT until held-out accuracy levels off, then GRPO. The run keeps its best checkpoint.
-  - experiment: own_data
+  # {about}
+  - experiment: {experiment}
   # The model to start from. `quorum models list` shows others.
   - model: {kind}
   # With a GPU:
   # - cluster: single_gpu
-{model}data:
+{model}{prompt}data:
   # One question a line, with "sql", "answer" or both. More questions are the surest way to a better model.
   train: {here}/{train}
   # Never trained on. They choose the checkpoint, and measure it.
   heldout: {here}/{heldout}
-  # The database of lines that name none.
+{grown}  # The database of lines that name none.
   database: {database}
 run:
   # A second training needs another name. An interrupted one goes on with resume=auto.
   name: {name}
   dir: {here}/runs
 pipeline:
-  # The time limit of the whole training. Raise it if the report's curve is still rising at the end.
+  # The time limit of the whole training. A run that it ends says how to go on.
   minutes: {minutes}
 """
-MINUTES, MINUTES_WITH_SQL = 30, 18
-"""The second is for questions that all have SQL. They need no search, and GRPO has less to add."""
+_GROWN = f"""\
+  # Made from the database, for the tables and columns that your questions leave out. Only SFT reads them.
+  grown: {{here}}/{GROWN}
+"""
+_WITHOUT_STARTER = """\
+prompt:
+  # The selector of `names` comes with the starter adapters, which fit only the default model.
+  linking: values
+"""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Recipe:
+    """What a project trains with."""
+
+    experiment: str
+    about: str
+    minutes: int
+
+
+ONE_DATABASE = Recipe(
+    experiment="one_database",
+    about="The model learns this database: SFT, then GRPO. It answers together with a look-up of your questions.",
+    minutes=14,
+)
+WITH_SCHEMA = Recipe(
+    experiment="own_data",
+    about="The model reads the schema: SFT until held-out accuracy levels off, then GRPO.",
+    minutes=30,
+)
+"""For a model that is large enough to use a schema."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -88,8 +119,8 @@ class Project:
             shlex.join(["quorum", "serve", run, "--db", f"{self.name}={database}"]),
         ]
 
-    def write_settings(self, minutes: int = MINUTES) -> None:
-        """Raises OSError."""
+    def write_settings(self, recipe: Recipe = ONE_DATABASE, *, grown: bool = False) -> None:
+        """`grown`: the project has made questions. Raises OSError."""
         model = self.model
         if model is not None:
             model = self._setting(plain_path(model)) if os.path.exists(plain_path(model)) else json.dumps(model)
@@ -98,13 +129,17 @@ class Project:
                 f"#   {' '.join(one.splitlines())}" for one in self.commands("A question?", inside=True)
             ),
             here=HERE,
-            kind="smollm2_135m" if model is None else "pretrained",
+            about=recipe.about,
+            experiment=recipe.experiment,
+            prompt=_WITHOUT_STARTER if model is not None and recipe is ONE_DATABASE else "",
+            grown=_GROWN.format(here=HERE) if grown else "",
+            kind="smollm2_135m_sql" if model is None else "pretrained",
             model="" if model is None else f"model:\n  path: {model}\n",
             train=TRAIN,
             heldout=HELDOUT,
             database=self._setting(self.database),
             name=json.dumps(self.name),
-            minutes=minutes,
+            minutes=recipe.minutes,
         )
         (self.folder / SETTINGS).write_text(text, encoding="utf-8")
 
@@ -120,6 +155,11 @@ class Project:
         if problems:
             text = "".join(f"{one.sentence}\n" for one in problems)
             (self.folder / LEFT_OUT).write_text(text, encoding="utf-8", errors="backslashreplace")
+
+    def write_grown(self, made: Sequence[Grown]) -> None:
+        """Raises OSError."""
+        lines = ({"question": one.question, "sql": one.sql, "ordered": one.ordered or None} for one in made)
+        write_lines(self.folder / GROWN, (line | {"database": self._locate(self.database)} for line in lines))
 
     def _line(self, question: Usable) -> dict[str, object]:
         """Each line names its database, so that every command can read the file without a setting."""

@@ -11,7 +11,9 @@ from conf.own_data import HELDOUT_SHARE
 from conf.schema.data import JsonlData, QuestionColumns
 from conf.schema.questions import GrowConfig
 from conf.schema.root import TrainConfig
-from curation.grow.checks import Sieve
+from conf.terminal import say, visible
+from curation.grow.checks import Grown, Sieve
+from curation.grow.cover import cover_database
 from curation.grow.dice import Dice
 from curation.grow.keys import find_links
 from curation.grow.profile import read_subjects
@@ -21,7 +23,7 @@ from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
 from rewards.sql.reader import Reader
-from rewards.sql.schema import DatabaseSchema
+from rewards.sql.schema import DatabaseSchema, DatabaseUnreadable
 from rewards.tables.keys import parse_cells, read_keyed
 from rewards.tables.records import Record
 from rollout.carriers import Prompt
@@ -31,6 +33,10 @@ from rollout.tasks.check import check_golds, check_prompts
 from rollout.tasks.heldout import hold_out_share
 from rollout.tasks.jsonl import FIELDS, NEEDED, read_tasks
 from rollout.tasks.records import Loaded
+
+GROWN_PER_COLUMN = 4
+FITTING = 650
+"""Questions over which SFT makes its passes in the recipe's time."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -104,7 +110,7 @@ def make_questions(database: Path, config: TrainConfig, pool: ExecutorPool) -> Q
     """Questions from templates, as `quorum data grow` makes them. Raises QuorumError."""
     grow = GrowConfig(database=str(database), output=".")
     reader, dice = Reader(database=str(database.absolute()), pool=pool, budget=grow.budget), Dice(grow.seed)
-    subjects, dice.links = find_links(read_subjects(reader))
+    subjects, dice.links = find_links(read_subjects(reader), reader)
     records = [
         Record(
             where=f"made question {index}",
@@ -116,6 +122,25 @@ def make_questions(database: Path, config: TrainConfig, pool: ExecutorPool) -> Q
     if not records:
         raise DataError(f"templates need a table with rows, and --db {database} has none: give --questions FILE")
     return _check(None, records, database, config, pool)
+
+
+def cover_gaps(database: Path, train: Sequence[Usable], heldout: Sequence[Usable], config: TrainConfig) -> list[Grown]:
+    """Made questions about what the training questions leave out. The more columns, the more are made. But they take
+    their time from the user's own questions, so they only fill what those leave of it. Raises QuorumError.
+    """
+    columns = sum(len(table.columns) for table in read_schema(database).tables)
+    count = min(GROWN_PER_COLUMN * columns, FITTING - len(train))
+    budget, golds = (
+        GrowConfig(database=str(database), output=".").budget,
+        [sql for one in train for sql in one.task.gold_sqls[:1]],
+    )
+    with ExecutorPool(config.reward.server.executors) as pool:
+        reader = Reader(database=str(database.absolute()), pool=pool, budget=budget)
+        try:
+            return cover_database(reader, golds, [one.task for one in heldout], count)
+        except DatabaseUnreadable as error:  # above all a database that is too large to profile
+            say(visible(f"warning: no questions are made, so the model learns only the names in yours: {error}"))
+            return []
 
 
 def _check(

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from conf.terminal import visible
-from operate.new.project import HELDOUT, LEFT_OUT, SETTINGS, TRAIN, Project
+from operate.new.project import GROWN, HELDOUT, LEFT_OUT, SETTINGS, TRAIN, Project
 from operate.new.questions import Questions
 from rewards.sql.files import engine_of
 from rewards.sql.schema import DatabaseSchema
@@ -22,7 +22,7 @@ def describe_database(project: Project, schema: DatabaseSchema) -> str:
     return f"{project.database}: {engine_of(project.database)}, {_count(tables, 'table')}, {_count(columns, 'column')}"
 
 
-def describe_questions(project: Project, found: Questions, train: int, heldout: int) -> Iterator[str]:
+def describe_questions(project: Project, found: Questions, train: int, heldout: int, made: int) -> Iterator[str]:
     """What was read, what is wrong with which line, and where the rest went."""
     usable = len(found.usable)
     if found.file is None:
@@ -36,15 +36,17 @@ def describe_questions(project: Project, found: Questions, train: int, heldout: 
         yield from (f"  {visible(one.sentence)}" for one in found.problems[:SHOWN])
     yield f"{project.folder / TRAIN}: {_count(train, 'question')} to train on"
     yield f"{project.folder / HELDOUT}: {_count(heldout, 'question')} held out"
+    if made:
+        yield f"{project.folder / GROWN}: {_count(made, 'question')} made by templates, about what yours leave out"
 
 
 def describe_next(project: Project, found: Questions, train: int, question: str) -> Iterator[str]:
-    """Advice for questions that are too few, made or without SQL, and the three commands."""
+    """Advice for questions that are too few or made, and the three commands."""
     folder = project.folder
     if found.file is None:
         yield f"A score on made questions says little about real ones: put some of yours into {folder / HELDOUT}.\n"
-    elif train < FEW or not any(one.task.has_gold for one in found.usable):
-        lack = f"{_count(train, 'question')} to train on is little" if train < FEW else "No question has SQL to imitate"
+    elif train < FEW:
+        lack = f"{_count(train, 'question')} to train on is little"
         files = (f"questions={folder / TRAIN}", f"heldout=[{folder / HELDOUT}]", f"output={folder / 'grown'}")
         yield f"{lack}. This makes more from the database, and trains on all:"
         yield f"  {shlex.join(['quorum', 'data', 'grow', f'database={project.database}', *files])}"

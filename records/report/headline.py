@@ -9,6 +9,7 @@ from records.report.chart import number
 from records.report.page import Tile
 from records.sinks.console import duration
 from records.statistics.intervals import gap_interval, share_interval
+from records.weighed import Weighed
 
 Json = Mapping[str, Any]
 _MEAN = "eval/mean_at_n"
@@ -59,6 +60,25 @@ def results(summary: Json, first: Json, kept: Json) -> tuple[Tile, ...]:
         change = {"before": f"{began:.3f}", "change": f"{last - began:+.3f}"}
         tiles.append(Tile(label="Training reward", value=f"{last:.3f}", note="first to last step", **change))
     return tuple(tiles)
+
+
+def with_lookup(weighed: Weighed | None) -> tuple[Tile, ...]:
+    """Tiles for the answers of model and look-up together, beside their floor."""
+    if weighed is None:
+        return ()
+    count, right = len(weighed.verdicts), weighed.right
+    shown = (
+        ("Right answers", (right["both"], count), "model and look-up, as quorum ask answers"),
+        ("Floor", (right["lookup"], count), "the look-up of known questions alone"),
+        ("Model alone", (right["model"], count), "its candidates, with repair"),
+        ("Known shapes", weighed.by_shape(True), "the query occurs in training with other values"),
+        ("New shapes", weighed.by_shape(False), "no training query has its shape"),
+    )
+    return tuple(
+        Tile(label=label, value=number(hits / asked, "share"), note=f"{hits} of {asked}: {note}")
+        for label, (hits, asked), note in shown
+        if asked
+    )
 
 
 def costs(summary: Json) -> tuple[Tile, ...]:

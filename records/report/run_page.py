@@ -16,7 +16,7 @@ from records.report.answers import QuestionView, answers_over_time
 from records.report.chart import Drawn
 from records.report.course import Course, kept_in_sft, scores_of
 from records.report.curves import Section, merged, sections, sft_section
-from records.report.headline import StageShare, costs, results, stage_shares
+from records.report.headline import StageShare, costs, results, stage_shares, with_lookup
 from records.report.page import Tile, picture, render
 from records.report.samples import FIRST_GROUPS, MAX_GROUPS, SampleBrowser, browser, first_and_last, visible
 from records.run_folder import (
@@ -34,6 +34,7 @@ from records.run_folder import (
 from records.sinks.console import Pace, duration
 from records.states import read_states
 from records.summary import VALUE_AWARE, summarise
+from records.weighed import read_weighed
 
 MAX_EVENTS = 200
 """Number of events that the page shows, newest first."""
@@ -167,7 +168,10 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
         accuracy=accuracy_chart(course),
         models=model_cards(course),
         answers=answers_over_time(course),
-        results=results(reached, by_step.get(0, {}), by_step[course.grpo_kept.step] if course.grpo_kept else {}),
+        results=(
+            *with_lookup(read_weighed(path).get(course.grpo_kept.step) if course.grpo_kept else None),
+            *results(reached, by_step.get(0, {}), by_step[course.grpo_kept.step] if course.grpo_kept else {}),
+        ),
         costs=costs(reached),
         stages=tuple(stage_shares(reached["seconds_by_stage"])),
         sections=(*(() if in_sft else sft_section(sft_rows)), *sections(rows)),

@@ -10,6 +10,7 @@ The selector reads the question, its evidence, the earlier turns as the policy s
 reads the gold query.
 """
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
@@ -40,8 +41,8 @@ WHOLE = 0.7
 """Least score of a hinted value, unless its column is hinted."""
 FEW, WORTH_NAMING = 6, 0.25
 """Most columns of `name_few` apart from those of values, and their least probability."""
-UNLIKELY = 0.2
-"""Below this sum of the probabilities of a column and its table, one word in another case is no mention of a value."""
+LIKELY_HOLDER = 0.15
+"""From this probability of a column on, any word that it holds counts as a mention."""
 _Chosen = tuple[list[str], dict[str, list[DescribedColumn]]]
 """The hinted tables, and the columns in each line of the hint."""
 
@@ -120,7 +121,7 @@ class Selector:
         # The chance of a place in a clause other than FROM. A selector of format 1 knows no clauses.
         scores = np.minimum(found[:, 0], found[:, 2:].sum(axis=1)) if found.shape[1] == OUTPUTS else found[:, 0]
         likely = [int(place) for place in np.argsort(-scores, kind="stable")[:FEW] if scores[place] >= WORTH_NAMING]
-        values = self._whole_values(task, columns, found[:, 0] + found[:, 1])
+        values = self._whole_values(task, columns, found)
         tables: dict[str, list[str]] = {columns[int(found[:, 1].argmax())].table: []} if not likely else {}
         for place in dict.fromkeys((*likely, *(place for place, _ in values))):
             name = quoted(columns[place].name)
@@ -128,9 +129,9 @@ class Selector:
             tables.setdefault(columns[place].table, []).extend(texts or [name])
         return "use " + "; ".join(f"{quoted(table)}: {', '.join(own)}".rstrip(": ") for table, own in tables.items())
 
-    def _whole_values(self, task: SqlTask, columns: Described, scores: Numbers) -> list[tuple[int, str]]:
+    def _whole_values(self, task: SqlTask, columns: Described, found: Numbers) -> list[tuple[int, str]]:
         """The values that the question has whole, as literals, each with the place of the likeliest column that holds
-        it. A value inside a longer one is none, and nor is one that only repeats a name of the schema.
+        it. A value inside a longer one is none.
         """
         places, text = {column.stored: place for place, column in enumerate(columns)}, _texts_of(task)[0]
         said, names = key_of(text), {_spoken_key(name) for one in columns for name in (one.table, one.name)}
@@ -140,13 +141,10 @@ class Selector:
             key = key_of(match.text)
             if place is None or written is None or match.score < WHOLE or key not in said:
                 continue
-            stray = len(key.split()) == 1 and scores[place] < UNLIKELY and match.text not in text[1:]
-            called = f"{match.text}(".casefold() in text.casefold()  # evidence names functions
-            if f"'{match.text}'" in text or not (stray or called or key in names or key.replace(" ", "").isdigit()):
-                best[key] = max(best.get(key, (-1.0, 0, "")), (float(scores[place]), place, written))
+            if _is_meant(match.text, text, names, likely=found[place, 0] >= LIKELY_HOLDER):
+                best[key] = max(best.get(key, (-1.0, 0, "")), (float(found[place, :2].sum()), place, written))
         inside = {key for key in best for other in best if key != other and said.count(key) <= other.count(key)}
-        longest = [key for key in best if key not in inside]
-        kept = sorted(longest, key=lambda key: -best[key][0])[:MOST_VALUES]
+        kept = sorted((key for key in best if key not in inside), key=lambda key: -best[key][0])[:MOST_VALUES]
         return [best[key][1:] for key in sorted(kept, key=said.index)]
 
     def _shortlist(self, task: SqlTask, columns: Described) -> SchemaFeatures:
@@ -177,6 +175,21 @@ class Selector:
         for _, place, written in sorted(found):
             best.setdefault(written, place)
         return [(columns[place], written) for written, place in best.items()][:MOST_VALUES]
+
+
+def _is_meant(value: str, text: str, names: set[str], *, likely: bool) -> bool:
+    """Whether the words of a stored value stand in a question as that value. Large databases hold many everyday words,
+    as surnames or codes. `names` are the keys of the schema's names, and `likely` says that the column is.
+    """
+    key = key_of(value)
+    if f"'{value}'" in text:
+        return True
+    if key in names or key.replace(" ", "").isdigit() or f"{value}(".casefold() in text.casefold():
+        return False
+    if likely or len(key.split()) > 1:
+        return True
+    spellings = re.findall(rf"(?<=[^\w]){re.escape(value)}(?!\w)", text, re.IGNORECASE)
+    return any(one == value or one[0].isupper() for one in spellings) and not any(key in name for name in names)
 
 
 @lru_cache(maxsize=2**14)

@@ -18,6 +18,7 @@ EDGES = (
     "benchmarks.head_to_head.run",
     "operate.contest",
     "operate.served_worker",
+    "operate.starter",
     "measure.engine",
     "measure.learner",
     "measure.sft_trial",

@@ -15,6 +15,7 @@ from conf.schema.benchmark import JsonlQuestions
 from conf.schema.questions import GrowConfig
 from operate.new.__main__ import main
 from operate.new.outlook import describe_precision
+from rewards.sql.schema import DatabaseUnreadable
 from rollout.tasks import load_tasks
 from tests.dogs import write_dogs
 from trainer.command import TrainingCommand
@@ -64,7 +65,10 @@ def test_a_project_trains_from_any_folder_and_after_a_move(new, tmp_path, monkey
         assert line.startswith(f"asked.csv line {number}: ")
         assert reason in line
         assert line in said
-    assert all(part in said for part in ("dog . age", "Time: ", "Memory: about ", "Precision: 3 held-out questions"))
+    assert all(
+        part in said
+        for part in ("grown.jsonl: 8 questions made", "Time: ", "Memory: about ", "Precision: 3 held-out questions")
+    )
 
     commands = [shlex.split(line) for line in said.splitlines() if line.startswith("  quorum ")]
     grow, _, train, ask, serve = commands
@@ -86,12 +90,37 @@ def test_a_project_trains_from_any_folder_and_after_a_move(new, tmp_path, monkey
     assert len(load_jsonl(JsonlQuestions(questions=config.data.heldout), None).questions) == 3
 
 
-@pytest.mark.parametrize(("more", "minutes"), [([], 18), ([f"Is dog {n} {n}?,,{n}" for n in range(1, 9)], 30)])
-def test_questions_without_sql_get_more_time(more, minutes, new):
-    Path("asked.csv").write_text("\n".join(["Prompt,SQL,Answer", *GOOD, *more]))
+@pytest.mark.parametrize(
+    ("width", "language", "minutes", "reads_schema"), [(64, "short", 14, False), (4096, "sql", 30, True)]
+)
+def test_a_small_model_learns_the_database_and_a_large_one_reads_its_schema(
+    width, language, minutes, reads_schema, new
+):
+    Path("model/config.json").write_text(json.dumps(SHAPE | {"hidden_size": width}))
     code, said = new("shop", *ASKED)
     assert code == 0, said
     assert f"Time: at most {minutes} minutes" in said
+    assert ("dog . age" in said, Path("shop/grown.jsonl").exists()) == (reads_schema, not reads_schema)
+    config = TrainingCommand("trainer").configure(read_command_line(["config=shop/quorum.yaml"], "train"), Path.cwd())
+    assert (config.prompt.language, config.evaluation.lookup) == (language, not reads_schema)
+    assert {task.source for task in load_tasks(config.data).sft} == ({""} if reads_schema else {"", "grown"})
+
+
+def test_a_database_that_cannot_be_profiled_gets_its_project_and_a_warning(new, monkeypatch):
+    def too_large(*_):
+        raise DatabaseUnreadable("out of the budget")
+
+    monkeypatch.setattr("operate.new.questions.cover_database", too_large)
+    code, said = new("shop", *ASKED)
+    assert (code, "grown" in Path("shop/quorum.yaml").read_text()) == (0, False)
+    assert "warning: no questions are made, so the model learns only the names in yours: out of the budget" in said
+
+
+def test_a_project_can_train_a_model_that_writes_plain_sql(new):
+    assert new("shop", *ASKED)[0] == 0
+    line = read_command_line(["config=shop/quorum.yaml", "experiment=own_data", "model=smollm2_135m"], "train")
+    config = TrainingCommand("trainer").configure(line, Path.cwd())
+    assert (config.prompt.language, config.prompt.schema_format, config.model.starter) == ("sql", "qualified", None)
 
 
 def test_without_questions_some_are_made(new):

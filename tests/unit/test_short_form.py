@@ -46,12 +46,28 @@ def learn(task, *golds):
 OWNED = "dog AS T1 INNER JOIN owner AS T2 ON T1.owner_id = T2.owner_id"
 SKILLED = "dog d JOIN skill s ON s.dog_id = d.dog_id JOIN trick t ON t.trick_id = s.trick_id"
 FORMS = [
-    (f"select T1.AGE as years from {OWNED} where T2.city='York';", "SELECT age FROM dog AND owner WHERE city = 'York'", [(4,)]),
-    (f"SELECT T2.name FROM {OWNED} WHERE T1.age = 4", "SELECT owner . name FROM owner AND dog WHERE age = 4", [("Ben",)]),
+    (
+        f"select T1.AGE as years from {OWNED} where T2.city='York';",
+        "SELECT age FROM dog AND owner WHERE city = 'York'",
+        [(4,)],
+    ),
+    (
+        f"SELECT T2.name FROM {OWNED} WHERE T1.age = 4",
+        "SELECT owner . name FROM owner AND dog WHERE age = 4",
+        [("Ben",)],
+    ),
     # The join gives both columns one value, so neither needs its table.
-    (f"SELECT T1.owner_id FROM {OWNED} WHERE city = 'York'", "SELECT owner_id FROM dog AND owner WHERE city = 'York'", [(2,)]),
+    (
+        f"SELECT T1.owner_id FROM {OWNED} WHERE city = 'York'",
+        "SELECT owner_id FROM dog AND owner WHERE city = 'York'",
+        [(2,)],
+    ),
     # The table between the two is not listed.
-    (f"SELECT MAX(d.dog_id) FROM {SKILLED} WHERE t.title = 'roll'", "SELECT max( dog_id) FROM dog AND trick WHERE title = 'roll'", [(1,)]),
+    (
+        f"SELECT MAX(d.dog_id) FROM {SKILLED} WHERE t.title = 'roll'",
+        "SELECT max( dog_id) FROM dog AND trick WHERE title = 'roll'",
+        [(1,)],
+    ),
     (
         "SELECT count(*) FROM dog, owner WHERE dog.owner_id = owner.owner_id AND city = 'Leeds'",
         "SELECT count(*) FROM owner AND dog WHERE city = 'Leeds'",
@@ -83,14 +99,32 @@ FORMS = [
         "SELECT price FROM sale JOIN owner ON sale . buyer_id = owner . owner_id WHERE name = 'Ben'",
         [(100,)],
     ),
-    ("SELECT 1.5 * -age FROM dog WHERE name LIKE 'R%, a AND b' OR age = 2", "SELECT 1.5 * -age FROM dog WHERE name LIKE 'R%, a AND b' OR age = 2", [(-3,)]),
-]  # fmt: skip
+    (
+        "SELECT 1.5 * -age FROM dog WHERE name LIKE 'R%, a AND b' OR age = 2",
+        "SELECT 1.5 * -age FROM dog WHERE name LIKE 'R%, a AND b' OR age = 2",
+        [(-3,)],
+    ),
+]
 
 
 @pytest.mark.parametrize(("gold", "short", "rows"), FORMS)
 def test_a_gold_is_written_short_and_gives_its_rows_when_it_is_expanded(gold, short, rows, any_engine, pool):
     assert write_reply(gold, any_engine, None) == short
     assert list(run(compile_reply(short, any_engine, None), any_engine, pool).rows) == rows
+
+
+@pytest.mark.parametrize("engine", ["duckdb", "postgres"])
+def test_names_with_quotes_and_schemas_are_listed_and_joined(engine, tmp_path, pool):
+    more = """
+    CREATE SCHEMA shop; CREATE TABLE shop."Order" ("Order No" INTEGER, "from" INTEGER);
+    INSERT INTO shop."Order" VALUES (9, 2);
+    """
+    task = write_kennel(tmp_path, engine, more)
+    gold = 'SELECT o."Order No" FROM shop."Order" o JOIN owner w ON o."from" = w.owner_id WHERE w.city = \'York\''
+    learned = learn(task, [gold])
+    short = write_reply(gold, task, learned)
+    assert short.replace('"Order"', "Order") == "SELECT \"Order No\" FROM shop.Order AND owner WHERE city = 'York'"
+    assert run(compile_reply(short, task, learned), task, pool).rows == ((9,),)
 
 
 def test_a_reply_that_was_not_expanded_runs_on_no_engine(any_engine, pool):

@@ -66,7 +66,7 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
         digest.update(json.dumps(value, sort_keys=True).encode() + b"\n")
 
     add([RECIPE, seed_of(config), {name: version(name) for name in _LIBRARIES}])
-    add(model.model_dump(mode="json", exclude={"path", "revision"}))
+    add(model.model_dump(mode="json", exclude={"path", "revision", "starter"}))
     if isinstance(model, PretrainedModel):
         add(weights_digest(Path(model.path)))
     add(prompt.model_dump(mode="json"))
@@ -83,7 +83,7 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
         add([{name: value for name, value in own if value or name not in _OPTIONAL} for own in columns])
         if file := file_beside(task.databases[0]):  # its glossary and joins are in the prompts
             add(file.read_bytes().hex())
-        if prompt.rows or prompt.linking in ("values", "predicted"):
+        if prompt.rows or prompt.linking in ("values", "predicted", "names"):
             add(dialect_of(task).content_key(task.databases[0]))
     for task in tasks.sft:
         if task.transcript is not None:

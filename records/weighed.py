@@ -1,0 +1,96 @@
+"""weighed.jsonl: how model and look-up together answered a run's held-out questions, beside each of them alone.
+
+It has one row for each evaluation whose model was the best so far, and is replaced whole.
+"""
+
+import json
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from pydantic import TypeAdapter, ValidationError
+
+from conf.errors import first_line
+from records.files import RecordsDamaged, RecordsNotWritten, read_rows, write_atomically
+
+WEIGHED = "weighed.jsonl"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Verdict:
+    """One held-out question.
+
+    >>> verdict = Verdict(task_id="a", both=True, model=True, lookup=False, known_shape=None)
+    """
+
+    task_id: str
+    both: bool
+    """Whether the answer of `quorum ask` is right, with weights that were fitted without this question."""
+    model: bool
+    """The same with the model's candidates alone."""
+    lookup: bool
+    """Whether the first query of the look-up is right."""
+    known_shape: bool | None
+    """Whether its gold query occurs in training once values are masked; None without a gold query."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Weighed:
+    """One evaluation.
+
+    >>> verdict = Verdict(task_id="a", both=True, model=True, lookup=False, known_shape=None)
+    >>> Weighed(step=0, weights={}, candidates=4, verdicts=(verdict,)).right
+    {'both': 1, 'model': 1, 'lookup': 0}
+    """
+
+    step: int
+    weights: dict[str, float]
+    """Those that the model carries, fitted on all the questions."""
+    candidates: int
+    """Samples of the model for a question that the look-up is not sure of."""
+    verdicts: tuple[Verdict, ...]
+
+    @property
+    def right(self) -> dict[str, int]:
+        """The number of right answers of "both", "model" and "lookup"."""
+        return {name: sum(asdict(one)[name] for one in self.verdicts) for name in ("both", "model", "lookup")}
+
+    def by_shape(self, known: bool) -> tuple[int, int]:
+        """The right answers and the questions whose shape occurs in training, or does not."""
+        own = [one.both for one in self.verdicts if one.known_shape is known]
+        return sum(own), len(own)
+
+    @property
+    def sentence(self) -> str:
+        right, count = self.right, len(self.verdicts)
+        found = (
+            f"Right on {right['both']} of {count} held-out questions ({100 * right['both'] / count:.1f} %); the floor, "
+            f"a look-up of known questions, has {right['lookup']}, and the model alone {right['model']}."
+        )
+        known, others = self.by_shape(True), self.by_shape(False)
+        if not known[1] and not others[1]:
+            return found
+        if not known[1]:
+            return f"{found} None of their queries has a shape that occurs in training."
+        if not others[1]:
+            return f"{found} All their queries have a shape that occurs in training."
+        return (
+            f"{found} Right on {known[0]} of the {known[1]} whose query has a shape that occurs in training, and on "
+            f"{others[0]} of the {others[1]} others."
+        )
+
+
+def read_weighed(run: Path) -> dict[int, Weighed]:
+    """The rows of a run by step; none if it has no look-up. Raises RecordsDamaged."""
+    try:
+        return {one.step: one for one in TypeAdapter(list[Weighed]).validate_python(list(read_rows(run / WEIGHED)))}
+    except ValidationError as error:
+        raise RecordsDamaged(f"{run / WEIGHED} is damaged ({first_line(error, otherwise='')}): remove it") from error
+
+
+def add_weighed(run: Path, weighed: Weighed) -> None:
+    """Keeps an evaluation in place of those from its step on. Raises RecordsDamaged, RecordsNotWritten."""
+    rows = [*(one for step, one in read_weighed(run).items() if step < weighed.step), weighed]
+    try:
+        write_atomically(run / WEIGHED, "".join(json.dumps(asdict(one)) + "\n" for one in rows))
+    except OSError as error:
+        raise RecordsNotWritten(f"{run / WEIGHED} cannot be written: {error.strerror}") from error

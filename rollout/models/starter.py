@@ -1,0 +1,124 @@
+"""Starter adapters (model.starter): what a model has learned on Spider, as low-rank changes of its published weights.
+
+A file of adapters is a safetensors file. For each changed matrix NAME it has NAME.up and NAME.down, whose product is
+added. Its metadata name the base, the digest of the base's weights, and the settings that the model carries. The sum is
+written once, into a cache beside that of the model hub.
+"""
+
+import hashlib
+import logging
+import shutil
+import tempfile
+from pathlib import Path
+
+from pydantic import BaseModel, ValidationError
+from safetensors import SafetensorError, safe_open
+
+from conf.errors import first_line
+from conf.output import publish
+from rollout.errors import ModelFolderMissing
+from rollout.prompt.tokenizer import tokenizer_files
+
+logger = logging.getLogger(__name__)
+
+SHIPPED = Path(__file__).with_name("starters")
+UP, DOWN = ".up", ".down"
+
+
+class StarterUnfit(ModelFolderMissing):
+    """The adapters are missing or damaged, or were made for other weights."""
+
+
+class About(BaseModel):
+    """The metadata of a file of adapters.
+
+    >>> About(base="owner/model", revision="12fd", weights="9f2c", carried="{}", credit="Spider").base
+    'owner/model'
+    """
+
+    base: str
+    revision: str
+    weights: str
+    """The digest of the base's weights."""
+    carried: str
+    """The text of quorum.json."""
+    credit: str
+    """The data that they were trained on, and its licence."""
+
+
+def starter_file(starter: str) -> Path:
+    """The adapters that come with Quorum under this name, or else the file."""
+    shipped = SHIPPED / f"{starter}.safetensors"
+    return shipped if "/" not in starter and shipped.is_file() else Path(starter)
+
+
+def read_about(starter: str) -> About:
+    """Reads no weights. Raises StarterUnfit."""
+    file = starter_file(starter)
+    if not file.is_file():
+        names = ", ".join(sorted(one.stem for one in SHIPPED.glob("*.safetensors")))
+        raise StarterUnfit(
+            f"model.starter={starter} is no file, and none of the adapters that come with Quorum: {names}"
+        )
+    try:
+        with safe_open(file, "numpy") as opened:
+            return About.model_validate(opened.metadata())
+    except (OSError, SafetensorError, ValidationError) as error:
+        reason = "it does not name its base" if isinstance(error, ValidationError) else first_line(error, otherwise="")
+        raise StarterUnfit(
+            f"{file} holds no starter adapters ({reason}): `quorum models starter` makes them"
+        ) from error
+
+
+def apply_starter(starter: str, base: Path, digest: str, *, name: str, carried_file: str) -> Path:
+    """The folder of the model `base` with the adapters added, in float32. `digest` is that of its weights, and `name`
+    what the user calls it. The first call takes some seconds. Raises StarterUnfit.
+    """
+    about, file = read_about(starter), starter_file(starter)
+    if about.weights != digest:
+        raise StarterUnfit(
+            f"model.starter={starter} was made for {about.base} at revision {about.revision}, and model.path={name} "
+            "has other weights: choose that model, or set model.starter=null"
+        )
+    from huggingface_hub import cached_assets_path
+
+    try:
+        cache = cached_assets_path("quorum", "models", "starters")
+        folder = cache / hashlib.sha256(file.read_bytes()).hexdigest()[:20]
+        if not folder.is_dir():
+            logger.info(f"adding the starter adapters to {about.base}, once")
+            with tempfile.TemporaryDirectory(prefix=".adding-", dir=cache) as place:
+                scratch = Path(place, "model")
+                _write_sum(file, base, scratch)
+                (scratch / carried_file).write_text(about.carried, encoding="utf-8")
+                publish(scratch, folder)
+    except OSError as error:
+        raise StarterUnfit(
+            f"the model with its starter cannot be written ({error}): let HF_HOME name a folder"
+        ) from error
+    return folder
+
+
+def _write_sum(file: Path, base: Path, folder: Path) -> None:
+    """Raises OSError, StarterUnfit."""
+    from safetensors.torch import load_file, save_file  # with torch
+
+    weights = {name: one.float() for part in base.glob("*.safetensors") for name, one in load_file(part).items()}
+    adapters = load_file(file)
+    for name in {name.removesuffix(UP).removesuffix(DOWN) for name in adapters}:
+        try:
+            weights[name] += adapters[name + UP].float() @ adapters[name + DOWN].float()
+        except (KeyError, RuntimeError) as error:
+            raise StarterUnfit(
+                f"{file} is damaged, since its adapter of {name} fits no matrix: get it again"
+            ) from error
+        if not weights[name].isfinite().all():
+            raise StarterUnfit(f"{file} is damaged, since its adapter of {name} is not finite: get it again")
+    folder.mkdir()
+    save_file(weights, folder / "model.safetensors", metadata={"format": "pt"})
+    (folder / "model.safetensors").chmod(0o644)
+    for name in ("generation_config.json", *tokenizer_files(base)):
+        if (base / name).is_file():
+            shutil.copyfile(base / name, folder / name)
+    config = (base / "config.json").read_text(encoding="utf-8")
+    (folder / "config.json").write_text(config.replace('"bfloat16"', '"float32"'), encoding="utf-8")

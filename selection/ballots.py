@@ -1,0 +1,92 @@
+"""Executes the queries that compete for one question: the model's, with their repairs, and the look-up's."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from conf.schema.reward import BudgetConfig
+from rewards.carriers import Execution, SqlTask
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.keys import Key
+from rewards.sql.query import Query
+from rewards.sql.repair import Repair, Repaired, repair_query
+from rewards.sql.schema import DatabaseUnreadable
+from selection.candidate import Candidate, executed_candidates
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Entry:
+    """A query before its execution.
+
+    >>> Entry(sql="SELECT 1", logprob=-0.5).known is None
+    True
+    """
+
+    sql: str
+    """'' for a completion without a query."""
+    logprob: float | None = None
+    """Of the model's completion; None if the source does not report it."""
+    known: str | None = None
+    """For a query of the look-up: the known question that it comes from."""
+    probability: float = 0.0
+    """For a query of the look-up: its estimate of being right."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Ballot:
+    """An executed query. An entry has several if it has several repairs.
+
+    >>> ballot.candidate.sql, ballot.execution.rows  # doctest: +SKIP
+    ('SELECT 1', ((1,),))
+    """
+
+    place: int
+    """Of its entry."""
+    entry: Entry
+    candidate: Candidate
+    """Its index is the ballot's place among all ballots."""
+    execution: Execution
+    changes: tuple[str, ...]
+    """What the repair changed."""
+
+
+def cast_ballots(
+    entries: Sequence[Entry],
+    *,
+    task: SqlTask,
+    budget: BudgetConfig,
+    executors: ExecutorPool,
+    repair: bool,
+    seen: Sequence[Key] = (),
+) -> list[Ballot]:
+    """The ballots in the order of the entries. Only the model's queries are repaired, also along the keys `seen` in
+    gold queries. Raises DatabaseUnreadable if the database or an executor is lost.
+    """
+    sqls = dict.fromkeys(one.sql for one in entries if one.sql)
+    queries = [Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect) for sql in sqls]
+    executions = dict(zip(sqls, executors.run(queries), strict=True))
+    if lost := next((one for one in executions.values() if one.lost), None):
+        raise DatabaseUnreadable(f"a query could not be run: {lost.error}")
+    written = [one.sql for one in entries if one.known is None]
+    repaired: dict[str, Repaired] = {
+        query.sql: repair_query(query, executors, execution=executions[query.sql], seen=seen)
+        for query in queries
+        if repair and query.sql in written
+    }
+    # The vote decides between equally good repairs. A single candidate has no vote, and takes the likeliest.
+    most = 1 if len(entries) == 1 else None
+
+    def versions(entry: Entry) -> tuple[Repair, ...]:
+        repairs = repaired[entry.sql].repairs if entry.known is None and entry.sql in repaired else ()
+        return repairs[:most] or (Repair(sql=entry.sql, execution=executions[entry.sql], changes=()),)
+
+    cast = [(place, one) for place, entry in enumerate(entries) if entry.sql for one in versions(entry)]
+    candidates = executed_candidates(
+        [one.sql for _, one in cast],
+        {one.sql: one.execution for _, one in cast},
+        task=task,
+        logprobs=[entries[place].logprob for place, _ in cast],
+    )
+    return [
+        Ballot(place=place, entry=entries[place], candidate=candidate, execution=one.execution, changes=one.changes)
+        for (place, one), candidate in zip(cast, candidates, strict=True)
+    ]

@@ -1,0 +1,151 @@
+"""Chooses between the results of the model and those of the look-up, with a few weights.
+
+Each different result is an option with the signals of SIGNALS. The option with the largest weighted sum answers. A
+run fits the weights on its held-out questions (selection/fitting.py).
+"""
+
+import math
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_of
+from rewards.words import split_words
+from selection.ballots import Ballot
+
+Weights = Mapping[str, float]
+SIGNALS: Weights = {
+    "model": 0.6,
+    "lookup": 0.8,
+    "empty": -4.0,
+    "zero": -1.5,
+    "repaired": -0.5,
+    "missed_values": -1.1,
+    "missed_names": -0.7,
+    "unnamed_values": -0.4,
+}
+"""The signals, with the weights from which a fit starts.
+
+model, lookup: the log of the probability of all their queries with this result. empty: no row, or only NULL. zero: only
+zeros. missed_values, missed_names: how many values, and names of the schema, stand in the question and in another
+option's query, but not in this one. unnamed_values: how many values of the query the question lacks."""
+LEAST_MODEL, LEAST_LOOKUP = 1e-3, 2e-2
+"""Added to each probability, so that neither source can veto a result."""
+PROPOSALS = 4
+"""Queries of the look-up for one question."""
+FEWEST_CANDIDATES, CANDIDATES, SAMPLED_TOKENS = 4, 16, 480
+"""The fewest and the most samples of the model for one question, and the tokens that they should have together."""
+SURE = 0.9
+"""From this probability of the look-up's first query on, the model gives only its greedy answer."""
+ALONE = 0.25
+"""Least probability of a query of the look-up, if no query of the model runs. Less would be a guess."""
+MOST_COUNTED = 3
+_Words = tuple[str, ...]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Option:
+    """One result.
+
+    >>> option.signals["empty"]  # doctest: +SKIP
+    0.0
+    """
+
+    ballot: Ballot
+    """The likeliest query that gives it."""
+    signals: dict[str, float]
+
+
+def count_candidates(tokens: float) -> int:
+    """The samples of a model whose answers have so many tokens on average, so that long queries take no longer.
+
+    >>> count_candidates(20), count_candidates(60), count_candidates(300)
+    (16, 8, 4)
+    """
+    return max(FEWEST_CANDIDATES, min(CANDIDATES, round(SAMPLED_TOKENS / max(tokens, 1))))
+
+
+def list_options(ballots: Sequence[Ballot], task: SqlTask) -> list[Option]:
+    """The different results of the ballots that ran."""
+    ran = [one for one in ballots if not one.candidate.failed]
+    if all(one.entry.known is not None for one in ran):
+        ran = [one for one in ran if one.entry.probability >= ALONE]
+    if verified := [one for one in ran if one.entry.probability >= 1]:  # the user's own query for this very question
+        ran = verified
+    chances = _chances(ballots)
+    groups: dict[str | None, list[Ballot]] = {}
+    for one in sorted(ran, key=lambda one: (-chances[one.candidate.index], one.candidate.sql)):
+        groups.setdefault(one.candidate.digest, []).append(one)
+    said = split_words(f"{task.question} {task.evidence}")
+    parts = [_read_parts(group[0].candidate.sql, task) for group in groups.values()]
+    named_values = {word for values, _ in parts for value in values if _stands_in(value, said) for word in value}
+    named_names = {name for _, names in parts for name in names if _stands_in(name, said)}
+    options = []
+    for group, (values, names) in zip(groups.values(), parts, strict=True):
+        first, cells = group[0], [cell for row in group[0].execution.rows for cell in row]
+        model = sum(chances[one.candidate.index] for one in group if one.entry.known is None)
+        lookup = sum(chances[one.candidate.index] for one in group if one.entry.known is not None)
+        empty = all(cell is None for cell in cells)
+        signals = {
+            "model": math.log(model + LEAST_MODEL),
+            "lookup": math.log(lookup + LEAST_LOOKUP),
+            "empty": empty,
+            "zero": first.candidate.trivial and not empty,
+            "repaired": all(one.changes for one in group),
+            "missed_values": min(MOST_COUNTED, len(named_values.difference(*values))),
+            "missed_names": min(MOST_COUNTED, len(named_names - names)),
+            "unnamed_values": min(MOST_COUNTED, sum(not _stands_in(value, said) for value in values)),
+        }
+        options.append(Option(ballot=first, signals={name: float(value) for name, value in signals.items()}))
+    return options
+
+
+def best_place(options: Sequence[Mapping[str, float]], weights: Weights) -> int:
+    """The place of the signals with the largest weighted sum; the first of equal ones. A signal without a weight does
+    not count, so a model keeps its answers when a later release adds one.
+
+    >>> best_place([{"model": -1.0, "empty": 1.0}, {"model": -3.0, "empty": 0.0}], SIGNALS)
+    1
+    """
+    sums = [math.fsum(weights.get(name, 0.0) * value for name, value in one.items()) for one in options]
+    return sums.index(max(sums))
+
+
+def _chances(ballots: Sequence[Ballot]) -> list[float]:
+    """The probability of each ballot. A completion that was sampled again counts once, and its repairs share it.
+    Without log-probabilities it is the share of the samples.
+    """
+    versions = Counter(one.place for one in ballots)
+    written = {one.place: one.entry for one in ballots if one.entry.known is None}
+    repeats = Counter(entry.sql for entry in written.values())
+
+    def chance(one: Ballot) -> float:
+        if one.entry.known is not None:
+            return one.entry.probability
+        # An endpoint's completions have no tokens, and so the log-probability 0.
+        whole = math.exp(one.entry.logprob) / repeats[one.entry.sql] if one.entry.logprob else 1 / len(written)
+        return whole / versions[one.place]
+
+    return [chance(one) for one in ballots]
+
+
+def _read_parts(sql: str, task: SqlTask) -> tuple[set[_Words], set[_Words]]:
+    """The words of each value of a query, and of each table and column that it names. 0 and 1 are no values: queries
+    use them for other things.
+    """
+    dialect = dialect_of(task)
+    tables = dialect.schema(task.databases[0]).tables
+    stored = {name.casefold(): name for table in tables for name in (table.name, *(one.name for one in table.columns))}
+    values, names = set[_Words](), set[_Words]()
+    for kind, text in dialect.lex(sql) or ():
+        name = stored.get(text.strip('"`[]').casefold())
+        if kind in ("word", "quoted") and name is not None:
+            names.add(split_words(name))
+        elif kind in ("string", "number") or text.startswith('"'):
+            values.add(split_words(text))
+    return values - {(), ("0",), ("1",)}, names
+
+
+def _stands_in(words: _Words, said: _Words) -> bool:
+    return set(words) <= set(said)

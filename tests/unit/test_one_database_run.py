@@ -1,0 +1,207 @@
+"""Whole runs of experiment=one_database with real rewards, look-up and records, and the answers of their models. The
+scripted policy can only count the dogs.
+"""
+
+import json
+import shutil
+import sqlite3
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+import trainer.weigh
+from benchmarks import jsonl
+from benchmarks.carried import lookup_of
+from conf.errors import QuorumError
+from conf.load import load
+from conf.schema.benchmark import JsonlBenchmark
+from conf.schema.root import TrainConfig
+from operate.ask.asker import Asker, Question
+from operate.ask.model import open_model
+from operate.ask.samplers import Sampled, as_completion
+from operate.export.folder import export
+from operate.trained_run import trained_run
+from records.files import read_rows
+from records.model_folder import model_folder, policy_of
+from records.weighed import read_weighed
+from rewards.carriers import SqlTask
+from rewards.sql.schema import DatabaseUnreadable
+from rollout.lookup import LOOKUP, read_lookup
+from rollout.tasks import TaskSet
+from tests.dogs import write_dogs
+from tests.unit.test_own_data_run import COUNT, Scripted, train  # noqa: F401 (a fixture)
+from trainer.ending import Ending
+from trainer.pace import advise_sft, with_sft_minutes
+
+RUN = Path("runs/one_database")
+NAMES = ["Rex", "Ida", "Ace", "Bob", "Cleo", "Duke"]
+
+
+def age_of(name, **more):
+    return {"id": name, "question": f"How old is {name}?", "sql": f"SELECT age FROM dog WHERE name = '{name}'"} | more
+
+
+@pytest.fixture
+def run(train, monkeypatch):  # noqa: F811
+    sample = Scripted.sample
+
+    async def count_or_fail(*arguments, **keywords):
+        return tuple(
+            one if one.text == COUNT else replace(one, text="woof") for one in await sample(*arguments, **keywords)
+        )
+
+    monkeypatch.setattr(Scripted, "sample", count_or_fail)
+    write_dogs(Path("pack.sqlite"), [(name, 11 + place) for place, name in enumerate(NAMES)])
+    files = {
+        "known": [age_of("Rex"), age_of("Ida"), {"id": "Ace", "question": "How old is Ace?", "answer": 13}],
+        "asked": [
+            age_of("Bob"),
+            age_of("Cleo"),
+            {"id": "count", "question": "Count them all.", "sql": COUNT},
+            {"id": "sum", "question": "Add up their years.", "sql": "SELECT sum(age) FROM dog"},
+        ],
+        "made": [{"question": "What is the least age?", "sql": "SELECT min(age) FROM dog"}],
+    }
+    for name, lines in files.items():
+        Path(name).write_text("".join(json.dumps(line | {"database": "pack.sqlite"}) + "\n" for line in lines))
+    own = (
+        "experiment=one_database",
+        "prompt.linking=none",
+        "data.train=known",
+        "data.heldout=asked",
+        "data.grown=made",
+    )
+    return lambda *settings: train({"sql": COUNT}, *own, *settings)
+
+
+def answer(model, text, database="pack.sqlite"):
+    sampler = SimpleNamespace(sample=lambda tasks, **_: [Sampled(completions=(as_completion(COUNT, "stop", [-6.0]),))])
+    with closing(Asker(open_model(str(model)), sampler)) as asker:
+        return asker.ask(Question(text=text, database=Path(database)))
+
+
+def test_the_last_line_counts_right_answers_beside_the_floor_and_by_shape(run, capsys):
+    run("pipeline.steps=2")
+    last = capsys.readouterr().out.splitlines()[-1]
+    assert last.startswith(
+        "Right on 3 of 4 held-out questions (75.0 %); the floor, a look-up of known questions, has 2, and the model "
+        "alone 1. Right on 2 of the 2 whose query has a shape that occurs in training, and on 1 of the 2 others. GRPO "
+    )
+    assert "2 of 4: the look-up of known questions alone" in (RUN / "report.html").read_text()
+    # The look-up has found the query of the line with an answer. Made and held-out questions are not in it.
+    known = {one.question: one.sql for one in read_lookup(policy_of(RUN)).known}
+    assert known == {line["question"]: line["sql"] for line in map(age_of, NAMES[:3])}
+    assert open_model(str(RUN)).carried.weights == read_weighed(RUN)[2].weights
+
+
+def test_an_export_answers_with_its_look_up_and_knows_its_schema(run):
+    run("pipeline.steps=1")
+    folder = export(trained_run(RUN), Path("exported"))
+    assert all(part in (folder / "README.md").read_text() for part in ("not SQL until", "Right on 3 of 4", LOOKUP))
+    (folder / "config.json").write_text("{}")  # the scripted learner saves no model
+    assert answer(folder, "How old is Duke?").execution.rows == ((16,),)
+
+    with closing(sqlite3.connect(shutil.copy("pack.sqlite", "other.sqlite"))) as other:
+        other.execute("ALTER TABLE dog ADD COLUMN breed TEXT")
+    assert "the model has not learned dog.breed" in answer(folder, "How old is Duke?", "other.sqlite").notes[0]
+
+    (folder / LOOKUP).write_text('{"version": 1, "known": [')
+    with pytest.raises(QuorumError, match=f"{LOOKUP} is damaged"):
+        open_model(str(folder))
+    (folder / LOOKUP).unlink()
+    alone = answer(folder, "How old is Duke?")
+    assert (alone.sql, alone.notes) == (
+        COUNT,
+        (f"the model answers without its known questions, because its {LOOKUP} is not here",),
+    )
+
+
+def test_the_model_is_sampled_once_where_the_look_up_is_sure(run):
+    run("pipeline.steps=1")
+    asked = {}
+
+    def sample(tasks, *, n, sampling):
+        asked.update({task.question: (n, sampling.temperature) for task in tasks})
+        return [Sampled(completions=(as_completion(COUNT, "stop", [-6.0]),) * n) for _ in tasks]
+
+    questions = [Question(text=text, database=Path("pack.sqlite")) for text in ("How many?", "How old is Duke?")]
+    with closing(Asker(open_model(str(RUN)), SimpleNamespace(sample=sample))) as asker:
+        assert [one.execution.rows for one in asker.ask_each(questions)] == [((6,),), ((16,),)]
+        assert asked == {"How many?": (16, 0.8), "How old is Duke?": (1, 0.0)}
+        assert [one.candidates for one in asker.ask_each(questions, n=3)] == [3, 3]
+
+
+def test_a_benchmark_gives_the_look_up_as_the_floor(run):
+    run("pipeline.steps=1")
+    config = load(JsonlBenchmark, "benchmark_jsonl", ["data.questions=asked", f"model.path={RUN}", "output=out"])
+    figures, tables = jsonl._floors(config, jsonl.load(config), lookup_of(str(RUN)))
+    assert (figures["lookup"], tables[-1][2][0][1]) == ({"right": 2, "questions": 4}, "50.0")
+
+
+def test_without_time_grpo_makes_no_step_and_a_resumed_run_goes_on(run, capsys):
+    policy = run("pipeline.minutes=0.01")
+    assert capsys.readouterr().out.splitlines()[-1].endswith("others. GRPO made no step, and so added nothing.")
+    assert (policy.trained, policy_of(RUN).parent.name) == ([], "step-000000")
+    run("pipeline.minutes=60", "pipeline.steps=2", "resume=auto")
+    assert [row["step"] for row in read_rows(RUN / "ledger.jsonl")] == [1, 2]
+
+
+def test_a_lost_question_is_in_no_score_and_many_end_the_run(run, monkeypatch, capsys):
+    cast = trainer.weigh.cast_ballots
+
+    def losing(entries, *, task, **keywords):
+        if task.id == "sum":
+            raise DatabaseUnreadable("the executor is gone")
+        return cast(entries, task=task, **keywords)
+
+    monkeypatch.setattr(trainer.weigh, "cast_ballots", losing)
+    run("pipeline.steps=1", "reward.max_unscorable_share=0.3")
+    assert "Right on 3 of 3 held-out" in capsys.readouterr().out
+    with pytest.raises(QuorumError, match="1 of 4 held-out tasks could not be answered .* the executor is gone"):
+        run("run.name=strict", "reward.max_unscorable_share=0.2")
+
+
+def test_a_look_up_needs_one_database(run):
+    sqlite3.connect("cats.sqlite").execute("CREATE TABLE cat (name TEXT)").connection.close()
+    with open("known", "a") as file:
+        file.write(json.dumps({"question": "Cats?", "sql": "SELECT name FROM cat", "database": "cats.sqlite"}))
+    with pytest.raises(QuorumError, match="these are about 2: choose experiment=own_data"):
+        run()
+    assert not RUN.exists()
+
+
+def settings(*more):
+    return load(TrainConfig, "train", ["experiment=one_database", "data.train=a", "data.heldout=b", *more])
+
+
+def test_grpo_ends_when_its_groups_no_longer_teach():
+    ending = Ending(settings().pipeline, None)
+    said = [ending.out_of_lessons(taught, 16) for taught in (16, 2, 2, 2, 2)]
+    assert said == [None, None, None, None, "only 8 of the last 64 groups taught anything (pipeline.paced)"]
+    unpaced = Ending(settings("pipeline.paced=false").pipeline, None)
+    assert [unpaced.out_of_lessons(0, 16) for _ in range(5)] == [None] * 5
+
+
+def test_sft_gets_the_time_that_the_start_and_the_end_leave():
+    def minutes(elapsed_s, heldout, *more):
+        task = SqlTask(id="a", db_id="", question="", gold_sqls=(COUNT,), databases=())
+        tasks = TaskSet(sft=(task,), train=(task,), heldout=(task,) * heldout)
+        return with_sft_minutes(settings(*more), tasks, elapsed_s=elapsed_s).sft_minutes
+
+    assert minutes(60, 100) - minutes(180, 100) == pytest.approx(2)
+    assert 8 < minutes(60, 100) < minutes(60, 20) - 0.5 < 12
+    assert (minutes(3600, 100), minutes(60, 100, "sft.minutes=5")) == (3.5, 5)
+
+
+def test_a_run_whose_sft_the_clock_ended_names_a_command_that_goes_on(run):
+    run("pipeline.steps=1")
+    (RUN / "sft_metrics.jsonl").write_text('{"step": 90, "sft/steps": 90}\n')
+    assert advise_sft(settings(), RUN) is None
+    (RUN / "sft_metrics.jsonl").write_text('{"step": 40, "sft/steps": 90}\n')
+    said, _, more = advise_sft(settings(), RUN).partition("; to go on with it: the same command with ")
+    assert said == "the clock ended SFT after 40 of its 90 steps"
+    model = settings(*more.split()).model
+    assert (model.starter, model_folder(model)) == (None, policy_of(RUN))

@@ -1,0 +1,85 @@
+"""Starter adapters: those that come with Quorum, how others are made, and which are refused."""
+
+import sys
+
+import pytest
+import torch
+import yaml
+from safetensors.torch import load_file, save_file
+
+from conf.options import FOLDER
+from conf.schema.learner import PretrainedModel
+from conf.schema.rollout import PromptConfig
+from operate.models import main
+from records.carried import Carried, read_carried, write_carried
+from records.model_folder import model_folder
+from rollout.models.starter import SHIPPED, StarterUnfit, read_about
+
+CARRIED = Carried(prompt=PromptConfig(language="short", thinking=False))
+
+
+def write_model(folder, weights):
+    folder.mkdir()
+    (folder / "config.json").write_text('{"torch_dtype": "bfloat16"}')
+    save_file(weights, folder / "model.safetensors")
+    return str(folder)
+
+
+@pytest.fixture
+def made(tmp_path, monkeypatch):
+    """A base, the weights of a model that was trained from it, and their adapters."""
+    monkeypatch.setattr("huggingface_hub.constants.HF_ASSETS_CACHE", str(tmp_path / "assets"))
+    monkeypatch.setattr("huggingface_hub.utils._cache_assets.HF_ASSETS_CACHE", str(tmp_path / "assets"))
+    draw = torch.Generator().manual_seed(0)
+    base = {name: torch.randn(12, 8, generator=draw).bfloat16() for name in ("changed", "frozen")}
+    tuned = {"changed": base["changed"] + torch.ones(12, 1) @ torch.arange(8.0)[None] / 8, "frozen": base["frozen"]}
+    folder, file = write_model(tmp_path / "base", base), tmp_path / "starter.safetensors"
+    write_model(tmp_path / "tuned", tuned)
+    write_carried(tmp_path / "tuned", CARRIED)
+    words = ["starter", str(tmp_path / "tuned"), "--base", folder, "--credit", "dogs", "--to", str(file)]
+    monkeypatch.setattr(sys, "argv", ["quorum models", *words])
+    assert main() == 0
+    return folder, tuned, file
+
+
+def test_the_base_with_its_adapters_is_the_trained_model_and_carries_its_prompt(made):
+    base, tuned, file = made
+    assert sorted(load_file(file)) == ["changed.down", "changed.up"]
+    folder = model_folder(PretrainedModel(path=base, starter=str(file)))
+    weights = load_file(folder / "model.safetensors")
+    assert torch.allclose(weights["changed"], tuned["changed"], atol=0.02)
+    assert weights["frozen"].equal(tuned["frozen"].float())
+    assert read_carried(folder) == CARRIED
+
+
+def test_adapters_of_other_weights_get_one_sentence(made, tmp_path):
+    with pytest.raises(StarterUnfit, match=r"^model.starter=\S+ was made for .* or set model.starter=null$"):
+        model_folder(PretrainedModel(path=str(tmp_path / "tuned"), starter=str(made[2])))
+
+
+@pytest.mark.parametrize(
+    ("damage", "told"),
+    [
+        (lambda file: file.write_bytes(file.read_bytes()[:-40]), "holds no starter adapters"),
+        (lambda file: save_file({"a": torch.ones(1)}, file), "it does not name its base"),
+        (lambda file: file.unlink(), "is no file, and none of the adapters that come with Quorum: smollm2_135m"),
+    ],
+)
+def test_damaged_adapters_are_refused_before_a_model_is_fetched(damage, told, made):
+    damage(made[2])
+    with pytest.raises(StarterUnfit, match=told) as refused:
+        model_folder(PretrainedModel(path="nobody/nothing", starter=str(made[2])))
+    assert "\n" not in str(refused.value)
+
+
+def test_the_shipped_adapters_are_small_credited_and_made_for_the_recipe():
+    model = yaml.safe_load((FOLDER / "model/smollm2_135m_sql.yaml").read_text())
+    about = read_about(model["starter"])
+    assert (about.base, about.revision) == (model["path"], model["revision"])
+    assert all(word in about.credit for word in ("Spider", "CC BY-SA 4.0"))
+    assert all(file.stat().st_size <= 12_000_000 for file in SHIPPED.iterdir())
+    prompt = Carried.model_validate_json(about.carried).prompt
+    assert prompt.selector is not None
+    assert prompt.model_copy(update={"selector": None}) == PromptConfig(
+        **yaml.safe_load((FOLDER / "prompt/short.yaml").read_text())
+    )
