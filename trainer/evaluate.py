@@ -44,12 +44,15 @@ class GreedyAnswer:
     """The query in the completion, or the completion if it has none."""
     right: bool | None
     """None: the question was not scored."""
+    logprob: float | None = None
+    """Of the completion."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Outcome:
     greedy: bool
     text: str
+    logprob: float | None
     right: int
     voted: bool
     causes: Counter[Cause]
@@ -121,6 +124,7 @@ async def evaluate(
         return _Outcome(
             greedy=results[0].correct,
             text=results[0].sql or groups[0].trajectories[0].text,
+            logprob=groups[0].completions[0].logprob if groups[0].trajectories[0].turns else None,
             right=sum(result.correct for result in sampled),
             voted=voted,
             causes=Counter(result.cause or "infrastructure" for result in results if result.status == "unscorable"),
@@ -132,7 +136,12 @@ async def evaluate(
     _check_losses(outcomes, len(outcomes) * (config.n + 1), max_unscorable_share)
     if answers is not None:
         answers += (
-            GreedyAnswer(task=prompt.task, text=outcome.text, right=outcome.greedy if outcome.scored else None)
+            GreedyAnswer(
+                task=prompt.task,
+                text=outcome.text,
+                right=outcome.greedy if outcome.scored else None,
+                logprob=outcome.logprob,
+            )
             for prompt, outcome in zip(prompts, outcomes, strict=True)
         )
     found = _summarise(outcomes, config.n) | _by_source(prompts, outcomes) | _by_response(prompts, outcomes)

@@ -6,16 +6,20 @@ before it learns. trainer/ending.py decides when GRPO stops.
 
 import shlex
 from pathlib import Path
+from statistics import fmean
 
 from conf.schema.root import TrainConfig
 from records.files import read_rows
 from records.run_folder import SFT_METRICS
 from rollout.tasks import TaskSet
+from trainer.sft.corpus import trace_of
 
 STARTS_S = 45.0
 """For the start of the SFT stage and for the checkpoint, seconds."""
-SERVICES_S, QUESTION_S = 40.0, 1.5
+SERVICES_S, QUESTION_S = 35.0, 2.0
 """Seconds for the start of engines and learner, and of one engine for the evaluation of a held-out question."""
+CHARS_S = 110.0
+"""A question with a long query takes longer: one second for so many of its characters."""
 LEAST_SHARE = 0.25
 """Of pipeline.minutes, what SFT gets however late it begins."""
 
@@ -26,7 +30,8 @@ def with_sft_minutes(config: TrainConfig, tasks: TaskSet, *, elapsed_s: float) -
     if not config.pipeline.paced or whole is None or config.sft.minutes is not None:
         return config
     asked = min(len(tasks.heldout), config.evaluation.tasks or len(tasks.heldout)) if config.evaluation.before else 0
-    end_s = SERVICES_S + asked * QUESTION_S / config.rollout.workers
+    each_s = max(QUESTION_S, fmean(len(trace_of(task, tasks).sql) for task in tasks.sft) / CHARS_S)
+    end_s = SERVICES_S + asked * each_s / config.rollout.workers
     minutes = max(LEAST_SHARE * whole, whole - (elapsed_s + STARTS_S + end_s) / 60)
     return config.model_copy(update={"sft": config.sft.model_copy(update={"minutes": minutes})})
 

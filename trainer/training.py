@@ -282,7 +282,8 @@ class Training:
             if self.lookup is not None and self.heldout.best_step == step:
                 episodes = Episodes(self.services.pool)
                 n = self.config.evaluation.n or count_candidates(metrics["eval/tokens_mean"])
-                weighed = weigh(step, prompts, self.lookup, episodes, n=n, config=self.config, pool=self._executors)
+                asked = list(zip(prompts, answers, strict=True))
+                weighed = weigh(step, asked, self.lookup, episodes, n=n, config=self.config, pool=self._executors)
                 add_weighed(self.folder.path, await self.preemption.interruptible(weighed))
         # The next one may be the best again, and then takes as long as the longest.
         self.ending.evaluation_s = max(time.monotonic() - began, self.ending.evaluation_s if self.lookup else 0.0)

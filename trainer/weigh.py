@@ -14,14 +14,14 @@ from rewards.components.format import extract
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
-from rollout.carriers import Group, Prompt
+from rollout.carriers import Prompt
 from rollout.episodes import Episodes
 from rollout.lookup import Lookup, Proposal, query_shape
 from rollout.short.learned import seen_joins
 from selection.ballots import Entry, cast_ballots
 from selection.fitting import Judged, cross_validate, fit_weights
 from selection.weighing import PROPOSALS, SIGNALS, SURE, Option, list_options
-from trainer.evaluate import CONCURRENT_TASKS, evaluation_reward
+from trainer.evaluate import CONCURRENT_TASKS, GreedyAnswer, evaluation_reward
 from trainer.pipeline.loop import TooManyUnscorable
 
 
@@ -35,7 +35,7 @@ class _Answered:
 
 async def weigh(
     step: int,
-    prompts: Sequence[Prompt],
+    asked: Sequence[tuple[Prompt, GreedyAnswer]],
     lookup: Lookup,
     episodes: Episodes,
     *,
@@ -43,27 +43,32 @@ async def weigh(
     config: TrainConfig,
     pool: ExecutorPool,
 ) -> Weighed:
-    """`n`: samples for a question. One whose queries the infrastructure loses is left out, and reported. Raises
-    TooManyUnscorable if that is more than reward.max_unscorable_share of them, and the errors of the engines.
+    """`asked`: each question with the greedy answer that it has got already. `n`: samples where the look-up is not
+    sure. A question whose queries the infrastructure loses is left out, and reported.
+
+    Raises TooManyUnscorable if that is more than reward.max_unscorable_share of them, and the errors of the engines.
     """
     carried, slots, judging = carried_by_training(config), asyncio.Semaphore(CONCURRENT_TASKS), asyncio.Lock()
     verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), pool)
-    greedy = carried.sampling.model_copy(update={"temperature": 0.0})
 
-    async def answer(number: int, prompt: Prompt) -> _Answered | DatabaseUnreadable:
+    async def answer(number: int, prompt: Prompt, greedy: GreedyAnswer) -> _Answered | DatabaseUnreadable:
         async with judging:
             proposals = [] if prompt.task.earlier else await asyncio.to_thread(lookup.propose, prompt.task, PROPOSALS)
-        sure = any(one.probability >= SURE for one in proposals)
-        async with slots:
-            sampling = greedy if sure else carried.sampling
-            group = await episodes.group(prompt, id=f"weigh-{number}", n=1 if sure else n, sampling=sampling)
+        written = [Entry(sql=greedy.text, logprob=greedy.logprob)]
+        if all(one.probability < SURE for one in proposals):
+            async with slots:
+                group = await episodes.group(prompt, id=f"weigh-{number}", n=n, sampling=carried.sampling)
+            written = [
+                Entry(sql=one.sql or extract(one.text, carried.format).sql or "", logprob=completion.logprob)
+                for one, completion in zip(group.answers, group.completions, strict=True)
+            ]
         async with judging:  # the caches of `verdicts` are for one thread
             try:
-                return await asyncio.to_thread(_judge, group, proposals, carried, verdicts, pool)
+                return await asyncio.to_thread(_judge, prompt.task, written, proposals, carried, verdicts, pool)
             except DatabaseUnreadable as error:
                 return error
 
-    found = await asyncio.gather(*(answer(number, prompt) for number, prompt in enumerate(prompts)))
+    found = await asyncio.gather(*(answer(number, *one) for number, one in enumerate(asked)))
     answered = [one for one in found if isinstance(one, _Answered)]
     if lost := [one for one in found if isinstance(one, DatabaseUnreadable)]:
         what = f"{len(lost)} of {len(found)} held-out tasks could not be answered with the look-up"
@@ -74,15 +79,18 @@ async def weigh(
 
 
 def _judge(
-    group: Group, proposals: Sequence[Proposal], carried: Carried, verdicts: Verdicts, pool: ExecutorPool
+    task: SqlTask,
+    written: Sequence[Entry],
+    proposals: Sequence[Proposal],
+    carried: Carried,
+    verdicts: Verdicts,
+    pool: ExecutorPool,
 ) -> _Answered:
     """Raises DatabaseUnreadable."""
-    task = group.prompt.task
     entries = [
-        Entry(sql=answer.sql or extract(answer.text, carried.format).sql or "", logprob=completion.logprob)
-        for answer, completion in zip(group.answers, group.completions, strict=True)
+        *written,
+        *(Entry(sql=one.sql, known=one.known.question, probability=one.probability) for one in proposals),
     ]
-    entries += [Entry(sql=one.sql, known=one.known.question, probability=one.probability) for one in proposals]
     seen = seen_joins(carried.prompt.database)
     ballots = cast_ballots(entries, task=task, budget=carried.budget, executors=pool, repair=carried.repair, seen=seen)
     both, model = list_options(ballots, task), list_options([one for one in ballots if one.entry.known is None], task)

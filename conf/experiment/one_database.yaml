@@ -48,6 +48,5 @@ pipeline:
   steps: 10000
   prompts_per_step: 16
   max_staleness: ${by_device:1,0}
-  probe: true
 evaluation: {every: 40, patience: 3, n: 0, tasks: "${by_device:100,1000}", lookup: true}
 checkpoint: {every: 40, keep: 1, best: true}

@@ -60,6 +60,7 @@ def _run(arguments: argparse.Namespace) -> int:
         arguments=settings.arguments,
         name=settings.name,
         folder=settings.folder,
+        starter=settings.starter,
     )
     sys.stdout.write(f"{identity}\n")
     sys.stderr.write(f"results: {settings.folder}; watch with: quorum jobs logs {identity} --follow\n")

@@ -49,6 +49,8 @@ class JobSettings:
     """The folder of the results."""
     cpus: int
     """CPUs that its actors request from Ray."""
+    starter: str | None = None
+    """The setting model.starter of a training."""
 
 
 def take_address(overrides: Sequence[str]) -> tuple[str | None, list[str]]:
@@ -98,7 +100,10 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSetti
     # The job's working directory is its package: what was relative is said again.
     arguments = [*inside, *(f"++{name}={_written(path)}" for name, path in relative.items())]
     final = load(kind.schema, kind.primary, arguments)
-    return JobSettings(arguments=tuple(arguments), name=_name(final), folder=_folder(final), cpus=_cpus(final))
+    starter = final.model.starter if isinstance(final, TrainConfig) and final.model.type == "pretrained" else None
+    return JobSettings(
+        arguments=tuple(arguments), name=_name(final), folder=_folder(final), cpus=_cpus(final), starter=starter
+    )
 
 
 def _name(config: BaseModel) -> str:

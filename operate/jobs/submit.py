@@ -25,6 +25,7 @@ from conf.errors import QuorumError
 from conf.options import FOLDER as CONF
 from operate.jobs.client import ARGUMENTS, CODE, FOLDER, JobsClient, JobsUnavailable, JobUnknown
 from records.index.register import CODE_VERSION, JOB_ID, code_version
+from rollout.models.starter import SHIPPED, starter_file
 
 SUFFIXES = (".py", ".c", ".h", ".yaml", ".j2", ".css", ".js")
 NOT_SENT = (
@@ -33,10 +34,21 @@ NOT_SENT = (
     *("benchmarks.compare", "benchmarks.comparison", "benchmarks.dialog.needed", "benchmarks.report.compare_page"),
     *("trainer.planned_runs", "trainer.plan.__main__", "trainer.sft.rows"),
     *("records.index.__main__", "records.bucket.reading", "records.metrics_page"),
+    *("records.report.__main__", "records.statistics.calibration", "records.statistics.significance"),
+    *("rewards.examples", "rewards.http", "rewards.http_proxy", "rewards.score", "rewards.server"),
+    "rewards.instances.maker",
 )
 """Packages and modules that serve only commands which are no jobs. A test proves that no job imports them."""
 APART = ("benchmarks", "trainer")
 """The packages of the two kinds of jobs. Neither may import the other, so a job gets only its own."""
+FOR_BENCHMARKS = (
+    *("rewards.instances.conditions", "rewards.instances.copiers", "rewards.instances.counterexample"),
+    *("rewards.instances.duckdb_copier", "rewards.instances.duckdb_store", "rewards.instances.literals"),
+    *("rewards.instances.perturb", "rewards.instances.postgres_copier", "rewards.instances.small"),
+    *("rewards.instances.sqlite_copier", "rewards.instances.stores", "rewards.instances.typed_rows"),
+    *("rewards.sql.levels", "rewards.sql.sqlite.cheats", "selection.features", "selection.reranker"),
+)
+"""Modules of the other packages that a training does not import."""
 MAX_BYTES = 20 * 2**20
 
 
@@ -52,16 +64,22 @@ def source_files(root: Path, module: str = "trainer") -> list[Path]:
         for folder, folders, names in os.walk(root / package):
             folders[:] = sorted(name for name in folders if name != "__pycache__" and not name.startswith("."))
             found += [Path(folder, name).relative_to(root) for name in sorted(names) if name.endswith(SUFFIXES)]
-    return [file for file in found if is_sent(".".join(file.with_suffix("").parts))]
+    return [file for file in found if is_sent(".".join(file.with_suffix("").parts), job=module)]
 
 
-def is_sent(module: str) -> bool:
-    return not any(f"{module}.".startswith(f"{name}.") for name in NOT_SENT)
+def is_sent(module: str, *, job: str | None = None) -> bool:
+    """Whether a job that runs the module `job` gets `module`; None: whether any job does."""
+    left_out = (*NOT_SENT, *(FOR_BENCHMARKS if job == "trainer" else ()))
+    return not any(f"{module}.".startswith(f"{name}.") for name in left_out)
 
 
-def stage(root: Path, folder: Path, module: str = "trainer") -> int:
-    """Copies the source into the empty `folder`. Returns its size in bytes. Raises PackageTooLarge."""
+def stage(root: Path, folder: Path, module: str = "trainer", starter: str | None = None) -> int:
+    """Copies the source into the empty `folder`, and the adapters of model.starter if they come with Quorum. Returns
+    the size in bytes. Raises PackageTooLarge.
+    """
     files = source_files(root, module)
+    if starter is not None and (adapters := starter_file(starter)).parent == SHIPPED:
+        files.append(adapters.relative_to(SHIPPED.parents[2]))
     sizes = {file: (root / file).stat().st_size for file in files}
     total = sum(sizes.values())
     if total > MAX_BYTES:
@@ -89,7 +107,16 @@ class SubmitFailed(QuorumError):
     """The cluster did not accept the job."""
 
 
-def submit(address: str, *, python: str, module: str, arguments: Sequence[str], name: str, folder: str) -> str:
+def submit(
+    address: str,
+    *,
+    python: str,
+    module: str,
+    arguments: Sequence[str],
+    name: str,
+    folder: str,
+    starter: str | None = None,
+) -> str:
     """Submits `python -m module arguments`. Returns the job's id. Raises SubmitFailed, PackageTooLarge."""
     # Ray puts the id into addresses and into names of files.
     plain = re.sub(r"[^A-Za-z0-9._-]", "-", name).strip("-.") or "job"
@@ -97,7 +124,7 @@ def submit(address: str, *, python: str, module: str, arguments: Sequence[str], 
     code = code_version(CONF.parent)
     variables = {CODE_VERSION: code, JOB_ID: identity, "RAY_JOB_STOP_WAIT_TIME_S": str(STOP_WAIT_S)}
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as package:
-        stage(CONF.parent, Path(package), module)
+        stage(CONF.parent, Path(package), module, starter)
         job = {
             "entrypoint": shlex.join([python, "-m", module, *arguments]),
             "submission_id": identity,

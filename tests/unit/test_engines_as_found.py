@@ -98,7 +98,7 @@ def test_a_prompt_shows_all_schemas_with_keys_and_comments(port: str) -> None:
     assert '\n  "collation" ' in text
     assert "'2031-05-06'" in text
     assert "9999" not in text
-    for form in SERIALISERS.keys() - {"names"}:
+    for form in SERIALISERS.keys() - {"names", "none"}:
         assert "metric, without ballast" in SchemaReader(0).text(task(port), form)
 
 

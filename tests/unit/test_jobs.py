@@ -241,6 +241,14 @@ def test_what_is_sent_imports_nothing_that_stays():
     assert all(is_sent(kind.module) for kind in KINDS.values())
     imports = [(one, other) for one in graph.modules for other in graph.find_modules_directly_imported_by(one)]
     assert [(one, other) for one, other in imports if is_sent(one) and not is_sent(other)] == []
+    of_training = [pair for pair in imports if is_sent(pair[0], job="trainer") and not pair[0].startswith("benchmarks")]
+    assert [(one, other) for one, other in of_training if not is_sent(other, job="trainer")] == []
+
+
+def test_a_training_gets_the_starter_adapters_that_it_names(tmp_path):
+    settings = prepare(KINDS["train",], ["experiment=one_database", "data.train=a", "data.heldout=b"], tmp_path)
+    stage(ROOT, tmp_path / "package", "trainer", settings.starter)
+    assert (tmp_path / "package/rollout/models/starters/smollm2_135m.safetensors").is_file()
 
 
 def test_a_forgotten_large_file_is_named(tmp_path):

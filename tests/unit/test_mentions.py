@@ -32,8 +32,8 @@ def test_a_slow_index_is_built_rarely_and_only_for_a_change(tmp_path, monkeypatc
     file, now, builds = write_dogs(tmp_path / "dogs.sqlite", [("Rexford", 3)]), [0], []
     build = mentions.build_index
 
-    def slowly(*arguments):
-        build(*arguments)
+    def slowly(*arguments, **keywords):
+        build(*arguments, **keywords)
         builds.append(now[0])
         now[0] += 10
         if len(builds) == 1:  # a write during the build

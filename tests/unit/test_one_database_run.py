@@ -186,13 +186,14 @@ def test_grpo_ends_when_its_groups_no_longer_teach():
 
 
 def test_sft_gets_the_time_that_the_start_and_the_end_leave():
-    def minutes(elapsed_s, heldout, *more):
-        task = SqlTask(id="a", db_id="", question="", gold_sqls=(COUNT,), databases=())
+    def minutes(elapsed_s, heldout, *more, gold=COUNT):
+        task = SqlTask(id="a", db_id="", question="", gold_sqls=(gold,), databases=())
         tasks = TaskSet(sft=(task,), train=(task,), heldout=(task,) * heldout)
         return with_sft_minutes(settings(*more), tasks, elapsed_s=elapsed_s).sft_minutes
 
     assert minutes(60, 100) - minutes(180, 100) == pytest.approx(2)
     assert 8 < minutes(60, 100) < minutes(60, 20) - 0.5 < 12
+    assert minutes(60, 100, gold="x" * 330) < minutes(60, 100) - 1
     assert (minutes(3600, 100), minutes(60, 100, "sft.minutes=5")) == (3.5, 5)
 
 

@@ -88,8 +88,8 @@ def test_a_column_that_cannot_be_read_leaves_the_others(tmp_path, writer):
 def test_others_may_write_while_the_index_is_made(tmp_path, writer, monkeypatch):
     path = str(tmp_path / "dogs.sqlite")
 
-    def build_and_write(*arguments):
-        build_index(*arguments)
+    def build_and_write(*arguments, **keywords):
+        build_index(*arguments, **keywords)
         connection.executescript("INSERT INTO dog VALUES ('Bo', 'pug', NULL)")
 
     monkeypatch.setattr("rollout.linking.mentions.build_index", build_and_write)

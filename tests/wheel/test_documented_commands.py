@@ -1,6 +1,6 @@
 """The commands of README and of the tutorial's first and last page, run as printed, in their order, from the wheel.
 
-Training gets more settings, which make it small. The names in capitals are replaced. Tutorials 2 to 4 are followed by
+Training gets more settings, which make it small. Tutorials 2 to 4 are followed by
 tests/unit/test_tutorial.py, and the commands for jobs by test_jobs_on_ray.py.
 """
 
@@ -40,12 +40,10 @@ TINY = (
     *("rollout.workers=1", "evaluation.n=4", "evaluation.every=0"),
 )
 MORE = {
-    "quorum sft experiment=smollm2_spider": (*SHORT[:5], "data.heldout_databases=2", "sft.databases=2"),
     "quorum sft": SHORT[:4],
     "quorum train experiment=quickstart": TINY,
     "quorum train": SHORT,
     "quorum ask": ("--n", "2"),
-    "quorum bench jsonl data.questions=geo/": ("workers=1", "sampling.max_tokens=8"),
     "quorum bench": ("workers=1", "sampling.n=2", "sampling.max_tokens=8"),
 }
 """More settings by the beginning of a command."""
@@ -73,9 +71,7 @@ def places(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     questions = [
         (f"How many dogs are older than {age}?", f"SELECT count(*) FROM dog WHERE age > {age}") for age in range(8)
     ]
-    names = [*(f"dogs_{number}" for number in range(4)), "wta_1", "baseball_1", "soccer_1"]
-    files = [readme / "dogs.sqlite", *(readme / "spider/database" / name / f"{name}.sqlite" for name in names)]
-    for file in (*files, readme / "text2sql-data/database/geography/geography.sqlite"):
+    for file in (readme / "dogs.sqlite", readme / "text2sql-data/database/geography/geography.sqlite"):
         file.parent.mkdir(parents=True, exist_ok=True)
         connection = sqlite3.connect(file)
         connection.execute("CREATE TABLE dog (name TEXT, age INTEGER)")
@@ -88,20 +84,11 @@ def places(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     for name, part in (("train", questions[4:]), ("dev", questions[2:4]), ("test", questions[:2])):
         content = [{"question": asked, "query": sql} for asked, sql in part]
         (readme / f"text2sql-data/{name}.json").write_text(json.dumps(content))
-    entries = [{"db_id": name, "question": asked, "query": sql} for name in names for asked, sql in questions]
-    columns = [[-1, "*"], [0, "name"], [0, "age"]]
-    tables = [
-        {"db_id": name, "table_names_original": ["dog"], "column_names_original": columns, "foreign_keys": []}
-        for name in names
-    ]
-    for name, content in (("train_spider", entries), ("dev", entries[:4]), ("tables", tables)):
-        (readme / f"spider/{name}.json").write_text(json.dumps(content))
     return dict(zip(PAGES, (readme, first, last), strict=True))
 
 
 def started(command: str, place: Path, variables: dict[str, str], *more: str) -> subprocess.Popen[str]:
     """The process of a command, which a shell reads. Its output goes to a file."""
-    command = command.replace("data.root=SPIDER", "data.root=spider")
     assert re.search(r"[= ][A-Z]{3,}\b(?!\()", re.sub(r'"[^"]*"', "", command)) is None, (
         f"a name without a value: {command}"
     )
