@@ -65,7 +65,8 @@ def read_cell_rows(file: Path) -> list[Record]:
 def row_predictions(file: Path, records: Sequence[Record], questions: QuestionSet) -> list[Prediction]:
     """One prediction for each question. Raises BenchmarkError and DataError."""
     names = {fold_key(name): name for record in records for name in record.fields}
-    column = _query_column(file, records, names)
+    # The answers of `quorum ask` also have the query from before its repair.
+    column = names["sql"] if {"sql", "written_sql"} <= names.keys() else _query_column(file, records, names)
     answers = [record.optional_text(column) for record in records]
     key = next((key for key in ("index", "question_id", "id") if key in names), None)
     if key is None and "question" in names:

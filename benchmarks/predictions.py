@@ -32,6 +32,8 @@ from selection.candidate import logprobs_fault
 KEYS = ("index", "question_id")
 _OWN = re.compile(r'"task": \{"db_id"')
 """What only the lines of `candidate_lines` have."""
+_CANDIDATES = re.compile(r'"candidates"(?!: \d+\})')
+"""The key of lines with several queries, and not the count in the answers of `quorum ask`."""
 
 
 def read_predictions(path: str, questions: QuestionSet) -> Predictions:
@@ -64,7 +66,7 @@ def _read(file: Path, questions: QuestionSet) -> tuple[list[Prediction], str]:
     if not text.strip():
         raise BenchmarkError(f"{file} is empty: predictions for {len(questions.questions)} questions expected")
     listed = holds_list(text) and suffix in (".json", ".jsonl")
-    if listed or (suffix == ".jsonl" and '"candidates"' not in text and _holds_query(text)):
+    if listed or (suffix == ".jsonl" and not _CANDIDATES.search(text) and _holds_query(text)):
         records = read_records(file)
         if any("candidates" in record.fields for record in records):
             return line_predictions(file, [_entry(one.where, one.fields) for one in records], questions), text

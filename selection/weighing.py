@@ -31,7 +31,8 @@ model, lookup: the log of the probability of all their queries with this result.
 zeros. missed_values, missed_names: how many values, and names of the schema, stand in the question and in another
 option's query, but not in this one. unnamed_values: how many values of the query the question lacks."""
 LEAST_MODEL, LEAST_LOOKUP = 1e-3, 2e-2
-"""Added to each probability, so that neither source can veto a result."""
+"""Added to each probability, so that neither source can veto a result. A query of the look-up that is less likely
+than that only supports the model's: alone it would answer another question."""
 PROPOSALS = 4
 """Queries of the look-up for one question."""
 FEWEST_CANDIDATES, CANDIDATES, SAMPLED_TOKENS = 4, 16, 480
@@ -77,6 +78,11 @@ def list_options(ballots: Sequence[Ballot], task: SqlTask) -> list[Option]:
     groups: dict[str | None, list[Ballot]] = {}
     for one in sorted(ran, key=lambda one: (-chances[one.candidate.index], one.candidate.sql)):
         groups.setdefault(one.candidate.digest, []).append(one)
+    groups = {
+        digest: group
+        for digest, group in groups.items()
+        if any(one.entry.known is None or one.entry.probability >= LEAST_LOOKUP for one in group)
+    }
     said = split_words(f"{task.question} {task.evidence}")
     parts = [_read_parts(group[0].candidate.sql, task) for group in groups.values()]
     named_values = {word for values, _ in parts for value in values if _stands_in(value, said) for word in value}

@@ -26,7 +26,7 @@ from conf.errors import QuorumError
 from conf.events import Lines, listening
 from conf.terminal import say, table, tell, visible
 from operate.ask.agent import show_episode
-from operate.ask.answer import NoAnswer, VotedAnswer
+from operate.ask.answer import FROM_LOOKUP, NoAnswer, VotedAnswer
 from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.databases import as_df, check_database
 from operate.ask.log import check_log, offer
@@ -102,8 +102,12 @@ def _answer_many(model: AskedModel, questions: list[Question], arguments: argpar
         if found:
             _write(FORMATS[arguments.format or "json"](found), arguments.output)
             answered, repaired = sum("sql" in one for one in found), sum(one.get("repaired", 0) for one in found)
-            for line in (*notes, f"{answered} of {len(questions)} questions answered, {repaired} by a repaired query"):
-                say(line)
+            looked_up = sum(note.startswith(FROM_LOOKUP) for one in found for note in one.get("notes", ()))
+            total = f"{answered} of {len(questions)} questions answered, {repaired} by a repaired query"
+            for note in notes:
+                if not note.startswith(FROM_LOOKUP):  # each answer has its own
+                    say(note)
+            say(total + f", {looked_up} by the look-up" * bool(looked_up))
     return 0
 
 

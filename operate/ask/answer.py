@@ -20,6 +20,9 @@ from selection.candidate import Context
 from selection.voters import VOTERS
 from selection.weighing import Weights, best_place, list_options
 
+FROM_LOOKUP = "the query comes from that of the known question"
+"""Begins a note."""
+
 
 class NoAnswer(QuorumError):
     """The model gave no query that runs. The message says why."""
@@ -111,7 +114,7 @@ def choose(
         candidates=len(sqls),
         changes=winner.changes,
         written_sql=winner.entry.sql if winner.changes else None,
-        notes=() if known is None else (visible(f"the query comes from that of the known question {known!r}"),),
+        notes=() if known is None else (visible(f"{FROM_LOOKUP} {known!r}"),),
     )
 
 

@@ -12,7 +12,10 @@ from fastapi.testclient import TestClient
 from pydantic import TypeAdapter
 
 import quorum
+from benchmarks.jsonl import measure
 from conf.errors import QuorumError
+from conf.load import load
+from conf.schema.benchmark import JsonlBenchmark
 from conf.schema.rollout import PromptConfig
 from operate import serve as served
 from operate.ask.__main__ import main
@@ -24,6 +27,7 @@ from operate.export.folder import export
 from operate.trained_run import NotUsable, trained_run
 from quorum.results import NoAnswer
 from records.carried import Carried
+from records.files import read_rows
 from tests.unit.test_after_the_run import run  # noqa: F401 (a fixture)
 
 BROKEN = "SELECT owner.name FROM dog WHERE dog.name = 'Rex'"
@@ -70,6 +74,16 @@ def client(endpoint, pets):
     model = open_model(endpoint.url)
     with closing(Asker(model, open_sampler(model))) as asker, ThreadPoolExecutor(2) as threads:
         yield TestClient(build_app(asker, {"pets": pets}, n=None, threads=threads))
+
+
+def test_a_benchmark_scores_the_answers_to_a_file_of_questions(ask):
+    golds = {"how many?": "SELECT 2", "why?": "SELECT 1", "whose?": "SELECT 'Ann'"}
+    lines = [json.dumps({"question": text, "sql": sql, "database": "pets.sqlite"}) for text, sql in golds.items()]
+    Path("test.jsonl").write_text("\n".join(lines))
+    assert ask("--questions", "test.jsonl", "--output", "answers.jsonl") == 0
+    settings = ["data.questions=test.jsonl", "predictions=answers.jsonl", "output=tested"]
+    assert measure(load(JsonlBenchmark, "benchmark_jsonl", settings)) == 0
+    assert [row["exec"] for row in read_rows(Path("tested/verdicts.jsonl"))] == [1, 0, 0]
 
 
 def test_a_run_its_checkpoint_and_its_export_are_the_same_model(run, tmp_path, capsys):  # noqa: F811

@@ -74,6 +74,11 @@ def test_an_unlikely_proposal_does_not_hide_why_the_model_failed(ask):
     assert ask("How old is Rex?", unjoined, [(REX, 0.8)]).sql == REX
 
 
+def test_a_query_of_another_question_does_not_replace_an_empty_result(ask):
+    nothing = f"{REX} AND age < 0"
+    assert ask("How old is Rex?", [(nothing, 0.01)], [(OWNER, 0.001)]).sql == nothing
+
+
 def disagreeing(*, lookup_is_right):
     signals = ({"model": -1.0, "lookup": -3.9}, {"model": -6.9, "lookup": -0.5})
     return Judged(signals=signals, right=(not lookup_is_right, lookup_is_right))
