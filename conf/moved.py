@@ -23,6 +23,7 @@ MODULES = {
     "measure.contest": "operate.contest",
     "measure.processes": "conf.logged_process",
     "measure.runs": "trainer.planned_runs",
+    "operate.trained_run": "records.trained_run",
     "rewards.components.penalties": "rewards.components.earlier_penalties",
     "rewards.instances.__main__": "curation.instances",
     "rollout.benchmark": "measure.engine",

@@ -26,9 +26,9 @@ from conf.errors import QuorumError
 from conf.schema.algo import AlgoConfig, ClippedLoss
 from conf.terminal import tell, visible
 from conf.web.address import reserve_port
-from operate.trained_run import run_config
 from records.model_folder import model_folder
 from records.run_settings import RunSettings
+from records.trained_run import run_config
 from trainer.batch.sequences import SkippedUpdates, divide
 from trainer.skipped import SkippedBatch, read_batch
 

@@ -15,11 +15,11 @@ from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
 from conf.schema.stages import EvaluationConfig
 from conf.terminal import say
 from operate.ask.endpoint import open_endpoint
-from operate.trained_run import NotUsable, TrainedRun, trained_run
 from records.carried import CARRIED, Carried, carried_by_run, find_run, read_carried
 from records.index.collect import checkpoints
 from records.model_folder import model_folder
 from records.run_folder import CHECKPOINTS
+from records.trained_run import NotUsable, TrainedRun, trained_run
 from rollout.lookup import Lookup, read_lookup
 from rollout.models.hub import NAME
 

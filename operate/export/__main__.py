@@ -13,7 +13,7 @@ from conf.errors import QuorumError
 from conf.terminal import tell
 from operate.export.folder import export
 from operate.export.hub import check_push, push_folder
-from operate.trained_run import trained_run
+from records.trained_run import trained_run
 
 
 def main() -> int:

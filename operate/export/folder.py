@@ -15,13 +15,13 @@ from conf.errors import QuorumError
 from conf.terminal import say
 from operate.export.gguf import write_gguf
 from operate.export.ollama import write_modelfile
-from operate.trained_run import TrainedRun
 from records.carried import CARRIED, carried_by_run, read_carried, write_carried
 from records.files import Json, RecordsDamaged
 from records.index.index import RunIndex, RunRow
 from records.index.register import index_path
 from records.run_settings import RunSettings
 from records.statistics.intervals import share_interval
+from records.trained_run import TrainedRun
 from records.weighed import read_weighed
 from rewards.components.list import COMPONENTS
 

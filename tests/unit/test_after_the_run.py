@@ -20,11 +20,11 @@ from operate.ask.answer import NoAnswer, VotedAnswer, choose
 from operate.ask.model import model_of_run, open_model
 from operate.export.folder import ExportFailed, card, export
 from operate.serve import ServeRefused, check_host, command, environment
-from operate.trained_run import NotUsable, trained_run
 from records.checkpoint import CheckpointInvalid
 from records.files import RecordsDamaged
 from records.model_folder import trained_prompt
 from records.report.run_page import write_report
+from records.trained_run import NotUsable, trained_run
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool

@@ -24,10 +24,10 @@ from operate.ask.http import build_app
 from operate.ask.many import format_table, read_question_file
 from operate.ask.model import PLAIN, open_model
 from operate.export.folder import export
-from operate.trained_run import NotUsable, trained_run
 from quorum.results import NoAnswer
 from records.carried import Carried
 from records.files import read_rows
+from records.trained_run import NotUsable, trained_run
 from tests.unit.test_after_the_run import run  # noqa: F401 (a fixture)
 
 BROKEN = "SELECT owner.name FROM dog WHERE dog.name = 'Rex'"

@@ -23,13 +23,13 @@ from conf.schema.root import TrainConfig
 from conf.web.address import reserve_port
 from measure.hosts.s3 import BUCKET, NoServer, loopback_server
 from operate.jobs.settings import KINDS, prepare
-from operate.trained_run import trained_run
 from records.bucket import lease, reading, upload
 from records.bucket.download import whole_checkpoints
 from records.bucket.store import Bucket, BucketFailed
 from records.checkpoint import CheckpointStore, RunState
 from records.index.register import Registration
 from records.run_folder import LedgerRow, RunFolder, is_open
+from records.trained_run import trained_run
 from rollout.tasks import load_tasks
 from trainer.bucket import fetch_run, uploading
 from trainer.command import TrainingCommand

@@ -14,7 +14,7 @@ from conf.processes import module_command
 from conf.schema.learner import TinyModel
 from operate.export.folder import export
 from operate.export.hub import check_push
-from operate.trained_run import trained_run
+from records.trained_run import trained_run
 from tests.unit.test_after_the_run import run  # noqa: F401 (a fixture)
 
 TEXT = "SELECT name FROM item WHERE price > 120"

@@ -23,9 +23,9 @@ from operate.ask.asker import Asker, Question
 from operate.ask.model import open_model
 from operate.ask.samplers import Sampled, as_completion
 from operate.export.folder import export
-from operate.trained_run import trained_run
 from records.files import read_rows
 from records.model_folder import model_folder, policy_of
+from records.trained_run import trained_run
 from records.weighed import read_weighed
 from rewards.carriers import SqlTask
 from rewards.sql.schema import DatabaseUnreadable
