@@ -13,6 +13,7 @@ from types import MappingProxyType
 from conf.about import about, wrapped
 
 LOOPBACK = "127.0.0.1"
+LONGEST_TIMEOUT_S = 86_400
 
 
 def parser(module: str) -> ArgumentParser:
@@ -45,6 +46,22 @@ def _model(to: ArgumentParser) -> None:
     to.add_argument("run", metavar="RUN", help="a run, an exported folder, a name on the hub, or an endpoint's URL")
     _checkpoint(to)
     to.add_argument("--name", help="the model of an endpoint that has several")
+    to.add_argument(
+        "--timeout",
+        metavar="SECONDS",
+        type=_seconds,
+        help="time limit of one query (default: a few seconds, and one more for each 8 MiB of the database)",
+    )
+
+
+def _seconds(text: str) -> float:
+    try:
+        seconds = float(text)
+    except ValueError:
+        seconds = 0.0
+    if not 0 < seconds <= LONGEST_TIMEOUT_S:
+        raise ArgumentTypeError(f"write a number of seconds above 0 and up to {LONGEST_TIMEOUT_S}")
+    return seconds
 
 
 def _path(text: str) -> Path:
@@ -186,7 +203,9 @@ def _export(to: ArgumentParser) -> None:
 
 
 def _serve(to: ArgumentParser) -> None:
-    to.usage = "%(prog)s RUN [--db NAME=FILE ...] [--n N] [--host HOST] [--port PORT] [-- VLLM OPTIONS]"
+    to.usage = (
+        "%(prog)s RUN [--db NAME=FILE ...] [--n N] [--timeout SECONDS] [--host HOST] [--port PORT] [-- VLLM OPTIONS]"
+    )
     _model(to)
     to.add_argument(
         "--db", metavar="NAME=FILE", action="append", default=[], help="a database for POST /ask; may be repeated"

@@ -256,7 +256,7 @@ def _open_asked(arguments: Namespace, more: Sequence[str]) -> Asked:
         raise ServeRefused("--n is the number of candidates of POST /ask: it must be at least 1, and needs --db")
     databases = name_databases(arguments.db)
     with listening(Lines(say)):
-        model = open_model(arguments.run, arguments.checkpoint, arguments.name)
+        model = open_model(arguments.run, arguments.checkpoint, arguments.name, timeout=arguments.timeout)
     if model.endpoint and (more or not databases):
         raise ServeRefused("for an endpoint only POST /ask is served: give --db NAME=FILE, and no options of vLLM")
     if databases:

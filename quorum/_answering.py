@@ -19,12 +19,20 @@ class Answering:
         self._opened = opened
         self._tables: dict[Path, Path] = {}
 
-    def load(self, source: str, checkpoint: str | None, name: str | None, server: str | None, seed: int) -> None:
+    def load(
+        self,
+        source: str,
+        checkpoint: str | None,
+        name: str | None,
+        server: str | None,
+        seed: int,
+        timeout: float | None,
+    ) -> None:
         from operate.ask.asker import Asker, open_sampler
         from operate.ask.model import open_model
 
         with listening(Lines(say)):
-            model = open_model(source, checkpoint, name, served=server is not None)
+            model = open_model(source, checkpoint, name, served=server is not None, timeout=timeout)
         self._asker = self._opened.enter_context(closing(Asker(model, open_sampler(model, seed=seed, server=server))))
 
     def ask(

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Self, TypeAlias
 
+from conf.arguments import LONGEST_TIMEOUT_S
 from conf.errors import ConfigError, QuorumError
 from quorum._child import Child
 from quorum._settings import plain_value, working_directory
@@ -102,6 +103,7 @@ def load(
     name: str | None = None,
     server: str | None = None,
     seed: int = 0,
+    timeout: float | None = None,
 ) -> Model:
     """Opens a model for questions, with the prompt and the sampling that it carries. Raises QuorumError.
 
@@ -110,6 +112,7 @@ def load(
         checkpoint: of a run: "last", "best" or a step. None: the best, or the last if none was evaluated.
         name: the model of an endpoint that has several.
         server: the address of a `quorum serve` with this model, which then samples instead of an engine here.
+        timeout: the time limit of one query, seconds. None: it follows the size of the database.
 
     >>> load("runs/shop").ask("How many lamps are there?", db="shop.sqlite").rows  # doctest: +SKIP
     ((12,),)
@@ -120,6 +123,10 @@ def load(
         raise ConfigError("model must be a path, a name or a URL, and name and server must be texts")
     if not isinstance(seed, int):
         raise ConfigError("seed must be a whole number")
+    timeout = plain_value(timeout, "timeout")
+    if timeout is not None and (type(timeout) not in (int, float) or not 0 < timeout <= LONGEST_TIMEOUT_S):
+        raise ConfigError(f"timeout must be a number of seconds above 0 and up to {LONGEST_TIMEOUT_S}")
     if server is not None and checkpoint is not None:
         raise ConfigError("a server answers with the checkpoint that it serves: choose it for `quorum serve`")
-    return Model((source, None if checkpoint is None else str(checkpoint), name, server, seed), working_directory())
+    step = None if checkpoint is None else str(checkpoint)
+    return Model((source, step, name, server, seed, timeout), working_directory())

@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from functools import cache
-from typing import Annotated, Literal
+from typing import Annotated, ClassVar, Literal
 
 from pydantic import AfterValidator, Field, NonNegativeFloat, PositiveFloat, PositiveInt, model_validator
 
@@ -99,6 +99,12 @@ class BudgetConfig(Section):
     sqlite: SqliteBudget = SqliteBudget()
     duckdb: DuckdbBudget = DuckdbBudget()
     postgres: PostgresBudget = PostgresBudget()
+    retries: ClassVar[bool] = True
+    """Whether a query that has used up `cpu_s` gets a second try."""
+
+    def describe_timeout(self) -> str:
+        """The error of a query that has used up `cpu_s` for the last time."""
+        return f"out of the CPU budget of {self.cpu_s:g} s, twice"
 
     @property
     def clock_ms(self) -> int:

@@ -153,7 +153,10 @@ def _answer(arguments: argparse.Namespace) -> int:
     columns = dict(arguments.column)
     questions = read_question_file(file, arguments.db, arguments.evidence, columns) if file else [_question(arguments)]
     with listening(Lines(say)):
-        model = open_model(arguments.run, arguments.checkpoint, arguments.name, served=arguments.server is not None)
+        served = arguments.server is not None
+        model = open_model(
+            arguments.run, arguments.checkpoint, arguments.name, served=served, timeout=arguments.timeout
+        )
     if model.is_agent:
         if any((arguments.log, arguments.n, arguments.server, arguments.questions, arguments.format)):
             raise QuorumError(

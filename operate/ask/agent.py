@@ -7,7 +7,6 @@ from functools import partial
 
 from conf.errors import QuorumError
 from conf.schema.environment import SqlAgent
-from conf.schema.reward import PRESENT, BudgetConfig
 from conf.schema.rollout import SamplingConfig
 from conf.terminal import table, visible
 from operate.ask.engine import LocalEngine
@@ -48,7 +47,7 @@ def show_episode(model: AskedModel, task: SqlTask, *, seed: int) -> int:
 
 def result(model: AskedModel, task: SqlTask, sql: str) -> list[str]:
     """The first rows of the final query as lines, or its error."""
-    budget = _budget(model)
+    budget = model.budget(task)
     with ExecutorPool(1) as pool:
         [found] = pool.run([Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)])
     if found.status != "ok":
@@ -90,10 +89,6 @@ def _environment(model: AskedModel, task: SqlTask) -> SqlAgent:
     return config.model_copy(update={"interactive": config.interactive and task.meant is not None})
 
 
-def _budget(model: AskedModel) -> BudgetConfig:
-    return model.carried.budget.model_copy(update={"clock": PRESENT})
-
-
 def _greedy(model: AskedModel) -> SamplingConfig:
     return model.carried.sampling.model_copy(update={"temperature": 0.0})
 
@@ -107,7 +102,8 @@ class _LocalAgent:
     def __call__(self, task: SqlTask) -> Trajectory:
         model, prompt = self._model, self._renderer.current(task).render(task)
         thinking = model.carried.prompt.thinking
-        with open_multi_turn(_environment(model, task), _budget(model), model.policy, thinking=thinking) as multi_turn:
+        budget = model.budget(task)
+        with open_multi_turn(_environment(model, task), budget, model.policy, thinking=thinking) as multi_turn:
             group = asyncio.run(Episodes(self, multi_turn).group(prompt, id="ask", n=1, sampling=_greedy(model)))
         return group.trajectories[0]
 
@@ -127,7 +123,7 @@ class _HostedAgent:
 
     def __call__(self, task: SqlTask) -> Trajectory:
         config = _environment(self._model, task)
-        with open_environment(config, _budget(self._model)) as make:
+        with open_environment(config, self._model.budget(task)) as make:
             assert make is not None
             return asyncio.run(self._play(task, make(), config.turns))
 

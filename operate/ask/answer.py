@@ -4,12 +4,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from conf.errors import QuorumError
-from conf.schema.reward import PRESENT, RewardConfig
+from conf.schema.reward import RewardConfig
 from conf.schema.rollout import Language
 from conf.terminal import visible
 from rewards.acts import act_of
 from rewards.carriers import Execution, SqlTask
 from rewards.components.format import extract
+from rewards.sql.budgets import answering_budget
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion
 from rollout.lookup import Proposal
@@ -77,6 +78,7 @@ def choose(
     learned: str | None = None,
     proposals: Sequence[Proposal] = (),
     weights: Weights | None = None,
+    timeout: float | None = None,
 ) -> VotedAnswer:
     """The chosen answer to the task's question. Its gold queries are not read. `opened` is the beginning of the answer
     in the prompt (Prompt.opened), and `learned` the setting prompt.database. With `weights` in place of the voter, the
@@ -94,8 +96,7 @@ def choose(
         raise ReplyWithoutQuery(f"{len(acts)} of {len(sqls)} candidates ask back or decline: {act[:200]!r}", act)
     entries = [Entry(sql=sql, logprob=one.logprob) for sql, one in zip(sqls, completions, strict=True)]
     entries += [Entry(sql=one.sql, known=one.known.question, probability=one.probability) for one in proposals]
-    # The present, and one for all candidates: a question about today is not about the day that rewards take for it.
-    budget = reward.execution.budget.model_copy(update={"clock": PRESENT})
+    budget = answering_budget(reward.execution.budget, task.databases[0], task.dialect, timeout)
     seen = seen_joins(learned)
     ballots = cast_ballots(entries, task=task, budget=budget, executors=executors, repair=repair, seen=seen)
     own = [one for one in ballots if one.entry.known is None]

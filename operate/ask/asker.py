@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.lengths import check_length
 from conf.schema.learned import read_learned
 from conf.schema.reward import ExecutionReward, RewardConfig
 from conf.schema.rollout import SamplingConfig
@@ -32,7 +33,7 @@ QUESTIONS_AT_ONCE = 8
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Question:
-    """Raises QuorumError for a text that is empty, or that UTF-8 cannot hold.
+    """Raises QuorumError for a text that is empty, too long, or that UTF-8 cannot hold.
 
     >>> question = Question(text="How many dogs are there?", database=Path("dogs.sqlite"))
     """
@@ -49,6 +50,7 @@ class Question:
             raise QuorumError("the question is empty")
         if any("\ud800" <= character <= "\udfff" for character in self.text + self.evidence):
             raise QuorumError("the question or its evidence is no UTF-8 text")
+        check_length(self.text, self.evidence)
 
 
 def task_of(model: AskedModel, question: Question) -> SqlTask:
@@ -162,6 +164,7 @@ class Asker:
                 learned=carried.prompt.database,
                 proposals=proposals,
                 weights=carried.weights,
+                timeout=self._model.timeout,
             )
         except NoAnswer as error:
             error.args = ("; ".join((str(error), *notes)),)

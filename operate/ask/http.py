@@ -20,6 +20,7 @@ from fastapi.staticfiles import StaticFiles
 from pydantic import BaseModel, ConfigDict, Field
 
 from conf.errors import QuorumError
+from conf.lengths import QUESTION_CHARS
 from conf.passwords import without_passwords
 from conf.terminal import say, visible
 from operate.ask.answer import NoAnswer
@@ -30,7 +31,7 @@ from records.files import Json
 ASK = "/ask"
 MOST_CANDIDATES = 64
 """Most candidates that a request may ask for. The operator's default may be larger."""
-MOST_CHARS = 20_000
+MOST_CHARS = QUESTION_CHARS
 
 
 class AskRequest(BaseModel):

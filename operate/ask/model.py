@@ -3,7 +3,7 @@
 No engine starts here, and neither torch nor transformers is imported.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal
 
@@ -11,6 +11,7 @@ from conf.installation import device_of, installed
 from conf.processor import choose_dtype
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.learner import PretrainedModel
+from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
 from conf.schema.stages import EvaluationConfig
 from conf.terminal import say
@@ -20,6 +21,8 @@ from records.index.collect import checkpoints
 from records.model_folder import model_folder
 from records.run_folder import CHECKPOINTS
 from records.trained_run import NotUsable, TrainedRun, trained_run
+from rewards.carriers import SqlTask
+from rewards.sql.budgets import answering_budget
 from rollout.lookup import Lookup, read_lookup
 from rollout.models.hub import NAME
 
@@ -51,6 +54,8 @@ class AskedModel:
     accelerator: Literal["cpu", "gpu"] = "cpu"
     executors: int = 2
     """Processes that run queries."""
+    timeout: float | None = None
+    """The time limit of a query, seconds. None: it follows the size of the database."""
 
     @property
     def policy(self) -> Path:
@@ -69,6 +74,10 @@ class AskedModel:
         """Longest prompt with its completion, tokens."""
         return self.engine.max_model_len or self.carried.prompt.max_tokens + self.carried.sampling.max_tokens
 
+    def budget(self, task: SqlTask) -> BudgetConfig:
+        """The limits and the present for a question that is asked now. Raises DatabaseUnreadable."""
+        return answering_budget(self.carried.budget, task.databases[0], task.dialect, self.timeout)
+
     def read_lookup(self) -> Lookup | None:
         """The known questions beside the weights. Raises QuorumError if they are damaged."""
         return read_lookup(self.folder) if self.folder and self.carried.weights is not None else None
@@ -79,7 +88,12 @@ class AskedModel:
 
 
 def open_model(
-    source: str, checkpoint: str | None = None, name: str | None = None, *, served: bool = False
+    source: str,
+    checkpoint: str | None = None,
+    name: str | None = None,
+    *,
+    served: bool = False,
+    timeout: float | None = None,
 ) -> AskedModel:
     """`checkpoint` chooses among those of a run (`trained_run`), `name` among the models of an endpoint. `served`: a
     server has the weights, so it does not matter here which checkpoint is taken. Raises QuorumError.
@@ -99,7 +113,7 @@ def open_model(
     model.read_lookup()  # a damaged one is refused before an engine starts
     if model.plain:
         say(f"{source} carries no {CARRIED}, so it gets a general prompt, which may not be the one of its training")
-    return model
+    return replace(model, timeout=timeout)
 
 
 def model_of_run(run: TrainedRun) -> AskedModel:

@@ -7,7 +7,6 @@ from functools import cached_property
 
 from conf.errors import QuorumError
 from conf.schema.environment import SqlAgent
-from conf.schema.reward import PRESENT
 from operate.ask.agent import open_agent, response
 from operate.ask.answer import NoAnswer, ReplyWithoutQuery
 from operate.ask.asker import Asker, Question, open_sampler, task_of
@@ -70,7 +69,7 @@ class Replier:
 
     def execute(self, task: SqlTask, sql: str) -> Execution:
         """Runs a query read-only, within the model's budget. Raises DatabaseUnreadable."""
-        budget = self.model.carried.budget.model_copy(update={"clock": PRESENT})
+        budget = self.model.budget(task)
         [ran] = self._executors.run([Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)])
         if ran.lost:
             raise DatabaseUnreadable(f"a query could not be run: {ran.error}")

@@ -114,7 +114,10 @@ def open_session(arguments: Namespace, databases: Sequence[str], *, verb: str) -
     if arguments.server and (arguments.checkpoint is not None or step_in_name):
         raise QuorumError("--server answers with the checkpoint that it serves: choose it for `quorum serve`")
     with listening(Lines(say)):
-        model = open_model(arguments.run, arguments.checkpoint, arguments.name, served=arguments.server is not None)
+        served = arguments.server is not None
+        model = open_model(
+            arguments.run, arguments.checkpoint, arguments.name, served=served, timeout=arguments.timeout
+        )
     replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server)
     data = _read_own_data(model.folder)
     if data is not None and arguments.train is None:

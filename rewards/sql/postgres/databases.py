@@ -32,6 +32,8 @@ CONNECT_S = 10
 """Longest wait for the user's server, seconds."""
 KEY_S = 5
 """A change on the user's server is noticed after at most this many seconds."""
+SIZE_S = 60
+"""The same for its size."""
 HOW = (
     f"{VARIABLE} must hold the connection string of a PostgreSQL server, such as 'host=db.example user=reader' (the "
     "password may be in PGPASSWORD or ~/.pgpass)"
@@ -76,6 +78,11 @@ SELECT md5(string_agg(concat_ws(':', c.oid, relfilenode, c.xmin, n_tup_ins, n_tu
 FROM pg_class c LEFT JOIN pg_stat_all_tables s ON s.relid = c.oid WHERE relnamespace::regnamespace::text !~ '^pg_'
 """
 """Changes with each table, view and row."""
+SIZE = """
+SELECT coalesce(sum(greatest(pg_relation_size(oid), relpages * 8192::bigint)), 0) FROM pg_class
+WHERE relkind IN ('r', 'm', 'f') AND relnamespace::regnamespace::text !~ '^(pg_|information_schema)'
+"""
+"""Bytes of the user's tables. Only the statistics know those of a foreign table."""
 
 
 def readable(database: str) -> str:
@@ -95,6 +102,11 @@ def content_key(database: str) -> str:
     if on_server(database):
         return f"{database}-{_state(database, int(time.monotonic() / KEY_S))}"
     return f"postgres-{digest(*located(database))}"
+
+
+def stored_bytes(database: str) -> int:
+    """The size of the tables of a database. Raises DatabaseUnreadable."""
+    return _size(database, int(time.monotonic() / SIZE_S))
 
 
 @contextmanager
@@ -120,6 +132,13 @@ def _state(database: str, moment: int) -> str:
     with opened(database) as connection:
         row = connection.execute(STATE).fetchone()
         return str(row and row[0])
+
+
+@lru_cache(maxsize=512)
+def _size(database: str, moment: int) -> int:
+    with opened(database) as connection:
+        row = connection.execute(SIZE).fetchone()
+        return int(row[0]) if row else 0
 
 
 @lru_cache(maxsize=512)

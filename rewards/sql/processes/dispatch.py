@@ -220,11 +220,11 @@ class QueryBatch:
             return
         if code == -signal.SIGPROF:
             pending.cpu_tries += 1
-            if pending.cpu_tries == 1:
+            if pending.cpu_tries == 1 and pending.query.budget.retries:
                 pending.request = self._engine.request(pending.query, pending.request[0], cpu_budgets=CPU_AGAIN)
                 self._waiting.append(pending)
                 return
-            message = f"out of the CPU budget of {pending.query.budget.cpu_s:g} s, twice"
+            message = pending.query.budget.describe_timeout()
             self._outcome.put(pending.index, Execution(status="error", error_kind="timeout", error=message))
             return
         pending.lost += 1
