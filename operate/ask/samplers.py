@@ -2,7 +2,7 @@
 
 import asyncio
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from operator import attrgetter
@@ -12,7 +12,7 @@ from conf.schema.rollout import PromptConfig, SamplingConfig
 from conf.terminal import say, visible
 from operate.ask.model import AskedModel
 from rewards.carriers import SqlTask
-from rewards.hosted.endpoint import EndpointError
+from rewards.hosted.endpoint import EndpointError, Reply
 from rewards.hosted.fields import RequestFields
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import DatabaseSchema
@@ -145,6 +145,19 @@ class ChatSampler:
         self, chats: Sequence[list[Message]], n: int, sampling: SamplingConfig, **more: Any
     ) -> list[Sampled]:
         """`more` are further fields of the requests. Raises EndpointError."""
+        replies = await self.request(chats, n, sampling, **more)
+        if cut := sum(one.cut for reply in replies for one in reply.choices):
+            say(f"{cut} answers were cut off after {sampling.max_tokens:,} tokens")
+        text = attrgetter("text" if self._config.thinking else "answer")  # a hosted model may reason unasked
+        return [
+            Sampled(completions=tuple(as_completion(text(one), one.finish_reason) for one in reply.choices))
+            for reply in replies
+        ]
+
+    async def request(
+        self, chats: Sequence[Sequence[Mapping[str, Any]]], n: int, sampling: SamplingConfig, **more: Any
+    ) -> list[Reply]:
+        """Like `complete`, with the server's replies as they are."""
         from rewards.hosted.client import OpenAIEndpoint  # slow to import
 
         options: dict[str, Any] = sampling.model_dump(exclude={"top_k"}) | more
@@ -155,13 +168,7 @@ class ChatSampler:
                 replies = [group.create_task(endpoint.complete(chat, n=n, **options)) for chat in chats]
         except* EndpointError as errors:
             raise errors.exceptions[0] from None
-        if cut := sum(one.cut for reply in replies for one in reply.result().choices):
-            say(f"{cut} answers were cut off after {sampling.max_tokens:,} tokens")
-        text = attrgetter("text" if self._config.thinking else "answer")  # a hosted model may reason unasked
-        return [
-            Sampled(completions=tuple(as_completion(text(one), one.finish_reason) for one in reply.result().choices))
-            for reply in replies
-        ]
+        return [reply.result() for reply in replies]
 
 
 def as_completion(text: str, finish_reason: str | None, logprobs: Sequence[float] = ()) -> Completion:
