@@ -1,4 +1,5 @@
-"""Gives a benchmark the prompt, sampling and repair that its model carries (records/carried.py).
+"""Gives a benchmark the prompt, sampling and repair that its model carries, and an agent its environment
+(records/carried.py).
 
 What the user wrote wins, and the scores then name each difference. The number of candidates and the voter stay the
 benchmark's own, so that the scores of different models can be compared.
@@ -7,12 +8,13 @@ benchmark's own, so that the scores of different models can be compared.
 import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from pydantic import ValidationError
 
 from benchmarks.carriers import BenchmarkError
 from conf.events import Lines, listening
+from conf.schema.agent import AgentBenchmark
 from conf.schema.benchmark import BenchmarkConfig
 from conf.schema.learner import PretrainedModel
 from conf.terminal import say
@@ -20,21 +22,21 @@ from records.carried import Carried, read_carried
 from rollout.errors import RolloutError
 from rollout.lookup import Lookup, read_lookup
 
-Config = TypeVar("Config", bound=BenchmarkConfig)
+Config = TypeVar("Config", bound=BenchmarkConfig | AgentBenchmark)
 _TEXTS = {"prompt.system", "prompt.user"}
 _SHOWN = 80
 """Most characters of a value in a sentence: a selector has thousands."""
 
 
-def carried_by(path: str | None, revision: str | None = None) -> Carried | None:
-    """What the model at `model.path` carries. None for a plain model, and for an agent, whose prompt asks for calls of
-    tools. Raises BenchmarkError, RecordsDamaged.
+def carried_by(path: str | None, revision: str | None = None, *, agent: bool = False) -> Carried | None:
+    """What the model at `model.path` carries, for a benchmark of plain answers or of an `agent`. None for a plain
+    model, and for one of the other kind: only an agent's prompt asks for calls of tools. Raises QuorumError.
     """
     if path is None:
         return None
     place = Path(path)
     if not place.exists():
-        from records.model_folder import model_folder  # its imports are slow, and only a name on the hub needs them
+        from records.model_folder import model_folder  # slow imports, which only RUN@STEP and the hub need
 
         try:
             with listening(Lines(say)):
@@ -42,7 +44,7 @@ def carried_by(path: str | None, revision: str | None = None) -> Carried | None:
         except RolloutError as error:
             raise BenchmarkError(str(error)) from error
     carried = read_carried(place)
-    return carried if carried is not None and carried.environment.type == "none" else None
+    return carried if carried is not None and (carried.environment.type != "none") == agent else None
 
 
 def lookup_of(path: str | None, revision: str | None = None) -> Lookup | None:
@@ -59,7 +61,7 @@ def apply_carried(config: Config) -> tuple[Config, dict[str, Any] | None]:
     """The configuration with the model's settings, and the entry `carried` of scores.json: `used` has the settings
     that are the model's, `overridden` the others with both values. Raises BenchmarkError, RecordsDamaged.
     """
-    carried = carried_by(config.model.path, config.model.revision)
+    carried = carried_by(config.model.path, config.model.revision, agent=isinstance(config, AgentBenchmark))
     if carried is None:
         return config, None
     offered = _offered(carried, config)
@@ -67,7 +69,9 @@ def apply_carried(config: Config) -> tuple[Config, dict[str, Any] | None]:
     if config.is_written("prompt.file") or config.is_written("prompt.template"):  # each chooses the whole text
         kept |= _TEXTS
     config = _updated(config, {name: value for name, value in offered.items() if name not in kept})
-    now = {name: _value(config, name) for name in offered} | {"repair": bool(config.repair)}
+    now = {name: _value(config, name) for name in offered}
+    if "repair" in now:
+        now["repair"] = bool(now["repair"])
     return config, {
         "used": {name: value for name, value in offered.items() if now[name] == value},
         "overridden": {name: {"model": own, "used": now[name]} for name, own in offered.items() if now[name] != own},
@@ -87,7 +91,9 @@ def describe_carried(entry: Mapping[str, Any] | None) -> str:
         for name, both in entry["overridden"].items()
     ]
     if not other:
-        return "prompt, sampling and repair as the model carries them"
+        plays = any(name.startswith("environment.") for name in entry["used"])
+        which = "prompt, environment and token budget" if plays else "prompt, sampling and repair"
+        return f"{which} as the model carries them"
     return f"settings other than the model carries: {', '.join(other)}"
 
 
@@ -96,24 +102,23 @@ def _typed(value: object) -> str:
     return text if len(text) <= _SHOWN else f"{text[:_SHOWN]}..."
 
 
-def _offered(carried: Carried, config: BenchmarkConfig) -> dict[str, Any]:
+def _offered(carried: Carried, config: BenchmarkConfig | AgentBenchmark) -> dict[str, Any]:
     """The model's settings by their names in a benchmark."""
-    sampling = dict(carried.sampling)
-    # A benchmark that is greedy by default stays so, and one that samples many candidates cannot be.
-    if not carried.sampling.temperature or not (
-        config.sampling.temperature or config.is_written("sampling.temperature")
-    ):
-        sampling = {"max_tokens": carried.sampling.max_tokens}
     # A dump lacks the settings that are off.
     used = {"rows", *carried.prompt.model_dump(), *config.prompt.model_dump()}
-    return {
-        **{f"prompt.{name}": value for name, value in carried.prompt if name in used},
-        **{f"sampling.{name}": value for name, value in sampling.items()},
-        "repair": carried.repair,
-    }
+    prompt = {f"prompt.{name}": value for name, value in carried.prompt if name in used}
+    budget = {"sampling.max_tokens": carried.sampling.max_tokens}
+    if isinstance(config, AgentBenchmark):  # its sampled episodes measure reliability, at one temperature for all
+        return prompt | budget | {f"environment.{name}": value for name, value in carried.environment if name != "type"}
+    # A benchmark that is greedy by default stays so, and one that samples many candidates cannot be.
+    samples = carried.sampling.temperature and (
+        config.sampling.temperature or config.is_written("sampling.temperature")
+    )
+    sampling = {f"sampling.{name}": value for name, value in carried.sampling} if samples else budget
+    return prompt | sampling | {"repair": carried.repair}
 
 
-def _value(config: BenchmarkConfig, name: str) -> Any:
+def _value(config: BenchmarkConfig | AgentBenchmark, name: str) -> Any:
     section, _, setting = name.partition(".")
     value = dict(config)[section]
     return dict(value)[setting] if setting else value
@@ -126,7 +131,7 @@ def _updated(config: Config, settings: Mapping[str, Any]) -> Config:
         section, _, setting = name.partition(".")
         values[section] = values[section].model_copy(update={setting: value}) if setting else value
     try:
-        return type(config).model_validate(values)
+        return cast(Config, type(config).model_validate(values))
     except ValidationError as error:
         reason = error.errors()[0]["msg"].removeprefix("Value error, ")
         raise BenchmarkError(f"with the settings that {config.model.path} carries: {reason}") from error

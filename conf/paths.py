@@ -37,6 +37,16 @@ def plain_path(text: str) -> str:
     return path if "\0" in path else os.path.expanduser(path)
 
 
+def split_checkpoint(model: Path) -> tuple[Path, str | None]:
+    """RUN@CHECKPOINT as its two parts. Any other path names no checkpoint, nor does one that exists with its @.
+
+    >>> split_checkpoint(Path("runs/shop@20"))
+    (PosixPath('runs/shop'), '20')
+    """
+    name, _, checkpoint = model.name.rpartition("@")
+    return (model.parent / name, checkpoint) if name and not os.path.exists(model) else (model, None)
+
+
 def kinds(field: FieldInfo) -> set[Kind]:
     """The kinds of text that a setting accepts; empty when it accepts none."""
     return {mark for mark in (*field.metadata, *inner_types(field.annotation)) if isinstance(mark, Kind)}
@@ -110,7 +120,7 @@ def _absolute(value: str, marks: set[Kind], base: Path) -> str:
     if Path(value).is_absolute():
         return value
     place = base / _at_home(value)
-    return str(place) if Kind.PATH in marks or place.exists() else value
+    return str(place) if Kind.PATH in marks or split_checkpoint(place)[0].exists() else value
 
 
 def _at_home(path: str) -> str:

@@ -2,14 +2,13 @@
 
 from pathlib import Path
 
+from conf.paths import split_checkpoint
 from conf.schema.learner import PretrainedModel
-from conf.schema.rollout import PromptConfig
 from records.carried import CARRIED
-from records.checkpoint import check_whole
+from records.checkpoint import MANIFEST, check_whole
 from records.digests import weights_digest
-from records.index.collect import best_checkpoint, checkpoints
-from records.run_folder import CHECKPOINTS, CONFIG
-from records.run_settings import read_settings
+from records.run_folder import CHECKPOINTS
+from records.trained_run import NotUsable, choose_checkpoint
 from rollout.errors import ModelFolderMissing
 from rollout.models.gguf import converted
 from rollout.models.hub import NAME, Patterns, downloaded
@@ -19,10 +18,9 @@ from rollout.models.starter import apply_starter, read_about
 def model_folder(model: PretrainedModel, files: Patterns = None) -> Path:
     """The Hugging Face folder of a model: config.json, safetensors, tokenizer.
 
-    `model.path` may be such a folder, the folder of a run (`local_folder` says which checkpoint), a GGUF file, which is
-    converted once, or a name on the hub, which is downloaded. `files` are patterns of the files that are needed; None:
-    all, and then model.starter is added. Raises ModelFolderMissing, and CheckpointInvalid for a run's damaged
-    checkpoint.
+    `model.path` may be such a folder, a run or one of its checkpoints (`policy_of`), a GGUF file, which is converted
+    once, or a name on the hub, which is downloaded. `files` are patterns of the files that are needed; None: all, and
+    then model.starter is added. Raises ModelFolderMissing, and CheckpointInvalid for a run's damaged checkpoint.
 
     >>> model_folder(PretrainedModel(path="runs/quickstart"))  # doctest: +SKIP
     PosixPath('runs/quickstart/checkpoints/step-000040/policy')
@@ -41,7 +39,7 @@ def local_folder(path: str) -> Path | None:
     place = Path(path)
     if place.is_file():
         return converted(place)
-    if place.is_dir():
+    if split_checkpoint(place)[0].is_dir():
         return policy_of(place)
     if not NAME.fullmatch(path) or place.suffix == ".gguf":
         raise ModelFolderMissing(f"model.path={path}: there is no such folder or file")
@@ -49,21 +47,20 @@ def local_folder(path: str) -> Path | None:
 
 
 def policy_of(folder: Path) -> Path:
-    """For a run's folder, the policy of its best evaluated checkpoint, or of the last one if none was evaluated. Any
-    other folder is returned as it is.
+    """The policy of a run, of RUN@STEP (also @best and @last), or of a checkpoint's folder. A run alone means its best
+    evaluated checkpoint, or the last one if none was evaluated. Any other folder is returned as it is.
     """
-    if not (folder / CHECKPOINTS).is_dir() or (folder / "config.json").is_file():
+    run, which = split_checkpoint(folder)
+    if (run / CHECKPOINTS).is_dir() and not (run / "config.json").is_file():
+        try:
+            checkpoint = choose_checkpoint(run, which)
+        except NotUsable as error:
+            raise ModelFolderMissing(f"model.path={folder}: {error}") from error
+    elif which is not None and run.is_dir():
+        raise ModelFolderMissing(f"model.path={folder}: {run} is no run, so it has no checkpoint {which}")
+    elif (folder / MANIFEST).is_file() and (folder / "policy").is_dir():
+        checkpoint = folder
+    else:
         return folder
-    chosen = best_checkpoint(folder) or next(reversed(checkpoints(folder)), None)
-    if chosen is None:
-        raise ModelFolderMissing(f"{folder} is a run without a finished checkpoint: there is no policy to take")
-    check_whole(chosen)
-    return chosen / "policy"
-
-
-def trained_prompt(path: str) -> PromptConfig | None:
-    """The prompt with which a run was trained; None for another model. Raises RecordsDamaged."""
-    run = Path(path)
-    if not (run / CONFIG).is_file() or not (run / CHECKPOINTS).is_dir():
-        return None
-    return read_settings(run).prompt
+    check_whole(checkpoint)
+    return checkpoint / "policy"

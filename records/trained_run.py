@@ -5,6 +5,7 @@ from pathlib import Path
 
 from conf.buckets import bucket_key
 from conf.errors import QuorumError
+from conf.paths import split_checkpoint
 from records.bucket.reading import copy_policy, copy_run
 from records.checkpoint import check_newest, check_whole, step_of
 from records.files import Json, RecordsDamaged, read_rows
@@ -42,17 +43,25 @@ class TrainedRun:
 
 def trained_run(run: Path, which: str | None = "last") -> TrainedRun:
     """`which` is "last", "best" (highest greedy accuracy of the evaluated ones) or a step; `run` may end in @ and one
-    of these. None takes the checkpoint that a benchmark takes: the best, or the last if none was evaluated. Raises
+    of these. None takes what model.path=RUN means: the best, or the last if none was evaluated. Raises
     NotUsable, and CheckpointInvalid for a checkpoint with damaged files. A run in a bucket is copied to this machine.
     """
-    if "@" in run.name and not run.exists():
-        if which not in ("last", None):
-            raise NotUsable(f"{run} names a checkpoint, and --checkpoint {which} another one: give one of the two")
-        name, _, which = run.name.rpartition("@")
-        run = run.with_name(name)
+    run, named = split_checkpoint(run)
+    if named is not None and which not in ("last", None):
+        raise NotUsable(f"{run}@{named} names a checkpoint, and --checkpoint {which} another one: give one of the two")
     key = bucket_key(run)
     run = run if key is None else copy_run(key)
-    config = run_config(run)
+    config, chosen = run_config(run), choose_checkpoint(run, which if named is None else named)
+    if key is not None:
+        copy_policy(key, chosen)
+    check_whole(chosen)
+    return TrainedRun(folder=run, config=config, checkpoint=chosen)
+
+
+def choose_checkpoint(run: Path, which: str | None = None) -> Path:
+    """The checkpoint that `which` means, as for `trained_run`. Neither its files nor the run's settings are checked.
+    Raises NotUsable, and CheckpointInvalid if the last one is meant and is damaged.
+    """
     if which is None:
         which = "last" if best_checkpoint(run) is None else "best"
     if which == "last":
@@ -60,11 +69,7 @@ def trained_run(run: Path, which: str | None = "last") -> TrainedRun:
     whole = checkpoints(run)
     if not whole:
         raise NotUsable(f"{run} holds no checkpoint")
-    chosen = _chosen(run, whole, which)
-    if key is not None:
-        copy_policy(key, chosen)
-    check_whole(chosen)
-    return TrainedRun(folder=run, config=config, checkpoint=chosen)
+    return _chosen(run, whole, which)
 
 
 def _chosen(run: Path, whole: list[Path], which: str) -> Path:

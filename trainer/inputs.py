@@ -9,6 +9,7 @@ from pathlib import Path
 
 from conf.events import report
 from conf.installation import check_engines
+from conf.paths import split_checkpoint
 from conf.schema.link import STEPS
 from conf.schema.root import TrainConfig
 from conf.terminal import visible
@@ -80,7 +81,7 @@ def _for_workers(config: TrainConfig, policy: Path) -> Path:
     if (
         config.cluster.address is None
         or model.type != "pretrained"
-        or (Path(model.path).is_dir() and not model.starter)
+        or (split_checkpoint(Path(model.path))[0].is_dir() and not model.starter)
     ):
         return policy
     return shared_copy(policy, Path(config.run.dir))

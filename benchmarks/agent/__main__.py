@@ -1,7 +1,8 @@
 """quorum bench agent: measures an agent that reads schemas, runs queries, asks back and declines.
 
   data.questions=FILE  questions with `expected` responses, such as those of `quorum data twins` (docs/agents.md)
-  model.path=RUN       the policy; an agent's run plays with the prompt, environment and token budget of its training
+  model.path=RUN       the policy; an agent plays with the prompt, environment and token budget of its training,
+                       unless you write others
   model.api=URL        or a hosted model that speaks the OpenAI protocol; model.name=NAME
   language=pt-BR       system text, tools and observations in Portuguese; tools=FILE has a model's own names of tools
   output=DIR           receives scores.json, verdicts.jsonl, report.html with all episodes, and generations.jsonl
@@ -26,6 +27,7 @@ from benchmarks.agent.plain_words import plain_response
 from benchmarks.agent.play import play
 from benchmarks.agent.verdicts import gather_totals, make_verdict
 from benchmarks.answers import floor_figures
+from benchmarks.carried import apply_carried, describe_carried
 from benchmarks.carriers import BenchmarkError
 from benchmarks.folder import SCORES, held, refuse_results, write_whole
 from benchmarks.questions import load_jsonl
@@ -36,8 +38,6 @@ from conf.schema.agent import AgentBenchmark
 from conf.schema.reward import AtomicReward, ExecutionReward, FormatReward, MemoryReward, RewardConfig
 from conf.terminal import aligned, say, visible
 from records.report.page import interval, share
-from records.run_folder import CONFIG
-from records.run_settings import read_settings
 from records.statistics.floors import floors
 from rewards.answers.floor import AnswerFloor
 from rewards.carriers import Answer, RewardResult, ScoreRequest, SqlTask
@@ -48,23 +48,16 @@ from rollout.environments.wording import Wording, read_wording
 
 def measure(config: AgentBenchmark) -> int:
     """Raises BenchmarkError and DataError."""
-    config = _as_trained(config)
-    if config.constrained and config.environment.parser:
-        raise BenchmarkError(
-            f"constrained=true allows calls in the JSON form, and environment.parser={config.environment.parser} reads "
-            "another: leave constrained out"
-        )
-    if config.model.api is not None and (config.constrained or config.environment.parser):
-        raise BenchmarkError("a hosted model's server writes its calls: leave constrained and environment.parser out")
-    if config.tools is not None and config.environment.parser:
-        raise BenchmarkError("environment.parser knows the tools by their usual names: leave it or tools out")
-    read_wording(config.language, config.tools)  # a bad file is refused before any database is loaded
+    config, carried = apply_carried(config)
+    _check_settings(config)
     refuse_results(config.output, generates=True)
     questions = load_jsonl(config.data, config.limit, agents=True, budget=config.execution.budget)
     if not config.environment.interactive and any(one.task.meant for one in questions.questions):
         raise BenchmarkError(
             "these questions need a user who answers: measure an agent with environment.interactive=true"
         )
+    if carried is not None:
+        say(describe_carried(carried))
     with held(config.output) as output:
         records, per_second = play(config, questions.questions, output)
         tasks = [question.task for question in questions.questions]
@@ -74,7 +67,7 @@ def measure(config: AgentBenchmark) -> int:
         episodes = (one for record in records for one in (record["greedy"], *record["episodes"]) if one)
         found["cut"] = sum(one["ended"] == "length" for one in episodes)
         found |= floor_figures(questions)[0]
-        about = {"benchmark": "agent", "data": questions.name, "source": config.model.source}
+        about = {"benchmark": "agent", "data": questions.name, "source": config.model.source, "carried": carried}
         found["constrained"] = config.constrained
         title = f"{config.model.source} as an agent{', with constrained calls' if config.constrained else ''}"
         write_whole(output / "config.yaml", to_yaml(config))
@@ -88,22 +81,18 @@ def measure(config: AgentBenchmark) -> int:
     return 1 if reason else 0
 
 
-def _as_trained(config: AgentBenchmark) -> AgentBenchmark:
-    """The run of an agent plays with its own prompt and environment, and with at most its own token budget. Raises
-    RecordsDamaged.
-    """
-    if config.model.path is None or not ((run := Path(config.model.path)) / CONFIG).is_file():
-        return config
-    trained = read_settings(run)
-    if trained.saved("environment.type") != "sql_agent":  # its prompt would show no tools
-        return config
-    budget = min(config.sampling.max_tokens, trained.sampling.max_tokens)
-    own = {
-        "prompt": trained.prompt,
-        "environment": trained.environment,
-        "sampling": config.sampling.model_copy(update={"max_tokens": budget}),
-    }
-    return config.model_copy(update=own)
+def _check_settings(config: AgentBenchmark) -> None:
+    """Raises QuorumError, before any database is loaded."""
+    if config.constrained and config.environment.parser:
+        raise BenchmarkError(
+            f"constrained=true allows calls in the JSON form, and environment.parser={config.environment.parser} reads "
+            "another: leave constrained out"
+        )
+    if config.model.api is not None and (config.constrained or config.environment.parser):
+        raise BenchmarkError("a hosted model's server writes its calls: leave constrained and environment.parser out")
+    if config.tools is not None and config.environment.parser:
+        raise BenchmarkError("environment.parser knows the tools by their usual names: leave it or tools out")
+    read_wording(config.language, config.tools)
 
 
 def _scored(config: AgentBenchmark, tasks: Sequence[SqlTask], records: Sequence[Record]) -> list[Question]:

@@ -37,7 +37,9 @@ from benchmarks.dialog.seeded import with_mistakes
 from benchmarks.folder import write_dialogs
 from benchmarks.run import Benchmark, run
 from conf.cli import run_entrypoint
+from conf.paths import split_checkpoint
 from conf.schema.benchmark import DialogBenchmark
+from records.carried import find_run
 from records.run_folder import CONFIG, read_config
 from rollout.linking.hints import hinted
 from rollout.semantic.request import with_semantic_model
@@ -67,9 +69,13 @@ def load(config: DialogBenchmark) -> QuestionSet:
 
 def _check_held_out(config: DialogBenchmark) -> None:
     """With other sizes, the demo holds out conversations on which a run was trained. Raises BenchmarkError."""
-    if config.data.type != "demo_dialogs" or not config.model.path or not Path(config.model.path, CONFIG).is_file():
+    if config.data.type != "demo_dialogs" or not config.model.path:
         return
-    trained = read_config(Path(config.model.path)).get("data", {})
+    named, _ = split_checkpoint(Path(config.model.path))
+    run = named if (named / CONFIG).is_file() else find_run(named)
+    if run is None:
+        return
+    trained = read_config(run).get("data", {})
     given = config.data.model_dump(include={"train_size", "heldout_size", "seed"})
     other = " ".join(f"data.{name}={trained.get(name)}" for name, value in given.items() if trained.get(name) != value)
     if other and trained.get("type") == "demo_dialogs":

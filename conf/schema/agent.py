@@ -4,8 +4,8 @@ from typing import Annotated, Self
 
 from pydantic import NonNegativeInt, PositiveInt, model_validator
 
-from conf.schema.base import ModelText, Needs, PathText, Section, Word
-from conf.schema.benchmark import BenchmarkExecution, BenchmarkSampling
+from conf.schema.base import ModelText, Needs, PathText, Word
+from conf.schema.benchmark import BenchmarkExecution, BenchmarkSampling, OverCarried
 from conf.schema.data import DemoLanguage
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.environment import SqlAgent
@@ -36,7 +36,7 @@ class AgentModel(EndpointConfig):
         return self.path or f"{self.api} {self.name}"
 
 
-class AgentBenchmark(Section):
+class AgentBenchmark(OverCarried):
     """Everything `quorum bench agent` needs."""
 
     data: JsonlQuestions

@@ -114,7 +114,22 @@ class BenchmarkExecution(Section):
 SAMPLED, AUDITED, OWN_ENGINES = Needs(".predictions=null"), Needs(".audit=null"), Needs("model.path!=null")
 
 
-class BenchmarkConfig(Section):
+class OverCarried(Section):
+    """Settings of which a model may carry some. Those that the user wrote win (benchmarks/carried.py)."""
+
+    _written: frozenset[str] | None = PrivateAttr(default=None)
+
+    def note_written(self, names: frozenset[str]) -> None:
+        self._written = names
+
+    def is_written(self, name: str) -> bool:
+        """Whether the user chose a setting or its whole section. In a configuration that no command line made, all
+        settings count as chosen.
+        """
+        return self._written is None or not self._written.isdisjoint((name, name.partition(".")[0]))
+
+
+class BenchmarkConfig(OverCarried):
     """Settings that all benchmarks share."""
 
     limit: PositiveInt | None = None
@@ -155,17 +170,6 @@ class BenchmarkConfig(Section):
     """Seed of sampling."""
     output: PathText
     """Folder for the scores, the report and the candidates."""
-
-    _written: frozenset[str] | None = PrivateAttr(default=None)
-
-    def note_written(self, names: frozenset[str]) -> None:
-        self._written = names
-
-    def is_written(self, name: str) -> bool:
-        """Whether the user chose a setting or its whole section. In a configuration that no command line made, all
-        settings count as chosen.
-        """
-        return self._written is None or not self._written.isdisjoint((name, name.partition(".")[0]))
 
     @property
     def generates(self) -> bool:

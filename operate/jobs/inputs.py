@@ -12,7 +12,7 @@ from pathlib import Path
 
 from conf.buckets import key_of
 from conf.errors import ConfigError
-from conf.paths import absolute, change_paths, path_settings
+from conf.paths import absolute, change_paths, path_settings, split_checkpoint
 from conf.schema.root import TrainConfig
 from conf.terminal import say
 from records.bucket.folders import INPUTS, upload_folder
@@ -57,8 +57,10 @@ def _inputs(written: Mapping[str, str], here: Mapping[str, str]) -> Iterator[tup
         if name in ("run.index", "sft.cache"):  # the job writes these
             if value != written[name]:
                 raise ConfigError(f"{name}={written[name]}: leave it out, or give a path of the cluster")
+        elif name == "model.path" and split_checkpoint(path)[0].is_dir():
+            yield name, policy_of(path)
         elif path.exists():
-            yield name, policy_of(path) if name == "model.path" and path.is_dir() else path
+            yield name, path
         elif value != written[name]:
             raise ConfigError(f"{name}={written[name]}: there is no such file or folder")
 

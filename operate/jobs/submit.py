@@ -33,7 +33,7 @@ NOT_SENT = (
     *("benchmarks.agent", "benchmarks.head_to_head", "benchmarks.study", "benchmarks.report.study_page"),
     *("benchmarks.compare", "benchmarks.comparison", "benchmarks.dialog.needed", "benchmarks.report.compare_page"),
     *("trainer.planned_runs", "trainer.plan.__main__", "trainer.sft.rows"),
-    *("records.index.__main__", "records.bucket.reading", "records.metrics_page"),
+    *("records.index.__main__", "records.metrics_page"),
     *("records.report.__main__", "records.statistics.calibration", "records.statistics.significance"),
     *("rewards.examples", "rewards.http", "rewards.http_proxy", "rewards.score", "rewards.server"),
     "rewards.instances.maker",
