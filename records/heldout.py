@@ -8,11 +8,15 @@ import json
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
 from records.files import RecordsDamaged, RecordsNotWritten, read_rows, write_atomically
+
+if TYPE_CHECKING:
+    from records.statistics.intervals import Interval
 
 HELDOUT = "heldout.jsonl"
 SFT_HELDOUT = "sft_heldout.jsonl"
@@ -60,6 +64,13 @@ class Evaluated:
     def database_of(self) -> dict[str, str]:
         return dict.fromkeys(self.verdicts, "") | dict(zip(self.verdicts, self.databases, strict=False))
 
+    @property
+    def interval(self) -> "Interval":
+        """The accuracy with its 95 % interval, which allows for the likeness of questions about one database."""
+        from records.statistics.intervals import clustered_share  # with numpy
+
+        return clustered_share(list(self.verdicts.values()), list(self.database_of.values()))
+
 
 def read_evaluations(file: Path) -> list[Evaluated]:
     """The rows of such a file; none if it is missing. Raises RecordsDamaged."""
@@ -67,6 +78,12 @@ def read_evaluations(file: Path) -> list[Evaluated]:
         return TypeAdapter(list[Evaluated]).validate_python(list(read_rows(file)))
     except ValidationError as error:
         raise RecordsDamaged(f"{file} is damaged ({first_line(error, otherwise='')}): remove it") from error
+
+
+def read_answers(run: Path, step: int) -> Evaluated | None:
+    """The answers behind the evaluation of a run's checkpoint; None if it kept none. Raises RecordsDamaged."""
+    rows = read_evaluations(run / HELDOUT) or read_evaluations(run / SFT_HELDOUT)  # `quorum sft` has only the second
+    return next((row for row in reversed(rows) if row.step == step and row.verdicts), None)
 
 
 def write_evaluations(file: Path, rows: Iterable[Evaluated]) -> None:

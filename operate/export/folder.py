@@ -17,6 +17,8 @@ from operate.export.gguf import write_gguf
 from operate.export.ollama import write_modelfile
 from records.carried import CARRIED, carried_by_run, read_carried, write_carried
 from records.files import Json, RecordsDamaged
+from records.heldout import read_answers
+from records.index.collect import BEST
 from records.index.index import RunIndex, RunRow
 from records.index.register import index_path
 from records.run_settings import RunSettings
@@ -66,6 +68,8 @@ def scores(run: TrainedRun) -> list[Score]:
     for key, name in SHARES.items():
         if found.get(key) is not None:
             low, high = share_interval(found[key], tasks)[1:] if tasks else (None, None)
+            if key == BEST and (answers := read_answers(run.folder, run.step)) is not None:
+                _, low, high = answers.interval
             result.append(Score(name=name, value=found[key], low=low, high=high))
     result += [
         Score(name=name, value=found[key], low=None, high=None)

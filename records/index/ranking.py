@@ -1,4 +1,4 @@
-"""Ranks runs by the greedy accuracy of their newest checkpoint on held-out questions."""
+"""Ranks runs by the greedy accuracy on held-out questions of the checkpoint that model.path=RUN means."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -7,7 +7,8 @@ from pathlib import Path
 from conf.terminal import aligned
 from records.checkpoint import step_of
 from records.files import read_rows
-from records.index.collect import BEST, checkpoints
+from records.heldout import Evaluated, read_answers
+from records.index.collect import BEST, best_checkpoint
 from records.index.index import RunRow
 from records.run_folder import METRICS
 
@@ -18,6 +19,8 @@ class _Score:
     share: float
     questions: int | None
     """None if the run did not record their number."""
+    answers: Evaluated | None = None
+    """None for runs of earlier releases."""
 
 
 def ranking(rows: Sequence[RunRow]) -> list[str]:
@@ -40,14 +43,13 @@ def ranking(rows: Sequence[RunRow]) -> list[str]:
 
 
 def _score(row: RunRow) -> _Score | None:
-    """The evaluation of the newest checkpoint. That of an SFT stage is its best step, which need not be its last."""
+    """The evaluation of the best checkpoint, or the last evaluation of a run without an evaluated checkpoint."""
     folder = Path(row.folder)
-    steps = [step_of(checkpoint) for checkpoint in checkpoints(folder)]
-    if steps and (folder / METRICS).is_file():
-        for metrics in read_rows(folder / METRICS):
-            if metrics["step"] == steps[-1] and metrics.get(BEST) is not None:
-                scored = metrics.get("eval/scored")
-                return _Score(run=row, share=metrics[BEST], questions=int(scored) if scored else None)
+    if (best := best_checkpoint(folder)) is not None:
+        step = step_of(best)
+        *_, metrics = (one for one in read_rows(folder / METRICS) if one["step"] == step and one.get(BEST) is not None)
+        questions = int(metrics.get("eval/scored") or 0) or None
+        return _Score(run=row, share=metrics[BEST], questions=questions, answers=read_answers(folder, step))
     share = row.scores.get("greedy_ex_after")
     return None if share is None else _Score(run=row, share=share, questions=None)
 
@@ -65,5 +67,5 @@ def _interval(score: _Score) -> tuple[str, str]:
     count = score.questions or _questions_of(score.run)[1]
     if not count:
         return "-", "-"
-    _, low, high = share_interval(score.share, count)
+    _, low, high = score.answers.interval if score.answers else share_interval(score.share, count)
     return f"{100 * low:.1f} to {100 * high:.1f}", str(count)

@@ -5,13 +5,7 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from records.heldout import Evaluated
-from records.statistics.intervals import (
-    Interval,
-    clustered_difference,
-    clustered_share,
-    gap_interval,
-    share_interval,
-)
+from records.statistics.intervals import Interval, clustered_difference, gap_interval, share_interval
 
 Rows = Sequence[Mapping[str, Any]]
 Stage = Literal["SFT", "GRPO"]
@@ -41,7 +35,7 @@ class Score:
     @property
     def interval(self) -> Interval | None:
         if self.answers is not None:
-            return clustered_share(list(self.answers.verdicts.values()), list(self.answers.database_of.values()))
+            return self.answers.interval
         return share_interval(self.accuracy, self.count) if self.count else None
 
 
