@@ -22,7 +22,6 @@ from operate.export.folder import ExportFailed, card, export
 from operate.serve import ServeRefused, check_host, command, environment
 from records.checkpoint import CheckpointInvalid
 from records.files import RecordsDamaged
-from records.model_folder import trained_prompt
 from records.report.run_page import write_report
 from records.trained_run import NotUsable, trained_run
 from rewards.carriers import SqlTask
@@ -103,7 +102,7 @@ def test_what_a_reader_does_not_use_may_hold_anything(run, tmp_path):
     assert "Rewards: format, execution.\n* Loss `unknown`" in text
     assert "256" in command(model_of_run(chosen), host="127.0.0.1", port=8001)
     assert environment(model_of_run(chosen))["VLLM_CPU_KVCACHE_SPACE"] == "1"
-    assert trained_prompt(str(run)).max_tokens == 192
+    assert chosen.config.prompt.max_tokens == 192
     assert "mine" in write_report(run).read_text()
     asked = chosen.config
     assert (asked.denotation, asked.voter, asked.executors, asked.accelerator) == ("spider", "value_aware", 1, "cpu")

@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
-from benchmarks.agent.__main__ import _as_trained, _scored, measure
+from benchmarks.agent.__main__ import _scored, measure
 from benchmarks.agent.metrics import summary
 from benchmarks.agent.page import page
 from benchmarks.carriers import BenchmarkError
-from conf.load import load, to_yaml
+from conf.load import load
 from conf.schema.agent import AgentBenchmark
 from conf.schema.root import TrainConfig
 from records.statistics.floors import floors
@@ -25,16 +25,6 @@ def settings(path: Path) -> AgentBenchmark:
 def episode(answer: Answer, *seen: str, ended: str = "answered") -> dict[str, Any]:
     turns = [{"said": "...", "seen": text} for text in (*seen, "")]
     return {"ended": ended, "error": "", "turns": turns, "tokens": 9, "calls": len(turns), "answer": asdict(answer)}
-
-
-def test_an_agent_plays_as_it_was_trained(tmp_path: Path) -> None:
-    trained = load(TrainConfig, "train", ["experiment=agent", "data.train=none", "data.heldout=none"])
-    (tmp_path / "config.yaml").write_text(to_yaml(trained))
-    played = _as_trained(settings(tmp_path))
-    assert (played.prompt, played.environment) == (trained.prompt, trained.environment)
-    assert played.sampling.max_tokens == trained.rollout.sampling.max_tokens
-    (tmp_path / "config.yaml").write_text(to_yaml(load(TrainConfig, "train", ["experiment=quickstart"])))
-    assert _as_trained(settings(tmp_path)) == settings(tmp_path)
 
 
 def test_constrained_calls_are_refused_with_a_parser_of_another_form(tmp_path: Path) -> None:

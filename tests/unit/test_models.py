@@ -148,7 +148,7 @@ def test_qwen2_words_are_those_of_its_own_tokenizer():
 
 def test_a_run_gives_its_best_policy_or_its_last(make_run, tmp_path):
     run = make_run(tmp_path / "run", steps=40)
-    with pytest.raises(ModelFolderMissing, match="a run without a finished checkpoint"):
+    with pytest.raises(ModelFolderMissing, match="run holds no checkpoint"):
         policy_of(run)
     for step in (20, 40, 41):
         checkpoint = run / "checkpoints" / f"step-{step:06d}"
