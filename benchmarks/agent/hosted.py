@@ -1,4 +1,5 @@
-"""Lets a hosted model play the episodes of all questions, in the environment in which a policy plays.
+"""Episodes by messages: a hosted model plays in the environment in which a policy plays. `play_episode` is the loop of
+`quorum bench agent`, `ask` and `chat`; rollout/episodes.py is the one for tokens.
 
 The tools go by the protocol's `tools`; a server that refuses these gets their descriptions in the system message. A
 hosted model has no tokenizer here, so sampling.max_tokens bounds what it writes in an episode, and not what it reads.
@@ -6,31 +7,105 @@ hosted model has no tokenizer here, so sampling.max_tokens bounds what it writes
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal, TypeVar
 
 from benchmarks.agent.metrics import Record
 from benchmarks.agent.prompts import worded
+from benchmarks.agent.verdicts import record_episode
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.generation.progress import Progress
 from conf.schema.agent import AgentBenchmark
+from conf.schema.environment import Episode
 from conf.terminal import say
 from rewards.carriers import Answer, SqlTask
 from rewards.hosted.client import OpenAIEndpoint
 from rewards.hosted.endpoint import Choice, ContextExceeded, Endpoint, EndpointError, ToolsRefused
 from rewards.hosted.spending import LEDGER
+from rollout.carriers import Completion, Trajectory, Turn
 from rollout.environments.builder import open_environment
-from rollout.environments.calls import MALFORMED, descriptions, written
-from rollout.environments.protocol import Environment, EpisodeLost, Text
-from rollout.environments.wording import USUAL, Wording, read_wording
+from rollout.environments.calls import descriptions, written
+from rollout.environments.protocol import Environment, EpisodeLost, Observation, Text
+from rollout.environments.wording import Wording, read_wording
 from rollout.prompt.chat import described
 from rollout.prompt.messages import TEMPLATES
 from rollout.prompt.whole import MessageWriter
 
 Chat = Sequence[Mapping[str, Any]]
+T = TypeVar("T")
+_NO_ANSWER = Answer(text="")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Speaker:
+    """How a model is reached."""
+
+    ask: Callable[[Chat, int], Awaitable[Choice]]
+    """Its next turn, of at most so many tokens. Raises EndpointError."""
+    write_exchange: Callable[[Choice, Observation], Chat]
+    """A turn and its observation as the messages that the model expects."""
+
+
+@dataclass(kw_only=True, slots=True)
+class _Played:
+    """What remains of an episode however it ends."""
+
+    turns: list[Turn] = field(default_factory=list)
+    tokens: int = 0
+
+
+async def play_episode(
+    speaker: Speaker, environment: Environment, task: SqlTask, chat: Chat, *, config: Episode, max_tokens: int
+) -> tuple[Trajectory, int]:
+    """One episode, and the tokens that the model wrote in it: at most `max_tokens` in all turns together.
+
+    It ends as lost if the environment fails, or the first prompt is too long for the model. Raises EndpointError.
+    """
+    played, answer, error = _Played(), _NO_ANSWER, ""
+    try:
+        try:
+            await _within_limit(environment.open(task), config)
+            ended, answer = await _take_turns(speaker, environment, task, chat, config, max_tokens, played)
+        finally:
+            await _within_limit(environment.close(), config)
+    except ContextExceeded as exceeded:
+        ended, error = "length" if played.turns else "lost", str(exceeded)
+    except EpisodeLost as lost:
+        ended, answer, error = "lost", _NO_ANSWER, str(lost)
+    return Trajectory(turns=tuple(played.turns), ended=ended, answer=answer, error=error), played.tokens
+
+
+async def _take_turns(
+    speaker: Speaker, environment: Environment, task: SqlTask, chat: Chat, config: Episode, budget: int, played: _Played
+) -> tuple[Literal["answered", "length", "turns", "lost"], Answer]:
+    for _ in range(config.turns_of(task.difficulty)):
+        if played.tokens >= budget:
+            return "length", _NO_ANSWER
+        choice = await speaker.ask(chat, budget - played.tokens)
+        calls = "".join(written(call.name, call.arguments) for call in choice.calls)
+        reason: Literal["length", "stop"] = "length" if choice.cut else "stop"
+        said = Completion(text=choice.text + calls, token_ids=(), logprobs=(), version_spans=(), finish_reason=reason)
+        played.turns.append(Turn(completion=said))
+        played.tokens += choice.tokens
+        if choice.cut:
+            return "length", _NO_ANSWER
+        found = await _within_limit(environment.step(Text(text=calls or choice.answer)), config)
+        if isinstance(found, Answer):
+            return "answered", found
+        played.turns[-1] = Turn(completion=said, observation=found.content, wasted=found.wasted, mistake=found.mistake)
+        chat = [*chat, *speaker.write_exchange(choice, found)]
+    return "turns", _NO_ANSWER
+
+
+async def _within_limit(call: Awaitable[T], config: Episode) -> T:
+    """The reply of the environment. Raises EpisodeLost when it takes too long."""
+    try:
+        return await asyncio.wait_for(call, config.call_timeout_s)
+    except TimeoutError as error:
+        raise EpisodeLost(f"the environment did not answer within {config.call_timeout_s:g} s") from error
 
 
 def play_hosted(config: AgentBenchmark, questions: Sequence[Question], progress: Progress, output: Path) -> float:
@@ -83,43 +158,12 @@ class _Player:
 
     async def play(self, task: SqlTask, chat: Chat, temperature: float) -> Record:
         """One episode, as generations.jsonl has it. Raises EndpointError."""
-        record: Record = {"ended": "lost", "error": "", "turns": [], "calls": 0, "tokens": 0}
-        environment, answer = self._make(), Answer(text="")
-        try:
-            await environment.open(task)
-            record["ended"], answer = await self._take_turns(environment, task, [*chat], temperature, record)
-        except ContextExceeded as error:
-            record |= {"ended": "length" if record["turns"] else "lost", "error": str(error)}
-        except EpisodeLost as error:
-            record["error"] = str(error)
-        finally:
-            await environment.close()
-        return record | {"answer": asdict(answer)}
+        speaker = Speaker(ask=partial(self._ask, temperature), write_exchange=partial(_write_exchange, self._wording))
+        config, budget = self._config.environment, self._config.sampling.max_tokens
+        trajectory, tokens = await play_episode(speaker, self._make(), task, chat, config=config, max_tokens=budget)
+        return record_episode(trajectory, tokens)
 
-    async def _take_turns(
-        self, environment: Environment, task: SqlTask, chat: list[Mapping[str, Any]], temperature: float, record: Record
-    ) -> tuple[str, Answer]:
-        """How the episode ended, and its answer. Turns, calls and tokens are counted in `record`."""
-        for _ in range(self._config.environment.turns_of(task.difficulty)):
-            left = self._config.sampling.max_tokens - record["tokens"]
-            if left < 1:
-                return "length", Answer(text="")
-            choice = await self._ask(chat, temperature, left)
-            calls = "".join(written(call.name, call.arguments) for call in choice.calls)
-            turn = {"said": choice.text + calls, "seen": ""}
-            record["turns"].append(turn)
-            record["tokens"] += choice.tokens
-            if choice.cut:
-                return "length", Answer(text="")
-            found = await environment.step(Text(text=calls or choice.answer))
-            record["calls"] += isinstance(found, Answer) or found.mistake not in MALFORMED
-            if isinstance(found, Answer):
-                return "answered", found
-            turn["seen"] = found.content
-            chat += _exchange(choice, found.content, self._wording)
-        return "turns", Answer(text="")
-
-    async def _ask(self, chat: Chat, temperature: float, max_tokens: int) -> Choice:
+    async def _ask(self, temperature: float, chat: Chat, max_tokens: int) -> Choice:
         options: dict[str, Any] = {"temperature": temperature, "top_p": self._config.sampling.top_p}
         if self._takes_tools:
             try:
@@ -133,8 +177,9 @@ class _Player:
         return (await self._endpoint.complete([first, *chat[1:]], max_tokens=max_tokens, **options)).choices[0]
 
 
-def _exchange(choice: Choice, seen: str, wording: Wording = USUAL) -> Chat:
+def _write_exchange(wording: Wording, choice: Choice, observation: Observation) -> Chat:
     """A turn and its observation as messages. The protocol wants a reply to every call."""
+    seen = observation.content
     if not choice.calls:
         return [{"role": "assistant", "content": choice.answer or "(nothing)"}, {"role": "user", "content": seen}]
     replies = [seen, *[wording.say("This call was not made.")] * (len(choice.calls) - 1)]

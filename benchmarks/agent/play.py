@@ -3,12 +3,12 @@
 import asyncio
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 
 from benchmarks.agent.metrics import Record
 from benchmarks.agent.prompts import WordedRenderer
+from benchmarks.agent.verdicts import record_episode
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.generation.policy import QUESTIONS_UNDER_WAY, pool_of
 from benchmarks.generation.progress import Progress, folder_identity
@@ -22,7 +22,7 @@ from records.model_folder import model_folder
 from rollout.carriers import Group, Prompt
 from rollout.cluster import local_ray
 from rollout.environments.builder import open_multi_turn
-from rollout.environments.calls import MALFORMED, call_structure, descriptions
+from rollout.environments.calls import call_structure, descriptions
 from rollout.environments.wording import USUAL, read_wording
 from rollout.episodes import Episodes
 from rollout.errors import RolloutError
@@ -135,16 +135,4 @@ async def _sample(
 
 
 def _episodes(group: Group) -> list[Record]:
-    return [
-        {
-            "ended": one.ended,
-            "error": one.error,
-            "turns": [{"said": turn.completion.text, "seen": turn.observation} for turn in one.turns],
-            "calls": sum(
-                turn.mistake not in MALFORMED and turn.completion.finish_reason == "stop" for turn in one.turns
-            ),
-            "tokens": one.sampled_tokens,
-            "answer": asdict(one.answer),
-        }
-        for one in group.trajectories
-    ]
+    return [record_episode(one, one.sampled_tokens) for one in group.trajectories]

@@ -1,9 +1,12 @@
 """The results of an agent as the other benchmarks write theirs, so that `quorum compare` reads them."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 from typing import Any
 
 from benchmarks.agent.metrics import KINDS, Question, Record
+from rollout.carriers import Trajectory
+from rollout.environments.calls import MALFORMED
 
 METRICS = ("overall", "right")
 """The published rule, and the checked one."""
@@ -12,6 +15,19 @@ METRICS = ("overall", "right")
 def describe_response(kind: str, sql: str | None, options: Sequence[str], missing: str | None) -> str:
     """What a response says: its query, its options, or what is missing."""
     return {"sql": sql or "", "clarify": ", ".join(options), "unanswerable": missing or ""}.get(kind, "")
+
+
+def record_episode(episode: Trajectory, tokens: int) -> Record:
+    """An episode as generations.jsonl has it. `tokens`: those that the model wrote."""
+    turns = episode.turns
+    return {
+        "ended": episode.ended,
+        "error": episode.error,
+        "turns": [{"said": turn.completion.text, "seen": turn.observation} for turn in turns],
+        "calls": sum(turn.mistake not in MALFORMED and turn.completion.finish_reason == "stop" for turn in turns),
+        "tokens": tokens,
+        "answer": asdict(episode.answer),
+    }
 
 
 def make_verdict(question: Question, record: Record) -> dict[str, Any]:

@@ -2,8 +2,11 @@
 
 import asyncio
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
+from itertools import count
+from typing import Any
 
 from conf.errors import QuorumError
 from conf.schema.environment import SqlAgent
@@ -12,16 +15,19 @@ from conf.terminal import table, visible
 from operate.ask.engine import LocalEngine
 from operate.ask.model import AskedModel
 from operate.ask.samplers import ChatSampler, UntilMigration
-from rewards.carriers import Answer, SqlTask
+from rewards.carriers import Answer, Execution, SqlTask
+from rewards.hosted.endpoint import Choice
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
-from rollout.carriers import Completion, Trajectory, Turn
+from rewards.sql.schema import DatabaseUnreadable
+from rollout.carriers import Completion, Trajectory
 from rollout.environments.builder import open_environment, open_multi_turn
 from rollout.environments.calls import descriptions
-from rollout.environments.protocol import Environment, Text
+from rollout.environments.protocol import Observation
 from rollout.environments.tools import TOOLS
 from rollout.episodes import Episodes
 from rollout.prompt.dialog import DialogRenderer
+from rollout.prompt.messages import Message
 from rollout.prompt.tokenizer import load_tokenizer
 
 SHOWN_ROWS = 20
@@ -30,7 +36,8 @@ WIDTH = 110
 
 
 def show_episode(model: AskedModel, task: SqlTask, *, seed: int) -> int:
-    """Prints the turns and the response. Returns 1 when the agent gave none. Raises QuorumError."""
+    """Prints the turns and the response. Returns 1 when the agent gave none, or a query that fails.
+    Raises QuorumError."""
     trajectory = played(model, task, seed=seed)
     for turn in trajectory.turns:
         sys.stdout.write(f"{visible(turn.completion.text.strip(), lines=True)}\n")
@@ -40,19 +47,26 @@ def show_episode(model: AskedModel, task: SqlTask, *, seed: int) -> int:
         sys.stdout.write(f"\nno response: {trajectory.error or trajectory.ended}\n")
         return 1
     sys.stdout.write(f"\n{visible(response(trajectory.answer), lines=True)}\n")
-    if trajectory.answer.outcome == "sql":
-        sys.stdout.writelines(f"{line}\n" for line in ("", *result(model, task, trajectory.answer.sql or "")))
+    if trajectory.answer.outcome != "sql":
+        return 0
+    with ExecutorPool(1) as pool:
+        ran = execute_query(pool, model, task, trajectory.answer.sql or "")
+    if ran.status != "ok":
+        sys.stdout.write(f"\n{visible(f'error: {ran.error}')}\n")
+        return 1
+    shown = table(ran.columns, ran.rows[:SHOWN_ROWS], width=WIDTH)
+    sys.stdout.writelines(f"{line}\n" for line in ("", *shown, f"{len(ran.rows)} rows"))
     return 0
 
 
-def result(model: AskedModel, task: SqlTask, sql: str) -> list[str]:
-    """The first rows of the final query as lines, or its error."""
-    budget = model.budget(task)
-    with ExecutorPool(1) as pool:
-        [found] = pool.run([Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)])
-    if found.status != "ok":
-        return [visible(f"error: {found.error}")]
-    return table(found.columns, found.rows[:SHOWN_ROWS], width=WIDTH) + [f"{len(found.rows)} rows"]
+def execute_query(pool: ExecutorPool, model: AskedModel, task: SqlTask, sql: str) -> Execution:
+    """Runs a query read-only, within the model's budget. Raises DatabaseUnreadable: a lost executor is no failure of
+    the query.
+    """
+    [ran] = pool.run([Query(database=task.databases[0], sql=sql, budget=model.budget(task), dialect=task.dialect)])
+    if ran.lost:
+        raise DatabaseUnreadable(f"a query could not be run: {ran.error}")
+    return ran
 
 
 def response(answer: Answer) -> str:
@@ -122,28 +136,25 @@ class _HostedAgent:
         self._model, self._sampler = model, ChatSampler(model)
 
     def __call__(self, task: SqlTask) -> Trajectory:
-        config = _environment(self._model, task)
+        from benchmarks.agent.hosted import Speaker, play_episode  # slow to import
+
+        config, budget = _environment(self._model, task), self._model.carried.sampling.max_tokens
+        speaker = Speaker(ask=self._ask, write_exchange=partial(_write_exchange, count(1)))
+        messages = self._sampler.messages(task)
         with open_environment(config, self._model.budget(task)) as make:
             assert make is not None
-            return asyncio.run(self._play(task, make(), config.turns))
+            trajectory, _ = asyncio.run(play_episode(speaker, make(), task, messages, config=config, max_tokens=budget))
+        return trajectory
 
-    async def _play(self, task: SqlTask, environment: Environment, most_turns: int) -> Trajectory:
-        messages, greedy = self._sampler.messages(task), _greedy(self._model)
+    async def _ask(self, chat: Sequence[Mapping[str, Any]], max_tokens: int) -> Choice:
+        sampling = _greedy(self._model).model_copy(update={"max_tokens": max_tokens})
         tools = {"tools": descriptions(TOOLS), "tool_choice": "none", "skip_special_tokens": False}
-        turns: list[Turn] = []
-        try:
-            await environment.open(task)
-            while len(turns) < most_turns:
-                [sampled] = await self._sampler.complete([messages], 1, greedy, **tools)
-                [said] = sampled.completions
-                if said.finish_reason == "length":
-                    return Trajectory(turns=(*turns, Turn(completion=said)), ended="length", answer=Answer(text=""))
-                found = await environment.step(Text(text=said.text))
-                if isinstance(found, Answer):
-                    return Trajectory(turns=(*turns, Turn(completion=said)), ended="answered", answer=found)
-                turns.append(Turn(completion=said, observation=found.content))
-                seen = {"role": found.role, "content": found.content, "tool_call_id": f"call{len(turns):05}"}
-                messages += [{"role": "assistant", "content": said.text}, seen]
-        finally:
-            await environment.close()
-        return Trajectory(turns=tuple(turns), ended="turns", answer=Answer(text=""))
+        [reply] = await self._sampler.request([chat], 1, sampling, **tools)
+        [choice] = reply.choices
+        return choice if self._model.carried.prompt.thinking else replace(choice, text=choice.answer)
+
+
+def _write_exchange(numbers: Iterator[int], choice: Choice, seen: Observation) -> list[Message]:
+    """A turn and its observation as in training, where the call is in the text."""
+    reply = {"role": seen.role, "content": seen.content, "tool_call_id": f"call{next(numbers):05}"}
+    return [{"role": "assistant", "content": choice.text}, reply]

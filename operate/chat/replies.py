@@ -7,7 +7,7 @@ from functools import cached_property
 
 from conf.errors import QuorumError
 from conf.schema.environment import SqlAgent
-from operate.ask.agent import open_agent, response
+from operate.ask.agent import execute_query, open_agent, response
 from operate.ask.answer import NoAnswer, ReplyWithoutQuery
 from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.engine import LocalEngine
@@ -17,8 +17,6 @@ from operate.chat.exchange import Exchange, Reply, Result, Step
 from rewards.acts import act_of
 from rewards.carriers import Answer, Execution, Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.query import Query
-from rewards.sql.schema import DatabaseUnreadable
 from rollout.carriers import Trajectory
 from rollout.environments.calls import written
 from rollout.prompt.dialog import with_outcome
@@ -69,11 +67,7 @@ class Replier:
 
     def execute(self, task: SqlTask, sql: str) -> Execution:
         """Runs a query read-only, within the model's budget. Raises DatabaseUnreadable."""
-        budget = self.model.budget(task)
-        [ran] = self._executors.run([Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)])
-        if ran.lost:
-            raise DatabaseUnreadable(f"a query could not be run: {ran.error}")
-        return ran
+        return execute_query(self._executors, self.model, task, sql)
 
     def remember(self, task: SqlTask, sql: str, execution: Execution) -> str:
         """A query in the form in which the model knows its earlier replies."""
