@@ -56,8 +56,6 @@ def measure(config: AgentBenchmark) -> int:
         raise BenchmarkError(
             "these questions need a user who answers: measure an agent with environment.interactive=true"
         )
-    if carried is not None:
-        say(describe_carried(carried))
     with held(config.output) as output:
         records, per_second = play(config, questions.questions, output)
         tasks = [question.task for question in questions.questions]
@@ -67,8 +65,8 @@ def measure(config: AgentBenchmark) -> int:
         episodes = (one for record in records for one in (record["greedy"], *record["episodes"]) if one)
         found["cut"] = sum(one["ended"] == "length" for one in episodes)
         found |= floor_figures(questions)[0]
-        about = {"benchmark": "agent", "data": questions.name, "source": config.model.source, "carried": carried}
-        found["constrained"] = config.constrained
+        about = {"benchmark": "agent", "data": questions.name, "source": config.model.source}
+        found |= {"constrained": config.constrained, "carried": carried}
         title = f"{config.model.source} as an agent{', with constrained calls' if config.constrained else ''}"
         write_whole(output / "config.yaml", to_yaml(config))
         write_whole(output / "report.html", page(found, scored, records, title=title))
@@ -174,6 +172,8 @@ def _show(found: Mapping[str, Any], output: Path) -> None:
         sys.stdout.write(f"{found['cut']} episodes were cut off by sampling.max_tokens or the model's context\n")
     if found["lost"]:
         sys.stdout.write(f"{found['lost']} questions were lost and are left out: generations.jsonl says why\n")
+    if found.get("carried"):
+        sys.stdout.write(f"{visible(describe_carried(found['carried']))}\n")
     sys.stdout.write(f"{visible(str(output / 'report.html'))}\n")
 
 

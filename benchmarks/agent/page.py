@@ -5,6 +5,7 @@ from typing import Any
 
 from benchmarks.agent.metrics import KINDS, NONE, Question, Record
 from benchmarks.agent.verdicts import describe_response
+from benchmarks.carried import describe_carried
 from benchmarks.report.page import PACKAGE
 from records.report.page import Tile, interval, render, share
 from rewards.acts import gold_reply
@@ -59,6 +60,7 @@ def page(found: Mapping[str, Any], questions: Sequence[Question], records: Seque
         "agent.html.j2",
         package=PACKAGE,
         title=title,
+        carried=describe_carried(found.get("carried")),
         tiles=tiles,
         bars=[(name, one) for name, one in right.items()],
         tables=[
