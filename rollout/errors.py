@@ -26,6 +26,12 @@ class ContextTooSmall(RolloutError):
     """The model's context cannot hold a prompt and a completion of the configured sizes."""
 
 
+class PromptTooLong(QuorumError):
+    """The question does not fit into the budget, even with only one column of its schema. The engines are not at fault,
+    so this is no RolloutError.
+    """
+
+
 class PromptTooLongForEngine(RolloutError):
     """Prompt plus completion budget is longer than the engine's context."""
 

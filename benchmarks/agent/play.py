@@ -25,9 +25,8 @@ from rollout.environments.builder import open_multi_turn
 from rollout.environments.calls import call_structure, descriptions
 from rollout.environments.wording import USUAL, read_wording
 from rollout.episodes import Episodes
-from rollout.errors import RolloutError
+from rollout.errors import PromptTooLong, RolloutError
 from rollout.preflight import check_context, check_model_folder
-from rollout.prompt.renderer import PromptTooLong
 from rollout.prompt.tokenizer import load_tokenizer
 
 

@@ -25,13 +25,12 @@ from records.model_folder import model_folder
 from rollout.carriers import Group, Prompt
 from rollout.cluster import local_ray
 from rollout.episodes import Episodes
-from rollout.errors import RolloutError
+from rollout.errors import PromptTooLong, RolloutError
 from rollout.launch import ray_workers
 from rollout.pool import RolloutPool
 from rollout.preflight import check_context, check_model_folder
 from rollout.prompt.cut import CUT, cut_lines, cut_prompts, cut_sentence
 from rollout.prompt.dialog import DialogRenderer
-from rollout.prompt.renderer import PromptTooLong
 from rollout.prompt.tokenizer import load_tokenizer
 
 QUESTIONS_UNDER_WAY = 128

@@ -17,9 +17,9 @@ from rewards.hosted.fields import RequestFields
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import DatabaseSchema
 from rollout.carriers import Completion, Prompt
+from rollout.errors import PromptTooLong
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.messages import Message, TemplateUnfit
-from rollout.prompt.renderer import PromptTooLong
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.prompt.tokens import ControlTokenInData
 from rollout.prompt.whole import MessageWriter

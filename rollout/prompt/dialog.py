@@ -20,11 +20,12 @@ from rewards.sql.equality import is_trivial
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rollout.carriers import Prompt
+from rollout.errors import PromptTooLong
 from rollout.prompt.chat import Chat, ChatTokenizer, Rendered, rendered
 from rollout.prompt.evidence import split_evidence
 from rollout.prompt.glossary import glossary_text
 from rollout.prompt.messages import Message, TemplateUnfit, opened_by
-from rollout.prompt.renderer import PromptRenderer, PromptTooLong
+from rollout.prompt.renderer import PromptRenderer
 from rollout.prompt.results import result_text
 from rollout.prompt.schema import Schemas
 from rollout.semantic.language import show_query

@@ -11,13 +11,13 @@ from copy import copy
 from dataclasses import replace
 from typing import Self
 
-from conf.errors import QuorumError
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rollout.carriers import Prompt
 from rollout.environments.calls import descriptions
 from rollout.environments.tools import TOOLS
+from rollout.errors import PromptTooLong
 from rollout.linking.linker import Order, build_linker
 from rollout.prompt.chat import Chat, ChatTokenizer, Tools, check_calls, shows_tools
 from rollout.prompt.cut import least_relevant_first, least_relevant_tables_first
@@ -35,10 +35,6 @@ from rollout.prompt.schema import (
 )
 from rollout.prompt.tokens import ControlTokenInData, TextEncoder
 from rollout.prompt.wording import apply_marks
-
-
-class PromptTooLong(QuorumError):
-    """The question does not fit into the budget, even with only one column of its schema."""
 
 
 class PromptRenderer:

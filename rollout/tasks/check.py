@@ -15,7 +15,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
 from rollout.carriers import Prompt
-from rollout.prompt.renderer import PromptTooLong
+from rollout.errors import PromptTooLong
 from rollout.tasks.carriers import DataError, Dropped, DropReason
 
 _REASONS: dict[FaultKind, DropReason] = {

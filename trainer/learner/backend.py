@@ -13,9 +13,8 @@ import torch
 from torch import nn
 
 from conf.schema.learner import LearnerConfig
-from trainer.learner.spec import LearnerSpec, Rendezvous
+from trainer.learner.spec import BUCKET, LearnerSpec, Rendezvous
 from trainer.learner.update import build_optimizer
-from trainer.plan.estimate import BUCKET
 
 WHOLE_UP_TO = 100_000
 """ZeRO-3: parameters up to this size, in numbers, stay complete on every rank."""

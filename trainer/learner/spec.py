@@ -15,6 +15,9 @@ from conf.schema.learner import LearnerConfig
 from records.checkpoint import read_as
 from trainer.weights.sender import WeightSender
 
+BUCKET = 500_000_000
+"""Most gradients that DeepSpeed collects before it sums them over the ranks, numbers."""
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class LearnerSpec:

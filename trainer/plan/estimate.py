@@ -14,12 +14,11 @@ from dataclasses import astuple, dataclass
 from math import ceil
 
 from rollout.shape import ModelShape
+from trainer.learner.spec import BUCKET
 
 GIB = 2**30
 MASTER_AND_MOMENTS = 12
 """Bytes for each parameter: the float32 copy, and Adam's first and second moment."""
-BUCKET = 500_000_000
-"""Most gradients that DeepSpeed collects before it sums them over the ranks, numbers."""
 SUB_GROUP = 1_000_000_000
 """ZeRO-3: parameters that DeepSpeed updates at one time, and the most that it keeps gathered."""
 LOGIT_COPIES = 3
