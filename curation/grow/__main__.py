@@ -11,6 +11,7 @@ real questions, never on a share of this file.
 
 Examples:
   quorum data grow database=shop.sqlite output=grown
+  quorum data grow database=postgres:shop output=grown
   quorum data grow database=shop.sqlite questions=train.jsonl heldout=[heldout.jsonl,test.jsonl] output=grown
   quorum data grow database=shop.sqlite model.api=https://host/v1 model.name=NAME output=grown
 """
@@ -39,6 +40,7 @@ from rewards.carriers import SqlTask
 from rewards.hosted.endpoint import EndpointError
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.files import on_server
 from rewards.sql.gold_joins import seen_keys
 from rewards.sql.reader import Reader
 from rollout.tasks.carriers import DataError
@@ -49,14 +51,14 @@ TRAIN = "train.jsonl"
 
 def run(config: GrowConfig) -> int:
     """Writes the file and prints what it holds. Raises QuorumError; if the hosted model failed, after writing it."""
-    if not os.path.isfile(config.database):
+    if not on_server(config.database) and not os.path.isfile(config.database):
         raise DataError(f"database={config.database}: there is no such file")
     with ExecutorPool(config.executors) as pool:
         reader = Reader(database=config.database, pool=pool, budget=config.budget)
         own = read_tasks(config.questions, reader) if config.questions else []
         heldout = [task for file in config.heldout for task in read_tasks(file, reader)]
         with fill_folder(Path(config.output)) as output:
-            sieve, dice = Sieve(reader, own, heldout), Dice(config.seed)
+            sieve, dice = Sieve(reader, own, heldout, by_first_rows=True), Dice(config.seed)
             golds = [sql for task in own for sql in task.gold_sqls]
             seen = seen_keys(golds, reader.dialect.schema(reader.database), reader.dialect)
             subjects, dice.links = find_links(read_subjects(reader), reader, seen=seen)
@@ -88,7 +90,7 @@ def read_tasks(file: str, reader: Reader) -> list[SqlTask]:
         raise DataError(found.dropped[0].detail)
     content = reader.dialect.content_key(reader.database)
     for task in {task.databases[0]: task for task in found.tasks}.values():
-        if dialect_of(task).content_key(task.databases[0]) != content:
+        if task.databases[0] != reader.database and dialect_of(task).content_key(task.databases[0]) != content:
             raise DataError(f"{file}: {task.id} is about {task.databases[0]}, not about database={reader.database}")
     return list(found.tasks)
 
@@ -107,6 +109,8 @@ def make_lines(own: Sequence[SqlTask], grown: Sequence[Grown], config: GrowConfi
     """The user's lines with all their fields, then the new ones. Paths start at the output folder."""
 
     def locate(database: str) -> str:
+        if on_server(database):
+            return database
         return os.path.relpath(os.path.realpath(database), os.path.realpath(config.output))
 
     records = read_question_records(Path(config.questions)) if config.questions else []

@@ -6,12 +6,15 @@ Values come from one sampled row, so that two conditions together still find a r
 import re
 from collections.abc import Callable
 from dataclasses import dataclass
+from datetime import timedelta
 from decimal import Decimal
 
 from curation.grow.dice import Dice, Unsuited
-from curation.grow.english import add_article, find_preposition, is_kind
+from curation.grow.english import add_article, find_event, find_preposition, is_kind
 from curation.grow.keys import Link
+from curation.grow.periods import draw_period, round_duration
 from curation.grow.profile import Field, Row, Subject, can_name
+from curation.grow.roles import read_day
 from rewards.sql.examples import literal
 
 
@@ -73,6 +76,8 @@ def name_extreme(dice: Dice, subject: Subject, field: Field, *, most: bool, plur
 
 def say_extreme(dice: Dice, field: Field, *, most: bool) -> str:
     """For instance "highest price" or "earliest date"."""
+    if field.role == "duration":
+        return f"{'longest' if most else 'shortest'} {field.words}"
     if field.role != "measure":
         return f"{dice.say('latest', 'most recent') if most else 'earliest'} {field.words}"
     if field.words.startswith("number of ") and dice.random() < 0.5:
@@ -85,7 +90,9 @@ def equal(dice: Dice, subject: Subject, row: Row) -> Condition:
     field = dice.pick(subject.having("category") * 3 + subject.having("text"))
     value, other = take_value(row, field), dice.pick(field.values)
     sql, said, chance = f"{field.sql} = {literal(value)}", str(value), dice.random()
-    preposition = find_preposition(field.words)
+    # "In Paris" does not say that it is the city of birth, nor which of two columns with that value is meant.
+    clear = " " not in field.words and all(one is field or value not in one.values for one in subject.fields)
+    preposition = find_preposition(field.words) if clear and len(said) > 1 else None
     if chance < 0.08 and field.role == "category":
         sql = f"{field.sql} != {literal(value)}"
         if preposition:
@@ -99,13 +106,23 @@ def equal(dice: Dice, subject: Subject, row: Row) -> Condition:
     return Condition(sql=sql, attached=attached, predicate=f"have the {field.words} {said}", on=field)
 
 
-def flagged(dice: Dice, subject: Subject, row: Row) -> Condition:
-    field = dice.pick([one for one in subject.having("flag") if one.words.startswith(("is ", "has ")) and one.true])
-    verb, _, quality = field.words.partition(" ")
-    sql = f"{field.sql} = {'true' if 'BOOL' in field.column.type and field.true == 1 else literal(field.true)}"
+def name_flag(field: Field, value: str | float) -> Condition:
+    """The condition that a column of yes and no has this value."""
+    yes, (verb, _, rest) = value == field.true, field.words.partition(" ")
+    sql = f"{field.sql} = {literal(bool(value) if 'BOOL' in field.column.type and value in (0, 1) else value)}"
     if verb == "has":
-        return _having(sql, quality, field)
-    return Condition(sql=sql, attached=f"marked as {quality}", predicate=f"are {quality}", on=field)
+        return _having(sql, rest if yes else f"no {rest}", field)
+    if verb == "can":
+        able = f"{'can' if yes else 'cannot'} {rest}"
+        return Condition(sql=sql, attached=f"that {able}", predicate=able, on=field)
+    quality = re.sub(r"^(is|flag) | (flag|status|yn)$", "", field.words)
+    # A row with NULL is not marked either, but the query does not find it.
+    return _being(sql, f"marked as {quality if yes else f'not {quality}'}", field)
+
+
+def flagged(dice: Dice, subject: Subject, row: Row) -> Condition:
+    field = dice.pick([one for one in subject.having("flag") if one.true is not None])
+    return name_flag(field, take_value(row, field))
 
 
 def _round_number(value: str | float) -> str:
@@ -137,16 +154,27 @@ def compared(dice: Dice, subject: Subject, row: Row) -> Condition:
 def dated(dice: Dice, subject: Subject, row: Row) -> Condition:
     field = dice.pick(subject.having("year", "date"))
     value = take_value(row, field)
-    word, sign = dice.pick((("in", "="), ("in", "="), ("before", "<"), ("after", ">")))
     if field.role == "year":
+        word, sign = dice.pick((("in", "="), ("in", "="), ("before", "<"), ("after", ">")))
         sql = f"{field.sql} {sign} {literal(value)}"
         if field.words == "year":
             return _being(sql, f"from {value}" if word == "in" else f"from {word} {value}", field)
         return _having(sql, f"{add_article(field.words)} {'of' if word == 'in' else word} {value}", field)
-    year = int(str(value)[:4])
-    start, end = f"'{year:04}-01-01'", f"'{year + 1:04}-01-01'"
-    tests = {"=": f">= {start} AND {field.sql} < {end}", "<": f"< {start}", ">": f">= {end}"}
-    return _having(f"{field.sql} {tests[sign]}", f"{add_article(field.words)} {word} {year}", field)
+    day = read_day(value)
+    assert day is not None
+    sql, period = draw_period(dice, field, day)
+    if event := find_event(field.words):
+        return Condition(sql=sql, attached=f"{event} {period}", predicate=f"were {event} {period}", on=field)
+    return _having(sql, f"{add_article(field.words)} {period}", field)
+
+
+def lasting(dice: Dice, subject: Subject, row: Row) -> Condition:
+    field = dice.pick(subject.having("duration"))
+    if not isinstance(length := row[field.place], timedelta):
+        raise Unsuited
+    sign, relation = dice.pick(((">", "more than"), (">=", "at least"), ("<", "less than")))
+    said = round_duration(length)
+    return _having(f"{field.sql} {sign} INTERVAL '{said}'", f"{add_article(field.words)} of {relation} {said}", field)
 
 
 def above_others(dice: Dice, subject: Subject, row: Row) -> Condition:
@@ -154,6 +182,8 @@ def above_others(dice: Dice, subject: Subject, row: Row) -> Condition:
     field, more = dice.pick(subject.having("measure")), dice.random() < 0.65
     test = f"{field.sql} {'>' if more else '<'}"
     if subject.label is None or not subject.label.unique or dice.random() < 0.4:
+        if "avg" not in field.aggregates:
+            raise Unsuited
         sql, other = f"{test} (SELECT avg({field.sql}) FROM {subject.sql})", "average"
     else:
         named, other = name_row(dice, subject)
@@ -201,6 +231,9 @@ def of_such_parent(dice: Dice, subject: Subject, row: Row) -> Condition:
         words = f"{add_article(parent.noun)} {inner.attached}"
         return relate(dice, link, inner.sql, words, f" JOIN {parent.sql} ON {link.on}")
     field, most = dice.pick(parent.having("measure")), dice.random() < 0.7
+    cells = [cell for row in parent.rows if isinstance(cell := row[field.place], int | float)]
+    if cells.count(max(cells) if most else min(cells)) > 1:  # "the" youngest must be one
+        raise Unsuited
     best = f"{field.sql} = (SELECT {'max' if most else 'min'}({field.sql}) FROM {parent.sql})"
     sql = f"{link.field.sql} IN (SELECT {link.key.sql} FROM {parent.sql} WHERE {best})"
     return relate(dice, link, sql, "the " + "".join(name_extreme(dice, parent, field, most=most)))
@@ -235,10 +268,11 @@ CONDITIONS: dict[Callable[[Dice, Subject, Row], Condition], int] = {
     equal: 6,
     of_parent: 6,
     compared: 3,
-    dated: 2,
+    dated: 3,
     of_such_parent: 2,
     with_child: 2,
     above_others: 1,
-    flagged: 1,
+    flagged: 2,
+    lasting: 1,
 }
 """Each with how often it is tried."""

@@ -85,7 +85,7 @@ def say_name(name: str) -> str:
     ('department name', 'unit quantity', 'orders')
     """
     words = re.findall(r"[^\W_]+", spoken(name))
-    if len(words) > 1 and words[0] in ("tbl", "ref", "dim", "fact"):
+    if len(words) > 1 and words[0] in ("tbl", "ref", "dim", "fact", "d"):
         del words[0]
     return " ".join(_SHORT.get(word, word) for word in words).replace("_", " ") or name
 
@@ -123,12 +123,24 @@ def make_plural(words: str) -> str:
     >>> [make_plural(words) for words in ("city", "date of birth", "address", "notes", "staff")]
     ['cities', 'dates of birth', 'addresses', 'notes', 'staff']
     """
+    if event := find_event(words):
+        return f"dates {event}"
     before, head, after = _split_head(make_singular(words))
     if head in IRREGULAR_PLURALS or head in UNCOUNTED or head.endswith("ed") or not head.isalpha():
         return before + IRREGULAR_PLURALS.get(head, head) + after
     if re.search("[^aeiou]y$", head):
         return f"{before}{head[:-1]}ies{after}"
     return before + head + ("es" if head.endswith(("s", "x", "ch", "sh")) else "s") + after
+
+
+def find_event(words: str) -> str | None:
+    """What happened at a date, if its name says so.
+
+    >>> find_event("date hired"), find_event("hire date")
+    ('hired', None)
+    """
+    found = re.fullmatch(r"date (\w+ed|born|paid|sent|sold)", words)
+    return found[1] if found else None
 
 
 def add_article(words: str) -> str:

@@ -7,7 +7,7 @@ followed in the sample, so that the query finds something.
 from collections.abc import Callable
 from dataclasses import replace
 
-from curation.grow.conditions import name_row, take_value
+from curation.grow.conditions import name_flag, name_row, take_value
 from curation.grow.dice import Dice, Unsuited
 from curation.grow.english import find_preposition, is_kind, make_plural
 from curation.grow.keys import Link
@@ -163,12 +163,10 @@ def _compare(dice: Dice, field: Field, row: Row) -> tuple[str, str, str]:
     value = take_value(row, field)
     if isinstance(value, float) and value != round(value, 4):  # nobody types it, and engines round it differently
         raise Unsuited
-    boolean = "BOOL" in field.column.type and value in (0, 1)
-    test = f"{field.sql} = {str(bool(value)).lower() if boolean else literal(value)}"
     if field.role == "flag" and field.true is not None:
-        quality = field.words.removeprefix("is ").removesuffix(" flag")
-        state = f"{'' if value == field.true else 'not '}marked as {quality}"
-        return test, state, f"are {state}"
+        flag = name_flag(field, value)
+        return flag.sql, flag.attached, flag.predicate
+    test = f"{field.sql} = {literal(value)}"
     said = f"the {field.words} {value}"
     return test, dice.say(f"with {said}", f"whose {field.words} is {value}"), f"have {said}"
 

@@ -24,6 +24,7 @@ class Draft:
     """For a query with LIMIT: one that also returns the tied rows. If they differ, no answer is the only right one."""
     second_row: str | None = None
     """A query that must find a row: nobody asks for the average or the largest of one thing."""
+    most_rows: int | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

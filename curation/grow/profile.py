@@ -6,38 +6,32 @@ Roles come from names, declared types and the first SAMPLED_ROWS of each table. 
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from datetime import date, time
+from decimal import Decimal
 from difflib import get_close_matches
 from math import isfinite
-from typing import Literal, TypeGuard
+from typing import TypeGuard
 
 from curation.grow.english import SCALES, Scale, make_plural, make_singular, say_name, split_compound
+from curation.grow.roles import TRUE, Role, counts_things, find_aggregates, find_role
 from curation.personal_data import personal_data
 from rewards.carriers import Value
+from rewards.sql.dialect import Dialect
 from rewards.sql.examples import literal
 from rewards.sql.reader import Reader
 from rewards.sql.schema import Column, Table, fold
-from rewards.words import NO_IDS
 
 SAMPLED_ROWS = 5000
 
-Role = Literal["key", "measure", "year", "date", "flag", "category", "text", "fact"]
-"""key: identifies rows. category: a text that several rows share. text: one that they seldom share. fact: a value that
-is asked for, but not searched by, such as a phone number or a number that is stored as text."""
 Row = tuple[Value, ...]
+"""Cells as SQLite would hold them, whatever the engine: a decimal is a number, and a date its ISO text."""
 
-_KEY = re.compile(r"(^| )(id|key|no|uuid)$|^id |^[a-z]{1,3}id$")
-_FACT = re.compile(
-    r"(^| )(number|code|zip|phone|fax|email|url|address|street|password|latitude|longitude|lat|lon)\d*\b"
-)
-_QUANTITY = re.compile(r"number (of )?(?=.*s$)")
 _NEEDS_NOUN = re.compile(r"number|line ?\d*")
 """The product number of a product is not "the number of" it."""
-_CODES = ("bin", "month", "sequence", "status", "type")
-"""Last words of numbers that measure nothing."""
 _PLACEHOLDERS = frozenset(("-", "?", "n/a", "nan", "none", "null", "unknown"))
-_UNNAMED = ("highest", "lowest", "average", "maximum", "minimum")
-"""Columns that do not say what they measure."""
-_TRUE, _FALSE = ("1", "t", "y", "true", "yes"), ("0", "f", "n", "false", "no")
+_EVENT = re.compile(r"(\w+ed|born|paid|sent|sold)(?: at| on)?")
+_PLAIN_MEASURE = re.compile(r"(?:(?:annual|body|current|list|monthly|net|retail|sale|surface|total|unit) )?\w+")
+"""The shipping cost is not what a thing costs, nor the minimum age how old it is."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True, eq=False)
@@ -56,11 +50,15 @@ class Field:
     unique: bool
     nullable: bool
     scales: tuple[Scale, ...] = ()
+    aggregates: tuple[str, ...] = ()
+    """For a measure, which of avg and sum mean something."""
+    year_sql: str = ""
+    """For a date, the expression for its year."""
 
     @property
     def true(self) -> Value:
         """For a flag, the value that means yes."""
-        return next((value for value in self.values if str(value).lower() in _TRUE), None)
+        return next((value for value in self.values if str(value).lower() in TRUE), None)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True, eq=False)
@@ -95,10 +93,11 @@ def read_subjects(reader: Reader) -> list[Subject]:
         if table.kind != "table" or not columns:
             continue
         source, noun = quoted(table.name), split_compound(make_singular(say_name(table.name)), known)
-        rows = reader.rows(f"SELECT {', '.join(quoted(c.name) for c in columns)} FROM {source} LIMIT {SAMPLED_ROWS}")
+        stored = reader.rows(f"SELECT {', '.join(quoted(c.name) for c in columns)} FROM {source} LIMIT {SAMPLED_ROWS}")
+        rows = tuple(tuple(map(_unify_cell, row)) for row in stored)
         fields = _give_scales(
             [
-                _describe(table, noun, column, f"{source}.{quoted(column.name)}", place, rows)
+                _describe(table, noun, column, reader.dialect, place, rows)
                 for place, column in enumerate(columns)
                 if any(row[place] not in (None, "") for row in rows)
             ]
@@ -118,19 +117,31 @@ def can_name(value: Value) -> TypeGuard[str | float]:
     return literal(value) is not None and value == value.strip() and "\\" not in value and not personal_data(value)
 
 
-def _describe(table: Table, noun: str, column: Column, sql: str, place: int, rows: Sequence[Row]) -> Field:
+def _unify_cell(cell: Value) -> Value:
+    if isinstance(cell, Decimal):
+        cell = int(cell) if cell.is_finite() and cell == cell.to_integral_value() else float(cell)
+    if isinstance(cell, float) and cell.is_integer() and abs(cell) < 2**53:
+        return int(cell)
+    return str(cell) if isinstance(cell, date | time) else cell
+
+
+def _describe(table: Table, noun: str, column: Column, dialect: Dialect, place: int, rows: Sequence[Row]) -> Field:
+    sql = f"{dialect.quoted(table.name)}.{dialect.quoted(column.name)}"
     cells = [row[place] for row in rows if row[place] is not None]
     distinct = tuple(dict.fromkeys(cells))
     words = say_name(column.name)
-    role = _find_role(words, column, distinct, shared=len(distinct) <= 0.8 * len(cells))
+    role = find_role(words, column, distinct, shared=len(distinct) <= 0.8 * len(cells))
     if any(fold(key.column) == fold(column.name) for key in table.foreign_keys):
         role = "key"
     elif column.primary_key and role in ("measure", "fact") and sum(c.primary_key for c in table.columns) == 1:
         role = "key"
+    aggregates = find_aggregates(words, distinct) if role == "measure" else ()
     short = words.removeprefix(f"{noun} ").removesuffix(f" of {noun}")
     words = words if role == "key" or _NEEDS_NOUN.fullmatch(short) else short
-    if role == "measure" and (_QUANTITY.match(words) or make_singular(words) != words) and " of " not in words:
+    if role == "measure" and counts_things(words, distinct):
         words = f"number of {words.removeprefix('number ')}"
+    if role == "date" and (event := _EVENT.fullmatch(words)):
+        words = f"date {event[1]}"
     return Field(
         column=column,
         sql=sql,
@@ -140,28 +151,15 @@ def _describe(table: Table, noun: str, column: Column, sql: str, place: int, row
         values=tuple(filter(can_name, distinct)),
         unique=len(distinct) == len(cells),
         nullable=len(cells) < len(rows) or len(rows) == SAMPLED_ROWS,
+        aggregates=aggregates,
+        year_sql=_write_year(sql, column, dialect) if role == "date" and isinstance(distinct[0], str) else "",
     )
 
 
-def _find_role(words: str, column: Column, values: Sequence[Value], *, shared: bool) -> Role:
-    texts = [str(value) for value in values]
-    if _KEY.search(words) and words not in NO_IDS:
-        return "key"
-    if all(text.lower() in _TRUE + _FALSE for text in texts):
-        return "flag"
-    if "year" in words.split() and all(re.fullmatch(r"-?\d{1,4}", text) for text in texts):
-        numbers = all(isinstance(value, int) for value in values)
-        return "year" if numbers or {len(text) for text in texts} == {4} else "fact"
-    if all(re.match(r"\d{4}-\d\d-\d\d", text) for text in texts):
-        return "date"
-    if _FACT.search(words) and not _QUANTITY.match(words):
-        return "category" if shared and words.endswith("code") and all(map(str.isalpha, texts)) else "fact"
-    if all(isinstance(value, int | float) for value in values):
-        return "measure" if len(values) > 1 and words not in _UNNAMED and words.split()[-1] not in _CODES else "fact"
-    # Texts of digits sort as texts, so "the highest" would get a wrong query.
-    if len(values) == 1 or "DATE" in column.type or sum(any(map(str.isalpha, text)) for text in texts) < len(texts) / 2:
-        return "fact"
-    return "category" if shared else "text"
+def _write_year(sql: str, column: Column, dialect: Dialect) -> str:
+    if dialect.name == "sqlite":
+        return f"strftime('%Y', {sql})"
+    return f"EXTRACT(YEAR FROM {sql})" if column.type.startswith(("DATE", "TIMESTAMP")) else f"substr({sql}, 1, 4)"
 
 
 def _give_scales(fields: Sequence[Field]) -> tuple[Field, ...]:
@@ -169,7 +167,7 @@ def _give_scales(fields: Sequence[Field]) -> tuple[Field, ...]:
     given: dict[Field, tuple[Scale, ...]] = {}
     for names, scales in SCALES.items():
         named = [one for one in fields if one.role == "measure" and one.words.split()[-1] in names.split()]
-        if len(named) == 1:
+        if len(named) == 1 and _PLAIN_MEASURE.fullmatch(named[0].words):
             given[named[0]] = tuple(scale for scale in scales if all(scale not in own for own in given.values()))
     return tuple(replace(field, scales=given.get(field, ())) for field in fields)
 

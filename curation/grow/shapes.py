@@ -7,13 +7,12 @@ from curation.grow.conditions import name_extreme, name_parent, name_row, say_ex
 from curation.grow.dice import Dice, Unsuited
 from curation.grow.english import find_preposition, is_kind, make_plural
 from curation.grow.parts import Draft, ask_for, ask_which, draw_rows, need_label
-from curation.grow.profile import Field, Role, Subject
+from curation.grow.profile import Field, Subject
+from curation.grow.roles import Role
 
-_SHOWN: tuple[Role, ...] = ("measure", "measure", "category", "text", "year", "date", "fact")
-_NO_SUM = frozenset(
-    "age altitude average density elevation expectancy height highest level lowest maximum minimum per percentage rank "
-    "rate rating ratio score speed temperature".split()
-)
+_SHOWN: tuple[Role, ...] = ("measure", "measure", "category", "text", "year", "date", "duration", "fact")
+_FEW_TIES = 3
+"""Most rows that still answer a question for "the" largest."""
 
 
 def look_up(dice: Dice, subject: Subject) -> Draft:
@@ -110,7 +109,7 @@ def list_values(dice: Dice, subject: Subject) -> Draft:
 def draw_aggregate(dice: Dice, fields: Sequence[Field]) -> tuple[str, str]:
     """An aggregate of one of the columns, as SQL and in words."""
     field = dice.pick(fields)
-    function = dice.pick(["avg", "avg", "max", "min", *(() if _NO_SUM & set(field.words.split()) else ("sum", "sum"))])
+    function = dice.pick(["max", "min", *field.aggregates * 2])
     names = {
         "avg": ("average", "average", "mean"),
         "sum": ("total", "total", "combined"),
@@ -129,7 +128,7 @@ def aggregate(dice: Dice, subject: Subject) -> Draft:
 
 def superlative(dice: Dice, subject: Subject) -> Draft:
     rows, most = draw_rows(dice, subject, 0, 1), dice.random() < 0.65
-    field = dice.pick(rows.free(*subject.having("measure") * 3, *subject.having("year", "date")))
+    field = dice.pick(rows.free(*subject.having("measure") * 3, *subject.having("year", "date", "duration")))
     head, tail = name_extreme(dice, subject, field, most=most)
     thing = rows.narrow(head, tail)
     if subject.label is None or dice.random() < 0.25:
@@ -143,7 +142,7 @@ def superlative(dice: Dice, subject: Subject) -> Draft:
     best = f"{field.sql} = (SELECT {'max' if most else 'min'}({field.sql}) {rows.source()})"
     nested = f"SELECT {shown.sql} {rows.source(best)}"
     if dice.random() < 0.3:
-        return Draft(words=words, sql=nested, second_row=rows.second_row)
+        return Draft(words=words, sql=nested, second_row=rows.second_row, most_rows=_FEW_TIES)
     sql = f"SELECT {shown.sql} {rows.source()} ORDER BY {field.sql} {'DESC' if most else 'ASC'} LIMIT 1"
     return Draft(words=words, sql=sql, with_ties=nested, second_row=rows.second_row)
 
@@ -175,12 +174,14 @@ def sort_rows(dice: Dice, subject: Subject) -> Draft:
 def _draw_groups(dice: Dice, subject: Subject) -> tuple[str, str, str]:
     """The column that names a group, the query from FROM to GROUP BY, and the noun for a group."""
     links = [link for link in dice.parents(subject) if link.parent.label is not None and not link.field.unique]
-    by = dice.pick([*subject.having("category", "year"), *(link.field for link in links)])
+    dates = [field for field in subject.having("date") if field.year_sql]
+    by = dice.pick([*subject.having("category", "year"), *dates, *(link.field for link in links)])
     link = next((link for link in links if link.field is by), None)
     noun = by.words if link is None else link.parent.noun if dice.is_only(link) else link.role
     if link is None or link.by_label:
         known = f" WHERE {by.sql} IS NOT NULL" if by.nullable else ""
-        return by.sql, f"FROM {subject.sql}{known} GROUP BY {by.sql}", noun
+        shown, noun = (by.year_sql, f"year of the {noun}") if by in dates else (by.sql, noun)
+        return shown, f"FROM {subject.sql}{known} GROUP BY {shown}", noun
     label = need_label(link.parent)
     keys = label.sql if label.unique else f"{link.key.sql}, {label.sql}"
     return label.sql, f"FROM {subject.sql} JOIN {link.parent.sql} ON {link.on} GROUP BY {keys}", noun
@@ -208,7 +209,7 @@ def top_group(dice: Dice, subject: Subject) -> Draft:
         return Draft(words=words, sql=f"SELECT {shown} {groups} HAVING count(*) > {least}")
     sql, thing = "count(*)", f"{dice.say('most', 'most', 'largest number of')} {subject.plural}"
     if dice.random() < 0.3:
-        field = dice.pick(subject.having("measure"))
+        field = dice.pick([one for one in subject.having("measure") if "avg" in one.aggregates])
         sql, thing = f"avg({field.sql})", f"highest average {field.words} of {subject.plural}"
     ranked = f"{groups} ORDER BY {sql} DESC LIMIT 1"
     return Draft(

@@ -61,4 +61,5 @@ def finish_draft(dice: Dice, draft: Draft, name: str) -> Grown:
         source=f"template: {name}",
         with_ties=draft.with_ties,
         second_row=draft.second_row,
+        most_rows=draft.most_rows,
     )

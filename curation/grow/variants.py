@@ -1,99 +1,68 @@
 """Asks a user's question again with other stored values.
 
-A value is replaced if the question names it, and if the gold query uses it only to compare columns with it. Values of
-one table come from one row, so that a city stays in its country.
+slots.py says which values are replaced. Values of one table come from one row, so that a city stays in its country.
 """
 
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from itertools import islice
+from itertools import combinations, islice
 
-from sqlglot import exp
-
-from curation.grow.checks import LITERAL, Grown, Sieve, find_mention, unquote
+from curation.grow.checks import LITERAL, Grown, Sieve, unquote
 from curation.grow.dice import Dice
 from curation.grow.profile import Field, Row, Subject, can_name
+from curation.grow.slots import Slot, find_slots, is_common
 from rewards.carriers import SqlTask, Value
-from rewards.sql.dialect import dialect_of
 from rewards.sql.examples import literal
-from rewards.sql.query import ParseFailure
-from rewards.sql.schema import fold
 
 TRIES = 10
 """Most draws for each wanted variant."""
-_COMPARISONS = (exp.EQ, exp.NEQ, exp.GT, exp.GTE, exp.LT, exp.LTE, exp.In, exp.Between)
-
-Slots = Mapping[str, Sequence[tuple[Subject, Field]]]
-"""For each value that can be replaced, the columns with which it is compared."""
+_NUMBER = re.compile(r"-?\d+(\.\d+)?")
 
 
 def vary_question(dice: Dice, task: SqlTask, subjects: Sequence[Subject], sieve: Sieve, count: int) -> list[Grown]:
     """At most `count` variants that pass the sieve; none for a task without SQL. Raises DatabaseUnreadable."""
     slots = find_slots(task, subjects) if task.gold_sqls and task.expected is None else {}
     drawn = (_draw_values(dice, slots) for _ in range(TRIES * count if slots else 0))
-    made = (_replace_values(task, values) for values in drawn if values)
+    made = (_replace_values(task, slots, values) for values in drawn if values)
     kept: list[Grown] = []
     while batch := list(islice(made, count - len(kept))):
         kept += sieve.keep(batch)
     return kept
 
 
-def find_slots(task: SqlTask, subjects: Sequence[Subject]) -> Slots:
-    """The values of the first gold query that can be replaced. Raises DatabaseUnreadable."""
-    dialect, sql = dialect_of(task), task.gold_sqls[0]
-    try:
-        tree = dialect.parse(sql)
-    except ParseFailure:
-        return {}
-    read = dialect.columns_read(task.databases[0], sql) or frozenset()
-    names = {column for _, column in read}
-    compared: dict[str, list[str | None]] = {}
-    for node in tree.find_all(exp.Literal, exp.Column):
-        # SQLite reads a name in double quotes as a text if no column has it.
-        if isinstance(node, exp.Literal) or (node.this.args.get("quoted") and fold(node.name) not in names):
-            parent = node.parent if isinstance(node.parent, _COMPARISONS) else None
-            sides = parent.iter_expressions() if parent else ()
-            other = next((side for side in sides if side is not node and isinstance(side, exp.Column)), None)
-            compared.setdefault(node.name, []).append(fold(other.name) if other else None)
-    slots = {
-        value: [
-            (subject, field)
-            for subject in subjects
-            for field in subject.fields
-            if fold(field.column.name) in columns and (fold(subject.table.name), fold(field.column.name)) in read
-        ]
-        for value, columns in compared.items()
-        if value and None not in columns and len(find_mention(value).findall(task.question)) == 1
-    }
-    # "York" in "New York" is not a value of its own.
-    return {
-        value: fields
-        for value, fields in slots.items()
-        if fields and not any(other != value and find_mention(value).search(other) for other in compared)
-    }
-
-
-def _draw_values(dice: Dice, slots: Slots) -> dict[str, Value] | None:
+def _draw_values(dice: Dice, slots: Mapping[str, Slot]) -> dict[str, Value] | None:
     rows: dict[tuple[Subject, int], Row] = {}
     uses: Counter[Field] = Counter()
     values: dict[str, Value] = {}
-    for old, columns in slots.items():
-        subject, field = dice.pick(columns)
-        values[old] = rows.setdefault((subject, uses[field]), dice.pick(subject.rows))[field.place]
+    fields: dict[str, Field] = {}
+    for old, slot in slots.items():
+        subject, fields[old] = dice.pick(slot.columns)
+        field = fields[old]
+        value = rows.setdefault((subject, uses[field]), dice.pick(subject.rows))[field.place]
+        # A question about a day or a year stays one, also where the column has times of day.
+        values[old] = value[: len(old)] if field.role == "date" and isinstance(value, str) else value
         uses[field] += 1
-    different = len(set(values.values())) == len(values)
-    return values if different and all(map(can_name, values.values())) else None
+    if len(set(values.values())) < len(values) or not all(map(can_name, values.values())):
+        return None
+    ends = (pair for pair in combinations(values, 2) if fields[pair[0]] is fields[pair[1]])
+    in_order = all(_is_less(one, other) == _is_less(str(values[one]), str(values[other])) for one, other in ends)
+    return values if in_order else None
 
 
-def _replace_values(task: SqlTask, values: Mapping[str, Value]) -> Grown:
+def _is_less(one: str, other: str) -> bool:
+    return float(one) < float(other) if _NUMBER.fullmatch(one) and _NUMBER.fullmatch(other) else one < other
+
+
+def _replace_values(task: SqlTask, slots: Mapping[str, Slot], values: Mapping[str, Value]) -> Grown:
     """All values are replaced in one pass, since a new one may be another old one."""
     olds = list(values)
-    mentions = re.compile("|".join(f"({find_mention(old).pattern})" for old in olds), re.IGNORECASE)
+    mentions = re.compile("|".join(f"({slots[old].mention.pattern})" for old in olds), re.IGNORECASE)
 
     def say(found: re.Match[str]) -> str:
         old = olds[(found.lastindex or 1) - 1]
-        return str(values[old]).lower() if found[0].islower() and not old.islower() else str(values[old])
+        new = str(values[old])
+        return new.lower() if found[0].islower() and not old.islower() and not is_common(new) else new
 
     def write(found: re.Match[str]) -> str:
         old = unquote(found[0])
