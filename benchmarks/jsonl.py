@@ -95,7 +95,7 @@ class JsonlScorer:
         assert answer is not None
         runs = {sql: refuse_constant(task, sql, known[task.databases[0], sql]) for sql in prediction.texts}
         right = {
-            sql: None if run.lost else run.status == "ok" and is_answer(answer, run.rows, ordered=task.ordered)
+            sql: None if run.lost else run.status == "ok" and is_answer(answer, run.rows, ordered=task.ordered, sql=sql)
             for sql, run in runs.items()
         }
         poll = self._voting.poll(question, prediction, runs, right)

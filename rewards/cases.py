@@ -9,12 +9,14 @@ from typing import Any, get_args
 
 from conf.errors import DataError
 from conf.schema.data import Denotation
+from rewards.answers.column import settle_answers
+from rewards.answers.doubts import warn_of_doubt
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import KnownAnswer, SqlTask
 from rewards.sql.completion import THINK
 from rewards.sql.files import SUFFIXES, engine_of, expected_files
 from rewards.tables.cells import CELL_SUFFIXES
-from rewards.tables.keys import Keys, parse_cells
+from rewards.tables.keys import Keys, fold_key, parse_cells
 from rewards.tables.records import Record, holds_list, read_lines_text, read_records
 from rewards.tables.records import load_json as load_json
 
@@ -59,13 +61,15 @@ def read_case_file(file: Path, root: Path, *, golds_only: bool = False) -> Itera
     JSON lines in UTF-8 are read one by one. Any other file is read by this call, which raises DataError or OSError.
     """
     if file.suffix.lower() in (".parquet", *CELL_SUFFIXES):
-        return _cases(read_records(file), root, golds_only, str(file))
+        records = read_records(file, gaps=True)
+        answers = (name for record in records[:1] for name in record.fields if fold_key(name) == "answer")
+        return _cases(settle_answers(records, next(answers, "answer")), root, golds_only, str(file))
     with file.open("rb") as stream:
         head = stream.read(_HEAD_BYTES)
     wide = head[:2] in (b"\xff\xfe", b"\xfe\xff") or b"\0" in head[:2]
     text = read_lines_text(file) if wide else head.decode("utf-8-sig", "replace")
     if holds_list(text):
-        return _cases(read_records(file), root, golds_only, str(file))
+        return _cases(read_records(file, gaps=True), root, golds_only, str(file))
     lines = text.encode().split(b"\n") if wide else _stream_lines(file)
     return read_cases(lines, root, golds_only=golds_only, name=str(file))
 
@@ -87,7 +91,7 @@ def _line_records(lines: Iterable[bytes]) -> Iterator[Record | BadLine]:
         if not line.strip():
             continue
         try:
-            fields = load_json(line)
+            fields = load_json(line, gaps=True)
         except (ValueError, RecursionError):
             yield BadLine(number=number, reason="not valid JSON")
             continue
@@ -99,12 +103,15 @@ def _line_records(lines: Iterable[bytes]) -> Iterator[Record | BadLine]:
 
 def _cases(records: Iterable[Record | BadLine], root: Path, golds_only: bool, name: str) -> Iterator[Case | BadLine]:
     keys = Keys(KEYS)
+    keys.note_values(records if isinstance(records, list) else ())
     for record in records:
         if isinstance(record, BadLine):
             yield record
             continue
         try:
-            yield parse_case(_fields(keys.rename(record), golds_only), root)
+            case = parse_case(_fields(keys.rename(record), golds_only), root)
+            warn_of_doubt(case.task, f"{name} line {record.line or record.index + 1}")
+            yield case
         except (CaseInvalid, DataError) as error:
             yield BadLine(number=record.line or record.index + 1, reason=str(error).removeprefix(f"{record.where}: "))
     keys.name_ignored(name)

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from rewards.answers.equality import is_answer
+from rewards.answers.equality import agrees_with_gold
 from rewards.carriers import ErrorKind, SqlTask
 from rewards.sql.gold_answer import Gold
 
@@ -55,7 +55,7 @@ def checked_task(task: SqlTask, golds: Sequence[Gold], order_dependent: OrderDep
     if (
         task.answer is None
         or not check.usable
-        or any(is_answer(task.answer, rows, ordered=task.ordered) for rows in ran)
+        or any(agrees_with_gold(task.answer, rows, ordered=task.ordered) for rows in ran)
     ):
         return check, counting
     found = [list(row) for row in ran[0][:SHOWN_ROWS]]

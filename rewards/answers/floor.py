@@ -5,13 +5,12 @@ from collections import Counter
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 
-from rewards.answers.equality import is_answer, plain_cell, plain_rows
+from rewards.answers.equality import Number, Plain, is_answer, plain_cell, plain_rows
 from rewards.carriers import KnownAnswer, SqlTask
 
 GUESSES = 5
 """The most frequent answers that are tried as guesses. A guess may also hit answers that are written otherwise."""
 SHOWN_CHARS = 60
-_NOTHING = (None, "", plain_cell(0))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -49,7 +48,7 @@ def answer_floor(tasks: Sequence[SqlTask]) -> AnswerFloor | None:
     guesses = [answers[keys.index(key)] for key, _ in Counter(keys).most_common(GUESSES)]
     hits = [sum(is_answer(answer, guess.rows, ordered=ordered) for answer, ordered in known) for guess in guesses]
     best = json.dumps(guesses[hits.index(max(hits))].written, ensure_ascii=False)
-    trivial = sum(all(plain_cell(cell) in _NOTHING for row in one.rows for cell in row) for one in answers)
+    trivial = sum(all(_is_nothing(plain_cell(cell)) for row in one.rows for cell in row) for one in answers)
     return AnswerFloor(
         questions=len(known),
         guess=best if len(best) <= SHOWN_CHARS else f"{best[:SHOWN_CHARS]}...",
@@ -57,6 +56,10 @@ def answer_floor(tasks: Sequence[SqlTask]) -> AnswerFloor | None:
         empty=sum(not one.rows for one in answers) / len(known),
         trivial=trivial / len(known),
     )
+
+
+def _is_nothing(cell: Plain) -> bool:
+    return not (cell.value if isinstance(cell, Number) else cell)
 
 
 def _key(answer: KnownAnswer) -> Hashable:

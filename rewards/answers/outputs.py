@@ -3,10 +3,14 @@
 Each node is visited at most twice. Conditions are not evaluated.
 """
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 
 from sqlglot import exp
+
+from rewards.answers.cells import plain_cell
+from rewards.answers.decisions import find_labels, find_outcomes
+from rewards.answers.said import Said
 
 _COUNTING = frozenset("count sum total row_number rank dense_rank percent_rank cume_dist ntile".split())
 """Functions that depend on the rows, whatever their arguments are."""
@@ -14,6 +18,8 @@ _COMPUTING = frozenset({"avg", "length", "instr"})
 """Functions whose result is none of their arguments."""
 _CHOOSING = frozenset("coalesce ifnull min max greatest least replace concat printf format".split())
 """Functions whose result may be any of their arguments. That of others comes from the first."""
+_FALLBACKS = frozenset(map(plain_cell, (0, False, "", "-", "n/a", "none", "null", "other", "unknown")))
+"""What stands beside a stored value for the case that there is none: coalesce(sum(price), 0)."""
 _Step = tuple[exp.Expr, bool]
 """A node, and whether its value reaches the result as it is."""
 
@@ -33,11 +39,11 @@ class Outputs:
 
 
 class Tracer:
-    """Traces the queries of one tree. `stored` has the database's column names in lower case. `is_label` says which
-    texts may be the outcomes of a decision.
+    """Traces the queries of one tree. `stored` has the database's column names in lower case. `said` is the
+    question of the tree.
     """
 
-    def __init__(self, tree: exp.Expr, stored: Collection[str], is_label: Callable[[str], bool]) -> None:
+    def __init__(self, tree: exp.Expr, stored: Collection[str], said: Said) -> None:
         self._common = {cte.alias.lower(): cte for cte in tree.find_all(exp.CTE)}
         self._stored = {*stored, "*"}
         self._names = {*stored, "rowid", "oid", "_rowid_"} | {
@@ -47,12 +53,14 @@ class Tracer:
                 [node.alias] if isinstance(node, exp.Alias) else [one.name for one in node.args.get("columns") or ()]
             )
         }
-        self._is_label = is_label
+        self._said = said
 
     def literal(self, node: exp.Expr) -> str | None:
         """The text of a literal; None for other nodes. SQLite reads "text" as one where it names no column."""
         if isinstance(node, exp.Literal):
             return node.name
+        if isinstance(node, exp.Boolean):
+            return str(node.this).lower()
         if isinstance(node, exp.Neg) and isinstance(node.this, exp.Literal):
             return f"-{node.this.name}"
         if isinstance(node, exp.Column) and not node.table and isinstance(node.this, exp.Identifier):
@@ -68,7 +76,16 @@ class Tracer:
             if (id(node), direct) not in seen:
                 seen.add((id(node), direct))
                 waiting += self._follow(node, direct, found)
+        if not found.reads and self._ranks_labels(query, found.written):
+            return Outputs(reads=True, labels=found.written)
         return found
+
+    def _ranks_labels(self, query: exp.Expr, texts: set[str]) -> bool:
+        """Whether stored rows choose among values of the question: SELECT side FROM (... UNION ...) ORDER BY total."""
+        order = query.args.get("order")
+        if order is None or not query.args.get("limit") or len(texts) < 2 or not all(map(self._said.has, texts)):
+            return False
+        return self.trace(order).reads
 
     def _follow(self, node: exp.Expr, direct: bool, found: Outputs) -> list[_Step]:
         """Notes what a node itself gives. Returns the nodes from which its value comes."""
@@ -81,7 +98,7 @@ class Tracer:
             if not direct:  # whether it has rows may be all that counts
                 found.reads |= any(one.args.get("where") for one in branches(node))
             return [(one, direct) for branch in branches(node) for one in _projections(branch)]
-        if direct and (outcomes := _outcomes(node)):
+        if direct and (outcomes := find_outcomes(node)):
             return self._decide(node, outcomes, found)
         if isinstance(node, exp.Anonymous):
             return self._call(node, direct, found)
@@ -116,35 +133,54 @@ class Tracer:
         return meant
 
     def _decide(self, node: exp.Expr, outcomes: list[exp.Expr], found: Outputs) -> list[_Step]:
-        texts = {self.literal(one) for one in outcomes}
-        labels = {text for text in texts if text is not None and self._is_label(text)}
-        select = node.find_ancestor(exp.Select) or node
-        if len(labels) == len(texts) > 1 and any(self.literal(one) is None for one in select.find_all(exp.Column)):
+        if labels := find_labels(node, self.literal, self._said):
             found.labels |= labels
             return [(node, False)]
-        return [(one, True) for one in outcomes]
+        return [(one, True) for one in self._without_fallbacks(outcomes)]
+
+    def _without_fallbacks(self, values: list[exp.Expr]) -> list[exp.Expr]:
+        texts = list(map(self.literal, values))
+        if None not in texts:
+            return values
+        return [
+            one for one, text in zip(values, texts, strict=True) if text is None or plain_cell(text) not in _FALLBACKS
+        ]
+
+    def _counted_limits(self, count: exp.Anonymous) -> Iterator[str]:
+        """The LIMIT of a subquery all of whose rows are counted. It then is the count."""
+        select = count.find_ancestor(exp.Select)
+        if select is None:
+            return
+        parts = (select.args.get("where"), select.args.get("group"), *(select.args.get("joins") or ()))
+        chosen = count.find(exp.Distinct, exp.Case) or isinstance(count.parent, exp.Filter)
+        chosen = chosen or any(one.find(exp.Column) for one in parts if one is not None)
+        for source in _sources(select):
+            derived = self._common.get(source.name.lower()) if isinstance(source, exp.Table) else source
+            inner = derived.this if isinstance(derived, exp.Subquery | exp.CTE) else None
+            if inner is not None and isinstance(limit := inner.args.get("limit"), exp.Limit):
+                most = limit.expression.name
+                exists = most == "1" and inner.args.get("where")
+                if not (exists or self._said.has_count(most) or (chosen and inner.args.get("order"))):
+                    yield most
 
     def _call(self, node: exp.Anonymous, direct: bool, found: Outputs) -> list[_Step]:
         name, arguments = node.name.lower(), node.expressions
-        if name == "count" and direct:  # of a subquery with a LIMIT, which then is the count
-            limits = (
-                source.this.args.get("limit")
-                for source in _sources(node.find_ancestor(exp.Select))
-                if isinstance(source, exp.Subquery)
-            )
-            found.written.update(limit.expression.name for limit in limits if isinstance(limit, exp.Limit))
+        if name == "count" and direct:
+            found.written.update(self._counted_limits(node))
         if name in _COUNTING or name in _COMPUTING:
             found.reads |= name in _COUNTING
             return [(one, False) for one in arguments]
-        if name in ("coalesce", "ifnull"):  # the usual way to write that a sum of no rows is 0
-            arguments = [one for one in arguments if self.literal(one) != "0"]
+        if name in _CHOOSING:
+            arguments = self._without_fallbacks(arguments)
         return [(one, direct and (place == 0 or name in _CHOOSING)) for place, one in enumerate(arguments)]
 
     def _cancels(self, node: exp.Expr) -> bool:
-        """Whether a computation has the same value for all operands: x * 0, x - x, x / x."""
+        """Whether a computation has the same value for all operands: x * 0, x - x, x / x, x = x, count(*) >= 0."""
+        if isinstance(node, exp.GTE) and isinstance(node.left, exp.Anonymous) and node.left.name.lower() == "count":
+            return self.literal(node.right) == "0"
         if isinstance(node, exp.Mul):
             return any(self.literal(one) in ("0", "0.0") for one in (node.left, node.right))
-        return isinstance(node, exp.Sub | exp.Div) and node.left == node.right
+        return isinstance(node, exp.Sub | exp.Div | exp.EQ) and node.left == node.right
 
 
 def branches(query: exp.Expr) -> Iterator[exp.Expr]:
@@ -181,14 +217,3 @@ def _named(derived: exp.Expr, name: str) -> list[exp.Expr]:
         return [one for one in first if one.is_star]
     place = names.index(name)
     return [own[min(place, len(own) - 1)] for own in map(_projections, parts) if own]
-
-
-def _outcomes(node: exp.Expr) -> list[exp.Expr]:
-    """The values between which a CASE or an IIF chooses; none for other nodes."""
-    if isinstance(node, exp.Case):
-        values = [*(one.args["true"] for one in node.args["ifs"]), node.args.get("default")]
-    elif isinstance(node, exp.If):
-        values = [node.args["true"], node.args.get("false")]
-    else:
-        values = node.expressions[1:] if isinstance(node, exp.Anonymous) and node.name.lower() in ("iif", "if") else []
-    return [one for one in values if one is not None]

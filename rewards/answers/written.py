@@ -3,32 +3,32 @@ apart.
 
 A query is refused if it reads no table, if none of its columns depends on stored rows, or if a row of its result has
 only values that the query writes. Values are written in the SELECT list (also by CASE, UNION, a subquery or a
-function), and in a condition that names what is returned: SELECT name FROM state WHERE name = 'texas'. A condition may
-name the values of the question. A CASE may decide between yes and no, or between values of the question.
+function), and in a condition that names what is returned: SELECT name FROM state WHERE name = 'texas'.
+conditions.py has the conditions that may name a value, and decisions.py the CASEs that may decide between labels.
 
 The verdict does not depend on the known answer, so it tells voters nothing about it. Not found: a query that reaches a
 guessed value through stored rows, such as count(*) with a condition that keeps three rows.
 """
 
-import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from sqlglot import exp
 
-from rewards.answers.equality import Number, Plain, plain_cell
-from rewards.answers.outputs import Outputs, Tracer, branches
+from rewards.answers.cells import Number, Plain, plain_cell
+from rewards.answers.conditions import find_dictated
+from rewards.answers.outputs import Tracer, branches
+from rewards.answers.said import Said
 from rewards.carriers import Execution, SqlTask, Value
 from rewards.sql.constants import reads_table
 from rewards.sql.dialect import Dialect, dialect_of
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import DatabaseUnreadable
-from rewards.words import word_set
 
 CONSTANT = Execution(
     status="error", error_kind="forbidden", error="the query writes its result as a constant instead of reading it"
 )
-DECISIONS = frozenset({"yes", "no", "true", "false"})
-_NUMBERS = re.compile(r"-?[0-9]+(?:,[0-9]{3})*(?:\.[0-9]+)?")
+OPTION_ROWS = 1000
+"""Rows in which the options of a condition are looked for."""
 
 
 def said_in(task: SqlTask) -> str:
@@ -46,27 +46,10 @@ def refuse_constant(task: SqlTask, sql: str, execution: Execution) -> Execution:
         stored = {column.name.lower() for table in dialect.schema(task.databases[0]).tables for column in table.columns}
     except DatabaseUnreadable as error:
         return Execution(status="unscorable", error=str(error))
-    return CONSTANT if _writes_result(sql, execution.rows, dialect, stored, _Said(said_in(task))) else execution
+    return CONSTANT if _writes_result(sql, execution.rows, dialect, stored, Said(said_in(task))) else execution
 
 
-class _Said:
-    """The words and numbers of a question."""
-
-    def __init__(self, text: str) -> None:
-        self._text, self._words = text.casefold(), word_set(text)
-        self._numbers = {plain_cell(one) for found in _NUMBERS.findall(text) for one in (found, found.lstrip("-"))}
-
-    def has(self, text: str, share: float = 1.0) -> bool:
-        """Whether the question has a number, or this share of the words of a text."""
-        if isinstance(cell := plain_cell(text), Number) and Number(cell.value) in self._numbers:
-            return True
-        if not text.isascii() and text.casefold() in self._text:  # some scripts have no spaces between words
-            return True
-        own = word_set(text)
-        return len(own & self._words) >= share * len(own)
-
-
-def _writes_result(sql: str, rows: Sequence[Sequence[Value]], dialect: Dialect, stored: set[str], said: _Said) -> bool:
+def _writes_result(sql: str, rows: Sequence[Sequence[Value]], dialect: Dialect, stored: set[str], said: Said) -> bool:
     if not reads_table(sql, dialect):
         return True
     try:
@@ -74,33 +57,15 @@ def _writes_result(sql: str, rows: Sequence[Sequence[Value]], dialect: Dialect, 
     except ParseFailure:  # without a tree, any literal may be what is returned
         tokens = (token for token in dialect.lex(sql) or () if token.kind in ("string", "quoted", "number"))
         return _has_row_of(rows, {token.text.strip("'\"") for token in tokens})
-    tracer = Tracer(tree, stored, lambda text: text.lower() in DECISIONS or said.has(text))
+    tracer = Tracer(tree, stored, said)
+    cells = {plain_cell(cell) for row in rows[:OPTION_ROWS] for cell in row}
     written: set[str] = set()
     for branch in branches(tree):
         outputs = tracer.trace(branch)
         if not outputs.reads or (not rows and _keeps_no_row(branch)):
             return True
-        written |= outputs.written | set(_named_by_conditions(tree, tracer, outputs, said))
+        written |= outputs.written | set(find_dictated(tree, tracer, outputs, said, cells))
     return _has_row_of(rows, written)
-
-
-def _named_by_conditions(tree: exp.Expr, tracer: Tracer, outputs: Outputs, said: _Said) -> Iterator[str]:
-    """The literals that the question lacks: all texts, and the numbers that a returned column is set equal to."""
-    for node in tree.find_all(exp.Literal, exp.Column):
-        text, parent = tracer.literal(node), node.parent
-        if text is None or text in outputs.labels:
-            continue
-        if isinstance(parent, exp.Like | exp.ILike | exp.Glob):
-            text = text.strip("%*")
-        # Among several options, a part of the stored name is enough: "Smith or Jones?"
-        if said.has(text, share=0.5 if isinstance(parent, exp.In) and len(parent.expressions) > 1 else 1.0):
-            continue
-        if not isinstance(plain_cell(text), Number):
-            yield text
-        elif isinstance(parent, exp.EQ | exp.In | exp.Is | exp.Like):
-            sides = (one for one in parent.iter_expressions() if isinstance(one, exp.Column))
-            if any(one.name.lower() in outputs.columns for one in sides):
-                yield text
 
 
 def _keeps_no_row(select: exp.Expr) -> bool:

@@ -134,7 +134,9 @@ def _on_primary(candidate: Candidate, execution: Execution) -> _Primary:
         return _Primary(verdict=_failed(execution), matching=())
     matching = [gold for gold in candidate.golds if gold.accepts(0, execution, denotation=candidate.denotation)]
     known = (
-        task is not None and task.answer is not None and is_answer(task.answer, execution.rows, ordered=task.ordered)
+        task is not None
+        and task.answer is not None
+        and is_answer(task.answer, execution.rows, ordered=task.ordered, sql=candidate.sql)
     )
     # The candidate's own ORDER BY, as in benchmarks and ask: the gold's would tell voters about the gold.
     ordered = candidate.denotation != "bird" and dialect_named(candidate.dialect).is_sorted(candidate.sql)

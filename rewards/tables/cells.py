@@ -58,9 +58,11 @@ class Cells:
         return f"{self.path} line {line}: {count} cells, and {header} names {len(self.header)} columns: {advice}"
 
 
-def read_cells(path: Path) -> Cells:
-    """The cells of a file, whose notes are logged. Raises FileUnreadable."""
-    cells = open_cells(path)
+def read_cells(path: Path, *, shown: bool = False) -> Cells:
+    """The cells of a file, whose notes are logged. With `shown`, the numbers and dates of a workbook also have the
+    digits that it shows (shown.py). Raises FileUnreadable.
+    """
+    cells = open_cells(path, shown=shown)
     for note in cells.notes:
         logger.warning("%s %s", path, note)
     return cells
@@ -73,12 +75,13 @@ def open_cells(
     separator: str | None = None,
     sheet: str | None = None,
     header_line: int | None = None,
+    shown: bool = False,
 ) -> Cells:
     """Like `read_cells`, but logs nothing, and takes what the user has decided. `header_line=0`: there is no header."""
     layout = None
     source: Callable[[], Iterable[Row]]
     if path.suffix.lower() == ".xlsx":
-        rows, notes = read_sheet(path, sheet)
+        rows, notes = read_sheet(path, sheet, shown=shown)
         source = partial(iter, rows)
     else:
         layout = find_layout(path, find_encoding(path, encoding), separator)

@@ -12,6 +12,7 @@ HEAD_ROWS = 200
 _MOST_TITLES = 20
 _VALUE = re.compile(r"[-+]?[$€£]?\d[\d.,:/ -]*%?")
 _PERIOD = re.compile(r"(1[89]|2[01])\d\d([-/]\d\d(\d\d)?)?")
+_BESIDE_QUESTION = frozenset({"sql", "query", "answer", "gold_sqls"})
 
 
 def count_filled(cells: Sequence[str]) -> int:
@@ -31,7 +32,7 @@ def find_header(head: Sequence[Row]) -> int | None:
     """The header's index among the first rows of a file, blank ones included; None if all are blank.
 
     It is the first row that is not blank, unless the rows at the top are clearly titles: they fill few cells, and a row
-    of names follows them.
+    of names follows them. Whatever stands above the header of a file of questions is a title.
 
     >>> find_header([(1, ["Sales", ""]), (2, ["", ""]), (3, ["city", "sold"]), (4, ["Lima", "3"])])
     2
@@ -40,6 +41,10 @@ def find_header(head: Sequence[Row]) -> int | None:
     used = [index for index, count in enumerate(filled) if count]
     if not used:
         return None
+    for index in used[:_MOST_TITLES]:
+        names = {cell.strip().casefold() for cell in head[index][1]}
+        if "question" in names and (index == used[0] or names & _BESIDE_QUESTION):
+            return index
     widths = Counter(filled[index] for index in used)
     usual = max(widths, key=lambda count: (count > 1, widths[count], count))
     for index in used[:_MOST_TITLES]:
@@ -55,6 +60,8 @@ def _ends_titles(head: Sequence[Row], filled: Sequence[int], index: int) -> bool
         return False
     titles = [cells for (_, cells), count in zip(head[:index], filled, strict=False) if count]
     if not filled[index - 1] and (len(titles[0]) != len(names) or count_filled(titles[0]) < filled[index]):
+        return True
+    if all(cells[0].startswith("#") and len(cells) < len(names) for cells in titles):
         return True
     # Without a blank row between, the top row may be a header that leaves columns unnamed, or one of a single column.
     if not titles[0][0].strip() or any(2 * count_filled(cells) > filled[index] for cells in titles):

@@ -4,7 +4,8 @@ Letter case, spaces and hyphens in a key do not count. A null and an empty cell 
 are ignored, and named once. A near miss of a known key is refused, because what it holds would be lost.
 """
 
-import re
+import json
+from ast import literal_eval
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from difflib import SequenceMatcher
@@ -13,6 +14,8 @@ from pathlib import Path
 from conf.errors import DataError
 from conf.notice import warn_once
 from conf.terminal import visible
+from rewards.answers.column import NO_VALUES, check_no_queries, check_number, settle_answers
+from rewards.sql.pasted import mend_pasted
 from rewards.tables.records import Record, load_json, read_records
 
 NEAR = 0.82
@@ -23,7 +26,11 @@ _FLAGS = frozenset(("ordered", "thinking", "thinking_opened"))
 _TRUTH = dict.fromkeys(("true", "yes", "y", "1", "1.0"), True) | dict.fromkeys(("false", "no", "n", "0", "0.0"), False)
 _NESTED = frozenset(("sql", "gold_sqls", "database", "databases", "expected", "trace", "candidates", "logprobs"))
 """Keys whose cell may hold a JSON list or object."""
-_DECIMAL_COMMA = re.compile(r"[-+]?(?:[0-9]+,(?:[0-9]{1,2}|[0-9]{4,})|0,[0-9]+|[0-9]{1,3}(?:\.[0-9]{3})+,[0-9]+)")
+_WORDS = frozenset(("answered", "answerer", "questioner", "sources", "schemas"))
+"""Usual names of other columns, which are no slips."""
+_GAPS = NO_VALUES | {"null", "n/a", "-"}
+_MAY_LACK = frozenset(("sql", "gold_sqls", "evidence", "ordered", "trace", "expected"))
+"""Keys whose cell is left out if it only marks a gap."""
 
 
 def fold_key(name: str) -> str:
@@ -48,11 +55,17 @@ class Keys:
         self._setting = setting
         self._plans: dict[tuple[str, ...], dict[str, str]] = {}
         self._ignored: dict[str, None] = {}
+        self._no_flags: set[str] = set()
+
+    def note_values(self, records: Sequence[Record]) -> None:
+        """Notes the names under which something else than true or false stands: 1, 2, 3 under `Order` is no flag."""
+        self._no_flags |= {name for one in records for name, value in one.fields.items() if not _may_be_flag(value)}
 
     def rename(self, record: Record) -> Record:
         """The record with only its known keys, under their usual names. Raises DataError."""
         names = tuple(record.fields)
         if names not in self._plans:
+            self.note_values([record])
             self._plans[names] = self._plan(names, record.where)
         return replace(record, fields={key: record.fields[name] for key, name in self._plans[names].items()})
 
@@ -74,16 +87,22 @@ class Keys:
             elif plan.setdefault(key, name) != name:
                 raise DataError(f"{where}: {plan[key]!r} and {name!r} are both the key '{key}': remove or rename one")
         for name in others:
-            if meant := next((key for key in sorted(self._known) if key not in plan and _is_near(name, key)), None):
+            free = (key for key in sorted(self._known) if key not in plan)
+            fitting = (key for key in free if key not in _FLAGS or name not in self._no_flags)
+            if meant := next((key for key in fitting if _is_near(name, key)), None):
                 advice = f", or write {self._setting.format(meant)}" if meant in self._columns.values() else ""
                 raise DataError(f"{where}: unknown key {name!r} (did you mean {meant}?): rename it{advice}")
             self._ignored[name] = None
         return plan
 
 
+def _may_be_flag(value: object) -> bool:
+    return value is None or (isinstance(value, str | int | float) and str(value).strip().casefold() in ("", *_TRUTH))
+
+
 def _is_near(name: str, key: str) -> bool:
     folded = fold_key(name)
-    if len(key) < 3 or len(folded) > 2 * len(key):  # idx and uid are no slips for id
+    if folded in _WORDS or len(key) < 3 or len(folded) > 2 * len(key):  # idx and uid are no slips for id
         return False
     return sorted(folded) == sorted(key) or SequenceMatcher(None, folded, key).ratio() >= NEAR
 
@@ -106,12 +125,13 @@ def read_keyed(
     the file must have one key. `setting` is how the user names the column of a key. A file with the key `messages`
     also has the keys `with_messages`, if the caller reads any, and needs no other. Raises DataError.
     """
-    written = read_records(file)
+    written = read_records(file, gaps=True)
     has_messages = "messages" in map(fold_key, {name for record in written for name in record.fields})
     if with_messages and has_messages:
         known, needed = {*known, *with_messages}, ()
     keys = Keys(known, columns, setting)
-    records = [keys.rename(record) for record in written]
+    keys.note_values(written)
+    records = settle_answers([keys.rename(record) for record in written])
     found = {key for record in records for key in record.fields}
     named = [(key,) for key, name in (columns or {}).items() if fold_key(name) != key]
     for group in (*needed, *named) if records else ():
@@ -127,18 +147,30 @@ def read_keyed(
                 f"{written[0].where}: key {wanted} is missing (found: {list_keys([*written[0].fields]) or 'none'}): "
                 f"if it has another name, write {setting.format(group[0])}{header}"
             )
+    if any("answer" in group for group in needed):
+        name = next((one for record in written[:1] for one in record.fields if fold_key(one) == "answer"), "answer")
+        check_no_queries(records, setting.format("sql").replace("NAME", (columns or {}).get("answer", name)))
     keys.name_ignored(file)
     return records
 
 
 def parse_cells(record: Record) -> Record:
     """The record as JSON would hold it: without nulls and empty cells, and with lists and flags in place of their
-    texts. Raises DataError.
+    texts. Gold queries lose the typography of the page that they were copied from. Raises DataError.
     """
     fields = {key: value for key, value in record.fields.items() if value is not None}
     if record.cells:
-        fields = {key: _parse_cell(key, text.strip(), record.where) for key, text in fields.items() if text.strip()}
+        check_number(fields.get("answer", ""), record.where)
+        texts = {key: text.strip() for key, text in fields.items() if text.strip()}
+        given = {key: text for key, text in texts.items() if key not in _MAY_LACK or text.casefold() not in _GAPS}
+        fields = {key: _parse_cell(key, text, record.where) for key, text in given.items()}
+    for key in fields.keys() & {"sql", "gold_sqls"}:
+        fields[key] = [*map(_mend_query, fields[key])] if isinstance(fields[key], list) else _mend_query(fields[key])
     return replace(record, fields=fields, cells=False)
+
+
+def _mend_query(value: object) -> object:
+    return mend_pasted(value) if isinstance(value, str) else value
 
 
 def _parse_cell(key: str, text: str, where: str) -> object:
@@ -146,16 +178,19 @@ def _parse_cell(key: str, text: str, where: str) -> object:
         if text.casefold() not in _TRUTH:
             raise DataError(f"{where}: '{key}' must be true or false, not {text[:40]!r}")
         return _TRUTH[text.casefold()]
-    if key == "answer" and _DECIMAL_COMMA.fullmatch(text):
-        point = text.replace(".", "").replace(",", ".")
-        raise DataError(
-            f"{where}: 'answer' {text} is ambiguous: write {point} for a number, or [\"{text}\"] for a text"
-        )
     if not ((key == "answer" and text[0] == "[") or (key in _NESTED and text[0] in "[{")):
         return text  # also a number: as a text it keeps its last zeros, and it is compared as a number
     try:
-        return load_json(text.encode())
-    except (ValueError, RecursionError) as error:
+        return _load_list(text)
+    except (ValueError, SyntaxError, TypeError, RecursionError, MemoryError) as error:
         raise DataError(
             f"{where}: '{key}' begins with {text[0]} and is no JSON: write a list as [\"a\", 2], in double quotes"
         ) from error
+
+
+def _load_list(text: str) -> object:
+    """JSON, or a list as Python prints it, which is how pandas writes one into a cell: [('a', 2)]."""
+    try:
+        return load_json(text.encode())
+    except ValueError:
+        return load_json(json.dumps(literal_eval(text)).encode())

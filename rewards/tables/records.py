@@ -5,9 +5,9 @@ Parquet. Errors name the file and the place in it. Keys stay as they are written
 import json
 import re
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from io import BytesIO
-from math import isfinite
+from math import isfinite, isnan
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +19,8 @@ from rewards.tables.text import read_text
 RECORD_SUFFIXES = (".parquet", *CELL_SUFFIXES, ".jsonl", ".json")
 """The endings that name a format, in any letter case. A file with another one is read as JSON."""
 _LIST = re.compile(r"\s*\[\s*[{\]]")
+_OF_A_RECORD = frozenset({"question", "messages", "sql", "completion", "candidates"})
+"""An object with one of these keys is a record itself, whatever lists it holds."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -35,6 +37,8 @@ class Record:
     """The line where it begins, or the row of a sheet, from 1; None where the file has no lines."""
     cells: bool = False
     """Whether it is a row of a CSV file or a sheet, in which every value is a text."""
+    separator: str = ""
+    """What separates the cells of its CSV file."""
 
     def text(self, key: str) -> str:
         """A required string that is not empty. Raises DataError."""
@@ -71,31 +75,44 @@ class Record:
         return str(value) if isinstance(value, int) and not isinstance(value, bool) else self.optional_text(key)
 
 
-def read_records(file: Path) -> list[Record]:
-    """The records of a file, in the format that its ending names. Raises DataError."""
+def read_records(file: Path, *, gaps: bool = False) -> list[Record]:
+    """The records of a file, in the format that its ending names. With `gaps`, NaN is null, as pandas means it. Raises
+    DataError.
+    """
     suffix = file.suffix.lower()
     if suffix == ".parquet":
-        return read_parquet(file)
+        return [_without_nan(record) if gaps else record for record in read_parquet(file)]
     if suffix in CELL_SUFFIXES:
         try:
-            return cell_records(read_cells(file))
+            return cell_records(read_cells(file, shown=True))
         except FileUnreadable as error:
             raise DataError(str(error)) from error
     text = read_lines_text(file)
     if holds_list(text):
-        return _list_records(file, text)
+        return _list_records(file, text, gaps=gaps)
+    if suffix != ".jsonl" and (wrapped := _wrapped_records(file, text, gaps=gaps)):
+        return wrapped
     if suffix not in RECORD_SUFFIXES and text.lstrip()[:1] not in ("", "{"):
         raise DataError(
             f"{file} holds no JSON objects, and its name does not end with {', '.join(RECORD_SUFFIXES[:-2])}"
         )
     if text.lstrip().partition("\n")[0].strip() == "{":
         raise DataError(f"{file} has a JSON object of several lines: write each on one line, or all in a list, [...]")
-    return _line_records(file, text)
+    return _line_records(file, text, gaps=gaps)
 
 
-def load_json(text: bytes) -> Any:
-    """Reads one JSON value. Raises ValueError, also for NaN and Infinity, and RecursionError."""
-    return json.loads(text, parse_constant=_number, parse_float=_number)
+def load_json(text: bytes, *, gaps: bool = False) -> Any:
+    """Reads one JSON value. Raises ValueError, also for Infinity and, without `gaps`, for NaN; and RecursionError."""
+    return json.loads(text, parse_constant=_number_or_gap if gaps else _number, parse_float=_number)
+
+
+def _number_or_gap(text: str) -> float | None:
+    return None if text == "NaN" else _number(text)
+
+
+def _without_nan(record: Record) -> Record:
+    kept = {key: value for key, value in record.fields.items() if not (isinstance(value, float) and isnan(value))}
+    return replace(record, fields=kept)
 
 
 def _number(text: str) -> float:
@@ -121,7 +138,12 @@ def cell_records(cells: Cells) -> list[Record]:
             index=index,
             line=line,
             cells=True,
-            fields={name: cell.replace("\r\n", "\n") for name, cell in zip(names, row, strict=True)},
+            separator=cells.layout.separator if cells.layout else "",
+            # `replace` would make a plain text of a workbook's number.
+            fields={
+                name: cell.replace("\r\n", "\n") if "\r" in cell else cell
+                for name, cell in zip(names, row, strict=True)
+            },
         )
         for index, (line, row) in enumerate(cells.rows)
     ]
@@ -176,26 +198,41 @@ def read_lines_text(file: Path) -> str:
         raise DataError(str(error)) from error
 
 
-def _list_records(file: Path, text: str) -> list[Record]:
-    entries = _parsed(file, text, line=1)
+def _wrapped_records(file: Path, text: str, *, gaps: bool) -> list[Record]:
+    """The records of a file that is one object around a list of them, {"questions": [...]}; else []."""
+    try:
+        whole = load_json(text.encode(), gaps=gaps)
+    except (ValueError, RecursionError):  # JSON lines, or a fault that their reader names
+        return []
+    if not isinstance(whole, dict) or _OF_A_RECORD & {key.casefold() for key in whole}:
+        return []
+    lists = [key for key, value in whole.items() if isinstance(value, list) and value and isinstance(value[0], dict)]
+    if len(lists) > 1:
+        raise DataError(f"{file} has lists under {lists[0][:40]!r} and {lists[1][:40]!r}: give one list alone, [...]")
+    return [_record(f"{file} entry {index}", index, entry) for key in lists for index, entry in enumerate(whole[key])]
+
+
+def _list_records(file: Path, text: str, *, gaps: bool = False) -> list[Record]:
+    entries = _parsed(file, text, line=1, gaps=gaps)
     if not isinstance(entries, list):
         raise DataError(f"{file}: a JSON list of questions is expected, not a {type(entries).__name__}")
     return [_record(f"{file} entry {index}", index, entry) for index, entry in enumerate(entries)]
 
 
-def _line_records(file: Path, text: str) -> list[Record]:
+def _line_records(file: Path, text: str, *, gaps: bool = False) -> list[Record]:
     records: list[Record] = []
     for number, line in enumerate(text.split("\n"), start=1):
         # Files that were joined have a byte order mark where each began.
         if (written := line.lstrip("\ufeff")).strip():
-            records.append(_record(f"{file} line {number}", len(records), _parsed(file, written, line=number), number))
+            entry = _parsed(file, written, line=number, gaps=gaps)
+            records.append(_record(f"{file} line {number}", len(records), entry, number))
     return records
 
 
-def _parsed(file: Path, text: str, *, line: int) -> object:
+def _parsed(file: Path, text: str, *, line: int, gaps: bool) -> object:
     """Parses JSON. `line` is the line where `text` begins, from 1."""
     try:
-        return load_json(text.encode())
+        return load_json(text.encode(), gaps=gaps)
     except json.JSONDecodeError as error:
         place = f"{file} line {line + error.lineno - 1} column {error.colno}"
         raise DataError(f"{place}: not valid JSON: {error.msg}") from error

@@ -3,11 +3,14 @@
 import re
 import zipfile
 import zlib
+from collections.abc import Sequence
 from datetime import datetime, time, timedelta
 from pathlib import Path
+from xml.etree.ElementTree import ParseError
 
 from rewards.tables.header import Row
 from rewards.tables.limits import MAX_SHEET_CELLS, MAX_WORKBOOK_BYTES, FileUnreadable, check_size
+from rewards.tables.shown import read_formats, show_value
 
 _ROW = re.compile(rb"""<(?:\w+:)?row [^>]*?\br=["'](\d+)""")
 _COLUMN = re.compile(rb"""<(?:\w+:)?c [^>]*?\br=["']([A-Z]+)\d+["'][^>]*(?<!/)>""")
@@ -19,10 +22,10 @@ class Number(str):
     """A cell that the workbook stores as a number, written with a decimal point. It needs no guess."""
 
 
-def read_sheet(path: Path, sheet: str | None = None) -> tuple[list[Row], list[str]]:
+def read_sheet(path: Path, sheet: str | None = None, *, shown: bool = False) -> tuple[list[Row], list[str]]:
     """The rows of the named sheet, or of the first visible one that has any; and notes for the user.
 
-    Raises FileUnreadable.
+    With `shown`, numbers and dates are `Shown`. Raises FileUnreadable.
     """
     from python_calamine import CalamineError, CalamineWorkbook, SheetVisibleEnum
 
@@ -37,10 +40,23 @@ def read_sheet(path: Path, sheet: str | None = None) -> tuple[list[Row], list[st
                 if values := book.get_sheet_by_name(name).to_python(skip_empty_area=False):
                     if sheet is None and len(visible) > 1:
                         notes.append(f"has {len(visible)} sheets, of which {name!r} was read")
+                    if shown:
+                        return _show_rows(path, name, values), notes
                     return [(line, [*map(_write_cell, row)]) for line, row in enumerate(values, 1)], notes
             return [], notes
     except (OSError, CalamineError, zipfile.BadZipFile, zlib.error, NotImplementedError, RuntimeError) as error:
         raise FileUnreadable(f"{path} is no .xlsx workbook that can be read, or has a password: {error}") from error
+
+
+def _show_rows(path: Path, sheet: str, values: Sequence[Sequence[object]]) -> list[Row]:
+    try:
+        formats = read_formats(path, sheet)
+    except (KeyError, ValueError, ParseError) as error:
+        raise FileUnreadable(f"{path} has formats of cells that cannot be read ({error}): save it as CSV") from error
+    return [
+        (line, [show_value(one, _write_cell(one), formats.get((line, place), "")) for place, one in enumerate(row, 1)])
+        for line, row in enumerate(values, 1)
+    ]
 
 
 def _inspect(path: Path) -> list[str]:

@@ -12,6 +12,7 @@ from pydantic import TypeAdapter, ValidationError
 from conf.errors import first_line
 from conf.paths import plain_path
 from conf.schema.data import JsonlData, QuestionColumns
+from rewards.answers.doubts import warn_of_doubts
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import Expected, KnownAnswer, SqlTask
 from rewards.outcomes import is_bare
@@ -120,9 +121,11 @@ def read_split(
     """
     if config.database is not None and not os.path.isfile(config.database):
         raise DataError(f"data.database={config.database}: there is no such file")
-    return read_tasks(
-        config, file, evenly_spaced(read_question_records(file, config.columns), size), split, imitates=imitates
-    )
+    records = evenly_spaced(read_question_records(file, config.columns), size)
+    loaded, traces = read_tasks(config, file, records, split, imitates=imitates)
+    places = {_task_id(record, split): record.where for record in records}
+    warn_of_doubts((task, places[task.id]) for task in loaded.tasks)
+    return loaded, traces
 
 
 def read_question_records(
@@ -145,7 +148,7 @@ def read_tasks(
     dropped: list[Dropped] = []
     traces: dict[str, Trace] = {}
     for record in records:
-        task_id = record.name("id") or f"jsonl-{split}-{record.index}"
+        task_id = _task_id(record, split)
         if task_id in tasks:
             raise DataError(f"{record.where}: id '{task_id}' is used twice")
         row = read_message_row(record)
@@ -183,6 +186,10 @@ def read_tasks(
         if record.fields.get("trace") is not None:
             traces[task_id] = _trace(record)
     return Loaded(tasks=tuple(tasks.values()), dropped=tuple(dropped)), traces
+
+
+def _task_id(record: Record, split: Split) -> str:
+    return record.name("id") or f"jsonl-{split}-{record.index}"
 
 
 def _question(record: Record, row: MessageRow | None) -> str:

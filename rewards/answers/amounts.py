@@ -1,0 +1,118 @@
+"""Reads a number as people write it: with a currency, separators, a word for its size, or a percent sign.
+
+The digits have the forms of a table's cells (rewards/tables/forms.py). Other units, as in "2 years", make it a text.
+"""
+
+import re
+from decimal import Decimal
+from typing import NamedTuple
+
+from rewards.tables.forms import FORMS, MARKS
+
+PERCENT = "%"
+MOST_CHARS = 100
+_POWERS = {
+    word: power
+    for power, words in {
+        3: "k thousand tsd",
+        5: "lakh",
+        6: "m mn mln mio million millions millionen millones milhão milhões",
+        7: "crore",
+        9: "b bn mrd billion milliarden bilhão bilhões",
+        12: "tn trillion",
+    }.items()
+    for word in words.split()
+}
+_CURRENCIES = {
+    word: sign
+    for sign, words in {
+        "$": "us$ usd cad aud nzd mxn sgd hkd dollar dollars",
+        "€": "eur euro euros",
+        "£": "gbp",
+        "¥": "jpy cny rmb yen 円 元",
+        "₹": "inr rs rs. rupees",
+        "r$": "brl reais",
+        "kr": "kr kr. sek nok dkk",
+        "zł": "zł pln",
+        "kč": "kč czk",
+        "chf": "chf",
+        "zar": "zar",
+        "₩": "krw",
+        "₽": "rub",
+    }.items()
+    for word in words.split()
+}
+"""Not all of ISO 4217, by which TOP 10 and CUP 2022 are amounts."""
+_CURRENCY = "|".join((r"[a-z]{0,2}\$", "[£¥\u20a0-\u20bf฿￥]", *map(re.escape, _CURRENCIES)))
+_AMOUNT = re.compile(
+    rf"(?P<before>(?:[-+(] ?){{0,2}})(?:(?P<currency>{_CURRENCY}) ?)?(?P<sign>[-+(]?)"
+    r"(?P<digits>[0-9](?:[0-9.,' ]*[0-9])?|\.[0-9]+)(?P<power>e[-+]?0?[0-9]{1,2})?"
+    rf"(?: ?(?P<size>{'|'.join(_POWERS)})\.?)?(?P<close>\)?)"
+    rf"(?: ?(?P<unit>%|per ?cent|{_CURRENCY}))?(?P<after>[-)]?)",
+    re.IGNORECASE,
+)
+_SIGNS = {"": 1, "+": 1, "-": -1, "()": -1}
+_DIGITS = [(re.compile(form.pattern), tuple(form.meanings)) for form in FORMS if form.family == "number"]
+_PADDED = re.compile(r"0[0-9]+(?:\.[0-9]+)?")
+
+
+class Amount(NamedTuple):
+    """A number in a text."""
+
+    values: dict[str, Decimal]
+    """Its value under each decimal mark that it allows. The exponent is that of the last digit that is written."""
+    unit: str
+    """PERCENT, the sign of a currency, or ''."""
+    bare: bool
+    """The text has only the digits and their marks."""
+
+    @property
+    def usual(self) -> Decimal:
+        """The value under a decimal point, if it allows one."""
+        return next(iter(self.values.values()))
+
+    @property
+    def is_open(self) -> bool:
+        """Whether its value depends on the decimal mark, as that of 1.500 does."""
+        return len(set(self.values.values())) > 1
+
+
+def read_amount(text: str) -> Amount | None:
+    """The number that a text is, whose spaces, dashes and apostrophes are plain ones; None for any other text.
+
+    >>> [str(read_amount(text).usual) for text in ("R$ 1.234,50", "(1,200)", "$1.2M")]
+    ['1234.50', '-1200', '1.2E+6']
+    """
+    found = _AMOUNT.fullmatch(text) if len(text) <= MOST_CHARS else None
+    if found is None:
+        return None
+    part = found.groupdict("")
+    sign = _SIGNS.get("".join(part[name] for name in ("before", "sign", "close", "after")).replace(" ", ""))
+    units = [_name_unit(part[name].lower()) for name in ("currency", "unit") if part[name]]
+    power = _POWERS.get(part["size"].lower()) if part["size"] else 0
+    if sign is None or power is None or (PERCENT in units and (len(units) > 1 or power)):
+        return None
+    if part["size"] == "m" and not units:  # metres or minutes
+        return None
+    values = {}
+    for mark in _find_marks(part["digits"]):
+        value = Decimal(f"{'-' * (sign < 0)}{_plain_digits(part['digits'], mark)}{part['power']}")
+        if part["power"][1:].isdigit() and part["digits"].isdigit():  # 1e6 is typed, and not rounded by a display
+            value = Decimal(int(value))
+        values[mark] = value.scaleb(power) if power else value
+    bare = text.removeprefix("-") == part["digits"]
+    return Amount(values=values, unit=units[0] if units else "", bare=bare) if values else None
+
+
+def _name_unit(word: str) -> str:
+    return PERCENT if word.startswith("per") else _CURRENCIES.get(word, word)
+
+
+def _find_marks(digits: str) -> tuple[str, ...]:
+    if _PADDED.fullmatch(digits):
+        return MARKS if digits.isdigit() else ("point",)
+    return next((marks for pattern, marks in _DIGITS if pattern.fullmatch(digits)), ())
+
+
+def _plain_digits(digits: str, mark: str) -> str:
+    return re.sub("[,' ]", "", digits) if mark == "point" else re.sub("[.' ]", "", digits).replace(",", ".")

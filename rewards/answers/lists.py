@@ -1,0 +1,69 @@
+"""Reads several values that were written into one text: "Lamp, Desk", or a value on each line.
+
+Only a result shows whether "Paris, Texas" is one value or two. So the text itself stays the first reading.
+"""
+
+import re
+from collections.abc import Iterator
+from functools import lru_cache
+
+from rewards.answers.cells import Number, plain_cell, tidy_text
+from rewards.answers.moments import read_moment
+from rewards.carriers import KnownAnswer
+
+_SEPARATORS = ("\t", ";", "|", ", ", ",", "、", " / ")
+"""The first that a text has divides it: the values of "Lee, Ann; Roy, Bo" have commas."""
+_BULLET = re.compile(r"(?:[-*•]|[0-9]{1,3}[.)])\s+")
+_AND = re.compile(r"(?:^|\s)(?:and|&|e|y|und|et)\s")
+
+
+@lru_cache(maxsize=2**10)
+def _split_text(text: str) -> tuple[KnownAnswer, ...]:
+    lines = [line.strip() for line in text.splitlines() if line.strip()]
+    if len(lines) > 1:
+        if all(map(_BULLET.match, lines)):
+            lines = [_BULLET.sub("", line, count=1) for line in lines]
+        return (_flat([line.rstrip(",;") for line in lines]), *_tables(lines))
+    if isinstance(plain_cell(text), Number) or _is_moment(text):
+        return ()
+    values = next((_split_line(text, mark) for mark in _SEPARATORS if mark in text), [text])
+    with_and = [*values[:-1], *filter(None, map(str.strip, _AND.split(values[-1])))] if values else []
+    lists = dict.fromkeys(tuple(own) for own in (values, with_and) if len(own) > 1)
+    return (*(_flat(list(own)) for own in lists), *(_tables(values) if len(values) > 1 else ()))
+
+
+def find_readings(answer: KnownAnswer) -> tuple[KnownAnswer, ...]:
+    """The answer, and then the lists and tables that it may stand for if it is one text.
+
+    >>> [one.written for one in find_readings(KnownAnswer(rows=(("Ann, Bo and Cy",),), flat=True))]
+    [['Ann, Bo and Cy'], ['Ann', 'Bo and Cy'], ['Ann', 'Bo', 'Cy']]
+    """
+    text = answer.rows[0][0] if answer.flat and len(answer.rows) == 1 else None
+    return (answer, *_split_text(text)) if isinstance(text, str) else (answer,)
+
+
+def _flat(values: list[str]) -> KnownAnswer:
+    return KnownAnswer(rows=tuple((value,) for value in values), flat=True)
+
+
+def _tables(lines: list[str]) -> Iterator[KnownAnswer]:
+    """The lines as rows, if one mark divides all into equally many cells."""
+    for mark in ("\t", "|", ";", ": ", " - ", ", "):
+        rows = tuple(tuple(_split_line(line, mark)) for line in lines)
+        if len(rows[0]) > 1 and len(set(map(len, rows))) == 1:
+            yield KnownAnswer(rows=rows)
+            return
+
+
+def _split_line(line: str, mark: str) -> list[str]:
+    values: list[str] = []
+    for piece in filter(None, map(str.strip, line.split(mark))):
+        if values and mark == ", " and piece[:4].isdigit() and _is_moment(f"{values[-1]}, {piece}"):  # May 5, 2024
+            values[-1] += f", {piece}"
+        else:
+            values.append(piece)
+    return values
+
+
+def _is_moment(text: str) -> bool:
+    return bool(read_moment(tidy_text(text).casefold()))
