@@ -90,14 +90,14 @@ def _load_cells(
 ) -> list[str]:
     """Returns the notes."""
     settings = read_settings(path)
-    cells = _open(path, settings)
+    cells = open_table(path, settings)
     names = name_columns(cells.header)
     unknown = next((name for name in settings.text if name.lower() not in map(str.lower, names)), None)
     if unknown is not None:
         raise FileUnreadable(f"{path} has no column {unknown!r}, which its setting `text` names")
     written = {name.lower() for name in settings.text}
     settings = settings.model_copy(update={"text": (*settings.text, *text)})
-    quoted = _quotes_spaces(cells)
+    quoted = quotes_spaces(cells)
     verbatim = [quoted or name.lower() in written for name in names]
     source = Source(scan="", header=cells.header, names=names, verbatim=verbatim, workbook=cells.layout is None)
     decide = partial(decide_columns, path, settings=settings, separator=cells.layout.separator if cells.layout else "")
@@ -113,7 +113,7 @@ def _load_cells(
     return [*cells.notes, *changes, *converted.notes, *_find_totals(connection, path, table)]
 
 
-def _open(path: Path, settings: TableSettings) -> Cells:
+def open_table(path: Path, settings: TableSettings) -> Cells:
     """The cells, without the footer, and with the first row among them if that is no header."""
     cells = open_cells(
         path,
@@ -146,7 +146,7 @@ def _drop_footer(source: Callable[[], Iterable[Row]], count: int) -> Iterator[Ro
             yield held.popleft()
 
 
-def _quotes_spaces(cells: Cells) -> bool:
+def quotes_spaces(cells: Cells) -> bool:
     """Whether the first rows have a cell with spaces around it within its quotes. Such a file means its spaces."""
     if cells.layout is None:
         return False
