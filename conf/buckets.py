@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 from conf.errors import ConfigError
 from conf.passwords import NO_PASSWORD
+from conf.processes import cache_folder
 
 _ADDRESS = re.compile(r"s3:/+(.*)", re.DOTALL)
 """A Path has made one slash of the two."""
@@ -57,5 +58,4 @@ def key_of(folder: Path) -> str | None:
 
 def _cache(purpose: str) -> Path:
     server = re.sub(r"[^\w.-]", "-", urlsplit(endpoint() or "").netloc.rpartition("@")[2]) or "s3"
-    home = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
-    return Path(os.path.abspath(home), "quorum", "buckets", purpose, server)
+    return cache_folder("buckets", purpose, server)

@@ -1,11 +1,18 @@
 """Lets Hydra combine the YAML files of a command."""
 
+import os
 from collections.abc import Sequence
-from functools import partial
+from copy import deepcopy
+from functools import lru_cache, partial
+from pathlib import Path
 from typing import Any
 
 from hydra import compose, initialize_config_dir
+from hydra.core.override_parser.overrides_parser import OverridesParser
+from hydra.core.override_parser.types import Override
+from hydra.errors import ConfigCompositionException, HydraException
 from omegaconf import DictConfig, OmegaConf
+from omegaconf.errors import OmegaConfBaseException
 
 from conf.effects import EXPERIMENT, Written
 from conf.options import FOLDER
@@ -36,11 +43,69 @@ OmegaConf.register_new_resolver("by_model", _by_model, replace=True)
 OmegaConf.register_new_resolver("by_device", _by_device, replace=True)
 
 
+@lru_cache(maxsize=4096)  # each override is looked at several times, and Hydra's parser is slow
+def parse_override(override: str) -> Override | None:
+    """None if Hydra cannot read it."""
+    try:
+        return OverridesParser.create().parse_override(override)
+    except HydraException:
+        return None
+
+
 def compose_files(primary: str, prepared: Sequence[str]) -> Any:
-    with initialize_config_dir(config_dir=str(FOLDER), version_base="1.3"):
-        composed = compose(config_name=primary, overrides=list(prepared))
+    """What Hydra makes of `primary`.yaml and these overrides. Raises HydraException and OmegaConfBaseException.
+
+    Hydra needs a quarter of a second to combine the files, and a process often asks again with other values. So the
+    combination is kept, and the values that Hydra would set last are set on a copy.
+    """
+    first, last = _split_last_values(prepared)
+    composed = deepcopy(_combine(FOLDER, _stamp_files(FOLDER), primary, first))
+    for one in last:
+        try:
+            OmegaConf.update(composed, one.key_or_group, one.value(), merge=True, force_add=True)
+        except OmegaConfBaseException as error:
+            raise ConfigCompositionException(f"Error merging override {one.input_line}") from error
     _resolve_dtypes(composed)
     return composed
+
+
+@lru_cache(maxsize=256)
+def _combine(folder: Path, _stamps: object, primary: str, overrides: tuple[str, ...]) -> DictConfig:
+    with initialize_config_dir(config_dir=str(folder), version_base="1.3"):
+        return compose(config_name=primary, overrides=list(overrides))
+
+
+def _stamp_files(folder: Path) -> int:
+    """A number that changes when a YAML file of a command or of a group does."""
+    files = (*folder.glob("*.yaml"), *folder.glob("*/*.yaml"))
+    return hash(frozenset((str(file), (seen := file.stat()).st_mtime_ns, seen.st_size) for file in files))
+
+
+def _split_last_values(prepared: Sequence[str]) -> tuple[tuple[str, ...], list[Override]]:
+    """The overrides that Hydra must see, and the ++name=value after which only groups are chosen."""
+    first, last = list[str](), list[Override]()
+    for text in reversed(prepared):
+        one = parse_override(text)
+        in_order = all(map(_chooses_group, first))
+        if in_order and one is not None and _sets_value(one):
+            last.insert(0, one)
+        else:
+            first.insert(0, text)
+    return tuple(first), last
+
+
+def _sets_value(one: Override) -> bool:
+    plain = one.is_force_add() and one.package is None and not one.is_sweep_override()
+    return plain and not one.key_or_group.startswith("hydra") and not _is_group(one.key_or_group)
+
+
+def _chooses_group(text: str) -> bool:
+    one = parse_override(text)
+    return one is not None and _is_group(one.key_or_group) and not isinstance(one.value(), dict)
+
+
+def _is_group(name: str) -> bool:
+    return os.path.isdir(os.path.join(FOLDER, name))
 
 
 def _resolve_dtypes(composed: DictConfig) -> None:

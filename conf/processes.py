@@ -51,6 +51,12 @@ def new_short_folder() -> str:
     raise NoShortFolder(f"no folder can be made in any of {', '.join(PLACES)}, and sockets need one with a short name")
 
 
+def cache_folder(*below: str) -> Path:
+    """A folder in the user's cache, for what processes can make again. It may not exist yet."""
+    home = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+    return Path(os.path.abspath(home), "quorum", *below)
+
+
 @cache
 def short_folder() -> str:
     """The short folder of this process, created on first use and removed at exit. Raises NoShortFolder."""

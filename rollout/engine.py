@@ -20,6 +20,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from conf.garbage import postpone_full_collections
 from rewards.sql.completion import END_THINK, THINK
 from rollout.carriers import Completion
 from rollout.collector import Collector, Sampled
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
 class RolloutEngine:
     """A running engine with its detokenizer."""
 
+    @postpone_full_collections()
     def __init__(self, spec: EngineSpec) -> None:
         """Starts the engine.
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Literal
 
 from conf.errors import QuorumError
+from conf.garbage import postpone_full_collections
 from conf.schema.learner import LoraConfig
 from conf.schema.root import TrainConfig
 from trainer.learner.spec import PolicyNotLoadable
@@ -71,6 +72,7 @@ def _children_ignore_interrupt() -> Iterator[None]:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
+@postpone_full_collections()
 def _check(
     answering: Connection, folder: str, packing: Packing, longest: int, checkpointing: bool, lora: LoraConfig
 ) -> None:

@@ -1,11 +1,15 @@
-"""Compiles decoder.c for this machine, in one number format."""
+"""Compiles decoder.c for this machine, in one number format. The user's cache keeps what was compiled."""
 
 import ctypes
+import shutil
 import subprocess
 from collections.abc import Sequence
+from contextlib import suppress
+from hashlib import blake2b
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from conf.processes import cache_folder
 from rollout.errors import EngineStartFailed
 
 SOURCE = Path(__file__).with_name("decoder.c")
@@ -18,14 +22,47 @@ def compile_kernel(compiler: str = "cc", machine: str = "native", flags: Sequenc
     with TemporaryDirectory() as folder:
         library = Path(folder) / "decoder.so"
         options = ["-O3", f"-march={machine}", *flags, "-shared", "-fPIC"]
-        command = [compiler, *options, str(SOURCE), "-o", str(library), "-lm"]
         try:
-            done = subprocess.run(command, check=False, capture_output=True, text=True)
-            if done.returncode:
-                raise _no_kernel(compiler, done.stderr)
+            # The source with its headers and all macros, which name the compiler's version and the instructions.
+            read = _call(compiler, *options, "-E", "-P", "-dD", str(SOURCE))
+            kept = cache_folder("kernels") / _digest(repr((compiler, options)).encode() + read)
+            if not _restore(kept, library):
+                _call(compiler, *options, str(SOURCE), "-o", str(library), "-lm")
+                _keep(library, kept)
             return ctypes.CDLL(str(library))
         except OSError as error:
             raise _no_kernel(compiler, str(error)) from error
+
+
+def _call(compiler: str, *arguments: str) -> bytes:
+    """What the compiler prints. Raises EngineStartFailed and OSError."""
+    done = subprocess.run([compiler, *arguments], check=False, capture_output=True)
+    if done.returncode:
+        raise _no_kernel(compiler, done.stderr.decode(errors="replace"))
+    return done.stdout
+
+
+def _digest(content: bytes) -> str:
+    return blake2b(content, digest_size=16).hexdigest()
+
+
+def _restore(kept: Path, library: Path) -> bool:
+    """Copies a kernel from its folder in the cache, if a whole one is there."""
+    with suppress(OSError):
+        for file in kept.iterdir():
+            if _digest(content := file.read_bytes()) == file.name:
+                library.write_bytes(content)
+                return True
+    return False
+
+
+def _keep(library: Path, kept: Path) -> None:
+    """A kernel is named by its content, so one that is half written or damaged is never taken. Without a cache that can
+    be written, each engine compiles its own.
+    """
+    with suppress(OSError):
+        kept.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(library, kept / _digest(library.read_bytes()))
 
 
 def _no_kernel(compiler: str, reason: str) -> EngineStartFailed:

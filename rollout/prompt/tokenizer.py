@@ -4,6 +4,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from conf.errors import QuorumError, first_line
+from conf.garbage import postpone_full_collections
 
 if TYPE_CHECKING:
     from transformers import PreTrainedTokenizerBase
@@ -40,6 +41,7 @@ def tokenizer_files(folder: Path) -> tuple[str, ...]:
     return tuple(name for name in (*TOKENIZER_FILES, *others) if (folder / name).is_file())
 
 
+@postpone_full_collections()
 def load_tokenizer(path: str | Path, revision: str | None = None) -> "PreTrainedTokenizerBase":
     """Raises QuorumError when there is no usable tokenizer, or when it has no end token to stop a completion."""
     folder = Path(path)

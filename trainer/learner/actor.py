@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from conf.garbage import postpone_full_collections
 from conf.schema.learner import LearnerConfig
 from conf.schema.stages import ClusterConfig
 from records.checkpoint import CheckpointFailed
@@ -79,13 +80,14 @@ class LearnerActor:
     def join(self, rendezvous: Rendezvous) -> None:
         """Loads the policy and connects to the other ranks. Raises the errors of `LearnerRank`."""
         check_same_code()
-        from trainer.learner.rank import LearnerRank
-
         spec = self._spec
         # A rank loads a reference only for a KL term. One that is the policy stays equal to it.
         needed = spec.algo.kl.coefficient > 0 or spec.reference == spec.policy
         reference = fetch_folder(spec.reference) if spec.reference and needed else spec.reference
-        self._rank = LearnerRank(replace(spec, policy=fetch_folder(spec.policy), reference=reference), rendezvous)
+        with postpone_full_collections():
+            from trainer.learner.rank import LearnerRank
+
+            self._rank = LearnerRank(replace(spec, policy=fetch_folder(spec.policy), reference=reference), rendezvous)
 
     @property
     def _joined(self) -> "LearnerRank":

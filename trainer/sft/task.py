@@ -24,6 +24,7 @@ from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
 from conf.errors import QuorumError
+from conf.garbage import postpone_full_collections
 from conf.schema.root import TrainConfig
 from records.heldout import Evaluated
 from rewards.ray_calls import CallErrors, answer
@@ -207,7 +208,8 @@ class SftProcess:
 
     def __init__(self, config: TrainConfig, tasks: TaskSet, name: str) -> None:
         check_same_code()
-        from trainer.sft.stage import tune
+        with postpone_full_collections():
+            from trainer.sft.stage import tune
 
         self._config = config
         self._model: PreTrainedModel | None = None
