@@ -4,7 +4,7 @@
    new run leaves no folder behind.
 2. The run begins: its configuration is written to its folder, and a row to the run index. The data is checked.
 3. Ray starts. The SFT stage makes the policy, if there is one, and the prompts are rendered. A continued run keeps the
-   stage with which it began (trainer/sft/begun.py).
+   stage with which it began (trainer/tuning.py).
 4. The services start (trainer/services.py), and the training uses them (trainer/training.py). If the learner is lost,
    both start again from the last checkpoint.
 5. However the run ends, its actors are stopped, summary.json and report.html are written, and the last checkpoint stays
@@ -18,11 +18,9 @@ Slow calls that cannot be awaited run outside of an event loop, so Ctrl-C ends t
 
 import asyncio
 import logging
-import shutil
 import sys
 import time
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack
 from copy import deepcopy
 from functools import partial
 from pathlib import Path
@@ -30,9 +28,8 @@ from pathlib import Path
 from conf.errors import QuorumError, Terminated
 from conf.events import Lines, listening, report
 from conf.schema.root import TrainConfig
-from records.carried import carried_by_training
 from records.checkpoint import Checkpoint, CheckpointStore
-from records.identity import SFT_WEIGHTS, Identity, setting_facts
+from records.identity import Identity, setting_facts
 from records.index.collect import best_checkpoint
 from records.metrics import Sink, Sinks
 from records.run_folder import CHECKPOINTS, SFT_METRICS, RunFolder
@@ -41,7 +38,7 @@ from records.sinks.prometheus_sink import PrometheusSink
 from records.sinks.wandb_sink import open_wandb
 from records.summary import Status
 from rollout.cluster import local_ray
-from rollout.tasks import DataError, TaskSet
+from rollout.tasks import TaskSet
 from trainer.bucket import fetch_run, uploading
 from trainer.data import PreparedData, check_heldout, checked, rendered, restore
 from trainer.ending import has_ended
@@ -50,24 +47,21 @@ from trainer.hosts import check_room_for_sft, placed_near_data
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_selector, with_sft
 from trainer.known_questions import build_lookup
 from trainer.learned_database import with_database
-from trainer.pace import with_sft_minutes
 from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices
 from trainer.preemption import Preempted, Preemption
 from trainer.resume import Saved, saved
-from trainer.run_record import RunRecord, missing_folders
+from trainer.run_record import RunRecord, missing_folders, remove_if_refused
 from trainer.search.stage import can_search, with_found_queries
-from trainer.sft.begun import BegunStage, stage_name, stage_with
 from trainer.sft.cache import left_out, may_hold
-from trainer.sft.record import SftRecord, StageRows, keep_policy
+from trainer.sft.record import SftRecord
 from trainer.sft.task import fine_tuned
 from trainer.step_metrics import MemoryWatch
 from trainer.timing import StageClock
 from trainer.training import Training
+from trainer.tuning import IN_SFT, Tuning
 
 logger = logging.getLogger(__name__)
-
-IN_SFT = "in its SFT stage"
 
 
 def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
@@ -98,24 +92,9 @@ def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
             folder.check(resumed.state.step if resumed else None)
             before.check(setting_facts(config), config.learner)
         record = RunRecord(config, folder, resumed)
-        with _remove_if_refused(missing, record):
+        with remove_if_refused(missing, record):
             _Session(config, folder, record, checkpoints, resumed, before, sft_alone=sft_alone).run()
     return 0
-
-
-@contextmanager
-def _remove_if_refused(missing: list[Path], record: RunRecord) -> Iterator[None]:
-    """Removes the folders `missing`, which were created for this run (the deepest first), if the run ends before it
-    begins.
-    """
-    try:
-        yield
-    finally:
-        if missing and not record.begun:
-            shutil.rmtree(missing[0], ignore_errors=True)
-            for parent in missing[1:]:
-                with suppress(OSError):  # another run has begun beside this one
-                    parent.rmdir()
 
 
 class _Session:
@@ -206,7 +185,7 @@ class _Session:
                 with console.stage("searching for queries"), self._clock.stage("check"):
                     tasks = with_found_queries(config, tasks, self._folder.path, again=self._before is None)
             if config.sft.enabled and not tasks.sft:
-                self._skip_sft()
+                self._plan_tuning().skip()
             if config.cluster.address is None:
                 self._start_ray(tasks, opened)
             if self._sft_alone:
@@ -286,16 +265,27 @@ class _Session:
             check_heldout(self._config.evaluation, good.heldout)
         return good
 
-    def _skip_sft(self) -> None:
-        """Says that there is nothing to imitate. Raises DataError if the run cannot do without."""
-        if self._sft_alone:
-            raise DataError("no question has SQL to imitate: `quorum train` learns from answers alone")
-        model = self._config.model
-        if model.type == "tiny" or model.random_weights:
-            raise DataError(
-                "no question has SQL to imitate, and this model has random weights: choose a pretrained one"
-            )
-        logger.info("no question has SQL to imitate, so there is no SFT stage")
+    def _plan_tuning(self) -> Tuning:
+        return Tuning(
+            config=self._config,
+            folder=self._folder,
+            record=self._record,
+            checkpoints=self._checkpoints,
+            resumed=self._resumed,
+            before=self._before,
+            clock=self._clock,
+            preemption=self._preemption,
+            sft_alone=self._sft_alone,
+            started=self._started,
+            fine_tune=fine_tuned,
+        )
+
+    def _fine_tune(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> None:
+        tuning = self._plan_tuning()
+        try:
+            tuning.run_alone(tasks, inputs, record, console)
+        finally:
+            self._started = tuning.started
 
     def _prepared(self, tasks: TaskSet, inputs: Inputs, console: RunConsole) -> tuple[PreparedData, Path | None]:
         """The rendered prompts, and the policy from which GRPO starts: None if it is gone and not needed."""
@@ -304,7 +294,7 @@ class _Session:
         policy = inputs.policy
         if self._config.sft.enabled and tasks.sft:
             with console.stage("SFT"), self._clock.stage("sft"):
-                policy = self._stage(tasks, inputs)
+                policy = self._plan_tuning().make_policy(tasks, inputs)
             if policy is None:
                 assert self._resumed is not None
                 data = data or self._rendered(tasks, self._resumed.policy, console)
@@ -313,58 +303,6 @@ class _Session:
             self._record.leave_out(left_out(policy))
         assert policy is not None  # the schema refuses model=tiny without an SFT stage
         return data or self._rendered(tasks, policy, console), policy
-
-    def _stage(self, tasks: TaskSet, inputs: Inputs) -> Path | None:
-        """The policy of the SFT stage: the one with which the run began, or a new one. None if the former is gone and
-        the checkpoint is enough. Raises ResumeRefused, and the errors of the stage.
-        """
-        config, before = self._config, self._before
-        weights = before.facts.get(SFT_WEIGHTS) if before else None
-        found = stage_with(weights, Path(config.sft.cache)) if weights else None
-        if found is not None:
-            return found
-        name, own = stage_name(config, tasks, self._folder.path, inputs.identity.facts)
-        if before is not None and (weights or not own) and before.without_stage(config, self._resumed):
-            return None
-        self._record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
-        rows = StageRows(self._folder.path)
-        with self._in_sft_stage():
-            # After its name is known: another machine, with other minutes left, still finds the stage in the cache.
-            paced = with_sft_minutes(config, tasks, elapsed_s=time.monotonic() - self._started)
-            policy = asyncio.run(fine_tuned(paced, tasks, rows, name=name))
-        rows.end(policy)
-        if rows.sentence:
-            logger.info(rows.sentence)
-        return policy
-
-    @contextmanager
-    def _in_sft_stage(self) -> Iterator[None]:
-        """If the block raises, the phase stays, so the end of the run can name it."""
-        before, self._preemption.phase = self._preemption.phase, IN_SFT
-        yield
-        self._preemption.phase = before
-
-    def _fine_tune(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> None:
-        """Runs the SFT stage, and makes a checkpoint of the run with its policy."""
-        name, _ = stage_name(self._config, tasks, self._folder.path, inputs.identity.facts)
-        self._record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
-        try:
-            with console.stage("SFT"), self._clock.stage("sft"), self._in_sft_stage():
-                policy = asyncio.run(fine_tuned(self._config, tasks, record, name=name, whole=True))
-        finally:
-            if self._before is not None:  # only the stage knows how long its earlier parts took
-                earlier = max(0.0, record.seconds - self._clock.total["sft"])
-                self._clock.add("sft", 0.0, earlier)
-                self._started -= earlier
-        self._record.leave_out(left_out(policy))
-        identity = with_sft(self._config, inputs, policy)
-        record.end(self._clock.take_step())
-        state = record.state(wall_s=time.monotonic() - self._started)
-        keep = partial(
-            keep_policy, policy, identity, carried_by_training(self._config), build_lookup(self._config, tasks)
-        )
-        asyncio.run(self._checkpoints.save(state, keep))
-        sys.stdout.write(f"{policy}\n")
 
     def _rendered(self, tasks: TaskSet, policy: Path, console: RunConsole) -> PreparedData:
         with console.stage("rendering the prompts"), self._clock.stage("render"):

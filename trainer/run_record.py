@@ -1,8 +1,10 @@
 """Writes the records of a run except its metrics: configuration, index row, omitted data, and how the run ended."""
 
 import logging
+import shutil
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 
@@ -141,3 +143,18 @@ class RunRecord:
 def missing_folders(path: Path) -> list[Path]:
     """`path` and its parents that do not exist yet, the deepest first."""
     return [folder for folder in (path, *path.parents) if not folder.exists()]
+
+
+@contextmanager
+def remove_if_refused(missing: list[Path], record: RunRecord) -> Iterator[None]:
+    """Removes the folders `missing`, which were created for this run (the deepest first), if the run ends before it
+    begins.
+    """
+    try:
+        yield
+    finally:
+        if missing and not record.begun:
+            shutil.rmtree(missing[0], ignore_errors=True)
+            for parent in missing[1:]:
+                with suppress(OSError):  # another run has begun beside this one
+                    parent.rmdir()

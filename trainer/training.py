@@ -11,9 +11,9 @@ from contextlib import aclosing
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from conf.events import report
-from conf.schema.data import Taught
 from conf.schema.root import TrainConfig
 from conf.schema.stages import CheckpointConfig
 from records.carried import carried_by_training, write_carried
@@ -28,23 +28,16 @@ from records.states import shown
 from records.weighed import add_weighed, read_weighed
 from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
-from rollout.lookup import Lookup, write_lookup
-from rollout.prompt.dialog import observed
-from rollout.replayed_lengths import ReplayedLengths, read_lengths
 from rollout.tasks.records import evenly_spaced
 from selection.weighing import count_candidates
-from trainer.batch.advantage import component_weights
-from trainer.batch.batcher import Batcher
+from trainer.assembly import Assembly, describe_states
 from trainer.data import PreparedData, restore
 from trainer.ending import Ending
 from trainer.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
-from trainer.learner.agreement import difference_limit
 from trainer.pace import advise_grpo
 from trainer.pipeline.buffer import GroupBuffer
-from trainer.pipeline.conversations import Conversations
-from trainer.pipeline.fresh import FreshCheck
-from trainer.pipeline.loop import StepOutcome, TrainingLoop
-from trainer.pipeline.producer import Produced, Producer, score
+from trainer.pipeline.loop import StepOutcome
+from trainer.pipeline.producer import Produced
 from trainer.preemption import Preempted, Preemption
 from trainer.probe import probe
 from trainer.responses import ResponseWatch
@@ -52,7 +45,9 @@ from trainer.services import Services
 from trainer.skipped import SkippedSteps
 from trainer.step_metrics import MemoryWatch, ledger_row, outcome_metrics, reward_server_metrics
 from trainer.timing import StageClock, StepProfiler
-from trainer.weigh import weigh
+
+if TYPE_CHECKING:
+    from rollout.lookup import Lookup
 
 logger = logging.getLogger(__name__)
 
@@ -76,7 +71,7 @@ class Training:
     """Has the time of the stages before the training, which is written to the first row."""
     started: float
     """time.monotonic() at the start of this process, minus the seconds of the earlier processes of the run."""
-    lookup: Lookup | None = None
+    lookup: "Lookup | None" = None
     """The known questions, with evaluation.lookup."""
 
     def __post_init__(self) -> None:
@@ -101,7 +96,7 @@ class Training:
         """Trains until its steps, time or patience are used up. Raises the QuorumError that ends the run early."""
         # Their processes start only if a conversation shows the results of earlier queries.
         with self.preemption.deferred(), ExecutorPool(self.config.reward.server.executors) as self._executors:
-            async with shown(self.folder.path, self._states):
+            async with shown(self.folder.path, partial(describe_states, self.services)):
                 try:
                     await self._run()
                 except Preempted:
@@ -120,7 +115,9 @@ class Training:
         profiler = StepProfiler(self.config.profile, self.folder.path, self.clock, self.services.learner)
         await profiler.before(self.done + 1)
         step_began = time.monotonic()
-        async with aclosing(self._loop().steps(self.done, self.config.pipeline.steps)) as outcomes:
+        assembly = Assembly(config=self.config, data=self.data, services=self.services, executors=self._executors)
+        loop = assembly.build_loop(self.buffer, self.clock, self.preemption)
+        async with aclosing(loop.steps(self.done, self.config.pipeline.steps)) as outcomes:
             async for outcome in outcomes:
                 await profiler.after(outcome.step)
                 step_s = time.monotonic() - step_began
@@ -182,86 +179,6 @@ class Training:
     def _is_best(self, step: int) -> bool:
         return self.config.checkpoint.best and self.heldout.best_step == step
 
-    def _loop(self) -> TrainingLoop:
-        config = self.config
-        producer = Producer(
-            prompt_at=self.data.prompt_at,
-            episodes=self._episodes(),
-            scoring=self.services.rewards,
-            group_size=config.rollout.group_size,
-            sampling=config.rollout.sampling,
-            conversations=self._conversations(),
-        )
-        return TrainingLoop(
-            buffer=self.buffer,
-            producer=producer,
-            policy=self.services.policy,
-            memory=self.services.rewards,
-            history=self.data.stream,
-            clock=self.clock,
-            preemption=self.preemption,
-            batcher=Batcher(
-                algo=config.algo,
-                component_weights=component_weights(config.reward),
-                completion_budget=config.rollout.sampling.max_tokens,
-                golds=self.data.golds,
-            ),
-            stall_timeout_s=config.pipeline.stall_timeout_s,
-            max_unscorable_share=config.reward.max_unscorable_share,
-            fresh=self._fresh_check(),
-            states=self._states,
-        )
-
-    def _conversations(self) -> Conversations | None:
-        """None for single questions, and for conversations on gold queries."""
-        config, renderer = self.config, self.data.renderer
-        if not config.reads_own_answers or renderer is None:
-            return None
-        kind = config.data.observed if isinstance(config.data, Taught) else "none"
-        observe = partial(observed, kind=kind, pool=self._executors, budget=config.reward.execution.budget)
-        return Conversations(
-            (prompt.task for prompt in self.data.prompts.values()),
-            renderer=renderer,
-            episodes=self._episodes(),
-            score=partial(score, self.services.rewards),
-            sampling=config.rollout.sampling,
-            thinking=config.prompt.thinking,
-            observe=None if kind == "none" else observe,
-            whole=config.algo.credit == "episode",
-        )
-
-    def _fresh_check(self) -> FreshCheck | None:
-        """None in a synchronous run, in which all tokens are of the trained version unless golds are imitated."""
-        config = self.config
-        if not config.pipeline.max_staleness and not self.data.golds:
-            return None
-        return FreshCheck(
-            sampler=self.services.pool,
-            policy=self.services.policy,
-            sampling=config.rollout.sampling,
-            updates=config.algo.updates_per_step,
-            workers=config.rollout.workers,
-            limit=difference_limit(config.rollout, config.learner, config.cluster.accelerator),
-        )
-
-    def _episodes(self) -> Episodes:
-        lengths = self.config.rollout.lengths
-        if lengths is None:
-            return Episodes(self.services.pool, self.services.multi_turn)
-        return Episodes(ReplayedLengths(self.services.pool, read_lengths(Path(lengths)), seed=self.config.seed))
-
-    def _states(self) -> dict[str, str]:
-        """What each service is doing, in words."""
-        found = {f"rollout worker {index}": state for index, state in enumerate(self.services.pool.states())}
-        stats = self.services.rewards.stats()
-        waiting = f"{stats.queue_groups} waiting"
-        if stats.queue_groups:
-            waiting += f" for up to {stats.queue_age_s:.0f} s"
-        found["reward server"] = (
-            f"{stats.groups_in_flight} groups being scored, {waiting}, {stats.actor_restarts} restarts"
-        )
-        return found | {"learner": self.services.learner.doing}
-
     async def _evaluate(self, step: int) -> None:
         prompts = evenly_spaced(self.data.heldout, self.config.evaluation.tasks)
         answers: list[GreedyAnswer] = []
@@ -280,6 +197,8 @@ class Training:
             )
             self.heldout.add(record_answers(step, answers))
             if self.lookup is not None and self.heldout.best_step == step:
+                from trainer.weigh import weigh  # only a job with a look-up is sent its code
+
                 episodes = Episodes(self.services.pool)
                 n = self.config.evaluation.n or count_candidates(metrics["eval/tokens_mean"])
                 asked = list(zip(prompts, answers, strict=True))
@@ -360,6 +279,8 @@ class Training:
         """A look-up goes with the weights of the latest evaluation that fitted some."""
         carried = carried_by_training(self.config)
         if self.lookup is not None:
+            from rollout.lookup import write_lookup  # only a job with a look-up is sent its code
+
             write_lookup(policy, self.lookup)
             if fitted := [one for one in read_weighed(self.folder.path).values() if one.step <= step]:
                 carried = carried.model_copy(

@@ -9,6 +9,7 @@ import os
 import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from records.carried import Carried, write_carried
 from records.checkpoint import RunState
@@ -17,11 +18,13 @@ from records.heldout import SFT_HELDOUT, write_evaluations
 from records.identity import Identity
 from records.metrics import Sinks, StepMetrics
 from records.run_folder import SFT_METRICS
-from rollout.lookup import Lookup, write_lookup
 from trainer.sft.cache import HISTORY, has_history, history_of
 from trainer.sft.progress import SftProgress, choose_step, replay_history
 from trainer.sft.task import show
 from trainer.step_metrics import MemoryWatch
+
+if TYPE_CHECKING:
+    from rollout.lookup import Lookup
 
 logger = logging.getLogger(__name__)
 
@@ -143,12 +146,16 @@ class SftRecord:
         return RunState(step=step, version=0, consumed=0, seed=self._seed, wall_s=wall_s)
 
 
-async def keep_policy(policy: Path, identity: Identity, carried: Carried, lookup: Lookup | None, folder: Path) -> None:
+async def keep_policy(
+    policy: Path, identity: Identity, carried: Carried, lookup: "Lookup | None", folder: Path
+) -> None:
     """Fills a checkpoint with the files of the cached policy. If the disk supports it, both share the same content."""
     # The history has held-out questions, which must not travel with a model.
     shutil.copytree(policy, folder / "policy", copy_function=_link, ignore=shutil.ignore_patterns(HISTORY))
     write_carried(folder / "policy", carried)  # the run that made the stage may have sampled otherwise
     if lookup is not None:
+        from rollout.lookup import write_lookup  # only a job with a look-up is sent its code
+
         write_lookup(folder / "policy", lookup)
     identity.write(folder)
 

@@ -1,0 +1,117 @@
+"""The SFT stage as a part of a run: which stage the run continues, and what it records of it. trainer/sft trains it."""
+
+import asyncio
+import logging
+import sys
+import time
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from conf.schema.root import TrainConfig
+from records.carried import carried_by_training
+from records.checkpoint import Checkpoint, CheckpointStore
+from records.identity import SFT_WEIGHTS
+from records.run_folder import RunFolder
+from records.sinks.console import RunConsole
+from rollout.tasks import DataError, TaskSet
+from trainer.inputs import Inputs, with_sft
+from trainer.known_questions import build_lookup
+from trainer.pace import with_sft_minutes
+from trainer.preemption import Preemption
+from trainer.resume import Saved
+from trainer.run_record import RunRecord
+from trainer.sft.begun import BegunStage, stage_name, stage_with
+from trainer.sft.cache import left_out
+from trainer.sft.record import SftRecord, StageRows, keep_policy
+from trainer.timing import StageClock
+
+logger = logging.getLogger(__name__)
+
+IN_SFT = "in its SFT stage"
+
+
+@dataclass(kw_only=True)
+class Tuning:
+    """The SFT stage of one run, in one process."""
+
+    config: TrainConfig
+    folder: RunFolder
+    record: RunRecord
+    checkpoints: CheckpointStore
+    resumed: Checkpoint | None
+    before: Saved | None
+    """The inputs of the earlier part of a continued run."""
+    clock: StageClock
+    preemption: Preemption
+    sft_alone: bool
+    started: float
+    """time.monotonic() at the run's start. `run_alone` moves it back by the time of the stage's earlier parts."""
+    fine_tune: Callable[..., Coroutine[Any, Any, Path]]
+    """Trains the stage, and gives its policy: `trainer.sft.task.fine_tuned`."""
+
+    def skip(self) -> None:
+        """Says that there is nothing to imitate. Raises DataError if the run cannot do without."""
+        if self.sft_alone:
+            raise DataError("no question has SQL to imitate: `quorum train` learns from answers alone")
+        model = self.config.model
+        if model.type == "tiny" or model.random_weights:
+            raise DataError(
+                "no question has SQL to imitate, and this model has random weights: choose a pretrained one"
+            )
+        logger.info("no question has SQL to imitate, so there is no SFT stage")
+
+    def make_policy(self, tasks: TaskSet, inputs: Inputs) -> Path | None:
+        """The policy of the SFT stage: the one with which the run began, or a new one. None if the former is gone and
+        the checkpoint is enough. Raises ResumeRefused, and the errors of the stage.
+        """
+        config, before = self.config, self.before
+        weights = before.facts.get(SFT_WEIGHTS) if before else None
+        found = stage_with(weights, Path(config.sft.cache)) if weights else None
+        if found is not None:
+            return found
+        name, own = stage_name(config, tasks, self.folder.path, inputs.identity.facts)
+        if before is not None and (weights or not own) and before.without_stage(config, self.resumed):
+            return None
+        self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
+        rows = StageRows(self.folder.path)
+        with self._in_sft_stage():
+            # After its name is known: another machine, with other minutes left, still finds the stage in the cache.
+            paced = with_sft_minutes(config, tasks, elapsed_s=time.monotonic() - self.started)
+            policy = asyncio.run(self.fine_tune(paced, tasks, rows, name=name))
+        rows.end(policy)
+        if rows.sentence:
+            logger.info(rows.sentence)
+        return policy
+
+    @contextmanager
+    def _in_sft_stage(self) -> Iterator[None]:
+        """If the block raises, the phase stays, so the end of the run can name it."""
+        before, self.preemption.phase = self.preemption.phase, IN_SFT
+        yield
+        self.preemption.phase = before
+
+    def run_alone(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> None:
+        """Runs the SFT stage, and makes a checkpoint of the run with its policy."""
+        name, _ = stage_name(self.config, tasks, self.folder.path, inputs.identity.facts)
+        self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
+        try:
+            with console.stage("SFT"), self.clock.stage("sft"), self._in_sft_stage():
+                policy = asyncio.run(self.fine_tune(self.config, tasks, record, name=name, whole=True))
+        finally:
+            if self.before is not None:  # only the stage knows how long its earlier parts took
+                earlier = max(0.0, record.seconds - self.clock.total["sft"])
+                self.clock.add("sft", 0.0, earlier)
+                self.started -= earlier
+        self.record.leave_out(left_out(policy))
+        identity = with_sft(self.config, inputs, policy)
+        record.end(self.clock.take_step())
+        state = record.state(wall_s=time.monotonic() - self.started)
+        keep = partial(
+            keep_policy, policy, identity, carried_by_training(self.config), build_lookup(self.config, tasks)
+        )
+        asyncio.run(self.checkpoints.save(state, keep))
+        sys.stdout.write(f"{policy}\n")
