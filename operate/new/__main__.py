@@ -23,6 +23,7 @@ from conf.errors import QuorumError
 from conf.events import Lines, listening
 from conf.terminal import say, tell, visible
 from curation.folders import fill_folder
+from operate.new.answers import review_answers
 from operate.new.outlook import (
     choose_recipe,
     describe_needs,
@@ -60,6 +61,7 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str]) -> It
             found = make_questions(project.database, config, pool)
         else:
             found = check_questions(file, project.database, columns, config, pool)
+        found, remarks = review_answers(found, project.folder, config.reward.execution.budget, pool)
     policy = open_model(config)
     recipe = choose_recipe(config, policy)
     project.write_settings(recipe)
@@ -72,6 +74,7 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str]) -> It
         project.write_grown(made)
         project.write_settings(recipe, grown=True)
     yield from describe_questions(project, found, len(train), len(heldout), len(made))
+    yield from remarks
     yield from ("", *describe_prompt(prompts, train[0].task, config), "")
     yield from describe_needs(config, policy)
     yield describe_precision(len(heldout))
