@@ -24,6 +24,7 @@ _PATHS = {Kind.PATH, Kind.MODEL}
 _CACHES = "runs/.cache/"
 """Where the defaults keep SFT stages and demo databases."""
 _FILE_URL = re.compile(r"(sqlite3?|duckdb)(\+\w+)?:///(?P<path>[^?]+)(\?.*)?", re.IGNORECASE)
+_SERVER_URL = re.compile(r"(jdbc:)?postgres(ql)?(\+\w+)?:/", re.IGNORECASE)
 
 
 def plain_path(text: str) -> str:
@@ -116,8 +117,18 @@ def _in_bucket(value: str, runs: str | None) -> str | None:
     return key and str(working_folder(key))
 
 
+def refuse_server_address(text: str) -> None:
+    """Raises ConfigError for the address of a PostgreSQL server, without repeating it: it may hold a password."""
+    if _SERVER_URL.match(text):
+        raise ConfigError(
+            "a database on a PostgreSQL server is not given by its address: write postgres:NAME, and put the address "
+            "in the environment variable QUORUM_POSTGRES"
+        )
+
+
 def _absolute(value: str, marks: set[Kind], base: Path) -> str:
-    if Path(value).is_absolute():
+    refuse_server_address(value)
+    if Path(value).is_absolute() or value.startswith("postgres:"):  # a database on a server is no file
         return value
     place = base / _at_home(value)
     return str(place) if Kind.PATH in marks or split_checkpoint(place)[0].exists() else value

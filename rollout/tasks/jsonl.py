@@ -119,7 +119,7 @@ def read_split(
     """The tasks of one file, and its traces by task id. `imitates`: a row of messages that ends with an answer needs
     no gold and no database. Raises DataError.
     """
-    if config.database is not None and not os.path.isfile(config.database):
+    if config.database is not None and not on_server(config.database) and not os.path.isfile(config.database):
         raise DataError(f"data.database={config.database}: there is no such file")
     records = evenly_spaced(read_question_records(file, config.columns), size)
     loaded, traces = read_tasks(config, file, records, split, imitates=imitates)
