@@ -1,15 +1,18 @@
-"""Refuses to overwrite existing results, before anything slow starts.
+"""Writes files and folders by rename, and refuses to overwrite existing results before anything slow starts.
 
 Guarantees: no command truncates a file that it also reads. Files are compared by identity, so hard links, symbolic
-links, other spellings of the path and /dev/stdin are recognised. A replaced file or cache folder appears by rename, so
-readers see the old one or the new one.
+links, other spellings of the path and /dev/stdin are recognised. A replaced file or a written folder appears by rename,
+so readers see the old one or the new one.
 """
 
 import os
 import secrets
+import shutil
 import stat
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
+from typing import BinaryIO
 
 from conf.errors import QuorumError
 
@@ -77,18 +80,64 @@ def _begins(file: Path, marks: tuple[bytes, ...]) -> bool:
         return False
 
 
-def replace_text(file: Path, text: str, *, errors: str = "strict") -> None:
-    """Writes a new file and renames it to `file`. Other links to the old file keep the old content.
+@contextmanager
+def replace_file(file: Path, *, sync: bool = False, mode_of: Path | None = None) -> Iterator[BinaryIO]:
+    """A new file that is renamed to `file` if the block ends without an error. Other links to the old file keep the
+    old content. Raises OSError, and then leaves no partial file behind.
 
-    Raises OSError, and then leaves no partial file behind.
+    `sync` waits for the disk, so that the same holds after a power cut. The file gets the permissions of `mode_of`
+    before it has content, and its owner may write it.
     """
     partial = file.with_name(f".{secrets.token_hex(8)}.part")
     try:
-        with partial.open("x", encoding="utf-8", errors=errors) as stream:
-            stream.write(text)
+        with partial.open("xb") as stream:
+            if mode_of is not None:
+                partial.chmod(stat.S_IMODE(mode_of.stat().st_mode) | stat.S_IWUSR)
+            yield stream
+            if sync:
+                stream.flush()
+                os.fsync(stream.fileno())
         partial.replace(file)
     finally:
         partial.unlink(missing_ok=True)
+    if sync:
+        sync_path(file.parent)
+
+
+def replace_text(file: Path, text: str, *, errors: str = "strict") -> None:
+    """`replace_file` for a text."""
+    with replace_file(file) as stream:
+        stream.write(text.encode("utf-8", errors))
+
+
+def sync_path(path: Path) -> None:
+    """Waits until a file's content, or a folder's list of files, is on the disk."""
+    opened = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(opened)
+    finally:
+        os.close(opened)
+
+
+@contextmanager
+def write_folder(folder: Path, *, shared: bool = False) -> Iterator[Path]:
+    """A new hidden folder that is renamed to `folder` if the block ends without an error, and is removed otherwise.
+    Raises OSError, also if `folder` has content by then.
+
+    `shared`: other processes may write the same content at the same time, and the folder of the first one stays.
+    Without it there is one writer, which also removes what a killed one has left.
+    """
+    hidden = folder.with_name(f".{secrets.token_hex(8) if shared else folder.name}.writing")
+    try:
+        shutil.rmtree(hidden, ignore_errors=True)
+        hidden.mkdir(parents=True)
+        yield hidden
+        os.rename(hidden, folder)
+    except OSError:
+        if not (shared and folder.is_dir()):
+            raise
+    finally:
+        shutil.rmtree(hidden, ignore_errors=True)
 
 
 def publish(scratch: Path, folder: Path) -> None:

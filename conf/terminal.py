@@ -7,12 +7,15 @@ digits. Nothing is shortened. Text that is printed without these functions is no
 
 import re
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from decimal import Decimal
+from functools import wraps
+from typing import ParamSpec
 
-from conf.errors import ConfigError, QuorumError
+from conf.errors import ConfigError, QuorumError, Terminated
 from conf.passwords import without_passwords
 
+Given = ParamSpec("Given")
 _NO_LINES = "\n\t"
 _HIDDEN = (
     "\x00-\x08\x0b-\x1f\x7f-\x9f\xad\u0600-\u0605\u061c\u06dd\u070f\u0890\u0891\u08e2\u115f\u1160\u17b4\u17b5\u180e"
@@ -126,3 +129,22 @@ def tell(error: QuorumError) -> int:
     kind = "configuration" if isinstance(error, ConfigError) else "error"
     sys.stderr.write(f"{kind}: {visible(without_passwords(str(error)), lines=True)}\n")
     return error.exit_code
+
+
+def tell_errors(main: Callable[Given, int]) -> Callable[Given, int]:
+    """Wraps the `main` of a command. A QuorumError is told and gives its exit code, Ctrl-C gives 130, and SIGTERM gives
+    143 where it raises Terminated.
+    """
+
+    @wraps(main)
+    def wrapped(*arguments: Given.args, **keywords: Given.kwargs) -> int:
+        try:
+            return main(*arguments, **keywords)
+        except QuorumError as error:
+            return tell(error)
+        except Terminated:
+            return Terminated.exit_code
+        except KeyboardInterrupt:
+            return 130
+
+    return wrapped

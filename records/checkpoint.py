@@ -24,7 +24,8 @@ from typing import Any, TypeVar
 from pydantic import FiniteFloat, NonNegativeInt, TypeAdapter, ValidationError
 
 from conf.errors import QuorumError, first_line
-from records.files import Json, sync_path, sync_tree, write_atomically
+from conf.output import sync_path
+from records.files import Json, sync_tree, write_atomically
 
 MANIFEST = "MANIFEST.json"
 STATE = "state.json"

@@ -8,11 +8,11 @@ appended before the last `sync` are certain.
 import json
 import os
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, BinaryIO
 
 from conf.errors import QuorumError
+from conf.output import replace_file, sync_path
 
 Json = dict[str, Any]
 
@@ -25,30 +25,6 @@ class RecordsNotWritten(QuorumError):
     """The disk of the run folder accepts no more rows."""
 
 
-@contextmanager
-def _replacing(path: Path) -> Iterator[BinaryIO]:
-    """A new file that replaces `path` if the block ends without an error."""
-    temporary = path.with_name(f".{path.name}.{os.getpid()}.tmp")
-    try:
-        with temporary.open("wb") as file:
-            yield file
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(path)
-    finally:
-        temporary.unlink(missing_ok=True)
-    sync_path(path.parent)
-
-
-def sync_path(path: Path) -> None:
-    """Waits until a file's content, or a folder's list of files, is on the disk."""
-    opened = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(opened)
-    finally:
-        os.close(opened)
-
-
 def sync_tree(folder: Path) -> None:
     """Waits until everything in a folder is on the disk: each file, then its folder, from the innermost out."""
     for place, _, files in os.walk(folder, topdown=False):
@@ -59,7 +35,7 @@ def sync_tree(folder: Path) -> None:
 
 def write_atomically(path: Path, text: str) -> None:
     """Replaces `path` by rename. A reader sees the old text or the new one, never a part, also after a power cut."""
-    with _replacing(path) as file:
+    with replace_file(path, sync=True) as file:
         file.write(text.encode("utf-8"))
 
 
@@ -100,7 +76,7 @@ def rewind(path: Path, keep: Callable[[Json], bool]) -> int:
     if not path.is_file():
         return 0
     dropped = 0
-    with _replacing(path) as file:
+    with replace_file(path, sync=True) as file:
         for line, row in _lines(path):
             if keep(row):
                 file.write(line)

@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
 from pathlib import Path
 
+from conf.output import replace_text
 from records.files import RecordsDamaged
 
 FILE = "states.json"
@@ -51,13 +52,6 @@ async def _keep(file: Path, states: Callable[[], States], every_s: float) -> Non
         text = json.dumps(states())
         if text != written:
             with contextlib.suppress(OSError):
-                _replace(file, text)
+                replace_text(file, text)  # after a power cut nobody needs it
                 written = text
         await asyncio.sleep(every_s)
-
-
-def _replace(file: Path, text: str) -> None:
-    """Replaces the file by rename, without waiting for the disk: after a power cut nobody needs it."""
-    part = file.with_name(f".{file.name}")
-    part.write_text(text, encoding="utf-8")
-    part.replace(file)

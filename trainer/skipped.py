@@ -1,7 +1,6 @@
 """Saves a batch whose gradient was not finite, together with the policy. `quorum replay` analyses it."""
 
 import json
-import os
 import shutil
 from collections.abc import Awaitable, Callable
 from dataclasses import asdict, dataclass
@@ -10,6 +9,7 @@ from typing import Any, Protocol
 
 from conf.errors import QuorumError
 from conf.events import report
+from conf.output import write_folder
 from conf.schema.root import TrainConfig
 from records.checkpoint import CheckpointFailed
 from records.files import write_atomically
@@ -52,17 +52,13 @@ async def keep(place: Path, batch: SkippedBatch, save: Callable[[Path], Awaitabl
 
     Raises CheckpointFailed.
     """
-    hidden = place.with_name(f".{place.name}.writing")
     try:
-        shutil.rmtree(hidden, ignore_errors=True)
-        write_batch(hidden / BATCH, batch)
-        await save(hidden)
-        shutil.rmtree(place, ignore_errors=True)
-        os.rename(hidden, place)
+        with write_folder(place) as hidden:
+            write_batch(hidden / BATCH, batch)
+            await save(hidden)
+            shutil.rmtree(place, ignore_errors=True)
     except (OSError, CheckpointFailed) as error:
         raise CheckpointFailed(f"the batch of step {batch.step} could not be kept in {place}: {error}") from error
-    finally:
-        shutil.rmtree(hidden, ignore_errors=True)
 
 
 def read_batch(file: Path) -> SkippedBatch:

@@ -32,7 +32,7 @@ from conf.cli import run_entrypoint
 from conf.errors import QuorumError
 from conf.schema.twins import TwinsConfig
 from conf.terminal import aligned, visible
-from curation.folders import new_folder
+from curation.folders import fill_folder
 from curation.twins.databases import Alteration, alterations, altered
 from curation.twins.giveaway import checked, floor_lines
 from curation.twins.pairs import pairs, unpaired
@@ -61,14 +61,8 @@ def build(config: TwinsConfig) -> int:
         raise QuorumError(f"{served} is on a server, which is only read: name a script of it (pg_dump -f NAME.pgsql)")
     if bare := next((task for task in every if task.answer_only), None):
         raise QuorumError(f"task {bare.id} has only an answer: twins are made from the columns that a gold query reads")
-    output = Path(config.output)
-    new_folder(output)
-    try:
+    with fill_folder(Path(config.output)) as output:
         return _write(splits, tasks.traces, config, output)
-    except BaseException:  # the folder is either complete or empty
-        for part in output.iterdir():
-            shutil.rmtree(part) if part.is_dir() else part.unlink()
-        raise
 
 
 def _write(

@@ -9,7 +9,6 @@ training. Chats on one file take turns. Not found: a held-out question in other 
 import fcntl
 import json
 import os
-import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
@@ -18,9 +17,10 @@ from hashlib import sha256
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.output import replace_file
 from conf.schema.data import DialogsData, JsonlData
 from curation.single_table.splits import find_near_copies, normalised
-from records.files import Json, RowWriter, sync_path
+from records.files import Json, RowWriter
 from rewards.carriers import SqlTask
 from rewards.sql.files import on_server
 from rewards.tables.keys import parse_cells, read_keyed
@@ -193,19 +193,9 @@ class TrainingFile:
     def _replace(self, content: bytes) -> None:
         """Unlike `write_atomically`, this keeps a link and who may read the user's file."""
         file = self.target.resolve()
-        temporary = file.with_name(f".{file.name}.{os.getpid()}.tmp")
-        try:
-            with temporary.open("wb") as stream:
-                if (original := next(filter(os.path.exists, (file, self.source)), None)) is not None:
-                    shutil.copymode(original, temporary)
-                    temporary.chmod(temporary.stat().st_mode | 0o200)  # the copy of a read-only file is ours to extend
-                stream.write(content)
-                stream.flush()
-                os.fsync(stream.fileno())
-            temporary.replace(file)
-        finally:
-            temporary.unlink(missing_ok=True)
-        sync_path(file.parent)
+        original = next(filter(os.path.exists, (file, self.source)), None)
+        with replace_file(file, sync=True, mode_of=original) as stream:
+            stream.write(content)
 
 
 @contextmanager

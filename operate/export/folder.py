@@ -2,7 +2,6 @@
 card with its training data, purpose, results and how to serve it.
 """
 
-import os
 import shutil
 from dataclasses import dataclass
 from functools import partial
@@ -12,6 +11,7 @@ from pathlib import Path
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
 from conf.errors import QuorumError
+from conf.output import write_folder
 from conf.terminal import say
 from operate.export.gguf import write_gguf
 from operate.export.ollama import write_modelfile
@@ -125,7 +125,6 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
     """
     if folder.exists():
         raise ExportFailed(f"{folder} exists: choose another folder")
-    hidden = folder.with_name(f".{folder.name}.writing")
     row = _row(run)
     code = row.code if row else "unknown"
     data = (
@@ -133,21 +132,18 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
     )
     text = card(run, code=code, data=data)
     try:
-        shutil.rmtree(hidden, ignore_errors=True)
-        shutil.copytree(run.policy, hidden)
-        _carry_settings(run, hidden)
-        if gguf is not None:
-            write_gguf(hidden, hidden / f"model-{gguf}.gguf", name=run.config.name, kind=gguf)
-            write_modelfile(hidden, f"model-{gguf}.gguf", read_carried(hidden) or carried_by_run(run.config))
-        for file in hidden.rglob("*"):
-            # Weights are written for their owner alone; what is exported is to be read.
-            file.chmod(0o755 if file.is_dir() else 0o644)
-        (hidden / "README.md").write_text(text, encoding="utf-8")
-        os.rename(hidden, folder)
+        with write_folder(folder) as hidden:
+            shutil.copytree(run.policy, hidden, dirs_exist_ok=True)
+            _carry_settings(run, hidden)
+            if gguf is not None:
+                write_gguf(hidden, hidden / f"model-{gguf}.gguf", name=run.config.name, kind=gguf)
+                write_modelfile(hidden, f"model-{gguf}.gguf", read_carried(hidden) or carried_by_run(run.config))
+            for file in hidden.rglob("*"):
+                # Weights are written for their owner alone; what is exported is to be read.
+                file.chmod(0o755 if file.is_dir() else 0o644)
+            (hidden / "README.md").write_text(text, encoding="utf-8")
     except OSError as error:
         raise ExportFailed(f"{folder} could not be written: {error}") from error
-    finally:
-        shutil.rmtree(hidden, ignore_errors=True)
     return folder
 
 

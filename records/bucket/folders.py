@@ -3,11 +3,10 @@ and counts only with the list of its files, which is written last.
 """
 
 import json
-import shutil
-import tempfile
 from collections.abc import Mapping
 from pathlib import Path
 
+from conf.output import write_folder
 from records.bucket.store import Bucket, BucketFailed
 
 WHOLE = ".whole"
@@ -35,13 +34,7 @@ def download_folder(key: str, folder: Path) -> bool:
         return False
     if listed != json.dumps(names).encode():
         raise BucketFailed(f"{bucket.address} has other files than were uploaded: remove it")
-    folder.parent.mkdir(parents=True, exist_ok=True)
-    part = Path(tempfile.mkdtemp(prefix=".download-", dir=folder.parent))
-    try:
+    with write_folder(folder, shared=True) as part:
         for name in names:
             bucket.download(name, part / name)
-        if not folder.is_dir():  # otherwise another run was faster
-            part.rename(folder)
-    finally:
-        shutil.rmtree(part, ignore_errors=True)
     return True

@@ -9,6 +9,7 @@ from typing import BinaryIO
 
 from conf.buckets import endpoint
 from conf.errors import QuorumError, first_line
+from conf.output import replace_file
 from conf.web.address import keep_from_proxy
 
 CHUNK_BYTES = 8 * 2**20
@@ -65,15 +66,10 @@ class Bucket:
 
     def download(self, name: str, file: Path) -> None:
         """Replaces `file` by rename."""
-        part = file.with_name(f".{file.name}.{os.getpid()}.tmp")
         with self._asking(name):
-            try:
-                file.parent.mkdir(parents=True, exist_ok=True)
-                with self._input(name) as stream, part.open("wb") as target:
-                    shutil.copyfileobj(stream, target, CHUNK_BYTES)
-                part.replace(file)
-            finally:
-                part.unlink(missing_ok=True)
+            file.parent.mkdir(parents=True, exist_ok=True)
+            with self._input(name) as stream, replace_file(file) as target:
+                shutil.copyfileobj(stream, target, CHUNK_BYTES)
 
     def write(self, name: str, content: bytes | BinaryIO) -> None:
         with self._asking(name), self._files.open_output_stream(self._path(name), compression=None) as stream:

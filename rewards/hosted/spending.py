@@ -6,13 +6,13 @@ covered: a provider that bills more reasoning than the request's budget and than
 
 import asyncio
 import json
-import os
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from conf.output import replace_text
 from conf.schema.endpoint import EndpointSettings
 from rewards.hosted.endpoint import EndpointRefused, SpendLimitReached
 
@@ -108,9 +108,7 @@ class Spending:
         self._spent += usd
         if self._ledger is None or not usd:
             return
-        unfinished = self._ledger.with_suffix(".part")
         try:
-            unfinished.write_text(f"{self._spent!r}\n", encoding="utf-8")
-            os.replace(unfinished, self._ledger)
+            replace_text(self._ledger, f"{self._spent!r}\n")
         except OSError as error:
             raise EndpointRefused(f"{self._ledger} cannot be written: {error.strerror}") from None

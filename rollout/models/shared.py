@@ -2,9 +2,9 @@
 
 import logging
 import shutil
-import uuid
 from pathlib import Path
 
+from conf.output import write_folder
 from rollout.errors import ModelFolderMissing
 
 logger = logging.getLogger(__name__)
@@ -22,20 +22,16 @@ def shared_copy(folder: Path, runs: Path) -> Path:
     if target.is_dir():
         return target
     logger.info(f"copying the model to {target}, where the cluster's machines can read it")
-    unfinished = target.with_name(f".{target.name}.{uuid.uuid4().hex}")
     try:
-        # A snapshot consists of links into the cache, which are followed. The copy's modes follow the umask.
-        for file in (one for one in folder.rglob("*") if not one.is_dir()):
-            copy = unfinished / file.relative_to(folder)
-            copy.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(file, copy)
-        unfinished.rename(target)
+        with write_folder(target, shared=True) as unfinished:
+            # A snapshot consists of links into the cache, which are followed. The copy's modes follow the umask.
+            for file in (one for one in folder.rglob("*") if not one.is_dir()):
+                copy = unfinished / file.relative_to(folder)
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copyfile(file, copy)
     except OSError as error:
-        if not target.is_dir():  # otherwise another run was faster
-            raise ModelFolderMissing(
-                f"the model cannot be copied to {target} for the cluster's machines ({error}): make room there, or let "
-                "model.path name a folder that they share"
-            ) from error
-    finally:
-        shutil.rmtree(unfinished, ignore_errors=True)
+        raise ModelFolderMissing(
+            f"the model cannot be copied to {target} for the cluster's machines ({error}): make room there, or let "
+            "model.path name a folder that they share"
+        ) from error
     return target

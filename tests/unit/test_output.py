@@ -12,7 +12,7 @@ import pytest
 from benchmarks.compare import main as compare
 from benchmarks.folder import held
 from conf.cli import run_entrypoint
-from conf.output import OutputRefused, refuse_input, replace_text
+from conf.output import OutputRefused, refuse_input, replace_file, replace_text, write_folder
 from conf.schema.reward_commands import ScoreConfig
 from measure.rewards.__main__ import main as reward_benchmark
 from measure.scaling.__main__ import main as scaling
@@ -119,3 +119,40 @@ def test_measurements_refuse_a_file_that_is_there_before_they_start(
     assert command([*settings, f"output={tmp_path / 'taken.json'}"]) == 1
     assert "holds earlier results: choose another output" in capsys.readouterr().err
     assert (tmp_path / "taken.json").read_text() == "mine"
+
+
+def test_a_replaced_file_has_its_mode_before_its_content_and_is_on_the_disk_before_its_name(tmp_path, monkeypatch):
+    file, seen = tmp_path / "private.jsonl", []
+    file.write_text("old")
+    file.chmod(0o440)
+    monkeypatch.setattr(os, "fsync", lambda opened: seen.append(file.read_text()))
+    with replace_file(file, sync=True, mode_of=file) as stream:
+        assert os.fstat(stream.fileno()).st_mode & 0o777 == 0o640
+        stream.write(b"new")
+    replace_text(file, "without waiting")
+    assert (seen, os.listdir(tmp_path)) == (["old", "new"], [file.name])
+
+
+def write_named(folder, name, *, shared=False, meanwhile=lambda: None):
+    with write_folder(folder, shared=shared) as hidden:
+        (hidden / name).write_text("")
+        assert not (folder / name).exists()
+        meanwhile()
+
+
+def test_a_folder_appears_whole_or_not_at_all(tmp_path):
+    folder = tmp_path / "deep" / "model"
+    with pytest.raises(ZeroDivisionError):
+        write_named(folder, "half", meanwhile=lambda: 1 / 0)
+    assert os.listdir(folder.parent) == []
+    (folder.with_name(".model.writing") / "of a killed writer").mkdir(parents=True)
+    write_named(folder, "whole")
+    with pytest.raises(OSError, match="not empty|exists"):
+        write_named(folder, "second")
+    assert (os.listdir(folder.parent), os.listdir(folder)) == (["model"], ["whole"])
+
+
+def test_of_two_writers_of_a_shared_folder_the_first_stays(tmp_path):
+    folder = tmp_path / "cached"
+    write_named(folder, "slow", shared=True, meanwhile=lambda: write_named(folder, "fast", shared=True))
+    assert (os.listdir(tmp_path), os.listdir(folder)) == (["cached"], ["fast"])
