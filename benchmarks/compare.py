@@ -21,24 +21,22 @@ from benchmarks.comparison import Comparison, Pair, compare, read_run
 from benchmarks.dialog.needed import turns_needed
 from benchmarks.report.compare_page import refuse_other_file, write_comparison
 from conf.arguments import parser
-from conf.errors import ConfigError, QuorumError
-from conf.terminal import aligned, tell, visible
+from conf.errors import ConfigError
+from conf.terminal import aligned, tell_errors, visible
 
 SETTINGS = ("metric", "output")
 
 
+@tell_errors
 def main(arguments: Sequence[str]) -> int:
     """Returns the exit code. 0: done. 1: the runs cannot be compared. 2: the command line is wrong."""
     words = parser("benchmarks.compare").parse_args(arguments).words
-    try:
-        folders, settings = _split(words)
-        page = Path(settings.get("output", "compare.html"))
-        refuse_other_file(page)
-        result = compare([read_run(folder) for folder in folders], settings.get("metric"))
-        tables = [turns_needed(result)] if result.runs[0].scores["benchmark"] == "dialog" else []
-        write_comparison(page, result, tables)
-    except QuorumError as error:
-        return tell(error)
+    folders, settings = _split(words)
+    page = Path(settings.get("output", "compare.html"))
+    refuse_other_file(page)
+    result = compare([read_run(folder) for folder in folders], settings.get("metric"))
+    tables = [turns_needed(result)] if result.runs[0].scores["benchmark"] == "dialog" else []
+    write_comparison(page, result, tables)
     _print(result, tables, page)
     return 0
 

@@ -15,12 +15,11 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from pathlib import Path
 
-from conf.errors import QuorumError
 from conf.load import quoted
 from conf.logged_process import RunFailed, run_process
 from conf.output import new_file, replace_text
 from conf.processes import ROOT
-from conf.terminal import aligned, tell
+from conf.terminal import aligned, tell_errors
 from records.files import read_rows
 from records.run_folder import METRICS
 
@@ -157,13 +156,11 @@ def _arguments() -> argparse.Namespace:
     return given
 
 
+@tell_errors
 def main() -> int:
     given = _arguments()
-    try:
-        new_file("--output", given.output / "speeds.json")
-        found = compare(given)
-    except QuorumError as error:
-        return tell(error)
+    new_file("--output", given.output / "speeds.json")
+    found = compare(given)
     replace_text(given.output / "speeds.json", json.dumps(found, default=asdict, indent=1) + "\n")
     sys.stdout.writelines(f"{line}\n" for line in table(found))
     return 0

@@ -14,9 +14,8 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from conf.errors import QuorumError
 from conf.schema.data import JsonlData
-from conf.terminal import say, tell
+from conf.terminal import say, tell_errors
 from conf.web.address import check_port
 from rewards.carriers import SqlTask
 from rewards.instances.mutants import mutants
@@ -74,6 +73,7 @@ def listener(reply: Reply, port: int) -> ThreadingHTTPServer:
     return ThreadingHTTPServer((HOST, port), Handler)
 
 
+@tell_errors
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m measure.scripted_model", description=__doc__)
     parser.add_argument("questions", type=Path, help="a file of questions with their gold queries")
@@ -82,12 +82,9 @@ def main() -> int:
     arguments = parser.parse_args()
     if not 0 <= arguments.mistakes <= 1:
         parser.error("--mistakes is a share between 0 and 1")
-    try:
-        check_port(HOST, arguments.port, host_setting="host", port_setting="--port")
-        found, _ = read_split(JsonlData(train=str(arguments.questions)), arguments.questions, "heldout", None)
-        known = answers(found.tasks, arguments.mistakes)
-    except QuorumError as error:
-        return tell(error)
+    check_port(HOST, arguments.port, host_setting="host", port_setting="--port")
+    found, _ = read_split(JsonlData(train=str(arguments.questions)), arguments.questions, "heldout", None)
+    known = answers(found.tasks, arguments.mistakes)
     with server(known, arguments.port) as listening, suppress(KeyboardInterrupt):
         say(f"api:scripted@http://{HOST}:{listening.server_port}/v1")
         listening.serve_forever()

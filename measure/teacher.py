@@ -24,7 +24,7 @@ from conf.load import quoted
 from conf.processes import module_command
 from conf.schema.data import DemoData, JsonlData
 from conf.schema.reward import RewardConfig
-from conf.terminal import tell
+from conf.terminal import tell_errors
 from curation.folders import new_folder, write_lines
 from measure.scripted_model import HOST, Reply, asked, listener
 from rewards.carriers import SqlTask
@@ -127,16 +127,14 @@ def write_demo(output: Path) -> Path:
     return output / "train.jsonl"
 
 
+@tell_errors
 def main(arguments: Sequence[str]) -> int:
     if len(arguments) < 2 or list(arguments[2:]) not in ([], ["answers"]):
         sys.stderr.write(__doc__ or "")
         return 2
-    try:
-        output = Path(arguments[1])
-        questions = write_demo(output) if arguments[0] == "demo" else Path(arguments[0])
-        return teach_both(questions, output, tools=not arguments[2:])
-    except QuorumError as error:
-        return tell(error)
+    output = Path(arguments[1])
+    questions = write_demo(output) if arguments[0] == "demo" else Path(arguments[0])
+    return teach_both(questions, output, tools=not arguments[2:])
 
 
 if __name__ == "__main__":

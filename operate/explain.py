@@ -19,7 +19,7 @@ from rich.console import Console
 from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.schema.reward import BudgetConfig
-from conf.terminal import table, tell, visible
+from conf.terminal import table, tell_errors, visible
 from rewards.carriers import Execution
 from rewards.instances.counterexample import Comparison, Pair, Refuter
 from rewards.instances.stores import STORES, written
@@ -78,15 +78,11 @@ def _shown(result: Execution, width: int) -> Iterator[str]:
         yield f"... {len(result.rows) - SHOWN_ROWS} more rows"
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("operate.explain").parse_args()
-    try:
-        for line in lines(compared(arguments), arguments.db, Console().width):
-            sys.stdout.write(f"{line}\n")
-    except QuorumError as error:
-        return tell(error)
-    except KeyboardInterrupt:
-        return 130
+    for line in lines(compared(arguments), arguments.db, Console().width):
+        sys.stdout.write(f"{line}\n")
     return 0
 
 

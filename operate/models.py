@@ -15,11 +15,10 @@ from pathlib import Path
 import yaml
 
 from conf.arguments import parser
-from conf.errors import QuorumError
 from conf.events import Lines, listening
 from conf.options import FOLDER
 from conf.schema.learner import PretrainedModel
-from conf.terminal import aligned, say, tell, visible
+from conf.terminal import aligned, say, tell_errors, visible
 from records.model_folder import model_folder
 from rollout.models.gguf import converted_folders
 from rollout.models.hub import PACKAGES, packaged
@@ -119,12 +118,10 @@ def _named(name: str) -> PretrainedModel:
 VERBS = {"list": _list, "get": _get, "starter": _starter}
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("operate.models").parse_args()
-    try:
-        sys.stdout.write(VERBS[arguments.verb](arguments))
-    except QuorumError as error:
-        return tell(error)
+    sys.stdout.write(VERBS[arguments.verb](arguments))
     return 0
 
 

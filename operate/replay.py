@@ -22,9 +22,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from conf.arguments import parser
-from conf.errors import QuorumError
 from conf.schema.algo import AlgoConfig, ClippedLoss
-from conf.terminal import tell, visible
+from conf.terminal import tell_errors, visible
 from conf.web.address import reserve_port
 from records.model_folder import model_folder
 from records.run_settings import RunSettings
@@ -93,14 +92,12 @@ _STILL = 1e-30
 """A learning rate that changes no weight, so every gradient is computed for the saved policy."""
 
 
+@tell_errors
 def main(arguments: Sequence[str]) -> int:
     """Exit codes: see above; 2 for wrong usage."""
     file: Path = parser("operate.replay").parse_args(arguments).batch
-    try:
-        batch = read_batch(file)
-        finite, lines = replay(batch, run_config(file.resolve().parents[2]), file.parent / "policy")
-    except QuorumError as error:
-        return tell(error)
+    batch = read_batch(file)
+    finite, lines = replay(batch, run_config(file.resolve().parents[2]), file.parent / "policy")
     sys.stdout.write("".join(f"{visible(line)}\n" for line in lines))
     return 0 if finite else 3
 

@@ -11,21 +11,18 @@ Examples:
 import sys
 
 from conf.arguments import parser
-from conf.errors import QuorumError
-from conf.terminal import tell
+from conf.terminal import tell_errors
 from curation.dsl.source import source_of
 from rollout.semantic.metric.compiler import to_sql
 from rollout.semantic.metric.parser import parse
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("curation.dsl.compile").parse_args()
-    try:
-        query = parse(arguments.query)
-        source = source_of(str(arguments.db), arguments.edited)
-        sys.stdout.write(to_sql(query, source.catalog, arguments.dialect or source.dialect) + "\n")
-    except QuorumError as error:
-        return tell(error)
+    query = parse(arguments.query)
+    source = source_of(str(arguments.db), arguments.edited)
+    sys.stdout.write(to_sql(query, source.catalog, arguments.dialect or source.dialect) + "\n")
     return 0
 
 

@@ -10,20 +10,17 @@ Examples:
 import sys
 
 from conf.arguments import parser
-from conf.errors import QuorumError
-from conf.terminal import tell
+from conf.terminal import tell_errors
 from curation.dsl.source import source_of
 from rollout.semantic.metric.decompiler import decompile
 from rollout.semantic.metric.printer import printed
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("curation.dsl.decompile").parse_args()
-    try:
-        source = source_of(str(arguments.db), arguments.edited)
-        sys.stdout.write(printed(decompile(arguments.query, source.catalog, source.schema, source.dialect)) + "\n")
-    except QuorumError as error:
-        return tell(error)
+    source = source_of(str(arguments.db), arguments.edited)
+    sys.stdout.write(printed(decompile(arguments.query, source.catalog, source.schema, source.dialect)) + "\n")
     return 0
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.schema.data import JsonlData
-from conf.terminal import tell
+from conf.terminal import tell_errors
 from curation.folders import write_lines
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
@@ -33,16 +33,14 @@ def with_trace(task: SqlTask) -> dict[str, object]:
     return {"question": task.question, "database": str(Path(database).absolute()), "sql": gold, "trace": trace}
 
 
+@tell_errors
 def main(arguments: Sequence[str]) -> int:
     if len(arguments) != 3 or not arguments[2].isdecimal() or not int(arguments[2]):
         sys.stderr.write(__doc__ or "")
         return 2
     questions, output, count = Path(arguments[0]), Path(arguments[1]), int(arguments[2])
-    try:
-        loaded, _ = read_tasks(JsonlData(train=str(questions)), questions, read_question_records(questions), "train")
-        write_lines(output, [with_trace(task) for task in evenly_spaced(loaded.tasks, count)])
-    except QuorumError as error:
-        return tell(error)
+    loaded, _ = read_tasks(JsonlData(train=str(questions)), questions, read_question_records(questions), "train")
+    write_lines(output, [with_trace(task) for task in evenly_spaced(loaded.tasks, count)])
     return 0
 
 

@@ -15,8 +15,7 @@ from argparse import Namespace
 from contextlib import closing
 
 from conf.arguments import parser
-from conf.errors import QuorumError
-from conf.terminal import say, tell
+from conf.terminal import say, tell_errors
 from operate.chat.session import Session, open_session
 from operate.chat.terminal import TerminalChat
 
@@ -27,23 +26,19 @@ def _start(session: Session, arguments: Namespace) -> None:
     session.replier.start()
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("operate.chat").parse_args()
-    try:
-        with closing(open_session(arguments, [arguments.db], verb="chat")) as session:
-            if arguments.web:
-                from operate.chat.web import listen, serve_page  # the terminal needs no web framework
+    with closing(open_session(arguments, [arguments.db], verb="chat")) as session:
+        if arguments.web:
+            from operate.chat.web import listen, serve_page  # the terminal needs no web framework
 
-                with listen(arguments.port) as listener:
-                    _start(session, arguments)
-                    serve_page(session, listener)
-            else:
+            with listen(arguments.port) as listener:
                 _start(session, arguments)
-                TerminalChat(session).run()
-    except QuorumError as error:
-        return tell(error)
-    except KeyboardInterrupt:
-        return 130
+                serve_page(session, listener)
+        else:
+            _start(session, arguments)
+            TerminalChat(session).run()
     return 0
 
 

@@ -9,26 +9,23 @@ Examples:
 import sys
 
 from conf.arguments import parser
-from conf.errors import QuorumError
-from conf.terminal import tell
+from conf.terminal import tell_errors
 from operate.export.folder import export
 from operate.export.hub import check_push, push_folder
 from records.trained_run import trained_run
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("operate.export").parse_args()
-    try:
-        if arguments.push_to_hub is not None:
-            check_push(arguments.push_to_hub)
-        chosen = trained_run(arguments.run, arguments.checkpoint)
-        folder = export(chosen, arguments.to, gguf=arguments.gguf)
-        sys.stdout.write(f"{folder}: the policy of step {chosen.step}\n")
-        if arguments.push_to_hub is not None:
-            message = f"Add the policy of step {chosen.step}"
-            sys.stdout.write(f"{push_folder(folder, arguments.push_to_hub, message=message)}\n")
-    except QuorumError as error:
-        return tell(error)
+    if arguments.push_to_hub is not None:
+        check_push(arguments.push_to_hub)
+    chosen = trained_run(arguments.run, arguments.checkpoint)
+    folder = export(chosen, arguments.to, gguf=arguments.gguf)
+    sys.stdout.write(f"{folder}: the policy of step {chosen.step}\n")
+    if arguments.push_to_hub is not None:
+        message = f"Add the policy of step {chosen.step}"
+        sys.stdout.write(f"{push_folder(folder, arguments.push_to_hub, message=message)}\n")
     return 0
 
 

@@ -16,7 +16,7 @@ from collections.abc import Callable, Sequence
 from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.events import Lines, listening
-from conf.terminal import aligned, coloured, say, tell, visible
+from conf.terminal import aligned, coloured, say, tell_errors, visible
 from operate.jobs.client import ADDRESS_VARIABLE, ARGUMENTS, CODE, FOLDER, JobInfo, JobsClient, JobsUnavailable
 from operate.jobs.head import running_head
 
@@ -150,16 +150,15 @@ VERBS: dict[str, Callable[[argparse.Namespace], int]] = {
 }
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("operate.jobs").parse_args()
     try:
         return VERBS[arguments.verb](arguments)
-    except QuorumError as error:
-        return tell(error)
     except KeyboardInterrupt:
         following = arguments.verb in ("logs", "resume")
         sys.stderr.write("interrupted; the job goes on\n" if following else "interrupted\n")
-        return 130
+        raise
 
 
 if __name__ == "__main__":

@@ -14,9 +14,9 @@ import sys
 from pathlib import Path
 
 from conf.arguments import parser
-from conf.errors import ConfigError, QuorumError
+from conf.errors import ConfigError
 from conf.own_files import read_command_line
-from conf.terminal import coloured, tell, visible
+from conf.terminal import coloured, tell_errors, visible
 from operate.jobs.client import JobsClient
 from operate.jobs.head import running_head, start_head
 from operate.jobs.settings import KINDS, prepare, take_address
@@ -25,6 +25,7 @@ from operate.jobs.submit import submit
 EXAMPLE = "quorum submit experiment=quickstart --follow"
 
 
+@tell_errors
 def main() -> int:
     """Exit codes. 0: submitted (with --follow: succeeded). 1: an error, or the job failed. 2: the configuration is
     wrong.
@@ -34,11 +35,9 @@ def main() -> int:
         if not any("=" in word for word in arguments.words):
             raise ConfigError(f"nothing was chosen to submit, for instance experiment=quickstart as in: {EXAMPLE}")
         return _run(arguments)
-    except QuorumError as error:
-        return tell(error)
     except KeyboardInterrupt:
         sys.stderr.write("interrupted; a job that was submitted goes on\n")
-        return 130
+        raise
 
 
 def _run(arguments: argparse.Namespace) -> int:

@@ -21,7 +21,7 @@ from pathlib import Path
 from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.events import Lines, listening
-from conf.terminal import say, tell, visible
+from conf.terminal import say, tell_errors, visible
 from curation.folders import fill_folder
 from operate.new.answers import review_answers
 from operate.new.outlook import (
@@ -81,16 +81,12 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str]) -> It
     yield from ("", *describe_next(project, found, len(train) + len(made), heldout[0].task.question))
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("operate.new").parse_args()
     project = Project(folder=arguments.folder, database=arguments.db, model=arguments.model)
-    try:
-        with listening(Lines(say)):
-            lines = start_project(project, arguments.questions, dict(arguments.column))
-    except QuorumError as error:
-        return tell(error)
-    except KeyboardInterrupt:
-        return 130
+    with listening(Lines(say)):
+        lines = start_project(project, arguments.questions, dict(arguments.column))
     sys.stdout.writelines(f"{visible(line, lines=True)}\n" for line in lines)
     return 0
 

@@ -10,29 +10,24 @@ import sys
 from rich.console import Console
 
 from conf.arguments import parser
-from conf.errors import QuorumError
-from conf.terminal import tell
+from conf.terminal import tell_errors
 from operate.watch.live import LiveRun
 from operate.watch.terminal import follow
 from operate.watch.web import WatchServer
 from records.bucket.reading import following
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("operate.watch").parse_args()
-    try:
-        with following(arguments.run) as run:
-            if arguments.web:
-                with WatchServer(run, host=arguments.host, port=arguments.port) as server:
-                    sys.stdout.write(f"{server.url}  (Ctrl-C ends it)\n")
-                    sys.stdout.flush()
-                    server.serve_forever()
-            else:
-                follow(LiveRun(run), Console())
-    except QuorumError as error:
-        return tell(error)
-    except KeyboardInterrupt:
-        return 130
+    with following(arguments.run) as run:
+        if arguments.web:
+            with WatchServer(run, host=arguments.host, port=arguments.port) as server:
+                sys.stdout.write(f"{server.url}  (Ctrl-C ends it)\n")
+                sys.stdout.flush()
+                server.serve_forever()
+        else:
+            follow(LiveRun(run), Console())
     return 0
 
 

@@ -18,7 +18,7 @@ from conf.arguments import parser
 from conf.buckets import bucket_key
 from conf.errors import QuorumError
 from conf.options import flat
-from conf.terminal import aligned, tell, visible
+from conf.terminal import aligned, tell_errors, visible
 from records.bucket.reading import copy_index
 from records.digests import WeightsUnreadable, digest_of, weights_digest
 from records.index.collect import checkpoints, collect, garbage
@@ -172,12 +172,10 @@ def _answer(arguments: argparse.Namespace) -> str:
         return VERBS[arguments.verb](index, arguments)
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("records.index").parse_args()
-    try:
-        sys.stdout.write(_answer(arguments))
-    except QuorumError as error:
-        return tell(error)
+    sys.stdout.write(_answer(arguments))
     return 0
 
 

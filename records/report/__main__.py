@@ -8,19 +8,16 @@ Examples:
 import sys
 
 from conf.arguments import parser
-from conf.errors import QuorumError
-from conf.terminal import tell
+from conf.terminal import tell_errors
 from records.report import write_picture, write_report
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("records.report").parse_args()
-    try:
-        path = write_report(arguments.run)
-        if arguments.picture is not None:
-            write_picture(arguments.run, arguments.picture)
-    except QuorumError as error:
-        return tell(error)
+    path = write_report(arguments.run)
+    if arguments.picture is not None:
+        write_picture(arguments.run, arguments.picture)
     sys.stdout.write(f"{path}\n")
     return 0
 
