@@ -9,7 +9,10 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 import time
+import weakref
+from collections.abc import Callable
 from contextlib import suppress
 from multiprocessing.connection import Pipe, wait
 from pathlib import Path
@@ -115,6 +118,51 @@ class Child:
     def _show_output(self) -> None:
         for output in self._outputs:
             output.show()
+
+
+class Holder:
+    """Keeps a process for calls from any thread, and starts another after one was lost. The process also ends with the
+    program, and when nothing refers to the holder any more.
+    """
+
+    def __init__(self, folder: Path, opening: tuple[Any, ...], *, when_closed: str) -> None:
+        """`opening`: the job, with its arguments, that each new process does first. `when_closed`: an error's text."""
+        self._folder, self._opening, self._when_closed = folder, opening, when_closed
+        self._lock = threading.Lock()
+        self._child: Child | None = None
+        self._end_child: Callable[[], object] = lambda: None
+        self._closed = False
+
+    def start(self) -> None:
+        """Starts the process now, which otherwise starts with the first call. Raises QuorumError."""
+        with self._lock:
+            self._start_child()
+
+    def call(self, job: str, *arguments: object) -> Any:
+        """As `Child.call`, one caller after another."""
+        with self._lock:
+            return self._start_child().call(job, *arguments)
+
+    def close(self) -> None:
+        with self._lock:
+            self._closed = True
+            self._end_child()
+
+    def _start_child(self) -> Child:
+        if self._closed:
+            raise QuorumError(self._when_closed)
+        if self._child is not None and self._child.usable:
+            return self._child
+        self._end_child()
+        child = Child(self._folder)
+        self._end_child = weakref.finalize(self, child.close)
+        try:
+            child.call(*self._opening)
+        except QuorumError:
+            self._end_child()
+            raise
+        self._child = child
+        return child
 
 
 class _Output:

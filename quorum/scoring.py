@@ -1,15 +1,13 @@
 """Rewards for a Python program: a scorer, and a reward function for TRL. rewards/examples.py does the scoring."""
 
 import os
-import threading
 import warnings
-import weakref
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, TypeAlias
 
 from conf.errors import QuorumError
-from quorum._child import Child
+from quorum._child import Holder
 from quorum._settings import Given, Setting, gather_settings, plain_value, working_directory
 from quorum.results import Score
 
@@ -25,10 +23,7 @@ class Scorer:
 
     def __init__(self, opening: tuple[Given, str | None, str | None], folder: Path) -> None:
         self._opening, self._folder = opening, folder
-        self._lock = threading.Lock()
-        self._child: Child | None = None
-        self._end_child: Callable[[], object] = lambda: None
-        self._closed = False
+        self._holder = Holder(folder, ("open_scorer", *opening), when_closed="this scorer is closed: open another one")
 
     def score(
         self,
@@ -58,15 +53,12 @@ class Scorer:
         in parallel.
         """
         plain = [plain_value(example, "") for example in examples]
-        with self._lock:
-            scores: list[Score] = self._started().call("score", plain, working_directory())
+        scores: list[Score] = self._holder.call("score", plain, working_directory())
         return scores
 
     def close(self) -> None:
         """Ends the executors. They also end with the program, and when nothing refers to the scorer any more."""
-        with self._lock:
-            self._closed = True
-            self._end_child()
+        self._holder.close()
 
     def __enter__(self) -> Self:
         return self
@@ -76,22 +68,6 @@ class Scorer:
 
     def __reduce__(self) -> tuple[type[Self], tuple[object, ...]]:
         return type(self), (self._opening, self._folder)
-
-    def _started(self) -> Child:
-        if self._closed:
-            raise QuorumError("this scorer is closed: open another one")
-        if self._child is not None and self._child.usable:
-            return self._child
-        self._end_child()
-        child = Child(self._folder)
-        self._end_child = weakref.finalize(self, child.close)
-        try:
-            child.call("open_scorer", *self._opening)
-        except QuorumError:
-            self._end_child()
-            raise
-        self._child = child
-        return child
 
 
 def open_scorer(
