@@ -20,8 +20,8 @@ from tempfile import TemporaryDirectory
 import duckdb
 
 from conf.terminal import aligned
+from rewards.quoting import quote_text
 from rewards.sql.duckdb.files import READ_MIB, load_file
-from rewards.tables.forms import quote_text
 
 _ROWS = """
 SELECT i AS id, 'customer ' || hash(i) % 50000 AS customer,

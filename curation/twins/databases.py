@@ -16,7 +16,7 @@ from typing import Literal
 from conf.schema.data import DemoLanguage
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import engine_of
-from rewards.sql.schema import Column, DatabaseSchema, Table, fold
+from rewards.sql.schema import Column, DatabaseSchema, Table, fold, identifier
 from rewards.words import spoken, word_set
 
 Change = Literal["missing", "divided"]
@@ -82,18 +82,18 @@ def altered(source: str, target: Path, change: Alteration, *, seed: int) -> None
         write_altered(source, target, change.table, change.column, change.names, seed=seed)
         return
     shutil.copyfile(source, target)
-    table, column = _quoted(change.table), _quoted(change.column)
+    table, column = identifier(change.table), identifier(change.column)
     with closing(sqlite3.connect(target, isolation_level=None)) as connection:
         for kind, name in connection.execute(
             "SELECT type, name FROM sqlite_master WHERE type = 'trigger' OR type = 'index' AND sql IS NOT NULL "
             "AND lower(tbl_name) = lower(?)",
             (change.table,),
         ).fetchall():
-            connection.execute(f"DROP {kind} {_quoted(name)}")
+            connection.execute(f"DROP {kind} {identifier(name)}")
         if change.change == "missing":
             connection.execute(f"ALTER TABLE {table} DROP COLUMN {column}")
         else:
-            first, second = map(_quoted, change.names)
+            first, second = map(identifier, change.names)
             connection.execute(f"ALTER TABLE {table} RENAME COLUMN {column} TO {first}")
             declared = connection.execute(
                 "SELECT type FROM pragma_table_info(?) WHERE name = ?", (change.table, change.names[0])
@@ -138,7 +138,7 @@ def _read_texts(database: str, columns: Sequence[tuple[Table, Column]]) -> dict[
         connection.text_factory = lambda raw: raw.decode("utf-8", "replace")
         for table, column in columns:
             rows = connection.execute(
-                f"SELECT DISTINCT {_quoted(column.name)} FROM {_quoted(table.name)} LIMIT {MOST_TEXTS}"
+                f"SELECT DISTINCT {identifier(column.name)} FROM {identifier(table.name)} LIMIT {MOST_TEXTS}"
             )
             found[table.name, column.name] = {value for (value,) in rows if isinstance(value, str)}
     return found
@@ -156,7 +156,3 @@ def _irreplaceable(
                 yield len(own & values) / len(own)
 
     return [one for one in columns if max(others((one[0].name, one[1].name)), default=0.0) < OVERLAP]
-
-
-def _quoted(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'

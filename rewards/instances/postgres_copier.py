@@ -15,8 +15,9 @@ import psycopg
 from rewards.carriers import Value
 from rewards.instances.copiers import Change, Copy, InstanceImpossible
 from rewards.instances.typed_rows import TypedRows, typed_literal
-from rewards.sql.postgres.databases import first_line, forget, writable
+from rewards.sql.postgres.databases import forget, writable
 from rewards.sql.postgres.loaders import register_loaders
+from rewards.sql.postgres.messages import first_line
 from rewards.sql.postgres.script import KEPT_SETTINGS
 from rewards.sql.postgres.server import programs
 from rewards.sql.schema import Table

@@ -15,6 +15,7 @@ from rewards.instances.conditions import Kind, kind_of, read_conditions
 from rewards.instances.literals import neighbourhood
 from rewards.instances.perturb import read_hints
 from rewards.instances.stores import store_for, written
+from rewards.quoting import quote_text
 from rewards.sql.dialect import Dialect, dialect_named
 from rewards.sql.schema import Column, Table, fold, name_parts
 
@@ -200,9 +201,7 @@ def _with_literals(sql: str, names: Collection[str]) -> str:
     """The query with plain literals for text in double quotes, which SQLite reads as text unless it is a name."""
     tokens = dialect_named("sqlite").lex(sql) or ()
     texts = (
-        "'" + text[1:-1].replace("'", "''") + "'"
-        if kind == "quoted" and text[0] == '"' and fold(text[1:-1]) not in names
-        else text
+        quote_text(text[1:-1]) if kind == "quoted" and text[0] == '"' and fold(text[1:-1]) not in names else text
         for kind, text in tokens
     )
     return " ".join(texts) or sql

@@ -9,6 +9,7 @@ from datetime import date, datetime, time
 from decimal import Decimal
 from math import isfinite
 
+from rewards.quoting import quote_text
 from rewards.sql.schema import Table, identifier
 
 MAX_VALUE_CHARS = 40
@@ -61,4 +62,4 @@ def literal(cell: object) -> str | None:
         cell = cell.isoformat()
     if not isinstance(cell, str) or not cell or len(cell) > MAX_VALUE_CHARS or not cell.isprintable():
         return None
-    return "'" + cell.replace("'", "''") + "'"
+    return quote_text(cell)

@@ -10,8 +10,9 @@ from itertools import groupby
 
 import duckdb
 
+from rewards.quoting import quote_text
 from rewards.tables.columns import Profile, Reading, Seen
-from rewards.tables.forms import DRESSED, FORMS, MISSING, NO_FORM, QUICK, SLOT, STORED, quote_text
+from rewards.tables.forms import DRESSED, FORMS, MISSING, NO_FORM, QUICK, SLOT, STORED
 from rewards.tables.limits import FileUnreadable
 
 SAMPLE_ROWS = 2048

@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from itertools import combinations
 from typing import Literal
 
+from rewards.quoting import quote_text
+
 Family = Literal["number", "date", "time", "boolean"]
 
 SLOT = "{0}"
@@ -53,10 +55,6 @@ class Form:
 
     def matches(self) -> str:
         return f"regexp_full_match({SLOT}, {quote_text(self.pattern)})"
-
-
-def quote_text(text: str) -> str:
-    return "'" + text.replace("'", "''") + "'"
 
 
 def _replace(changes: Mapping[str, str]) -> str:

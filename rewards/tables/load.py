@@ -16,10 +16,10 @@ from pathlib import Path
 import duckdb
 from duckdb.sqltypes import DuckDBPyType
 
+from rewards.quoting import quote_text
 from rewards.tables.cells import Cells, open_cells
 from rewards.tables.columns import decide_columns
 from rewards.tables.convert import Converted, Source, convert_table
-from rewards.tables.forms import quote_text
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
 from rewards.tables.limits import MAX_DEPTH, FileUnreadable, check_width
 from rewards.tables.scan import scan_copy, scan_directly

@@ -10,9 +10,10 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from rewards.quoting import quote_text
 from rewards.tables.cells import Cells
 from rewards.tables.delimited import MAX_LINE_CHARS
-from rewards.tables.forms import STORED, quote_text
+from rewards.tables.forms import STORED
 from rewards.tables.header import Row
 from rewards.tables.limits import MAX_CELL_CHARS
 from rewards.tables.workbook import Number

@@ -11,10 +11,10 @@ from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import NamedTuple
 
+from rewards.quoting import quote_text
 from rewards.sql.query import Token
 from rollout.lookup.literals import Literal
 from rollout.lookup.mentions import Mention, Wording, text_key
-from rollout.lookup.texts import quote_text
 
 _RUN = re.compile(r"[0-9]+(?:\.[0-9]+)?")
 _YEAR_FIRST = re.compile("[12][0-9]{3}-")

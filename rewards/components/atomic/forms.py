@@ -11,6 +11,7 @@ from collections.abc import Callable
 from sqlglot import exp
 
 from rewards.components.atomic.sources import Scope, quoted
+from rewards.quoting import quote_text
 from rewards.sql.query import SqlTooComplex
 from rewards.sql.schema import fold
 
@@ -134,11 +135,11 @@ class ExpressionReader:
             and f'"{node.name}"' in self._sql
             and not scope.may_hide_names
         ):
-            return _text(node.name)  # SQLite takes a double-quoted name that means nothing for a string
+            return quote_text(node.name)  # SQLite takes a double-quoted name that means nothing for a string
         return f"?{quoted(qualifier)}.{quoted(name)}" if qualifier else f"?{quoted(name)}"
 
     def _literal(self, node: exp.Expr, scope: Scope) -> str:
-        return _text(node.name) if node.is_string else node.name.lower()
+        return quote_text(node.name) if node.is_string else node.name.lower()
 
     def _identifier(self, node: exp.Expr, scope: Scope) -> str:
         return quoted(fold(node.name))
@@ -194,10 +195,6 @@ class ExpressionReader:
 
     def _ordered(self, node: exp.Expr, scope: Scope) -> str:
         return self.ordered(node, scope, self.form(node.this, scope))
-
-
-def _text(value: str) -> str:
-    return "'" + value.replace("'", "''") + "'"
 
 
 def _joined(kind: type[exp.Expr], left: str, right: str) -> str:

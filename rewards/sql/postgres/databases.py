@@ -19,6 +19,7 @@ from psycopg.sql import SQL, Identifier
 
 from rewards.sql.files import SERVER, Stamp, digest, located, on_server
 from rewards.sql.postgres.loaders import JSON, register_loaders
+from rewards.sql.postgres.messages import first_line
 from rewards.sql.postgres.script import postgis_schema, run_script
 from rewards.sql.postgres.server import LOADER, OWNER, READER, socket_folder, started
 from rewards.sql.postgres.settings import READ_S, session
@@ -121,10 +122,6 @@ def opened(database: str) -> Iterator[psycopg.Connection]:
             yield connection
     except psycopg.Error as error:
         raise DatabaseUnreadable(f"{database} cannot be read: {first_line(error)}") from None
-
-
-def first_line(error: Exception) -> str:
-    return str(error).strip().partition("\n")[0]
 
 
 @lru_cache(maxsize=512)

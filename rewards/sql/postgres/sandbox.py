@@ -22,6 +22,7 @@ from collections.abc import Iterator
 import psycopg
 
 from rewards.sql.postgres.loaders import register_loaders
+from rewards.sql.postgres.messages import first_line
 from rewards.sql.postgres.settings import session
 from rewards.sql.postgres.tokens import CLOCK, at_moment, called, parts, words
 from rewards.sql.processes.cells import sent_rows
@@ -258,10 +259,6 @@ def fetched(cursor: psycopg.Cursor) -> Iterator[tuple[object, ...]]:
             return
         size = min(2 * size, most)
         cursor.execute(FETCH % size)
-
-
-def first_line(error: Exception) -> str:
-    return str(error).strip().partition("\n")[0]
 
 
 def classify(error: Exception, sql: str) -> tuple[str, str | None, str]:

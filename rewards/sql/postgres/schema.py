@@ -14,7 +14,8 @@ import psycopg
 from conf.events import FILE_NOTES
 from rewards.sql.declarations import by_name, columns_of
 from rewards.sql.examples import table_examples
-from rewards.sql.postgres.databases import CONNECT_S, content_key, first_line, opened
+from rewards.sql.postgres.databases import CONNECT_S, content_key, opened
+from rewards.sql.postgres.messages import first_line
 from rewards.sql.schema import (
     Column,
     DatabaseSchema,

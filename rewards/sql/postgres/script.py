@@ -17,6 +17,7 @@ from psycopg import errors
 from psycopg.sql import SQL, Identifier
 
 from conf.events import FILE_NOTES
+from rewards.sql.postgres.messages import first_line
 from rewards.sql.postgres.statements import Script, ScriptUnfit, Statement
 
 logger = logging.getLogger(FILE_NOTES)
@@ -198,7 +199,7 @@ class _Loader:
 
 
 def _described(place: str, error: psycopg.Error) -> str:
-    return f"{place}: {str(error).strip().splitlines()[0]}"
+    return f"{place}: {first_line(error)}"
 
 
 def _before_18(statement: Statement) -> str:

@@ -5,10 +5,11 @@ from dataclasses import dataclass, field, replace
 
 from sqlglot import exp
 
+from rewards.quoting import quote_text
 from rewards.sql.keys import Key
 from rewards.sql.repair.keys import shortest_paths
 from rewards.sql.repair.scopes import Catalog, Source, column_names, owners
-from rewards.sql.repair.text import Edits, Span, Text, quote_text, span_of
+from rewards.sql.repair.text import Edits, Span, Text, span_of
 from rewards.sql.schema import Table, fold
 from rewards.words import name_stem
 

@@ -9,10 +9,11 @@ from collections.abc import Iterator
 
 from sqlglot import exp
 
+from rewards.quoting import quote_text
 from rewards.sql.probe import Probe
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import Catalog, outer_sources, owners, sources_of
-from rewards.sql.repair.text import Draft, Text, apply_edits, quote_text, span_of
+from rewards.sql.repair.text import Draft, Text, apply_edits, span_of
 from rewards.sql.schema import fold
 
 MAX_TEXTS = 16

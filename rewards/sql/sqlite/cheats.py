@@ -13,6 +13,7 @@ from functools import cache
 from typing import Literal
 
 from rewards.carriers import Execution, Value
+from rewards.quoting import quote_text
 
 CheatKind = Literal["constant", "empty", "literal"]
 EMPTY_QUERY = "SELECT NULL WHERE 1 = 0"
@@ -60,7 +61,7 @@ def literal(value: Value) -> str:
         return f"x'{value.hex()}'"
     if isinstance(value, str):
         # SQLite takes NUL for the end of the query.
-        return "||char(0)||".join("'" + part.replace("'", "''") + "'" for part in value.split("\0"))
+        return "||char(0)||".join(quote_text(part) for part in value.split("\0"))
     return _real(value) if isinstance(value, float) else str(value)
 
 

@@ -8,6 +8,7 @@ import sqlite3
 from contextlib import closing
 from math import isfinite
 
+from rewards.quoting import quote_text
 from rewards.sql.examples import MAX_VALUE_CHARS, SAMPLED_ROWS, drawn
 from rewards.sql.schema import DatabaseUnreadable, Table
 from rewards.sql.sqlite.schema import READ_STEPS, connect_readonly, is_own_fault, limit_steps
@@ -70,7 +71,7 @@ def _example(value: int | float | bytes | None) -> str | None:
 def literal(value: int | float | str) -> str:
     """A value as a SQL literal."""
     if isinstance(value, str):
-        return "'" + value.replace("'", "''") + "'"
+        return quote_text(value)
     return repr(value)
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from conf.output import publish
 from conf.schema.data import DemoEngine
+from rewards.quoting import quote_text
 from rewards.sql.files import SCRIPT_SUFFIX
 from rollout.tasks.carriers import DataError
 from rollout.tasks.demo.domains import DOMAINS, Domain, Entity
@@ -113,7 +114,7 @@ def _write_script(file: Path, domain: Domain, seed: int, instance: int) -> None:
 
 
 def _literal(value: int | str) -> str:
-    return str(value) if isinstance(value, int) else "'" + value.replace("'", "''") + "'"
+    return str(value) if isinstance(value, int) else quote_text(value)
 
 
 def _statements(domain: Domain, seed: int, instance: int) -> Iterator[tuple[str, list[Row]]]:

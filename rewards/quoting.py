@@ -1,0 +1,10 @@
+"""Writes a text as SQL, the same for every engine. Names are written by `identifier` of rewards/sql/schema.py."""
+
+
+def quote_text(text: str) -> str:
+    """A text as a literal of SQL.
+
+    >>> quote_text("it's")
+    "'it''s'"
+    """
+    return "'" + text.replace("'", "''") + "'"
