@@ -6,6 +6,7 @@ Verdicts are saved as they arrive, so none is paid for twice.
 import asyncio
 import json
 from collections.abc import Mapping, Sequence
+from contextlib import closing
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
@@ -14,10 +15,10 @@ from benchmarks.carriers import BenchmarkError
 from conf.schema.teach import RowJudge
 from operate.teach.samples import Reason, Sample
 from records.digests import digest_of
-from rewards.cases import load_json
+from records.files import RecordsDamaged, RecordsNotWritten, RowWriter, read_rows
 from rewards.hosted.client import OpenAIEndpoint
 from rewards.hosted.endpoint import ContextExceeded, EndpointError
-from rewards.hosted.judge import schema_text
+from rewards.hosted.judge import read_vote, schema_text
 from rewards.hosted.short_answers import ShortAnswers
 from rewards.hosted.spending import LEDGER
 
@@ -47,7 +48,8 @@ def judged(config: RowJudge, endpoint: OpenAIEndpoint, samples: Sequence[Sample]
     keys = {at: digest_of([config.api, config.name, TASK, case]) for at, case in cases.items()}
     known = _read(file)
     missing = {keys[at]: case for at, case in cases.items() if keys[at] not in known}
-    asyncio.run(_ask_all(config, endpoint, missing, known, file))
+    with closing(RowWriter(file)) as verdicts:
+        asyncio.run(_ask_all(config, endpoint, missing, known, verdicts))
     return [
         replace(one, dropped=_REASONS[known.get(keys[at])]) if at in keys else one for at, one in enumerate(samples)
     ]
@@ -62,21 +64,14 @@ def _case(sample: Sample, schema: str) -> str:
 
 
 def _read(file: Path) -> dict[str, bool]:
-    if not file.exists():
-        return {}
     try:
-        content = file.read_bytes()
-        whole = content[: content.rfind(b"\n") + 1]
-        known = {line["case"]: line["good"] is True for line in map(load_json, whole.splitlines())}
-        with file.open("r+b") as stream:
-            stream.truncate(len(whole))  # a kill may have cut the last line
-    except (OSError, ValueError, KeyError, TypeError) as error:
+        return {row["case"]: row["good"] is True for row in read_rows(file)}
+    except (OSError, RecordsDamaged, KeyError, TypeError) as error:
         raise BenchmarkError(f"{file} cannot be read as verdicts: delete it, and the judge is asked again") from error
-    return known
 
 
 async def _ask_all(
-    config: RowJudge, endpoint: OpenAIEndpoint, cases: Mapping[str, str], known: dict[str, bool], file: Path
+    config: RowJudge, endpoint: OpenAIEndpoint, cases: Mapping[str, str], known: dict[str, bool], verdicts: RowWriter
 ) -> None:
     answers, slots = ShortAnswers(endpoint), asyncio.Semaphore(config.concurrency)
 
@@ -87,24 +82,13 @@ async def _ask_all(
                 reply = await answers.complete(messages, temperature=0.0, response_format={"type": "json_object"})
             except ContextExceeded:
                 return
-        if (verdict := _verdict(reply.choices[0].answer)) is not None:
+        if (verdict := read_vote(reply.choices[0].answer, "good")) is not None:
             known[key] = verdict[0]
-            with file.open("a", encoding="utf-8") as stream:
-                stream.write(json.dumps({"case": key, "good": verdict[0], "reason": verdict[1]}) + "\n")
+            verdicts.append({"case": key, "good": verdict[0], "reason": verdict[1]})
 
     try:
         async with endpoint, asyncio.TaskGroup() as tasks:
             for key, case in cases.items():
                 tasks.create_task(one(key, case))
-    except* (EndpointError, OSError) as errors:
+    except* (EndpointError, RecordsNotWritten) as errors:
         raise BenchmarkError(f"the judge: {errors.exceptions[0]}; the same command continues") from None
-
-
-def _verdict(text: str) -> tuple[bool, str] | None:
-    try:
-        found = load_json(text.strip().removeprefix("```json").strip("`").encode())
-    except (ValueError, RecursionError):
-        return None
-    if not isinstance(found, dict) or not isinstance(found.get("good"), bool):
-        return None
-    return found["good"], str(found.get("reason", ""))

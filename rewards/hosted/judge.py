@@ -145,22 +145,23 @@ def schema_text(task: SqlTask) -> str:
     return "\n".join(lines)
 
 
-def read_vote(text: str) -> tuple[bool, str] | None:
-    """(whether the queries are equivalent, the reason), or None for an answer in another form.
+def read_vote(text: str, field: str = "equivalent") -> tuple[bool, str] | None:
+    """(the judge's verdict in `field`, its reason), or None for an answer in another form. Tags only ever say whether
+    queries are equivalent.
 
     >>> read_vote('{"reason": "same filter", "equivalent": true}'), read_vote("I think so")
     ((True, 'same filter'), None)
     """
-    tagged = TAGGED.findall(text)
+    tagged = TAGGED.findall(text) if field == "equivalent" else []
     if len(tagged) == 1:
         return tagged[0].lower() in ("yes", "true"), text.partition("<reason>")[2].partition("</reason>")[0].strip()
     try:
         found = load_json(text.strip().removeprefix("```json").strip("`").encode())
     except (ValueError, RecursionError):
         return None
-    if not isinstance(found, dict) or not isinstance(found.get("equivalent"), bool):
+    if not isinstance(found, dict) or not isinstance(found.get(field), bool):
         return None
-    return found["equivalent"], str(found.get("reason", ""))
+    return found[field], str(found.get("reason", ""))
 
 
 def majority(votes: Sequence[bool | None]) -> bool | None:
