@@ -19,6 +19,11 @@ Kind = Literal["CPF", "CNPJ", "e-mail", "phone", "CEP", "name", "plate"]
 """The last two are found only with the columns that hold them (curation/pseudonyms/words.py)."""
 _WORD_REACH = 100
 """Characters before a bare number in which the word that explains it is looked for."""
+_SIGNS = str.maketrans(
+    dict.fromkeys("\xa0\u2002\u2003\u2007\u2009\u200a\u202f", " ")
+    | dict.fromkeys("\u2010\u2011\u2012\u2013\u2014\u2212", "-")
+    | {"\u2019": "'"}
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,6 +41,7 @@ class Finding:
 
 def personal_data(text: str) -> tuple[Finding, ...]:
     """The findings in a text, in its order. None overlaps another."""
+    text = unify_signs(text)
     found = [
         Finding(kind=kind, start=match.start(), end=match.end())
         for kind, pattern, meant in _RECOGNISERS
@@ -47,6 +53,11 @@ def personal_data(text: str) -> tuple[Finding, ...]:
         if not apart or apart[-1].end <= one.start:
             apart.append(one)
     return tuple(apart)
+
+
+def unify_signs(text: str) -> str:
+    """The text with plain spaces, hyphens and apostrophes for those of a word processor. Its length stays."""
+    return text if text.isascii() else text.translate(_SIGNS)
 
 
 def check_digits(number: str, highest_weight: int) -> str:
@@ -68,7 +79,7 @@ def _checked(highest_weight: int) -> Callable[[re.Match[str]], bool]:
     """Whether a number ends in its check digits. 111.111.111-11 and its like do, but belong to nobody."""
 
     def right(match: re.Match[str]) -> bool:
-        number = re.sub(r"[./-]", "", match[0]).upper()
+        number = re.sub(r"[ ./-]", "", match[0]).upper()
         return len(set(number)) > 1 and check_digits(number[:-2], highest_weight) == number[-2:]
 
     return right
@@ -86,20 +97,39 @@ def _always(match: re.Match[str]) -> bool:
     return True
 
 
+def _is_no_years(match: re.Match[str]) -> bool:
+    return not re.search(r"(19|20)[0-9]{2}.(19|20)[0-9]{2}$", match[0])
+
+
+def _is_one_word(match: re.Match[str]) -> bool:
+    """Whether the apostrophe in an address is none that opens a text of SQL, as in N'ana@example.com'."""
+    quoted = match.string.endswith("'", 0, match.start())
+    return quoted or "''" in match[0] or not match.string.startswith(("'", "%'"), match.end())
+
+
 def _alone(pattern: str) -> re.Pattern[str]:
     """A pattern that matches no part of a longer word or number."""
     return re.compile(rf"(?<!\w)(?<![0-9]\.)(?:{pattern})(?!\w)(?!\.[0-9])", re.IGNORECASE)
 
 
-_LOCAL = "(?:9[0-9]{4}|[2-5][0-9]{3})[ .-]?[0-9]{4}"
+_LOCAL = "(?:9[ .-]?[0-9]{4}|[2-9][0-9]{3})(?: - |[ .-])?[0-9]{4}"
 """A phone number without its area code: of a mobile or a landline."""
 _AREA = "[1-9][1-9]"
+_DOMAIN = r"@(?:[\w-]+\.)+[^\W\d_]{2,}"
 _RECOGNISERS: tuple[tuple[Kind, re.Pattern[str], Callable[[re.Match[str]], bool]], ...] = (
-    ("e-mail", re.compile(r"(?<![\w.+-])[\w.+-]+@(?:[\w-]+\.)+[^\W\d_]{2,}"), _always),
+    ("e-mail", re.compile(rf"(?<![\w.+-])[\w.+-]++(?:''?[\w.+-]++){{1,2}}{_DOMAIN}"), _is_one_word),
+    ("e-mail", re.compile(rf"(?<![\w.+-])[\w.+-]+{_DOMAIN}"), _always),
     ("CNPJ", _alone(r"[0-9a-z]{2}\.?[0-9a-z]{3}\.?[0-9a-z]{3}/?[0-9a-z]{4}-?[0-9]{2}"), _checked(9)),
     ("CPF", _alone(r"[0-9]{3}\.?[0-9]{3}\.?[0-9]{3}-?[0-9]{2}"), _checked(11)),
-    ("phone", re.compile(rf"(?<!\w)(?:\+55 ?\(?{_AREA}\)?|\(0?{_AREA}\)) ?{_LOCAL}(?!\w)"), _always),
-    ("phone", _alone(rf"{_AREA}[ -]?9[0-9]{{4}}-[0-9]{{4}}"), _always),
+    ("CPF", _alone(r"[0-9]{3} [0-9]{3} [0-9]{3}[ -][0-9]{2}"), _checked(11)),
+    (
+        "phone",
+        re.compile(rf"(?<!\w)(?:\+55[ .-]?\(?0?{_AREA}\)?|\( ?0?{_AREA} ?\)) ?[.-]? ?{_LOCAL}(?!\w)"),
+        _always,
+    ),
+    ("phone", re.compile(rf"(?:(?<=0[xX]{{2}}[0-9]{{2}}\) )|(?<=0[xX]{{2}}[0-9]{{2}}[ )])){_LOCAL}(?!\w)"), _always),
+    ("phone", _alone(rf"(?:55[ .-]?|0)?{_AREA}[ .-]?9[ .-]?[0-9]{{4}}[ .-][0-9]{{4}}"), _always),
+    ("phone", _alone(rf"(?<![0-9]-)(?:55[ .-]|0)?{_AREA}[ .-][2-5][0-9]{{3}}[.-][0-9]{{4}}(?!-[0-9])"), _is_no_years),
     (
         "phone",
         _alone(rf"(?:(?:55 ?)?{_AREA}[ -]?)?{_LOCAL}"),

@@ -26,6 +26,11 @@ from curation.pseudonyms.replacer import Replacer
 
 SHORTEST_KEY = 32
 """Bytes. There are only a billion CPF, so whoever guesses the key can undo every pseudonym."""
+_DOUBTS = {
+    "name": "words in lower case that are also a person's name",
+    "phone": "numbers that look like a phone of another form",
+    "e-mail": "texts with an @ that are no whole address",
+}
 
 
 def pseudonymise(config: PseudonymsConfig) -> int:
@@ -65,6 +70,14 @@ def _summary(copier: Copier, replacer: Replacer) -> list[str]:
         *(
             f"left as they are in {label}: {count:,} with wrong check digits or an unknown form (see columns.blank)"
             for label, count in sorted(replacer.unrecognised.items())
+        ),
+        *(
+            f"left as they are in {label}: {count:,} {_DOUBTS[kind]}"
+            for (label, kind), count in sorted(replacer.doubts.items())
+        ),
+        *(
+            f"left in names of tables and columns, though a person is called so: {one}"
+            for one in replacer.shared_words()
         ),
         *(f"not copied, because it cannot be searched: {file}" for file in copier.left_out),
         *sorted(replacer.notes),

@@ -2,6 +2,7 @@
 DataError.
 """
 
+import re
 import tempfile
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -16,6 +17,12 @@ from conf.errors import DataError, first_line
 from curation.pseudonyms.replacer import Replacer
 
 _OFFLINE: dict[str, Any] = {"autoinstall_known_extensions": "false"}
+_VIEW_OF_FILE = re.compile(
+    r"^CREATE VIEW (?P<name>.+?) AS .*\b"
+    r"(?:(?:read_\w+|\w+_scan)\(|(?:FROM|JOIN) ['\"][^'\"]*\.(?:csv|tsv|parquet|json)).*\n",
+    re.MULTILINE,
+)
+_LOAD = re.compile(r"^COPY .*?(?= FROM ')", re.MULTILINE)
 
 
 def copy_parquet(
@@ -25,11 +32,13 @@ def copy_parquet(
     try:
         with pq.ParquetFile(source) as old, ExitStack() as stack:
             schema = old.schema_arrow.remove_metadata()  # free text of whatever wrote the file
+            names = schema.names
+            schema = pa.schema(field.with_name(replacer.name(field.name, source.stem)) for field in schema)
             new = stack.enter_context(pq.ParquetWriter(target, schema)) if target else None
             for batch in old.iter_batches():
                 arrays = [
                     _array(array, source.stem, name, replacer, relink)
-                    for name, array in zip(schema.names, batch.columns, strict=True)
+                    for name, array in zip(names, batch.columns, strict=True)
                 ]
                 if new:
                     new.write_batch(pa.record_batch(arrays, schema=schema))
@@ -63,10 +72,16 @@ def copy_duckdb(source: Path, target: Path | None, replacer: Replacer) -> None:
             for table in sorted(exported.glob("*.parquet")):
                 _intervals_as_text(table)
                 copy_parquet(table, replaced / table.name if target else None, replacer)
-            schema = replacer.text((exported / "schema.sql").read_text("utf-8"), replacer.column(source.name))
+            schema = (exported / "schema.sql").read_text("utf-8")
+            for view in _VIEW_OF_FILE.finditer(schema):
+                replacer.notes.add(
+                    f"not copied, because it reads another file: the view {view['name']} of {source.name}"
+                )
+            schema = replacer.definition(_VIEW_OF_FILE.sub("", schema), source.name)
             if target:
                 (replaced / "schema.sql").write_text(schema, "utf-8")
                 load = (exported / "load.sql").read_text("utf-8")
+                load = _LOAD.sub(lambda found: replacer.definition(found[0], source.name), load)
                 (replaced / "load.sql").write_text(
                     load.replace(_literal(exported)[:-1], _literal(replaced)[:-1]), "utf-8"
                 )

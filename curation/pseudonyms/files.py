@@ -1,20 +1,24 @@
 """Which files are copied, where to, and by which reader."""
 
-import csv
 import json
 import os
+import re
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from conf.errors import DataError
+from conf.paths import plain_path
 from curation.pseudonyms.postgres import copy_script
 from curation.pseudonyms.replacer import Replacer
 from curation.pseudonyms.sqlite import copy_sqlite
-from rewards.sql.files import DUCKDB_MARK, SCRIPT_SUFFIX, on_server
-from rewards.tables.cells import read_cells
-from rewards.tables.limits import FileUnreadable
+from curation.pseudonyms.tables import copy_cells, copy_semantic_model, copy_settings
+from rewards.sql.files import DUCKDB_MARK, SCRIPT_SUFFIX, SERVER, SUFFIXES, TABLE_SUFFIXES, on_server
+from rewards.sql.glossary import SUFFIX as SEMANTIC_SUFFIX
+from rewards.sql.glossary import file_beside
+from rewards.tables.keys import fold_key
+from rewards.tables.limits import settings_file
 from rewards.tables.records import read_json_lines, read_lines_text
 
 _BY_SUFFIX = {
@@ -25,6 +29,12 @@ _BY_SUFFIX = {
     **dict.fromkeys((".txt", ".md", ".sql", ".yaml", ".yml", ".log"), "text"),
 }
 READABLE = f"SQLite and DuckDB files, and {', '.join(_BY_SUFFIX)}"
+_LINKS = ("database", "databases")
+_OTHER_LINK = re.compile(r"(^|_)(db|database|banco)(_|$)")
+"""A key that `data.columns.database` may name. It counts if its value is a database file."""
+_YAML_LINK = re.compile(
+    r"""^(?P<key>[ \t-]*database:[ \t]+["']?)(?P<path>[^"'#\s{\[$][^"'#\n]*?)(?=["']|[ \t]*(#|$))""", re.MULTILINE
+)
 
 
 def format_of(file: Path) -> str | None:
@@ -45,9 +55,14 @@ class Copier:
     """Copies a file or folder, and the databases that its lines name. All methods raise DataError."""
 
     def __init__(self, source: Path, replacer: Replacer) -> None:
+        source = source.resolve() if source.is_dir() else _resolve_folder(source)
         self._replacer, self._root = replacer, source if source.is_dir() else source.parent
+        self._owners: dict[Path, Path] = {}
+        """For the settings of a table and a semantic model, the database beside which they must stay."""
         self.places: dict[Path, Path] = {}
         """Each file's place in the output, before personal data in its name is replaced."""
+        self._tables: set[Path] = set()
+        """Files whose names queries use as those of tables."""
         self.left_out: list[Path] = []
         for file in _files_below(source) if source.is_dir() else [source]:
             if format_of(file) is None:
@@ -62,22 +77,44 @@ class Copier:
         done = 0
         while pending := list(self.places)[done:]:  # a file of questions adds its databases
             for file in pending:
+                self._add_companions(file)
+            for file in pending:
                 self._place(file)
                 self._copy(file, None)
             done += len(pending)
         for setting, name in self._replacer.absent_columns():
             raise DataError(f"columns.{setting}: the input has no column {name}: write COLUMN or TABLE.COLUMN")
         self._replacer.learning = False
-        for file in self.places:
-            target = output / self._place(file)
+        places = {file: self._place(file) for file in self.places}
+        moved = {str(name): place for file, place in places.items() for name in (file.resolve(), file)}
+        originals = re.compile(rf"(?<![\w.])({'|'.join(map(re.escape, moved))})(?![\w-]|\.\w)")
+        for file, place in places.items():
+            self._replacer.move_paths = partial(originals.sub, partial(_write_path, moved, place.parent))
+            target = output / place
             target.parent.mkdir(parents=True, exist_ok=True)
             self._copy(file, target)
 
+    def _add_companions(self, database: Path) -> None:
+        kind = format_of(database)
+        settings = settings_file(database) if kind == "cells" else None
+        semantic = file_beside(str(database)) if kind not in ("json", "text") else None
+        for file in (settings, semantic):
+            if file is not None and file.is_file():
+                self._owners[file] = database
+                self.places.setdefault(file, Path(file.name))
+
     def _place(self, file: Path) -> Path:
-        column = self._replacer.column("names of files")
-        return Path(*(self._replacer.text(part, column) for part in self.places[file].parts))
+        if file in self._owners:
+            beside = self._place(self._owners[file])
+            return beside.with_suffix(SEMANTIC_SUFFIX) if _is_semantic(file) else Path(f"{beside}.yaml")
+        column, (*folders, name) = self._replacer.column("names of files"), self.places[file].parts
+        suffix = file.suffix if file.suffix.lower() in (*_BY_SUFFIX, *SUFFIXES) else ""
+        stem = name.removesuffix(suffix)
+        stem = self._replacer.name(stem, column.table) if file in self._tables else self._replacer.text(stem, column)
+        return Path(*(self._replacer.text(folder, column) for folder in folders), stem + suffix)
 
     def _copy(self, file: Path, target: Path | None) -> None:
+        self._replacer.begin_record(())
         match format_of(file):
             case "sqlite":
                 copy_sqlite(file, target, self._replacer)
@@ -92,11 +129,25 @@ class Copier:
 
                 copy_parquet(file, target, self._replacer, partial(self._relinked, file))
             case "cells":
-                self._copy_cells(file, target)
+                copy_cells(file, target, self._replacer, partial(self._relinked_cell, file))
             case "json":
                 _write(target, self._json(file))
+            case _ if _is_semantic(file):
+                copy_semantic_model(file, target, self._replacer)
+            case _ if file in self._owners:
+                copy_settings(self._owners[file], target, self._replacer)
             case _:
-                _write(target, self._replacer.text(read_lines_text(file), self._replacer.column(file.name)))
+                _write(target, self._text(file))
+
+    def _text(self, file: Path) -> str:
+        """The settings of a project name its database."""
+        text, column = read_lines_text(file), self._replacer.column(file.name)
+        parts, end = [], 0
+        for link in _YAML_LINK.finditer(text) if file.suffix.lower() in (".yaml", ".yml") else ():
+            if on_server(link["path"]) or os.path.isfile(file.parent / plain_path(link["path"])):
+                parts += [self._replacer.text(text[end : link.start("path")], column), self._link(file, link["path"])]
+                end = link.end("path")
+        return "".join(parts) + self._replacer.text(text[end:], column)
 
     def _json(self, file: Path) -> str:
         if file.suffix.lower() == ".json":
@@ -113,51 +164,74 @@ class Copier:
         return "".join(json.dumps(record, ensure_ascii=False) + "\n" for record in records)
 
     def _record(self, file: Path, record: Any) -> Any:
-        new = self._replacer.value(record, self._replacer.column(file.stem))
-        if isinstance(record, dict):
-            new |= {key: link for key, value in record.items() if (link := self._relinked(file, key, value))}
+        column = self._replacer.column(file.stem)
+        if not isinstance(record, dict):
+            self._replacer.begin_record([record])
+            return self._replacer.value(record, column)
+        self._replacer.begin_record(record.values())
+        new: dict[str, Any] = {}
+        for key, value in record.items():
+            [(name, own)] = self._replacer.value({key: value}, column).items()
+            new[name] = self._relinked(file, key, value) or own
         return new
 
-    def _copy_cells(self, file: Path, target: Path | None) -> None:
+    def _relinked_cell(self, file: Path, key: str, cell: str) -> Any:
+        if fold_key(key) not in _LINKS or not cell.lstrip().startswith(("[", "{")):
+            return self._relinked(file, key, cell)
         try:
-            cells = read_cells(file)
-            columns = [self._replacer.column(file.stem, name) for name in cells.header]
-            with open(target or os.devnull, "w", encoding="utf-8", newline="") as new:
-                writer = csv.writer(new, delimiter="\t" if file.suffix.lower() == ".tsv" else ",", lineterminator="\n")
-                writer.writerow(self._replacer.text(name, self._replacer.column(file.stem)) for name in cells.header)
-                for _, row in cells.rows:
-                    writer.writerow(
-                        self._relinked(file, name, cell) or self._replacer.value(cell, column)
-                        for name, cell, column in zip(cells.header, row, columns, strict=True)
-                    )
-        except FileUnreadable as error:
-            raise DataError(str(error)) from error
+            return json.dumps(self._relinked(file, key, json.loads(cell)) or json.loads(cell), ensure_ascii=False)
+        except (ValueError, RecursionError) as error:
+            raise DataError(f"{file}: '{key}' begins with {cell.lstrip()[0]} and is no JSON") from error
 
     def _relinked(self, file: Path, key: str, value: Any) -> Any:
         """The path of the copy, if a field names a database. Otherwise the new questions would read the original."""
-        if key not in ("database", "databases") or not value:
+        if not value or not _OTHER_LINK.search(folded := fold_key(key).removesuffix("s")):
             return None
+        if folded not in _LINKS:
+            named = isinstance(value, str) and file.parent / plain_path(value.strip())
+            is_database = named and os.path.isfile(named) and format_of(named) not in (None, "json", "text")
+            return self._link(file, value) if is_database else None
+        column = self._replacer.column(key)
         if isinstance(value, list):
-            return [
-                self._relinked(file, key, one) or self._replacer.value(one, self._replacer.column(key)) for one in value
-            ]
-        if not isinstance(value, str):
-            return None
-        if on_server(value):
-            raise DataError(
-                f"{file} names the server's database {value}: name a {SCRIPT_SUFFIX} script of pg_dump instead"
-            )
-        database = Path(os.path.normpath(file.parent / value))
+            return [self._relinked(file, key, one) or self._replacer.value(one, column) for one in value]
+        if isinstance(value, dict):
+            path = value.get("path") or (value.get("name") and f"{SERVER}{value['name']}")
+            new = self._replacer.value(value, column)
+            return new | {"path": self._link(file, path)} if isinstance(path, str) else new
+        return self._link(file, value) if isinstance(value, str) and value.strip() else None
+
+    def _link(self, file: Path, value: str) -> str:
+        """The path from the copy of a file to that of a database which it names."""
+        value = value.strip()
+        if on_server(value) or value.startswith("postgresql://"):  # an address may hold a password
+            raise DataError(f"{file} names a database on a server: name a {SCRIPT_SUFFIX} script of pg_dump instead")
+        database = file.parent / plain_path(value)
+        if not os.path.isfile(database):
+            self._replacer.notes.add(f"{file.name} names a database that is no file here, and so has no copy")
+            return self._replacer.text(re.split(r"[/\\]", value)[-1], self._replacer.column("names of files"))
+        database = _resolve_folder(database)
         if database not in self.places:
-            if not os.path.isfile(database):
-                self._replacer.notes.add(f"{file.name} names a database that is no file, and so has no copy")
-                return None
             if format_of(database) is None:
                 raise DataError(f"{file} names the database {value}, but only these can be read: {READABLE}")
             inside = database.is_relative_to(self._root)
             elsewhere = Path("linked", str(len(self.places)), database.name)
             self.places[database] = database.relative_to(self._root) if inside else elsewhere
+        if database.suffix.lower() in TABLE_SUFFIXES:
+            self._tables.add(database)
         return os.path.relpath(self._place(database), self._place(file).parent)
+
+
+def _resolve_folder(file: Path) -> Path:
+    """The path without links and `..` among its folders. A link keeps its name, which is that of its table."""
+    return file.parent.resolve() / file.name
+
+
+def _is_semantic(file: Path) -> bool:
+    return file.name.endswith((SEMANTIC_SUFFIX, ".semantic.yml"))
+
+
+def _write_path(moved: dict[str, Path], folder: Path, original: re.Match[str]) -> str:
+    return os.path.relpath(moved[original[0]], folder)
 
 
 def _files_below(folder: Path) -> Iterator[Path]:

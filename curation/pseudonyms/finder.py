@@ -6,12 +6,13 @@ treats the number in the same way wherever it stands.
 """
 
 import re
+from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from enum import IntEnum
 
-from curation.personal_data import Finding, Kind, check_digits, personal_data
+from curation.personal_data import Finding, Kind, check_digits, personal_data, unify_signs
 from curation.pseudonyms.surrogates import WIDTHS, bare, normalised
-from curation.pseudonyms.words import Words
+from curation.pseudonyms.words import Doubt, Words
 
 FEWEST_DIGITS = 7
 """A CEP of São Paulo has seven as an integer. Shorter numbers are never replaced."""
@@ -35,6 +36,15 @@ _NUMBER = re.compile(
 )
 _PHONE = re.compile(r"(?<![\w.])(?:[0-9]{2}\)?[ .-]?)?(?:9[ .]?)?[0-9]{4}[ .-]?[0-9]{4}(?!\w)(?!\.[0-9])")
 _NAMED = re.compile(r"(cpf|cnpj|cep)s?[\W_]{0,8}(?:in\W{1,4})?\Z", re.IGNORECASE)
+_LOOKS_PERSONAL: dict[Kind, re.Pattern[str]] = {
+    "phone": re.compile(
+        r"(?<![\w.])(?:\+[0-9][0-9 ().-]{7,20}[0-9]"
+        r"|(?<![0-9]-)(?!(?:19|20)[0-9]{2}.(?:19|20)[0-9]{2})"
+        r"(?:[0-9]{4,5}|[0-9]{3}\)?[ .-]?[0-9]{3})[ -][0-9]{4})(?![\w-])"
+    ),
+    "e-mail": re.compile(r"\w@\w"),
+}
+"""Forms that are too unsure to replace: foreign phones, those without an area code, addresses without a domain."""
 
 
 class Evidence(IntEnum):
@@ -74,10 +84,11 @@ class Finder:
 
     def __init__(self) -> None:
         self._known: dict[str, tuple[Evidence, Kind]] = {}
-        self._words = Words()
+        self.words = Words()
 
     def learn(self, text: str, kinds: Sequence[Kind]) -> None:
-        self._words.learn(text, kinds)
+        self.words.learn(text, kinds)
+        text = unify_signs(text)
         if not _SIX_DIGITS.search(text):
             return
         if whole := self._whole_cell(text, kinds):
@@ -98,19 +109,29 @@ class Finder:
                 for one in personal_data(number):
                     self._note(one.kind, number, Evidence.DIGITS)
 
-    def find(self, text: str, kinds: Sequence[Kind]) -> list[Finding]:
-        """In the text's order. None overlaps another."""
+    def find(self, text: str, kinds: Sequence[Kind], *, code: bool = False) -> list[Finding]:
+        """In the text's order, with each `Doubt`. None overlaps another. `code`: the whole text is SQL."""
+        text = unify_signs(text)
         if whole := self._whole_cell(text, kinds):
             return [whole]
         text = _without_escapes(text)
-        found = list(self._words.find(text, kinds))
+        found = list(self.words.find(text, kinds, code=code))
         if _WORTH_READING.search(text):
             found += [*self._known_in(text), *personal_data(text)]
+            for kind, pattern in _LOOKS_PERSONAL.items():
+                found += [Doubt(kind=kind, start=one.start(), end=one.end()) for one in pattern.finditer(text)]
+        doubts, found = (
+            [one for one in found if isinstance(one, Doubt)],
+            [one for one in found if not isinstance(one, Doubt)],
+        )
         apart: list[Finding] = []
         for one in sorted(found, key=lambda one: (one.start, -one.end)):  # of two in one place, the known one counts
             if not apart or apart[-1].end <= one.start:
                 apart.append(one)
-        return apart
+        starts = [one.start for one in apart]
+        # Of the findings that begin before its end, only the last can reach into a doubt.
+        doubts = [one for one in doubts if not (at := bisect_left(starts, one.end)) or apart[at - 1].end <= one.start]
+        return sorted([*apart, *doubts], key=lambda one: one.start) if doubts else apart
 
     def _known_in(self, text: str) -> Iterator[Finding]:
         for match in _NUMBER.finditer(text):

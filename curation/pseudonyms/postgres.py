@@ -49,7 +49,7 @@ def _lines(script: Script, replacer: Replacer, elsewhere: Column) -> Iterator[st
         if match := _INSERT.match(text):
             yield _insert(statement, match.end(), _columns(match, tables, replacer), replacer, elsewhere) + "\n"
             continue
-        yield replacer.text(text, elsewhere) + "\n"
+        yield replacer.definition(text, elsewhere.table) + "\n"
         if match := _COPY.match(text):
             if match["options"].strip():
                 raise ScriptUnfit(f"the COPY in line {statement.line} has options: write the script with pg_dump")
@@ -91,7 +91,7 @@ def _items(code: str, start: int, *, first: bool = False) -> Iterator[tuple[int,
 
 
 def _insert(statement: Statement, start: int, columns: Sequence[Column], replacer: Replacer, elsewhere: Column) -> str:
-    parts, done = [], 0
+    parts, done = [replacer.definition(statement.text[:start], elsewhere.table)], start
     for place, begun, end in _items(statement.code, start):
         column, item = columns[place] if place < len(columns) else elsewhere, statement.text[begun:end]
         if column.blank:
@@ -101,10 +101,11 @@ def _insert(statement: Statement, start: int, columns: Sequence[Column], replace
             item = before + _cell(value, column, replacer) + after
         elif not column.keep:
             # NULL, DEFAULT and functions are nobody's names.
-            item = replacer.text(item, replace(column, kinds=tuple(kind for kind in column.kinds if kind != "name")))
+            kinds = tuple(kind for kind in column.kinds if kind != "name")
+            item = replacer.text(item, replace(column, kinds=kinds, code=True))
         parts += [statement.text[done:begun], item]
         done = end
-    return "".join(parts) + replacer.text(statement.text[done:], elsewhere)
+    return "".join(parts) + replacer.text(statement.text[done:], replace(elsewhere, code=True))
 
 
 def _row(row: str, columns: Sequence[Column], replacer: Replacer, elsewhere: Column) -> str:

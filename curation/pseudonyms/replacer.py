@@ -2,7 +2,8 @@
 
 import json
 from collections import Counter
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
 from decimal import Decimal
 from math import isfinite
 from typing import Any
@@ -11,7 +12,12 @@ from conf.errors import DataError
 from conf.schema.pseudonyms import PseudonymColumns
 from curation.personal_data import Kind
 from curation.pseudonyms.finder import FEWEST_DIGITS, Finder, kinds_named
-from curation.pseudonyms.surrogates import Surrogates, normalised, spelled_like
+from curation.pseudonyms.sql_text import find_defined_words
+from curation.pseudonyms.surrogates import WORD, Surrogates, normalised, spelled_like
+from curation.pseudonyms.words import Doubt, Identifier
+
+_ROLES = ("system", "user", "assistant", "tool")
+"""Of messages. A table of staff often has such a name too."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -23,6 +29,8 @@ class Column:
     kinds: tuple[Kind, ...] = ()
     keep: bool = False
     blank: bool = False
+    code: bool = False
+    """Whether its texts are SQL, or names in SQL."""
 
 
 class Replacer:
@@ -34,6 +42,10 @@ class Replacer:
         """Values by the label of their column."""
         self.unrecognised: Counter[str] = Counter()
         """Values with digits that were left in a column of personal data, by its label."""
+        self.doubts: Counter[tuple[str, Kind]] = Counter()
+        """What may be personal data and was left, by the label of its column."""
+        self.move_paths: Callable[[str], str] = str
+        """Gives a text with the paths of copies for those of their originals."""
         self.notes: set[str] = set()
         self.pseudonyms: dict[tuple[Kind, str], str] = {}
         self._finder, self._surrogates = Finder(), Surrogates(key)
@@ -58,6 +70,27 @@ class Replacer:
         listed = ((setting, name) for setting, names in self._listed.items() for name in names)
         return [(setting, name) for setting, name in listed if name.casefold() not in self._met]
 
+    def shared_words(self) -> list[str]:
+        """The words that stay in names of tables and columns, though a person is called so."""
+        return self._finder.words.shared
+
+    def begin_record(self, values: Iterable[object]) -> None:
+        """The next values belong together, as a question and its query do."""
+        if not self.learning:
+            self._finder.words.begin_record(values)
+
+    def name(self, name: str, table: str) -> str:
+        """The name of a table or column. It stays if a person is called like one of its words."""
+        if self.learning:
+            self._finder.words.learn_schema(WORD.findall(name))
+        return self.text(name, self._code(table))
+
+    def definition(self, sql: str, file: str) -> str:
+        """Statements that define a schema. Its names stay as in `name`."""
+        if self.learning:
+            self._finder.words.learn_schema(find_defined_words(sql, whole=True))
+        return self.text(sql, self._code(file))
+
     def value(self, value: Any, column: Column) -> Any:
         """A value of the same type. Raises DataError for binary data."""
         if column.blank:
@@ -69,8 +102,13 @@ class Replacer:
         if isinstance(value, int | float | Decimal):
             return self._number(value, column)
         if isinstance(value, dict):
-            keys = self.column(column.table)
-            return {self.text(key, keys): self.value(own, self._below(column, key)) for key, own in value.items()}
+            keys = self._code(column.table)
+            return {
+                self.text(key, keys): own
+                if key == "role" and own in _ROLES
+                else self.value(own, self._below(column, key))
+                for key, own in value.items()
+            }
         if isinstance(value, list | tuple):
             return type(value)(self.value(own, column) for own in value)
         if isinstance(value, bytes):
@@ -81,9 +119,14 @@ class Replacer:
         if self.learning:
             self._finder.learn(text, column.kinds)
             return text
+        text = self.move_paths(text) if "/" in text else text
         parts, end = [], 0
-        for one in self._finder.find(text, column.kinds):
-            parts += [text[end : one.start], self._pseudonym(one.kind, text[one.start : one.end])]
+        for one in self._finder.find(text, column.kinds, code=column.code):
+            if isinstance(one, Doubt):
+                self.doubts[column.label, one.kind] += 1
+                continue
+            new = self._pseudonym(one.kind, text[one.start : one.end])
+            parts += [text[end : one.start], new.replace(" ", "_") if isinstance(one, Identifier) else new]
             self.replaced[column.label, one.kind] += 1
             end = one.end
         if column.kinds and not parts and sum(map(str.isdigit, text)) >= FEWEST_DIGITS:
@@ -97,6 +140,9 @@ class Replacer:
     def collisions(self) -> int:
         """Originals that share their pseudonym with an earlier one."""
         return len(self.pseudonyms) - len({(kind, new) for (kind, _), new in self.pseudonyms.items()})
+
+    def _code(self, table: str) -> Column:
+        return replace(self.column(table), code=True)
 
     def _below(self, column: Column, key: str) -> Column:
         own = self.column(column.table, key)

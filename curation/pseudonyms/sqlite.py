@@ -49,23 +49,25 @@ def _copy(old: sqlite3.Connection, new: sqlite3.Connection, replacer: Replacer, 
     for kind, name, sql in parts:
         if kind == "table" and (name.startswith("sqlite_") or listed[name][0] == "shadow"):
             continue
-        statement = replacer.text(sql, replacer.column(file))
+        statement = replacer.definition(sql, file)
         if kind != "table":  # triggers must not fire for the copied rows
             later.append(statement)
             continue
         new.execute(statement)
+        table = _quoted(replacer.name(name, file))
         if content := _CONTENT.search(sql):
             if content[1]:
                 raise DataError(f"{file}: the full-text index {name} does not store its texts, so it cannot be copied")
-            later.append(f"INSERT INTO {_quoted(name)} ({_quoted(name)}) VALUES ('rebuild')")
+            later.append(f"INSERT INTO {table} ({table}) VALUES ('rebuild')")
             continue
         columns = _stored_columns(old, name, with_rowid=listed[name][1] and "rtree" not in sql.lower())
+        names = ", ".join(_quoted(replacer.name(column, name)) for column in columns)
         rows = _rows(old, name, columns, replacer)
         if replacer.learning:
             deque(rows, maxlen=0)
         else:
-            names, marks = ", ".join(map(_quoted, columns)), ", ".join("?" * len(columns))
-            new.executemany(f"INSERT OR ABORT INTO {_quoted(name)} ({names}) VALUES ({marks})", rows)
+            marks = ", ".join("?" * len(columns))
+            new.executemany(f"INSERT OR ABORT INTO {table} ({names}) VALUES ({marks})", rows)
     for statement in later:
         new.execute(statement)
     for pragma in ("user_version", "application_id"):

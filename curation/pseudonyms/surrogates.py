@@ -11,7 +11,7 @@ from collections.abc import Callable
 from math import isqrt
 from string import ascii_lowercase, ascii_uppercase, digits
 
-from curation.personal_data import Kind, check_digits
+from curation.personal_data import Kind, check_digits, unify_signs
 
 WIDTHS: dict[Kind, int] = {"CPF": 11, "CNPJ": 14, "CEP": 8}
 """Characters without punctuation. A number that is stored as an integer lacks its leading zeros."""
@@ -39,7 +39,7 @@ def normalised(kind: Kind, written: str) -> str:
     ('01310100', '32345678')
     """
     if kind == "e-mail":
-        return written.lower()
+        return _plain_address(written).lower()
     if kind == "name":
         return " ".join(
             _ACCENT.sub("", unicodedata.normalize("NFD", " ".join(WORD.findall(written)))).casefold().split()
@@ -61,7 +61,7 @@ def spelled_like(kind: Kind, written: str, pseudonym: str) -> str:
     if kind == "name":
         return pseudonym.upper() if written.isupper() else pseudonym if written.islower() else pseudonym.title()
     if kind == "e-mail":  # two spellings stay two, as a unique column needs
-        (old, _, domain), new = written.rpartition("@"), pseudonym.rpartition("@")[0]
+        (old, _, domain), new = _plain_address(written).rpartition("@"), pseudonym.rpartition("@")[0]
         return "".join(one.upper() if old[at : at + 1].isupper() else one for at, one in enumerate(new)) + f"@{domain}"
     number = bare(written)
     if len(number) < len(pseudonym):
@@ -71,6 +71,11 @@ def spelled_like(kind: Kind, written: str, pseudonym: str) -> str:
         return new
     signs = iter(new)
     return _SIGN.sub(lambda _: next(signs), written)
+
+
+def _plain_address(written: str) -> str:
+    """SQL doubles an apostrophe."""
+    return unify_signs(written).replace("''", "'")
 
 
 class Surrogates:

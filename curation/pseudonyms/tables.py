@@ -1,0 +1,89 @@
+"""Copies a CSV or TSV file and the files beside a database, so that the copy is read as the original is.
+
+All functions only read if there is no target, and raise DataError.
+"""
+
+import csv
+import os
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from conf.errors import DataError, first_line
+from curation.pseudonyms.replacer import Replacer
+from rewards.tables.limits import FileUnreadable
+from rewards.tables.records import read_lines_text
+from rewards.tables.settings import read_settings
+
+
+def copy_cells(source: Path, target: Path | None, replacer: Replacer, relink: Callable[[str, Any], Any]) -> None:
+    """`relink` gives the new value of a cell that names databases, and None for other cells."""
+    from rewards.tables.load import open_table, quotes_spaces  # it imports DuckDB
+
+    try:
+        with open(target or os.devnull, "w", encoding="utf-8", newline="") as new:
+            if source.stat().st_size < 100 and not source.read_bytes().strip():
+                return
+            cells = open_table(source, read_settings(source))
+            assert cells.layout is not None
+            columns = [replacer.column(source.stem, name) for name in cells.header]
+            # The separator tells a reader whether 1.500 has a decimal point, and quotes whether spaces count.
+            quoting = csv.QUOTE_ALL if quotes_spaces(cells) else csv.QUOTE_MINIMAL
+            writer = csv.writer(new, delimiter=cells.layout.separator, lineterminator="\n", quoting=quoting)  # type: ignore[arg-type]
+            if any(cells.header):
+                writer.writerow(replacer.name(name, source.stem) for name in cells.header)
+            for _, row in cells.rows:
+                replacer.begin_record(row)
+                writer.writerow(
+                    relink(name, cell) or replacer.value(cell, column)
+                    for name, cell, column in zip(cells.header, row, columns, strict=True)
+                )
+    except FileUnreadable as error:
+        raise DataError(str(error)) from error
+
+
+def copy_settings(table: Path, target: Path | None, replacer: Replacer) -> None:
+    """The settings of a table, as they hold for its copy: that is UTF-8, and has neither titles nor a footer."""
+    try:
+        old = read_settings(table)
+    except FileUnreadable as error:
+        raise DataError(str(error)) from error
+    new = old.model_dump(exclude_defaults=True, exclude={"encoding", "footer", "sheet"})
+    if old.header:
+        new["header"] = 1
+    if old.text:
+        new["text"] = [replacer.name(name, table.stem) for name in old.text]
+    if target:
+        target.write_text(yaml.safe_dump(new, allow_unicode=True), encoding="utf-8")
+
+
+def copy_semantic_model(source: Path, target: Path | None, replacer: Replacer) -> None:
+    """Its texts are SQL, or names of tables and columns. Comments are not copied."""
+    try:
+        old = yaml.compose(
+            read_lines_text(source), yaml.SafeLoader
+        )  # nodes keep their spelling: the term "no" is no False
+    except (yaml.YAMLError, RecursionError) as error:
+        raise DataError(f"{source} is no YAML: {first_line(error, otherwise='it cannot be read')}") from error
+    column = replace(replacer.column(source.name), code=True)
+
+    done: set[yaml.Node] = set()
+
+    def copy(node: yaml.Node) -> None:
+        if node in done:  # an alias
+            return
+        done.add(node)
+        if isinstance(node, yaml.ScalarNode):
+            node.value = replacer.text(node.value, column)
+            return
+        for child in node.value:
+            for part in child if isinstance(child, tuple) else (child,):
+                copy(part)
+
+    if old is not None:
+        copy(old)
+    if target:
+        target.write_text(yaml.serialize(old, allow_unicode=True) if old else "", encoding="utf-8")
