@@ -26,6 +26,7 @@ from conf.schema.reward_commands import ScoreConfig
 from conf.schema.root import TrainConfig
 from rewards.builder import check_rewards, open_scorer
 from rewards.carriers import RewardResult, ScoreRequest, SqlTask, plain_answers
+from rewards.chat_messages import is_reasoning, read_reasoning, strip_think_tags
 from rewards.combine import RemoteComponents
 from rewards.sql.completion import END_THINK, THINK
 from rewards.sql.files import SERVER, SUFFIXES, engine_of, expected_files, on_server
@@ -108,9 +109,10 @@ def _answer_text(completion: Any) -> Any:
     said = [one for one in completion if isinstance(one, dict) and one.get("role") == "assistant"]
     if not said:
         raise ValueError("a text expected, or messages of which one has the role assistant")
-    content, reasoning = said[-1].get("content") or "", said[-1].get("reasoning_content")
+    content, reasoning = said[-1].get("content") or "", strip_think_tags(read_reasoning(said[-1]))
     if isinstance(content, list):
-        content = "".join(str(part.get("text") or "") for part in content if isinstance(part, dict))
+        parts = (part for part in content if isinstance(part, dict) and not is_reasoning(part))
+        content = "".join(str(part.get("text") or "") for part in parts)
     return f"{THINK}{reasoning}{END_THINK}{content}" if reasoning else content
 
 

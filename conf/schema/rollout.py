@@ -18,7 +18,7 @@ from pydantic import (
 from conf.schema.base import ON_CPU, ON_GPU, Needs, PathText, Section, Word
 from conf.schema.learned import check_learned
 from conf.schema.selector import read_selector
-from conf.schema.wording import check_wording, places_in, read_wording
+from conf.schema.wording import check_wording, find_doubts, places_in, read_wording
 
 
 class SamplingConfig(Section):
@@ -218,6 +218,7 @@ class PromptConfig(Section):
         return self.user is not None and not {"evidence", "evidence?"} & set(places_in(self.user))
 
     def doubts(self) -> Iterator[str]:
+        yield from find_doubts(self.system, self.user, shows_schema=self.schema_format != "none")
         if self.linking == "values" and self._hides_hints:  # no error, since a recipe may have chosen it
             yield "your own user text has no place {evidence} for stored values: add it, or set prompt.linking=none"
         if self.aggregate_rule and (self.system or self.user):

@@ -1,11 +1,14 @@
 """A user's own text of a prompt: its places, and the file that holds it."""
 
 import re
+from collections.abc import Iterator
 from pathlib import Path
 
 PLACES = ("schema", "question", "evidence", "evidence?", "dialect")
 PLACE = re.compile(r"\{\{(?P<escaped>[A-Za-z_]\w*\??)\}\}|\{(?P<name>[A-Za-z_]\w*\??)\}")
 """A word in braces. Other braces are text, so that a prompt can show JSON."""
+_SPACED = re.compile(r"\{\{?(?=\s|\w+\s)\s*(schema|question|evidence|dialect)\s*\}\}?")
+"""A place as Jinja writes it."""
 
 
 def places_in(text: str) -> list[str]:
@@ -33,14 +36,30 @@ def check_wording(system: str | None, user: str | None) -> None:
         raise ValueError("the user text needs the place {question}")
 
 
+def find_doubts(system: str | None, user: str | None, *, shows_schema: bool) -> Iterator[str]:
+    """One sentence for each part of the texts that their author has probably meant otherwise."""
+    texts = f"{system or ''}\n{user or ''}"
+    if shows_schema and user is not None and "schema" not in places_in(texts):
+        yield (
+            "no text of your prompt has the place {schema}, so the model is shown no table: add it, or say with "
+            "prompt.schema_format=none that this is meant"
+        )
+    for found in _SPACED.finditer(texts):
+        yield f"{' '.join(found[0].split())} in your prompt is shown as it is: the place is written {{{found[1]}}}"
+
+
 def read_wording(file: str) -> dict[str, str | None]:
     """The texts `system` and `user` of a YAML file. Raises ValueError."""
     import yaml
 
+    from conf.yaml_text import load_yaml
+
     try:
-        values = yaml.safe_load(Path(file).expanduser().read_text(encoding="utf-8-sig"))
+        values = load_yaml(Path(file).expanduser().read_text(encoding="utf-8-sig"))
     except OSError as error:
         raise ValueError(f"prompt.file={file} cannot be read: {error.strerror}") from error
+    except UnicodeError as error:
+        raise ValueError(f"prompt.file={file} is no YAML that can be read: save it as UTF-8") from error
     except (yaml.YAMLError, ValueError, RuntimeError) as error:
         raise ValueError(f"prompt.file={file} is no YAML that can be read: {' '.join(str(error).split())}") from error
     if not isinstance(values, dict) or not values or not values.keys() <= {"system", "user"}:

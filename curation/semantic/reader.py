@@ -8,7 +8,7 @@ import yaml
 from conf.errors import QuorumError, first_line
 from curation.semantic.checks import faults
 from rewards.sql.dialect import Dialect
-from rewards.sql.glossary import glossary_faults
+from rewards.sql.glossary import glossary_faults, read_parts
 from rewards.sql.schema import DatabaseSchema
 from rollout.semantic.model import SemanticModel
 
@@ -16,7 +16,7 @@ from rollout.semantic.model import SemanticModel
 def read_edited(file: Path, schema: DatabaseSchema, dialect: Dialect) -> SemanticModel:
     """Raises QuorumError if the file is no model, or does not fit the schema."""
     try:
-        model = SemanticModel.model_validate(yaml.safe_load(file.read_bytes()))
+        model = SemanticModel.model_validate(read_parts(file))
     except yaml.YAMLError as error:
         raise QuorumError(f"edited={file} is no YAML of format=quorum: {' '.join(str(error).split())}") from error
     except (OSError, ValueError) as error:

@@ -5,6 +5,7 @@ rollout/semantic/edited.py.
 """
 
 import os
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from difflib import get_close_matches
 from functools import lru_cache
@@ -15,13 +16,21 @@ import yaml
 from pydantic import Field
 
 from conf.errors import QuorumError, first_line
+from conf.notice import warn_once
 from conf.schema.base import Section
+from conf.terminal import visible
+from conf.yaml_text import load_yaml
 from rewards.sql.dialect import Dialect, dialect_named
 from rewards.sql.files import on_server
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import DatabaseSchema, fold
+from rewards.tables.keys import fold_key
+from rewards.tables.text import read_text
 
 SUFFIX = ".semantic.yaml"
+_SUFFIXES = (SUFFIX, ".semantic.yml")
+_PASTED_SPACES = re.compile(r"^[^:\n]*:[\t\xa0]|^[ \t\xa0]+", re.MULTILINE)
+"""Tabs and no-break spaces, where YAML takes only plain ones. Those in a meaning stay."""
 
 
 class Join(Section):
@@ -54,8 +63,55 @@ class Stated(Section):
 
 def file_beside(database: str) -> Path | None:
     """The edited semantic model of a database, if it has one."""
-    file = os.path.splitext(database)[0] + SUFFIX
-    return Path(file) if not on_server(database) and os.path.isfile(file) else None
+    if on_server(database):
+        return None
+    names = (start + suffix for start in (os.path.splitext(database)[0], database) for suffix in _SUFFIXES)
+    found = next(map(Path, filter(os.path.isfile, names)), None)
+    _name_unread_files(Path(database), found)
+    return found
+
+
+@lru_cache(maxsize=4096)  # a folder is listed once, and not for each prompt
+def _name_unread_files(database: Path, read: Path | None) -> None:
+    """Warns of the files whose names say that they are meant for this database."""
+    start = f"{re.escape(database.stem)}(?:{re.escape(database.suffix)})?[._ -]"
+    meant = re.compile(rf"(?:{start})?(?:semantics?(?:[._ -]?model)?|glossary)(?:\.(?:ya?ml|json|txt|csv))+", re.I)
+    try:
+        names = sorted(filter(meant.fullmatch, os.listdir(database.parent)))
+    except OSError:  # who reads the database reports a missing folder
+        return
+    for name in names:
+        if read is None:
+            warn_once(
+                visible(f"{database.with_name(name)} is not read: a glossary is {database.stem}{SUFFIX}, in YAML")
+            )
+        elif name != read.name and ".semantic." in name.lower():
+            warn_once(visible(f"{database.with_name(name)} is not read, because {read.name} is: put both into one"))
+
+
+def read_parts(file: Path) -> dict[str, Any]:
+    """The parts of an edited semantic model that are not empty. Raises QuorumError for a file that is no text,
+    yaml.YAMLError, and ValueError.
+    """
+    values = (
+        load_yaml(_PASTED_SPACES.sub(lambda found: found[0].replace("\xa0", " ").expandtabs(2), read_text(file))) or {}
+    )
+    if not isinstance(values, dict):
+        raise ValueError("it must have parts such as `glossary:`, with lines such as `  revenue: item.price` below")
+    parts = {fold_key(name): part for name, part in values.items()}
+    if len(parts) < len(values):
+        raise ValueError(f"a part stands twice among {', '.join(values)}: keep one")
+    if unknown := next((name for name in values if fold_key(name) not in Stated.model_fields), None):
+        raise ValueError(
+            f"{unknown[:80]!r} is no part of a semantic model, which has glossary, joins and entities: terms stand "
+            "below `glossary:`, indented"
+        )
+    terms = parts.get("glossary") or {}
+    if not isinstance(terms, dict):
+        raise ValueError("below `glossary:` each line must be `term: SQL`, indented, with a space after the colon")
+    if unusable := next((term for term, meaning in terms.items() if not isinstance(meaning, str)), None):
+        raise ValueError(f"the glossary's {unusable!r} must be one SQL text: put it in double quotes if it has [ or {{")
+    return {name: part for name, part in parts.items() if part is not None}
 
 
 def stated(database: str, dialect: Dialect) -> Stated | None:
@@ -70,9 +126,10 @@ def stated(database: str, dialect: Dialect) -> Stated | None:
 
 @lru_cache(maxsize=256)
 def _checked(file: Path, content: bytes, schema: DatabaseSchema, engine: str) -> Stated:
+    """`content` is only a part of the key, so that a changed file is read again."""
     dialect = dialect_named(engine)
     try:
-        found = Stated.model_validate(yaml.safe_load(content) or {})
+        found = Stated.model_validate(read_parts(file))
     except yaml.YAMLError as error:
         raise QuorumError(f"{file} is no YAML: {' '.join(str(error).split())}") from error
     except ValueError as error:

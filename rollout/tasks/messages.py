@@ -7,13 +7,18 @@ of the assistant, or has a `target`, is also a transcript for supervised fine-tu
 import json
 from dataclasses import dataclass, replace
 from itertools import pairwise
-from typing import Any
+from typing import Any, Literal, get_args
 
+from conf.notice import warn_once
+from conf.terminal import visible
 from rewards.carriers import Said, Transcript
-from rewards.sql.completion import END_THINK, THINK
+from rewards.chat_messages import REASONING_FIELDS, is_reasoning, read_reasoning, unify_think_tags
+from rewards.sql.completion import END_THINK, THINK, begins_query, unfenced
+from rewards.tables.keys import fold_key
 from rewards.tables.records import Record, load_json
 from rollout.tasks.carriers import DataError
 
+Role = Literal["system", "user", "assistant", "tool"]
 MESSAGE_FIELDS = frozenset(
     {"messages", "tools", "target"} | {"dialog", "turn", "arm", "history", "leakage", "sources", "digest"}
 )
@@ -26,6 +31,15 @@ _FOLLOWS = {
     "tool": ("tool", "user", "assistant"),
 }
 """The roles that may follow each role."""
+_ROLES = {"developer": "system", "human": "user", "gpt": "assistant", "model": "assistant"}
+"""Other formats' names of the roles."""
+_NO_LOSS = dict.fromkeys(("weight", "train", "training", "trainable", "loss", "loss_weight", "loss_mask"), 0) | {
+    "masked": 1
+}
+"""The keys by which trainers say whether a turn is learned, each with the value that says no."""
+_KEYS = {"role", "content", "tool_calls", "tool_call_id", "name", "id", *REASONING_FIELDS, *_NO_LOSS}
+_TEXT_PARTS = ("text", "input_text", "output_text")
+_CALL = "<tool_call>"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -40,11 +54,15 @@ def read_message_row(record: Record) -> MessageRow | None:
     if "messages" not in record.fields:
         return None
     listed = _objects(record.fields["messages"], f"{record.where}: 'messages'")
+    listed = [{fold_key(key): value for key, value in one.items() if value is not None} for one in listed]
+    _name_ignored(listed, record)
     said = [_read_message(one, f"{record.where} message {place}") for place, one in enumerate(listed, start=1)]
     if "target" in record.fields:  # earlier answers are history, which may be wrong on purpose
         target = _read_message({"role": "assistant", "content": record.text("target")}, f"{record.where} target")
         said = [*(replace(one, learned=False) for one in said), target]
-    for place, (before, role) in enumerate(pairwise(["", *(one.role for one in said)]), start=1):
+    kept = {place: one for place, one in enumerate(said, start=1) if one.role != "system" or one.content.strip()}
+    said = list(kept.values())
+    for place, (before, role) in zip(kept, pairwise(["", *(one.role for one in said)]), strict=True):
         if role not in _FOLLOWS[before]:
             raise DataError(
                 f"{record.where} message {place}: the role must be {' or '.join(_FOLLOWS[before])} here, not {role}"
@@ -62,25 +80,59 @@ def read_message_row(record: Record) -> MessageRow | None:
     )
 
 
+def _name_ignored(messages: list[dict[str, Any]], record: Record) -> None:
+    """An unknown key may mean that a turn is not to be learned."""
+    file = record.where.rsplit(" ", 2)[0]
+    for key in (key for one in messages for key, value in one.items() if key not in _KEYS and value not in ("", [])):
+        warn_once(visible(f'{file}: ignored the key {key[:40]!r} of messages; a turn with "weight": 0 has no loss'))
+
+
 def _read_message(message: dict[str, Any], where: str) -> Said:
-    role = "system" if message.get("role") == "developer" else message.get("role")
-    if role not in ("system", "user", "assistant", "tool"):
+    written = fold_key(str(message.get("role")))
+    role = next((one for one in get_args(Role) if one == _ROLES.get(written, written)), None)
+    if role is None:
         raise DataError(f"{where}: 'role' must be system, user, assistant or tool")
     content = _text(message.get("content"), f"{where}: 'content'")
     if role != "assistant":
-        if role != "tool" and not content.strip():
+        if role == "user" and not content.strip():
             raise DataError(f"{where}: 'content' is empty")
         return Said(role=role, content=content)
-    reasoning = _text(message.get("reasoning_content") or message.get("reasoning"), f"{where}: its reasoning")
-    thoughts, ended, rest = content.lstrip().partition(END_THINK)
-    if ended and thoughts.startswith(THINK):
-        reasoning, content = reasoning + thoughts.removeprefix(THINK), rest
+    if any(not isinstance(message.get(key, ""), str | list | dict) for key in REASONING_FIELDS):
+        raise DataError(f"{where}: its reasoning must be a text")
+    reasoning = _text(read_reasoning(message), f"{where}: its reasoning")
+    thoughts, content = _split_thoughts(content, where)
     calls = tuple(_call(one, where) for one in _objects(message.get("tool_calls") or [], f"{where}: 'tool_calls'"))
     if not calls and not content.strip():
         raise DataError(f"{where}: a turn of the assistant needs 'content' or 'tool_calls'")
-    if message.get("weight") not in (None, 0, 1):
-        raise DataError(f"{where}: 'weight' must be 0 or 1")
-    return Said(role=role, content=content, reasoning=reasoning, calls=calls, learned=message.get("weight") != 0)
+    reasoning += "" if thoughts.strip() == reasoning.strip() and reasoning else thoughts
+    return Said(role=role, content=content, reasoning=reasoning, calls=calls, learned=_is_learned(message, where))
+
+
+def _split_thoughts(content: str, where: str) -> tuple[str, str]:
+    """The reasoning in a turn's text, and the rest. A chat template may have opened the tag, and then only its end is
+    there. A query or a call may contain either tag.
+    """
+    thoughts, ended, rest = unify_think_tags(content).lstrip().partition(END_THINK)
+    opened = thoughts.startswith(THINK)
+    if opened and not ended:
+        raise DataError(f"{where}: its {THINK} is never closed, so the turn has no answer")
+    stands_alone = thoughts.endswith("\n") or rest.startswith("\n")
+    inside = (_begins_answer(content) or _CALL in thoughts) and not stands_alone and not _begins_answer(rest)
+    if not ended or (inside and not opened):
+        return "", content
+    return thoughts.replace(THINK, "", 1), rest
+
+
+def _begins_answer(text: str) -> bool:
+    return text.lstrip().startswith(_CALL) or begins_query(unfenced(text) or "")
+
+
+def _is_learned(message: dict[str, Any], where: str) -> bool:
+    given = [key for key in _NO_LOSS if key in message]
+    for key in given:
+        if message[key] not in (0, 1):
+            raise DataError(f"{where}: '{key}' must be 0 or 1, or false or true")
+    return all(message[key] != _NO_LOSS[key] for key in given)
 
 
 def _call(call: dict[str, Any], where: str) -> str:
@@ -120,9 +172,24 @@ def _may_be_null(schema: object) -> bool:
     return named or (isinstance(choices, list) and any(map(_may_be_null, choices)))
 
 
+def _join_parts(parts: list[Any], where: str) -> str:
+    """The parts of a content without those of reasoning. Each begins a line."""
+    text = ""
+    for part in ({"text": one} if isinstance(one, str) else one for one in parts if not is_reasoning(one)):
+        if not isinstance(part, dict):
+            raise DataError(f"{where} must be a text")
+        kind, own = str(part.get("type") or "text"), part.get("text")
+        if kind.casefold() not in _TEXT_PARTS or not isinstance(own, str):
+            raise DataError(f"{where} must be a text, and has a part of the type {kind[:40]!r} that is none")
+        if key := next((key for key, value in _NO_LOSS.items() if part.get(key) == value), None):
+            raise DataError(f"{where} has a part with '{key}', and a turn is learned whole: put the key on the message")
+        text += "\n" * bool(text and own and text[-1] != "\n" and own[0] != "\n") + own
+    return text
+
+
 def _text(value: object, where: str) -> str:
-    if isinstance(value, list) and all(isinstance(one, dict) and isinstance(one.get("text"), str) for one in value):
-        value = "".join(one["text"] for one in value)
+    if isinstance(value, list):
+        value = _join_parts(value, where)
     if value is not None and not isinstance(value, str):
         raise DataError(f"{where} must be a text")
     _json(value, where)

@@ -121,7 +121,7 @@ def test_tools_that_name_a_control_token_leave_their_row_out(tmp_path: Path) -> 
     [
         ([], "needs a message of the user"),
         ("hello", "is a text and no JSON"),
-        ([said("human", "a")], "message 1: 'role' must be"),
+        ([said("critic", "a")], "message 1: 'role' must be"),
         ([said("assistant", "a")], "message 1: the role must be system or user"),
         ([said("user", "a"), said("assistant", "")], "needs 'content' or 'tool_calls'"),
         ([said("user", "a"), said("assistant", "", tool_calls=[{}])], "needs 'function' with a 'name'"),
