@@ -11,7 +11,7 @@ run.name=20261130, model.revision=1e5, data.root=/tmp/a=b. Quotes, escapes and $
 import os
 import re
 from collections.abc import Collection, Sequence
-from functools import lru_cache, reduce
+from functools import lru_cache, partial, reduce
 from types import NoneType
 from typing import Any, TypeVar, cast, get_args, get_origin
 
@@ -29,7 +29,7 @@ from conf.explain import dotted_keys, explain_validation, fields_at, nearest
 from conf.moved_settings import EARLIER_OPTIONS, present_overrides, present_values
 from conf.notice import warn_once
 from conf.options import chosen_groups, groups, preset
-from conf.own_data import with_implied
+from conf.own_data import load_implied
 from conf.passwords import NO_PASSWORD, with_password, without_passwords, without_secrets
 from conf.paths import inner_types, kinds
 from conf.schema.base import Section
@@ -51,7 +51,8 @@ def load(schema: type[Config], primary: str, overrides: Sequence[str], *, of_fil
         ConfigError: an override cannot be parsed, names an unknown setting, or the schema refuses its value.
     """
     present = present_overrides(schema, overrides)
-    config, warnings = _load(schema, primary, with_implied(present) if primary == "train" else present, of_files)
+    attempt = partial(_load, schema, primary, of_files=of_files)
+    config, warnings = load_implied(present, attempt) if primary == "train" else attempt(present)
     for sentence in warnings:
         warn_once(visible(sentence))
     return config.usable() if isinstance(config, Section) else config

@@ -13,3 +13,9 @@ def warn(sentence: str) -> None:
 def warn_once(sentence: str) -> None:
     """Like `warn`, once in a process: some commands load the same settings several times."""
     warn(sentence)
+
+
+@cache
+def note_once(sentence: str) -> None:
+    """Says what was chosen for the user, once in a process."""
+    sys.stderr.write(f"{sentence}\n")

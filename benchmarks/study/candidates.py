@@ -13,6 +13,7 @@ from benchmarks.questions import read_published
 from conf.schema.data import BirdData, SpiderData
 from conf.schema.selection import CandidateFile
 from rewards.carriers import SqlTask
+from rollout.tasks.published import list_train_files
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -114,7 +115,9 @@ def _questions(config: CandidateFile, data: SpiderData | BirdData) -> QuestionSe
         folder = root / data.database_folder
     else:
         folder = root / (data.heldout_database_folder if heldout else data.train_database_folder)
-    file = root / (data.heldout_file if heldout else data.train_file)
+    file, *others = [root / data.heldout_file] if heldout else list_train_files(data)
+    if others:
+        raise BenchmarkError("candidates answer the questions of one file: name it in data.train_file")
     return read_published(
         *(file, folder, data.type),
         name=f"the question file {file}",

@@ -1,6 +1,7 @@
 # @package _global_
-# Qwen3-4B-Thinking as an agent, by GRPO alone, on GPUs. Make its questions with `quorum data twins` first, and give
-# data.train=DIR/train.jsonl data.heldout=DIR/heldout.jsonl.
+# Qwen3-4B-Thinking as an agent, on GPUs: SFT on a teacher's episodes, then GRPO. Make its questions with `quorum data
+# twins output=DIR`, and the episodes with `quorum data teach prompt=agent prompt.thinking=true output=TAUGHT`. Give
+# data.train=DIR/train.jsonl data.heldout=DIR/heldout.jsonl data.sft=TAUGHT/rows.jsonl. sft=none is GRPO alone.
 defaults:
   - override /data: jsonl
   - override /model: qwen3_4b_thinking
@@ -10,6 +11,7 @@ defaults:
   - override /reward: agent
   - override /algo: dr_grpo
   - override /learner: finer
+  - override /sft: teacher
   - override /cluster: split
 run: {name: agent_4b}
 prompt: {thinking: true, max_tokens: 2048}

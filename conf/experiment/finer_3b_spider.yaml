@@ -1,9 +1,9 @@
 # @package _global_
 # FINER-SQL's 3B model on Spider, for one device of 48 GiB or more, or of 24 with adapters. The published
 # hyper-parameters: 4,000 steps, 32 completions a prompt; 32 accumulated micro-batches of one completion are one
-# prompt a step. Raise pipeline.prompts_per_step on more devices.
+# prompt a step. Raise pipeline.prompts_per_step on more devices. docs/models.md has the published memory reward.
 defaults:
-  - override /data: spider
+  - override /data: spider_whole
   - override /model: qwen2_5_coder_3b
   - override /prompt: finer_spider
   - override /rollout: finer

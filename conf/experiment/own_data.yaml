@@ -22,7 +22,7 @@ rollout:
 learner:
   dtype: auto
   threads: 2
-  micro_batch_tokens: ${by_device:2048,8192}
+  micro_batch_tokens: ${one_sequence_or:${by_device:2048,8192}}
   frozen: [embeddings, mlp]
   frozen_layers: 8
   # Constant, because nobody knows the last step in advance.

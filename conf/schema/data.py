@@ -60,8 +60,8 @@ class SpiderData(Section):
     type: Literal["spider"] = "spider"
     root: PathText
     """Folder of the data set."""
-    train_file: PathBelow = "train_spider.json"
-    """File of the training questions, relative to root."""
+    train_file: PathBelow | Annotated[tuple[PathBelow, ...], Field(min_length=1)] = "train_spider.json"
+    """File of the training questions, relative to root, or a list of files."""
     heldout_file: Annotated[PathBelow, NO_FILE] = "dev.json"
     """File of the held-out questions, relative to root."""
     heldout_databases: Annotated[PositiveInt | None, TRAINS] = None

@@ -307,6 +307,12 @@ class TrainConfig(Section):
                 "model.random_weights=true is what an SFT stage starts from, and without one the folder's weights are "
                 "trained: set sft.enabled=true, or leave it out"
             )
+        scripted = self.sft.enabled and self.data.type == "jsonl" and self.data.sft is None
+        if scripted and self.prompt.thinking and self.environment.type != "none":
+            yield (
+                "without a teacher's rows, SFT teaches this agent scripts whose reasoning is empty: give "
+                "data.sft=DIR/rows.jsonl of `quorum data teach`, or sft=none"
+            )
         if self.pipeline.minutes is not None and self.learner.schedule != "constant":
             yield (
                 f"learner.schedule={self.learner.schedule} reaches 0 at pipeline.steps={self.pipeline.steps}, and "

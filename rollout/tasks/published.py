@@ -10,7 +10,9 @@ from functools import partial
 from pathlib import Path
 from typing import Literal
 
+from conf.notice import warn_once
 from conf.schema.data import BirdData, Denotation, SpiderData
+from conf.terminal import visible
 from rewards.carriers import SqlTask
 from rewards.sql.files import instance_files
 from rollout.tasks.carriers import DataError, Dropped, TaskSet
@@ -19,6 +21,8 @@ from rollout.tasks.records import Loaded, Record, evenly_spaced, read_json_list,
 
 GOLD_KEYS: dict[Denotation, str] = {"spider": "query", "bird": "SQL"}
 """The name of the gold query in each benchmark's files."""
+OTHERS = "train_others.json"
+"""Spider's second training file, which many copies of it lack."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -97,7 +101,7 @@ def ambiguous_keys(entries: Sequence[Entry]) -> frozenset[str]:
 
 
 def read_split(
-    file: Path,
+    file: Path | Sequence[Path],
     databases: Path,
     *,
     denotation: Denotation,
@@ -105,15 +109,17 @@ def read_split(
     split: Literal["train", "heldout"],
     size: int | None,
 ) -> Loaded:
-    """The tasks of a file, with evidence and difficulty if given. Tasks without a database are dropped.
+    """The tasks of one or more files, with evidence and difficulty if given. Tasks without a database are dropped.
 
     `source` is the beginning of the task ids. `size`: only this many tasks, evenly spaced over the file. Raises
     DataError.
     """
     tasks: list[SqlTask] = []
     dropped: list[Dropped] = []
-    for entry in evenly_spaced(read_entries(file, GOLD_KEYS[source], ids=False), size):
-        task_id = f"{source}-{split}-{entry.place}"
+    files = [file] if isinstance(file, Path) else file
+    entries = [entry for one in files for entry in read_entries(one, GOLD_KEYS[source], ids=False)]
+    for place, entry in evenly_spaced(list(enumerate(entries)), size):
+        task_id = f"{source}-{split}-{place}"
         instances = instance_files(databases, entry.db_id)
         if not instances:
             detail = f"{entry.where}: no file {databases / entry.db_id / entry.db_id}.sqlite"
@@ -123,6 +129,16 @@ def read_split(
     return Loaded(tasks=tuple(tasks), dropped=tuple(dropped))
 
 
+def list_train_files(config: SpiderData | BirdData) -> list[Path]:
+    """The files of data.train_file. One that only lacks Spider's second file is used, with a warning."""
+    names = [config.train_file] if isinstance(config.train_file, str) else config.train_file
+    first, *others = dict.fromkeys(Path(config.root) / name for name in names)
+    if (second := Path(config.root) / OTHERS) in others and first.is_file() and not second.exists():
+        warn_once(visible(f"{second} is missing: training lacks its 1,659 of Spider's 8,659 questions"))
+        others.remove(second)
+    return [first, *others]
+
+
 def load_spider(config: SpiderData) -> TaskSet:
     """Loads ROOT/train_spider.json, ROOT/dev.json, ROOT/database/<db_id>/*.sqlite. Every file in a database folder is
     an instance (the test-suite release adds many), and `<db_id>.sqlite` is the primary one.
@@ -130,18 +146,18 @@ def load_spider(config: SpiderData) -> TaskSet:
     The training tasks are also used for supervised fine-tuning. Raises DataError.
     """
     root = Path(config.root)
-    train_file, heldout_file = root / config.train_file, root / config.heldout_file
-    if not train_file.is_file() and heldout_file.is_file():
+    train_files, heldout_file = list_train_files(config), root / config.heldout_file
+    if not any(map(Path.is_file, train_files)) and heldout_file.is_file():
         raise DataError(
-            f"{train_file} is missing and only {config.heldout_file} is there: add the training file, or set "
+            f"{train_files[0]} is missing and only {config.heldout_file} is there: add the training file, or set "
             f"data.train_file={config.heldout_file} to try the machinery on the held-out questions"
         )
     databases = root / config.database_folder
     read = partial(read_split, source="spider", denotation=config.denotation)
     advice = f"unpack the databases to {databases}, or set data.database_folder"
     if config.heldout_databases is not None:
-        return hold_out(with_databases(read(train_file, databases, split="train", size=None), advice), config)
-    train = read(train_file, databases, split="train", size=config.train_size)
+        return hold_out(with_databases(read(train_files, databases, split="train", size=None), advice), config)
+    train = read(train_files, databases, split="train", size=config.train_size)
     heldout = read(heldout_file, databases, split="heldout", size=config.heldout_size)
     return _task_set(with_databases(train, advice), with_databases(heldout, advice))
 
