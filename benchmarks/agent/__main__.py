@@ -125,7 +125,7 @@ def _answer(saved: Mapping[str, Any]) -> Answer:
 def _played(episode: Record, result: RewardResult, relaxed: RewardResult, *, error: str = "error: ") -> Played:
     """`error` begins the observation of a call that failed."""
     answer, turns = episode["answer"], episode["turns"]
-    responded = episode["ended"] == "answered"
+    responded, plain = episode["ended"] == "answered", plain_response(episode)
     lost = episode["ended"] == "lost" or result.status == "unscorable"
     seen = [turn["seen"] for turn in turns if turn["seen"]]
     return Played(
@@ -133,12 +133,12 @@ def _played(episode: Record, result: RewardResult, relaxed: RewardResult, *, err
         right=None if lost else responded and result.correct,
         relaxed=responded and (relaxed.correct or result.correct),
         turns=len(turns),
-        calls=episode["calls"],
+        calls=episode["calls"] - (responded and plain is not None),
         tokens=episode["tokens"],
         looked=any(not text.startswith(error) for text in seen),
         failed_before=any(text.startswith(error) for text in seen),
         vote=_vote(_answer(answer)) if responded else None,
-        plain=plain_response(episode),
+        plain=plain,
     )
 
 

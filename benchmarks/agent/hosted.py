@@ -15,6 +15,7 @@ from typing import Any, Literal, TypeVar
 
 from benchmarks.agent.metrics import Record
 from benchmarks.agent.prompts import worded
+from benchmarks.agent.responses import accept_any_response
 from benchmarks.agent.verdicts import record_episode
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.generation.progress import Progress
@@ -87,7 +88,8 @@ async def _take_turns(
         choice = await speaker.ask(chat, budget - played.tokens)
         calls = "".join(written(call.name, call.arguments) for call in choice.calls)
         reason: Literal["length", "stop"] = "length" if choice.cut else "stop"
-        said = Completion(text=choice.text + calls, token_ids=(), logprobs=(), version_spans=(), finish_reason=reason)
+        text = choice.with_reasoning + calls
+        said = Completion(text=text, token_ids=(), logprobs=(), version_spans=(), finish_reason=reason)
         played.turns.append(Turn(completion=said))
         played.tokens += choice.tokens
         if choice.cut:
@@ -116,6 +118,7 @@ def play_hosted(config: AgentBenchmark, questions: Sequence[Question], progress:
     chats = [(question, writer.write(question.task)) for question in questions]
     with open_environment(config.environment, config.execution.budget, wording) as make:
         assert make is not None
+        make = accept_any_response(make, config.environment, wording)
         began = time.perf_counter()
         asyncio.run(_play_all(config, endpoint, make, chats, progress))
         return time.perf_counter() - began

@@ -58,7 +58,12 @@ class Played:
     vote: str | None = None
     """The same text for episodes with the same response; None without one."""
     plain: Outcome | None = None
-    """Without a response: the kind of one that it wrote in plain words, which only the published rule counts."""
+    """The kind of a response that it wrote in plain words, which only the published rule counts."""
+
+    @property
+    def given(self) -> str:
+        """The kind of its response in whatever form, or NONE."""
+        return self.plain or self.response
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -93,7 +98,7 @@ class Question:
 
     def accepts(self, played: Played) -> bool:
         """Whether an episode is right by the published rule."""
-        return played.relaxed if self.kind == "sql" else (played.plain or played.response) == self.kind
+        return played.relaxed if self.kind == "sql" else played.given == self.kind
 
 
 def summary(questions: Sequence[Question], floors: Floors) -> dict[str, Any]:
@@ -145,16 +150,16 @@ def decisions(questions: Sequence[Question]) -> dict[str, float | None]:
     where it is no query. `macro_f1`: the mean F1 of the kinds that were needed or given. `false_ask`, `false_abstain`:
     a question back, or a refusal, where a query is right.
     """
-    answerable = [one.main.response for one in questions if one.kind == "sql"]
-    hits = Counter(one.kind for one in questions if one.main.response == one.kind)
-    named = Counter(name for one in questions for name in (one.kind, one.main.response))
+    answerable = [one.main.given for one in questions if one.kind == "sql"]
+    hits = Counter(one.kind for one in questions if one.main.given == one.kind)
+    named = Counter(name for one in questions for name in (one.kind, one.main.given))
     values: dict[str, Sequence[float]] = {
         "overall_strict": [bool(one.main.right) if one.kind == "sql" else one.published for one in questions],
         "non_sql": [one.published for one in questions if one.kind != "sql"],
         "macro_f1": [2 * hits[kind] / named[kind] for kind in KINDS if named[kind]],
         "false_ask": [given == "clarify" for given in answerable],
         "false_abstain": [given == "unanswerable" for given in answerable],
-        "no_response": [one.main.response == NONE for one in questions],
+        "no_response": [one.main.given == NONE for one in questions],
     }
     return {name: fmean(own) if own else None for name, own in values.items()}
 
@@ -236,8 +241,8 @@ def _interval(questions: Sequence[Question], right: Sequence[bool]) -> Interval:
 
 
 def _responses(questions: Sequence[Question]) -> dict[str, dict[str, int]]:
-    """By the kind of response that is right, how often each kind was given."""
-    counts = Counter((one.kind, one.main.response) for one in questions)
+    """By the kind of response that is right, how often each kind was given, also in plain words."""
+    counts = Counter((one.kind, one.main.given) for one in questions)
     return {kind: {given: counts[kind, given] for given in (*KINDS, NONE)} for kind in KINDS}
 
 

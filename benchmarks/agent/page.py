@@ -68,7 +68,7 @@ def page(found: Mapping[str, Any], questions: Sequence[Question], records: Seque
             *_shares("language", found["languages"]),
             *_difficulties(found["difficulties_published"], PUBLISHED),
             *_difficulties(found["difficulties"], CHECKED),
-            ("Responses", ["right response", *KINDS, NONE], responses),
+            (f"Responses, {PUBLISHED}", ["right response", *KINDS, NONE], responses),
             ("Decisions", ["", ""], [[DECISIONS[name], share(one)] for name, one in found["decisions"].items()]),
             (
                 "Agents that never look, by the published rule",
@@ -152,8 +152,8 @@ def _episode(question: Question, record: Record) -> dict[str, Any]:
             ["right", question.kind, describe_response(question.kind, golds, expected.options, expected.missing)],
             [
                 "given",
-                question.main.response,
-                describe_response(question.main.response, answer["sql"], answer["options"], answer["missing"]),
+                question.main.given,
+                describe_response(question.main.given, answer["sql"], answer["options"], answer["missing"]),
             ],
         ],
         "turns": shown["turns"],

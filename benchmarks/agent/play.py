@@ -3,11 +3,13 @@
 import asyncio
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 from benchmarks.agent.metrics import Record
 from benchmarks.agent.prompts import WordedRenderer
+from benchmarks.agent.responses import accept_any_response
 from benchmarks.agent.verdicts import record_episode
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.generation.policy import QUESTIONS_UNDER_WAY, pool_of
@@ -107,7 +109,9 @@ async def _sample(
     pool = pool_of(rollout, config.cluster, folder, output, length=length, seed=config.seed, structure=structure)
     budget, slots = config.execution.budget, asyncio.Semaphore(QUESTIONS_UNDER_WAY)
     with open_multi_turn(config.environment, budget, folder, thinking=thinking, wording=wording) as multi_turn:
-        episodes = Episodes(pool, multi_turn)
+        assert multi_turn is not None
+        measured = accept_any_response(multi_turn.environment, config.environment, wording)
+        episodes = Episodes(pool, replace(multi_turn, environment=measured))
 
         async def one(question: Question, prompt: Prompt) -> None:
             async with slots:

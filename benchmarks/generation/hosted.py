@@ -103,6 +103,6 @@ async def _record(
 
 def _completion(choice: Choice, *, task: SqlTask, prompt: PromptConfig) -> dict[str, Any]:
     """A hosted model may reason although the prompt does not ask for it."""
-    text = choice.text if prompt.thinking else choice.answer
+    text = choice.with_reasoning if prompt.thinking else choice.answer
     kept = {"text": text, "logprob": None, "tokens": choice.tokens, "finish_reason": choice.finish_reason}
     return kept | {"sql": sql} if (sql := compile_completion(text, task, prompt.language, prompt.database)) else kept

@@ -37,7 +37,7 @@ REASONS: dict[Reason, str] = {
     "wrong": "wrong",
     "trivial": "right with an empty or zero result, which proves little: see keep.trivial",
     "gold_in_prompt": "the prompt contains the gold query",
-    "no_reasoning": "no reasoning in think tags: a teacher without any needs prompt.thinking=false",
+    "no_reasoning": "an answer or a turn has no reasoning: a teacher that shows none needs prompt.thinking=false",
     "malformed_call": "a turn is not one valid call",
     "repeated_call": "a call was made twice",
     "did_not_look": "answered before looking into the database",
@@ -150,13 +150,14 @@ def _episode(wording: Wording, blank: Sample, saved: Mapping[str, Any], thinking
         for call, turn in zip(calls, saved["turns"], strict=True)
         if not isinstance(call.arguments, FinalAnswer)
     ]
+    silent = thinking and not all(one and THINK not in one for one in thoughts)
     return replace(
         sample,
         turns=turns,
         reasoning="\n".join(filter(None, thoughts)),
         skeleton=tuple(map(_action, calls)),
         recovered=any(looks),
-        dropped=_fault(calls, sample.answer, looked=not all(looks)),
+        dropped="no_reasoning" if silent else _fault(calls, sample.answer, looked=not all(looks)),
     )
 
 

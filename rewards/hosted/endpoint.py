@@ -9,7 +9,8 @@ from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from conf.errors import QuorumError
-from rewards.sql.completion import END_THINK, THINK
+from rewards.chat_messages import strip_think_tags
+from rewards.sql.completion import END_THINK, MAX_COMPLETION_CHARS, THINK
 
 FILTERED = "content_filter"
 """The protocol's word for an answer that the server holds back."""
@@ -70,6 +71,8 @@ class Choice:
     calls: tuple[Call, ...] = ()
     message: Mapping[str, Any] = field(default_factory=dict)
     """With `calls`, the message for the next request. It keeps the provider's own fields, such as signed reasoning."""
+    reasoning: str = ""
+    """What the server sends apart from the text, as in the field reasoning_content."""
 
     @property
     def cut(self) -> bool:
@@ -87,6 +90,20 @@ class Choice:
             return self.text.partition(END_THINK)[2].lstrip()
         thoughts, ended, rest = self.text.partition(END_THINK)
         return rest.lstrip() if ended and (thoughts[-1:] in ("", "\n") or rest[:1] == "\n") else self.text
+
+    @property
+    def with_reasoning(self) -> str:
+        """The text as a local model writes it: reasoning in think tags, then the answer. Reasoning that would make it
+        too long to be read is left out.
+
+        >>> Choice(text="SELECT 1", reasoning="Count.", tokens=9).with_reasoning
+        '<think>Count.</think>SELECT 1'
+        """
+        reasoning, answer = strip_think_tags(self.reasoning), self.answer
+        if not reasoning or strip_think_tags(self.text.removesuffix(answer)):
+            return self.text
+        joined = f"{THINK}{reasoning}{END_THINK}{answer}"
+        return joined if len(joined) <= MAX_COMPLETION_CHARS else self.text
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

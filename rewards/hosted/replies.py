@@ -6,14 +6,13 @@ import re
 from dataclasses import dataclass
 from typing import Any
 
+from rewards.chat_messages import is_reasoning, read_reasoning, unify_think_tags
 from rewards.hosted.endpoint import FILTERED, Call, Choice
-from rewards.sql.completion import END_THINK, THINK
 
 _BROKEN_OFF = ("error", "abort", "aborted", "network_error", "insufficient_system_resource")
 """Values of finish_reason with which the provider, not the model, ended an answer."""
 _FINISHES = {"max_tokens": "length", "model_length": "length", "max_output_tokens": "length", "safety": FILTERED}
 """Other providers' words for those of the protocol."""
-_THINK_TAGS = {"<thinking>": "</thinking>", "<thought>": "</thought>", "[THINK]": "[/THINK]"}
 _TOO_LONG = re.compile(
     r"context[ _](length|window|size|limit)|maximum (model|prompt|input) length|string_above_max_length"
     r"|(prompt|input|request|messages?) (is |are )?too (long|large)|input (token count|length).{0,40}exceeds"
@@ -81,7 +80,7 @@ def read_choice(choice: Any) -> Choice | None:
     message = choice.get("message")
     if not isinstance(message, dict):
         raise ValueError("no message")
-    text, listed = _with_usual_tags(_read_text(message.get("content"))), message.get("tool_calls") or ()
+    text, listed = unify_think_tags(_read_text(message.get("content"))), message.get("tool_calls") or ()
     try:
         calls = tuple(
             Call(id=one.get("id", ""), name=one["function"]["name"], arguments=one["function"].get("arguments"))
@@ -90,26 +89,22 @@ def read_choice(choice: Any) -> Choice | None:
     except (KeyError, TypeError, AttributeError):
         raise ValueError("no calls") from None
     kept = {name: value for name, value in message.items() if value is not None} | {"role": "assistant"}
-    return Choice(text=text, tokens=0, finish_reason=reason, calls=calls, message=kept if calls else {})
+    reasoning = read_reasoning(message).encode(errors="replace").decode()  # it may have half of a surrogate pair
+    return Choice(
+        text=text, tokens=0, finish_reason=reason, calls=calls, message=kept if calls else {}, reasoning=reasoning
+    )
 
 
 def _read_text(content: Any) -> str:
     """Of a list of parts, those of the type text are the answer."""
     if isinstance(content, list):
         parts = (part for part in content if not isinstance(part, dict) or part.get("type") in ("text", "output_text"))
-        texts = [part.get("text") if isinstance(part, dict) else part for part in parts]
+        texts = [part.get("text") if isinstance(part, dict) else part for part in parts if not is_reasoning(part)]
     else:
         texts = [] if content is None else [content]
     if not all(isinstance(text, str) for text in texts):
         raise ValueError("no text")
     return "".join(map(str, texts))
-
-
-def _with_usual_tags(text: str) -> str:
-    for begin, end in _THINK_TAGS.items():
-        if text.lstrip().startswith(begin):
-            return text.replace(begin, THINK, 1).replace(end, END_THINK, 1)
-    return text
 
 
 def read_usage(reply: Any) -> tuple[int | None, int | None]:
