@@ -18,7 +18,8 @@ from typing import Any
 from benchmarks.carriers import BenchmarkError, Prediction, Predictions, Question, QuestionSet
 from benchmarks.metrics.spider.execution import read_prediction
 from benchmarks.pairing import BIRD_MARK, Line, line_predictions, object_names, strange_databases
-from benchmarks.prediction_tables import QUOTED, holds_table, is_query, read_cell_rows, row_predictions
+from benchmarks.pairing_by_text import QUOTED, Entry, pair_numbered
+from benchmarks.prediction_tables import holds_table, is_query, read_cell_rows, row_predictions
 from conf.errors import DataError
 from conf.notice import warn_once
 from conf.terminal import visible
@@ -69,15 +70,24 @@ def _read(file: Path, questions: QuestionSet) -> tuple[list[Prediction], str]:
     if listed or (suffix == ".jsonl" and not _CANDIDATES.search(text) and _holds_query(text)):
         records = read_records(file)
         if any("candidates" in record.fields for record in records):
-            return line_predictions(file, [_entry(one.where, one.fields) for one in records], questions), text
+            return _pair_lines(file, [_entry(one.where, one.fields) for one in records], questions), text
         return row_predictions(file, records, questions), text
     if suffix == ".jsonl":
-        return line_predictions(file, read_lines(file, text), questions), text
+        return _pair_lines(file, read_lines(file, text), questions), text
     if suffix == ".json" or text.lstrip().startswith("{"):
         return _bird(file, text, questions), text
     if holds_table(text, questions, quoting=suffix in CELL_SUFFIXES):
         return row_predictions(file, read_cell_rows(file), questions), text
     return _lines(file, text, questions), text
+
+
+def _pair_lines(file: Path, lines: Sequence[Line], questions: QuestionSet) -> list[Prediction]:
+    """What a benchmark wrote has its question under `task`. Raises BenchmarkError."""
+    entries = [
+        Entry(fields=task if isinstance(task := one.entry.get("task"), dict) else one.entry, prediction=one.prediction)
+        for one in lines
+    ]
+    return pair_numbered(file, entries, questions, lambda: line_predictions(file, lines, questions))
 
 
 def _holds_query(text: str) -> bool:
