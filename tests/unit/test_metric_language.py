@@ -184,7 +184,7 @@ def test_sql_is_decompiled(sql: str, text: str, source: Source) -> None:
         ("SELECT name, max(age) FROM customer", "ungrouped column"),
         ("SELECT sum(DISTINCT price) FROM sale", "expression"),
         ("SELECT max(price, id) FROM sale", "expression"),
-        ("SELECT id FROM sale ORDER BY 1", "expression"),
+        ("SELECT id FROM sale ORDER BY 2", "expression"),
         ("SELECT id FROM sale ORDER BY id NULLS LAST", "order of NULL"),
         ("SELECT id FROM sale LIMIT 1, 2", "clause"),
         ("SELECT id FROM sale UNION ALL SELECT id FROM city", "set operation"),

@@ -1,6 +1,6 @@
 """Looks up the names of a query in a semantic model. Like SQL, it ignores the case of ASCII letters."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from difflib import get_close_matches
 from typing import TypeVar
 
@@ -8,6 +8,7 @@ from rewards.sql.glossary import Join
 from rewards.sql.schema import DatabaseSchema, Qualified, fold
 from rollout.semantic.edited import usable_joins
 from rollout.semantic.metric import nodes
+from rollout.semantic.metric.periods import PERIODS, grain_of
 from rollout.semantic.metric.printer import term
 from rollout.semantic.model import Dimension, Entity, Measure, SemanticModel
 
@@ -18,6 +19,7 @@ class Catalog:
     """The methods raise MetricError for an unknown name, and tell the nearest one."""
 
     def __init__(self, model: SemanticModel) -> None:
+        self.entities = model.entities
         self._entities = {fold(one.table): one for one in model.entities}
         joins = {
             pairs_of(join): join.model_copy(
@@ -35,7 +37,12 @@ class Catalog:
     def dimension(self, field: nodes.Field) -> Dimension:
         entity = self.entity(field.entity)
         known = {fold(one.column): one for one in entity.dimensions}
-        return _found(field.column, known, f"{term(entity.table)} has no dimension")
+        found = _found(field.column, known, f"{term(entity.table)} has no dimension")
+        if field.period and (field.period not in PERIODS or grain_of(field.period) not in found.grains):
+            has = f"its grains are {', '.join(found.grains)}" if found.grains else "the model gives it no `grains`"
+            whole = term(nodes.Field(entity.table, found.column))
+            raise nodes.MetricError("unknown name", f"{whole} has no period {term(field.period)}; {has}")
+        return found
 
     def measure(self, node: nodes.Measure) -> Measure:
         entity = self.entity(node.entity)
@@ -46,8 +53,14 @@ class Catalog:
             return Measure(aggregate="count_distinct", column=column)
         # Counts of different values come first, so that the count of a column named distinct_x keeps its name.
         measures = sorted(entity.measures, key=lambda one: one.aggregate != "count_distinct")
-        known = {fold(f"{one.aggregate}_{one.column}" if one.column else one.aggregate): one for one in measures}
-        return _found(node.name, known, f"{term(entity.table)} has no measure")
+        known = {fold(name_measure(one)): one for one in measures}
+        labels = [one.label for one in measures if one.label]
+        return _found(node.name, known, f"{term(entity.table)} has no measure", labels)
+
+
+def name_measure(measure: Measure) -> str:
+    """The name that a measure has besides its label."""
+    return f"{measure.aggregate}_{measure.column}" if measure.column else measure.aggregate
 
 
 def build_catalog(model: SemanticModel, schema: DatabaseSchema) -> Catalog:
@@ -67,8 +80,12 @@ def pairs_of(join: Join) -> frozenset[frozenset[tuple[str, str]]]:
     )
 
 
-def _found(name: str, known: Mapping[str, T], lacks: str) -> T:
+def suggest_nearest(name: str, known: Iterable[str]) -> str:
+    """The end of a sentence about an unknown name."""
+    return "".join(f"; the nearest is {term(one)}" for one in get_close_matches(fold(name), known, n=1, cutoff=0))
+
+
+def _found(name: str, known: Mapping[str, T], lacks: str, labels: Iterable[str] = ()) -> T:
     if fold(name) in known:
         return known[fold(name)]
-    nearest = "".join(f"; the nearest is {term(one)}" for one in get_close_matches(fold(name), known, n=1, cutoff=0))
-    raise nodes.MetricError("unknown name", f"{lacks} {term(name)}{nearest}")
+    raise nodes.MetricError("unknown name", f"{lacks} {term(name)}{suggest_nearest(name, [*known, *labels])}")

@@ -11,23 +11,27 @@ from rewards.sql.glossary import Join
 from rewards.sql.schema import Qualified, fold
 from rollout.semantic.metric import nodes
 from rollout.semantic.metric.catalog import Catalog
+from rollout.semantic.metric.labels import resolve_labels
 from rollout.semantic.metric.nodes import MetricError
 from rollout.semantic.metric.paths import cheapest, entities_of, joins_of, repeating, walk
+from rollout.semantic.metric.periods import kind_of_period, write_period
 from rollout.semantic.metric.printer import term
 
 AGGREGATES = {"count": exp.Count, "sum": exp.Sum, "avg": exp.Avg, "min": exp.Min, "max": exp.Max}
 OPERATORS = {"=": exp.EQ, "!=": exp.NEQ, "<": exp.LT, "<=": exp.LTE, ">": exp.GT, ">=": exp.GTE, "LIKE": exp.Like}
 COMPOUNDS = {"UNION": exp.Union, "INTERSECT": exp.Intersect, "EXCEPT": exp.Except}
+Place = tuple[str, str, str]
+"""Table and column as the model spells them, and the period. The count of an entity has the column ''."""
 _NUMERIC = re.compile(r"\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*")
 
 
 def to_sql(query: nodes.Query, catalog: Catalog, dialect: str = "sqlite") -> str:
     """`dialect`: sqlite, duckdb or postgres. Raises MetricError."""
-    return compiled(query, catalog, dialect).sql(dialect=dialect)
+    return compiled(resolve_labels(query, catalog), catalog, dialect).sql(dialect=dialect)
 
 
 def compiled(query: nodes.Query, catalog: Catalog, dialect: str = "sqlite") -> exp.Query:
-    """Raises MetricError."""
+    """A query without labels as a tree. Raises MetricError."""
     if isinstance(query, nodes.Select):
         return _Compiler(query, catalog, dialect).tree()
     if len(_shown(query.left, catalog)) != len(_shown(query.right, catalog)):
@@ -73,7 +77,7 @@ class _Compiler:
         self.measures = [one for one in self.results if isinstance(one, nodes.Measure)]
         fields = [one for one in self.shown if isinstance(one, nodes.Field)]
         self.groups = list(select.per or (fields if self.measures or select.having else ()))
-        self.once: dict[tuple[str, str], str] = {}
+        self.once: dict[Place, str] = {}
         """The names of the columns in the inner query that removes a fan-out, if there is one."""
 
     def tree(self) -> exp.Select:
@@ -133,21 +137,24 @@ class _Compiler:
             why = f"it cannot stand beside {term(stray)}" if stray else f"{term(entity.table)} has no key to undo that"
             other = term(repeating(entity.table, joins, self.catalog) or "")
             raise MetricError("fan-out", f"the join with {other} repeats the rows of {term(measure)}, and {why}")
-        places = [*((entity.table, name) for name in entity.key), *grouped, *map(self._place, self.results)]
+        places = [*((entity.table, name, "") for name in entity.key), *grouped, *map(self._place, self.results)]
         self.once = {place: f"c{number}" for number, place in enumerate(dict.fromkeys(places)) if place[1]}
-        source.set("expressions", [_column(*place).as_(name) for place, name in self.once.items()])
+        source.set("expressions", [self._read(place).as_(name) for place, name in self.once.items()])
         return exp.Select().from_(source.distinct(copy=False).subquery("once"), copy=False)
 
-    def _place(self, key: nodes.Key) -> tuple[str, str]:
-        """Table and column as the model spells them. The count of an entity has the column ''."""
+    def _place(self, key: nodes.Key) -> Place:
         found = self.catalog.dimension(key) if isinstance(key, nodes.Field) else self.catalog.measure(key)
-        return self.catalog.entity(key.entity).table, found.column or ""
+        return self.catalog.entity(key.entity).table, found.column or "", _period_of(key)
+
+    def _read(self, place: Place) -> exp.Expr:
+        table, column, period = place
+        return write_period(period, _column(table, column), self.dialect) if period else _column(table, column)
 
     def _key(self, key: nodes.Key) -> exp.Expr:
         place = self._place(key)
         if not place[1]:
             return exp.Count(this=exp.Star())
-        column = _column("once", self.once[place]) if self.once else _column(*place)
+        column = _column("once", self.once[place]) if self.once else self._read(place)
         if isinstance(key, nodes.Field):
             return column
         aggregate = self.catalog.measure(key).aggregate
@@ -189,7 +196,8 @@ class _Compiler:
         kind = self._kind(test.key)
         if isinstance(value, nodes.Number):
             # SQLite converts the number by itself, and only for columns that are declared as text.
-            return exp.Literal(this=value.text, is_string=kind == "text" and self.dialect != "sqlite")
+            converts = self.dialect == "sqlite" and not _period_of(test.key)
+            return exp.Literal(this=value.text, is_string=kind == "text" and not converts)
         if kind == "number" and test.operator != "LIKE" and not _NUMERIC.fullmatch(value.text):
             raise MetricError("type", f"{term(test.key)} is a number, and {term(value)} is none")
         return exp.Literal.string(value.text)
@@ -197,8 +205,14 @@ class _Compiler:
     def _kind(self, key: nodes.Key) -> str | None:
         if isinstance(key, nodes.Measure) and self.catalog.measure(key).aggregate not in ("min", "max"):
             return "number"
-        table, column = self._place(key)
+        table, column, period = self._place(key)
+        if period:
+            return kind_of_period(period)
         return next((d.type for d in self.catalog.entity(table).dimensions if fold(d.column) == fold(column)), None)
+
+
+def _period_of(key: nodes.Key) -> str:
+    return key.period if isinstance(key, nodes.Field) else ""
 
 
 def _balanced(operator: str, parts: list[exp.Expr]) -> exp.Expr:

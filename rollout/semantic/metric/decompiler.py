@@ -19,6 +19,7 @@ from rollout.semantic.metric.compiler import AGGREGATES, COMPOUNDS, OPERATORS, c
 from rollout.semantic.metric.nodes import MetricError
 from rollout.semantic.metric.parser import parse
 from rollout.semantic.metric.paths import entities_of, joins_of, referring, repeating, walk
+from rollout.semantic.metric.periods import kind_of_period, read_period
 from rollout.semantic.metric.printer import printed, term
 
 
@@ -56,6 +57,7 @@ class _Scope:
         self.catalog, self.columns, self.dialect, self.outer = catalog, columns, dialect, outer
         self.tables: dict[str, str] = {}
         self.aliases: dict[str, exp.Expr] = {}
+        self.shown: list[exp.Expr] = []
         self.joins: list[Join] = []
 
     def query(self, tree: exp.Expr) -> nodes.Query:
@@ -75,7 +77,8 @@ class _Scope:
         _only(tree, "clause", "expressions", "from_", "joins", "where", "group", "having", "order", "limit", "distinct")
         self._read_from(tree)
         self.aliases = {fold(one.alias): one.this for one in reversed(tree.expressions) if isinstance(one, exp.Alias)}
-        items = tuple(item for one in tree.expressions for item in self._items(one.unalias()))
+        self.shown = [one.unalias() for one in tree.expressions]
+        items = tuple(item for one in self.shown for item in self._items(one))
         where, group, having, order = map(tree.args.get, ("where", "group", "having", "order"))
         for name, *known in (("distinct",), ("group", "expressions"), ("order", "expressions")):
             if tree.args.get(name):
@@ -86,7 +89,7 @@ class _Scope:
             items=items,
             distinct=bool(tree.args.get("distinct")),
             where=self._predicate(where.this) if where else None,
-            per=tuple(map(self._field, group.expressions)) if group else (),
+            per=tuple(map(self._group, group.expressions)) if group else (),
             having=self._predicate(having.this) if having else None,
             order=tuple(map(self._sort, order.expressions)) if order else (),
             top=_limit(tree.args.get("limit")),
@@ -175,8 +178,28 @@ class _Scope:
             raise MetricError(kind, f"{node.sql()} is not a column of exactly one table of its own SELECT")
         return nodes.Field(owners[0], self.catalog.dimension(nodes.Field(owners[0], node.name)).column)
 
+    def _numbered(self, node: exp.Expr) -> exp.Expr:
+        """The shown expression that a number in GROUP BY or ORDER BY stands for; any other node as it is."""
+        if not isinstance(node, exp.Literal) or not node.is_int:
+            return node
+        if not 1 <= int(node.this) <= len(self.shown) or any(one.is_star for one in self.shown):
+            _refuse("expression", node)
+        return self.shown[int(node.this) - 1]
+
+    def _group(self, node: exp.Expr) -> nodes.Field:
+        """Unlike in ORDER BY, a column wins over an alias."""
+        if isinstance(node, exp.Column) and not node.table and not self._owners(node):
+            node = self.aliases.get(fold(node.name), node)
+        else:
+            node = self._numbered(node)
+        if not isinstance(key := self._key(node), nodes.Field):
+            _refuse("expression", node)
+        return key
+
     def _key(self, node: exp.Expr) -> nodes.Key:
         node = _bare(node)
+        if found := read_period(node, self.dialect):
+            return replace(self._field(found[0]), period=found[1])
         if not isinstance(node, exp.Anonymous):  # the project's parsers read every call as one
             return self._field(node)
         _only(node, "expression", "this", "expressions")
@@ -204,6 +227,8 @@ class _Scope:
             raise MetricError("order of NULL", "the language sorts NULL as the smallest value, and this query does not")
         if isinstance(key, exp.Column) and not key.table:
             key = self.aliases.get(fold(key.name), key)
+        else:
+            key = self._numbered(node.this)
         return nodes.Sort(self._key(key), descending)
 
     def _predicate(self, node: exp.Expr) -> nodes.Predicate:
@@ -229,6 +254,9 @@ class _Scope:
         test = nodes.Test(self._key(node.this), operator, tuple(map(self._operand, parts)))
         if node.expressions and not all(isinstance(one, nodes.Number | nodes.Text) for one in test.operands):
             _refuse("expression", node)
+        period = test.key.period if isinstance(test.key, nodes.Field) else ""
+        if period and kind_of_period(period) == "text" and any(isinstance(one, nodes.Number) for one in test.operands):
+            _refuse("expression", node)  # the language reads the number as a text, and SQL does not
         return nodes.Not(test) if node.args.get("negate") else test
 
     def _operand(self, node: exp.Expr) -> "nodes.Operand":

@@ -23,6 +23,8 @@ class MetricError(QuorumError):
 class Field:
     entity: str
     column: str
+    period: str = ""
+    """Of a time dimension, such as month (periods.py)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,9 +36,10 @@ class Star:
 
 @dataclass(frozen=True, slots=True)
 class Named:
-    """A measure of the model. `name` is its aggregate and its column, such as avg_age."""
+    """A measure of the model. `name` is its aggregate and its column, such as avg_age, or its label."""
 
     entity: str
+    """'' if the query leaves it to the model."""
     name: str
 
 

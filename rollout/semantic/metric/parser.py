@@ -26,8 +26,9 @@ sort: key [ASC | DESC]
 ?step: name | field
 ?item: key | name "." "*" -> star
 ?key: field | measure
-field: name "." name
+field: name "." name ["." name]
 measure: "MEASURE" "(" name "." name ")" -> named
+    | "MEASURE" "(" name ")" -> labelled
     | "COUNT" "(" name ")" -> count
     | "COUNT" "DISTINCT" "(" name "." name ")" -> count_distinct
 ?any: all ("OR" all)*
@@ -69,9 +70,10 @@ MAX_DEPTH = 40
 """Levels of the parse tree. Printer, compiler and sqlglot recurse over it."""
 _PLAIN: dict[str, Any] = {
     "compound": nodes.Compound,
-    "field": nodes.Field,
+    "field": lambda entity, column, period: nodes.Field(entity, column, (period or "").lower()),
     "star": nodes.Star,
     "named": nodes.Named,
+    "labelled": lambda name: nodes.Named("", name),
     "count": nodes.Count,
     "count_distinct": nodes.CountDistinct,
     "negated": nodes.Not,

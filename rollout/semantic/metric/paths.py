@@ -40,7 +40,7 @@ def joins_of(select: nodes.Select, catalog: Catalog) -> list[Join]:
 def _named_join(field: nodes.Field, catalog: Catalog) -> Join:
     table = catalog.entity(field.entity).table
     found = [one for one in catalog.joins if one.table == table and fold(field.column) in map(fold, one.columns)]
-    if not found:
+    if not found or field.period:
         catalog.dimension(field)
         raise MetricError("no path", f"VIA {term(field)}: this column refers to no other entity")
     if len(found) > 1:

@@ -29,12 +29,12 @@ def term(node: "nodes.Operand | nodes.Star | str") -> str:
         case str():
             plain = node.isascii() and node.isidentifier() and node not in keywords()
             return node if plain else "`" + node.replace("`", "``") + "`"
-        case nodes.Field(entity, column):
-            return f"{term(entity)}.{term(column)}"
+        case nodes.Field(entity, column, period):
+            return ".".join(map(term, filter(None, (entity, column, period))))
         case nodes.Star(entity):
             return f"{term(entity)}.*"
         case nodes.Named(entity, name):
-            return f"MEASURE({term(entity)}.{term(name)})"
+            return f"MEASURE({term(entity)}.{term(name)})" if entity else f"MEASURE({term(name)})"
         case nodes.Count(entity):
             return f"COUNT({term(entity)})"
         case nodes.CountDistinct(entity, column):

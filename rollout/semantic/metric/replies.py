@@ -5,6 +5,7 @@ earlier queries are decompiled for the prompt. What the language cannot say stay
 """
 
 import re
+from contextlib import suppress
 from dataclasses import fields
 from functools import lru_cache
 
@@ -18,6 +19,7 @@ from rollout.semantic.metric import nodes
 from rollout.semantic.metric.catalog import Catalog, build_catalog
 from rollout.semantic.metric.compiler import to_sql
 from rollout.semantic.metric.decompiler import decompile
+from rollout.semantic.metric.labels import resolve_labels
 from rollout.semantic.metric.nodes import MetricError
 from rollout.semantic.metric.parser import keywords, parse
 from rollout.semantic.metric.printer import printed
@@ -60,10 +62,10 @@ def score_reply(reply: str, task: SqlTask) -> dict[str, float | None]:
     None where the language cannot say that. Raises as `compile_reply`.
     """
     gold = _decompile(task.gold_sqls[0], *_read_source(task), task.dialect)
-    try:
-        said = _list_parts(parse(reply))
-    except MetricError:
-        said = frozenset()
+    said = frozenset[str]()
+    with suppress(MetricError):  # a reply with an unknown name keeps its other parts
+        said = _list_parts(query := parse(reply))
+        said = _list_parts(resolve_labels(query, _read_source(task)[0]))
     return {
         "dsl_parses": float(bool(said)),
         "dsl_compiles": float(compile_reply(reply, task) != reply),
