@@ -25,14 +25,18 @@ _CACHES = "runs/.cache/"
 """Where the defaults keep SFT stages and demo databases."""
 _FILE_URL = re.compile(r"(sqlite3?|duckdb)(\+\w+)?:///(?P<path>[^?]+)(\?.*)?", re.IGNORECASE)
 _SERVER_URL = re.compile(r"(jdbc:)?postgres(ql)?(\+\w+)?:/", re.IGNORECASE)
+SERVER = "postgres:"
+"""What stands before the name of a database on the user's PostgreSQL server."""
 
 
 def plain_path(text: str) -> str:
     """A path without `~`, and without the form of SQLAlchemy's URLs, in which a fourth slash begins an absolute path.
+    Raises ConfigError for the URL of a PostgreSQL server.
 
     >>> plain_path("sqlite:///shop.db"), plain_path("sqlite:////data/shop.db?mode=ro")
     ('shop.db', '/data/shop.db')
     """
+    refuse_server_address(text)
     url = _FILE_URL.fullmatch(text)
     path = url["path"] if url else text
     return path if "\0" in path else os.path.expanduser(path)
@@ -128,7 +132,7 @@ def refuse_server_address(text: str) -> None:
 
 def _absolute(value: str, marks: set[Kind], base: Path) -> str:
     refuse_server_address(value)
-    if Path(value).is_absolute() or value.startswith("postgres:"):  # a database on a server is no file
+    if Path(value).is_absolute() or value.startswith(SERVER):  # a database on a server is no file
         return value
     place = base / _at_home(value)
     return str(place) if Kind.PATH in marks or split_checkpoint(place)[0].exists() else value

@@ -95,9 +95,13 @@ NewQueries = Mapping[bytes, tuple[Comparison, str]]
 class Verdicts:
     """Executes and compares with its own caches of golds and verdicts. The executors belong to `pool`."""
 
-    def __init__(self, config: RewardConfig, pool: ExecutorPool) -> None:
+    def __init__(self, config: RewardConfig, pool: ExecutorPool, *, only_faults: bool = False) -> None:
+        """`only_faults`: the caller reads which golds can be used, and compares nothing. What they leave open, which
+        takes most of the time, is then only found out if it decides about their use.
+        """
         self._config = config
-        self._golds = GoldStore(pool, config.execution.budget)
+        examines = not only_faults or config.execution.order_dependent_gold != "score"
+        self._golds = GoldStore(pool, config.execution.budget, examines=examines)
         strict_empty = config.empty_needs_empty_everywhere
         self._execution = ExecutionComparer(pool, config.execution, empty_needs_empty_everywhere=strict_empty)
         self._needs_instances = strict_empty or config.execution.instances == "all"

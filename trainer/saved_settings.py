@@ -18,7 +18,7 @@ from conf.errors import ConfigError
 from conf.explain import explain_validation, fields_at
 from conf.moved import moved
 from conf.options import FOLDER, chosen_groups, flat, groups, option_values, settings_of
-from conf.paths import kinds
+from conf.paths import SERVER, kinds
 from conf.schema.base import Kind
 from conf.schema.root import TrainConfig
 from conf.schema.selector import SELECTOR_MARKS
@@ -27,7 +27,7 @@ OF_THE_COMMAND = ("run.dir", "run.name", "resume")
 """The settings by which the run was found. It may have been moved or renamed."""
 _OWN = "the run's own"
 """Stands for a value of thousands of characters."""
-WHEN_ABSENT = {"reward.execution.budget.clock": "present"}
+WHEN_ABSENT = {"reward.execution.budget.clock": "present", "reward.execution.budget.follows_size": False}
 """For a run that is older than a setting, the value that behaves as that run did, if it is not the schema's default."""
 
 
@@ -145,7 +145,7 @@ def _found_paths(saved: Mapping[str, Any], today: Mapping[str, Any]) -> Iterator
     was, here = Path(before.get("run.dir", now["run.dir"])), Path(now["run.dir"])
     for name, value in before.items():
         marks = {mark for field in fields_at(TrainConfig, name.split(".")) for mark in kinds(field)}
-        if not marks & {Kind.PATH, Kind.MODEL}:
+        if not marks & {Kind.PATH, Kind.MODEL} or str(value).startswith(SERVER):
             continue
         if isinstance(value, list):
             yield name, [_found(one, was, here) or one for one in value]

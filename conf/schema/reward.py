@@ -96,6 +96,9 @@ class BudgetConfig(Section):
     clock: Annotated[Word, AfterValidator(_moment)] = "2026-01-01 00:00:00"
     """The time (UTC) that queries see as now, so that gold queries and answers agree in every run. present: the time of
     the first query of the process."""
+    follows_size: bool = True
+    """Whether the limits of work, time and memory that have their default value grow with a database of more than 10
+    MiB. Any other value holds as it is written."""
     sqlite: SqliteBudget = SqliteBudget()
     duckdb: DuckdbBudget = DuckdbBudget()
     postgres: PostgresBudget = PostgresBudget()

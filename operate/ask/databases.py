@@ -1,5 +1,6 @@
 """The databases that a user asks about. They are checked before an engine starts."""
 
+import os
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -35,6 +36,11 @@ def check_database(file: Path) -> None:
         raise QuorumError(f"--db: {error}") from error
     if not schema.tables:
         raise QuorumError(f"--db {file} holds no table that can be read")
+
+
+def is_same_database(one: str, other: str) -> bool:
+    """Whether two names mean the same file, or the same database on the server."""
+    return one == other or (os.path.isfile(one) and os.path.isfile(other) and os.path.samefile(one, other))
 
 
 def locate_database(database: Path) -> str:

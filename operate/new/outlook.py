@@ -1,23 +1,16 @@
-"""What the training of a project will see and need, and what its held-out questions can show."""
+"""What the training of a project will need, and what its held-out questions can show."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from operate.new.project import ONE_DATABASE, WITH_SCHEMA, Recipe
-from records.carried import Carried
 from records.model_folder import model_folder
 from records.statistics.intervals import share_interval
 from records.statistics.significance import questions_needed
-from rewards.carriers import SqlTask
-from rollout.carriers import Prompt
 from rollout.models.hub import FILES
-from rollout.models.starter import read_about
 from rollout.preflight import check_model_folder
-from rollout.prompt import PromptRenderer
-from rollout.prompt.cut import cut_prompts
-from rollout.prompt.tokenizer import load_tokenizer
 from rollout.shape import ShapeUnknown, shape_of
 from trainer.plan.advice import build_or_advise
 from trainer.plan.duration import describe_duration
@@ -45,29 +38,6 @@ def choose_recipe(config: TrainConfig, policy: Path) -> Recipe:
         return ONE_DATABASE if shape_of(config.model, policy).parameters < READS_SCHEMAS else WITH_SCHEMA
     except ShapeUnknown:
         return WITH_SCHEMA
-
-
-def open_renderer(config: TrainConfig, policy: Path) -> PromptRenderer:
-    """The maker of the training's prompts, with the selector of its starter. Raises QuorumError."""
-    prompt = config.prompt
-    if prompt.lacks_selector and config.model.type == "pretrained" and config.model.starter is not None:
-        carried = Carried.model_validate_json(read_about(config.model.starter).carried)
-        prompt = prompt.model_copy(update={"selector": carried.prompt.selector})
-    renderer = PromptRenderer(prompt, load_tokenizer(policy))
-    renderer.check(None)
-    return renderer
-
-
-def describe_prompt(prompts: Sequence[Prompt], task: SqlTask, config: TrainConfig) -> Iterator[str]:
-    """The whole prompt of one task, and how many prompts lack columns."""
-    prompt = next(one for one in prompts if one.task.id == task.id)
-    yield f"One prompt, as the model reads it ({len(prompt.token_ids)} tokens):"
-    yield from (f"  | {line}" for line in prompt.text.rstrip("\n").split("\n"))
-    if cut := cut_prompts(prompts):
-        yield (
-            f"warning: {len(cut)} of {len(prompts)} prompts leave out columns, which the model then cannot name: raise "
-            f"prompt.max_tokens={config.prompt.max_tokens}"
-        )
 
 
 def describe_needs(config: TrainConfig, policy: Path) -> Iterator[str]:

@@ -19,9 +19,12 @@ from conf.schema.root import TrainConfig
 from curation.folders import write_lines
 from curation.grow.checks import Grown
 from operate.new.questions import Problem, Usable
+from records.project_paths import SETTINGS, name_from
+from rewards.sql.budgets import DEFAULT, fit_budget
+from rewards.sql.files import on_server
 from rollout.models.hub import NAME
 
-SETTINGS, TRAIN, HELDOUT, LEFT_OUT = "quorum.yaml", "train.jsonl", "heldout.jsonl", "left_out.txt"
+TRAIN, HELDOUT, LEFT_OUT = "train.jsonl", "heldout.jsonl", "left_out.txt"
 GROWN = "grown.jsonl"
 TEMPLATE = """\
 # The settings of this project. In this folder:
@@ -51,6 +54,25 @@ run:
 pipeline:
   # The time limit of the whole training. A run that it ends says how to go on.
   minutes: {minutes}
+sft:
+  # The model after SFT, which a later training with the same data uses again.
+  cache: {here}/runs/.cache/sft
+{budget}"""
+_BUDGET = """\
+reward:
+  execution:
+    # The limits of one query, from --budget {factor}.
+    budget:
+      rows: {rows}
+      bytes: {bytes}
+      sql_chars: {sql_chars}
+      cpu_s: {cpu_s}
+      wall_s: {wall_s}
+      sqlite: {{vm_steps: {vm_steps}, heap_mib: {heap_mib}}}
+      duckdb: {{memory_mib: {memory_mib}}}
+      postgres: {{cost: {cost}}}
+  server:
+    timeout_s: {timeout_s}
 """
 _GROWN = f"""\
   # Made from the database, for the tables and columns that your questions leave out. Only SFT reads them.
@@ -93,6 +115,8 @@ class Project:
     database: Path
     model: str | None = None
     """A name on the hub, or a path; None: the model of the recipe."""
+    budget: int = 1
+    """The limits of a query, as a multiple of those that fit the database."""
 
     @property
     def name(self) -> str:
@@ -104,7 +128,7 @@ class Project:
         """Raises QuorumError for a folder with content, and for a database or a model that cannot exist."""
         if os.path.lexists(self.folder) and not (self.folder.is_dir() and _is_empty(self.folder)):
             raise QuorumError(f"{self.folder} exists already, and nothing is overwritten: choose another name")
-        if not os.path.isfile(self.database):
+        if not on_server(self.database) and not os.path.isfile(self.database):
             raise QuorumError(f"--db {self.database}: no such file")
         if self.model is not None and not os.path.exists(plain_path(self.model)) and not NAME.fullmatch(self.model):
             raise QuorumError(f"--model {self.model}: no such folder or file, and no name on the hub")
@@ -140,6 +164,7 @@ class Project:
             database=self._setting(self.database),
             name=json.dumps(self.name),
             minutes=recipe.minutes,
+            budget=self._format_budget(),
         )
         (self.folder / SETTINGS).write_text(text, encoding="utf-8")
 
@@ -161,6 +186,14 @@ class Project:
         lines = ({"question": one.question, "sql": one.sql, "ordered": one.ordered or None} for one in made)
         write_lines(self.folder / GROWN, (line | {"database": self._locate(self.database)} for line in lines))
 
+    def _format_budget(self) -> str:
+        if self.budget == 1:
+            return ""
+        fit = fit_budget(DEFAULT, str(self.database))
+        limits = dict(fit) | dict(fit.postgres) | dict(fit.duckdb) | dict(fit.sqlite) | {"timeout_s": 6 * fit.wall_s}
+        larger = {name: round(self.budget * value) for name, value in limits.items() if isinstance(value, int | float)}
+        return _BUDGET.format(factor=self.budget, **larger)
+
     def _line(self, question: Usable) -> dict[str, object]:
         """Each line names its database, so that every command can read the file without a setting."""
         fields = {key: value for key, value in question.fields.items() if key not in ("database", "databases")}
@@ -169,14 +202,14 @@ class Project:
 
     def _locate(self, path: str | Path) -> str:
         """A path from the project's folder if it is nearby, and otherwise from the root. A file keeps its name."""
-        place = Path(path).absolute().parent.resolve() / Path(path).name
-        relative = os.path.relpath(place, self.folder.resolve())
-        return str(place) if relative.startswith("../../../") else relative
+        return name_from(self.folder, path)
 
     def _setting(self, path: str | Path) -> str:
         """A path as a value in YAML."""
         located = self._locate(path).replace("${", "\\${")
-        return json.dumps(located if os.path.isabs(located) else f"{HERE}/{located}", ensure_ascii=False)
+        return json.dumps(
+            located if os.path.isabs(located) or on_server(path) else f"{HERE}/{located}", ensure_ascii=False
+        )
 
 
 def _is_empty(folder: Path) -> bool:

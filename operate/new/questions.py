@@ -1,12 +1,12 @@
 """The questions of a new project. Each line gets the checks of `quorum train`, and a fault costs only its line."""
 
-import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from conf.errors import DataError
+from conf.lengths import describe_excess
 from conf.own_data import HELDOUT_SHARE
 from conf.schema.data import JsonlData, QuestionColumns
 from conf.schema.questions import GrowConfig
@@ -18,6 +18,8 @@ from curation.grow.dice import Dice
 from curation.grow.keys import find_links
 from curation.grow.profile import read_subjects
 from curation.grow.templates import draw_questions
+from operate.ask.databases import is_same_database, locate_database
+from operate.new.progress import Progress
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
@@ -26,14 +28,15 @@ from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseSchema, DatabaseUnreadable
 from rewards.tables.keys import parse_cells, read_keyed
 from rewards.tables.records import Record
-from rollout.carriers import Prompt
-from rollout.prompt import PromptRenderer
 from rollout.tasks.carriers import Dropped
-from rollout.tasks.check import check_golds, check_prompts
+from rollout.tasks.check import check_golds
 from rollout.tasks.heldout import hold_out_share
 from rollout.tasks.jsonl import FIELDS, NEEDED, read_tasks
 from rollout.tasks.records import Loaded
 
+RAISE_IT = "--budget 10 makes all limits ten times as large"
+TOLD_TOGETHER = 500
+"""Questions between two changes of the progress line."""
 GROWN_PER_COLUMN = 4
 FITTING = 650
 """Questions over which SFT makes its passes in the recipe's time."""
@@ -79,11 +82,6 @@ class Questions:
         usable = tuple(one for one in self.usable if one.task.id not in faults)
         return replace(self, usable=usable, problems=tuple(sorted([*self.problems, *problems])))
 
-    def with_prompts(self, renderer: PromptRenderer) -> tuple["Questions", list[Prompt]]:
-        """The questions whose prompts fit, and these prompts."""
-        prompts, too_long = check_prompts([one.task for one in self.usable], renderer.render)
-        return self.without(too_long), prompts
-
 
 def read_schema(database: Path) -> DatabaseSchema:
     """Raises QuorumError for a file that is no database, or has no table."""
@@ -94,22 +92,27 @@ def read_schema(database: Path) -> DatabaseSchema:
 
 
 def check_questions(
-    file: Path, database: Path, columns: Mapping[str, str], config: TrainConfig, pool: ExecutorPool
+    file: Path, database: Path, columns: Mapping[str, str], config: TrainConfig, pool: ExecutorPool, progress: Progress
 ) -> Questions:
     """The lines of a file whose gold queries run, and find their answers. Raises DataError for a fault of the whole
     file, and if too few remain.
     """
+    progress.begin("reading the questions")
     named = QuestionColumns(**columns).model_dump()
     records = read_keyed(file, FIELDS, named, needed=NEEDED, setting="--column {}=NAME")
     if not records:
         raise DataError(f"--questions {file} holds no question: leave the option out to have some made")
-    return _check(file, records, database, config, pool)
+    return _check(file, records, database, config, pool, progress)
 
 
-def make_questions(database: Path, config: TrainConfig, pool: ExecutorPool) -> Questions:
+def make_questions(database: Path, config: TrainConfig, pool: ExecutorPool, progress: Progress) -> Questions:
     """Questions from templates, as `quorum data grow` makes them. Raises QuorumError."""
+    progress.begin("making questions from the database")
     grow = GrowConfig(database=str(database), output=".")
-    reader, dice = Reader(database=str(database.absolute()), pool=pool, budget=grow.budget), Dice(grow.seed)
+    reader = Reader(
+        database=locate_database(database), pool=pool, budget=config.reward.execution.budget, remedy=RAISE_IT
+    )
+    dice = Dice(grow.seed)
     subjects, dice.links = find_links(read_subjects(reader), reader)
     records = [
         Record(
@@ -121,7 +124,7 @@ def make_questions(database: Path, config: TrainConfig, pool: ExecutorPool) -> Q
     ]
     if not records:
         raise DataError(f"templates need a table with rows, and --db {database} has none: give --questions FILE")
-    return _check(None, records, database, config, pool)
+    return _check(None, records, database, config, pool, progress)
 
 
 def cover_gaps(database: Path, train: Sequence[Usable], heldout: Sequence[Usable], config: TrainConfig) -> list[Grown]:
@@ -130,12 +133,9 @@ def cover_gaps(database: Path, train: Sequence[Usable], heldout: Sequence[Usable
     """
     columns = sum(len(table.columns) for table in read_schema(database).tables)
     count = min(GROWN_PER_COLUMN * columns, FITTING - len(train))
-    budget, golds = (
-        GrowConfig(database=str(database), output=".").budget,
-        [sql for one in train for sql in one.task.gold_sqls[:1]],
-    )
+    budget, golds = config.reward.execution.budget, [sql for one in train for sql in one.task.gold_sqls[:1]]
     with ExecutorPool(config.reward.server.executors) as pool:
-        reader = Reader(database=str(database.absolute()), pool=pool, budget=budget)
+        reader = Reader(database=locate_database(database), pool=pool, budget=budget, remedy=RAISE_IT)
         try:
             return cover_database(reader, golds, [one.task for one in heldout], count)
         except DatabaseUnreadable as error:  # above all a database that is too large to profile
@@ -144,9 +144,14 @@ def cover_gaps(database: Path, train: Sequence[Usable], heldout: Sequence[Usable
 
 
 def _check(
-    file: Path | None, records: Sequence[Record], database: Path, config: TrainConfig, pool: ExecutorPool
+    file: Path | None,
+    records: Sequence[Record],
+    database: Path,
+    config: TrainConfig,
+    pool: ExecutorPool,
+    progress: Progress,
 ) -> Questions:
-    source = JsonlData(train=str(file), database=str(database.absolute()), denotation=config.data.denotation)
+    source = JsonlData(train=str(file), database=locate_database(database), denotation=config.data.denotation)
     usable, problems = [], []
     ids: dict[str, Record] = {}
     for record in records:
@@ -157,7 +162,11 @@ def _check(
             usable.append(one)
         except DataError as error:
             problems.append(Problem(record.index, str(error)))
-    dropped = check_golds([one.task for one in usable], pool=pool, reward=config.reward).dropped
+    dropped: list[Dropped] = []
+    for start in range(0, len(usable), TOLD_TOGETHER):
+        progress.begin(f"running the gold queries: {start:,} of {len(usable):,} questions are checked")
+        tasks = [one.task for one in usable[start : start + TOLD_TOGETHER]]
+        dropped += check_golds(tasks, pool=pool, reward=config.reward, remedy=RAISE_IT).dropped
     if lost := [one for one in dropped if one.reason == "gold unscorable"]:
         raise DataError(f"{len(lost)} gold queries could not be executed, through no fault of theirs: {lost[0].detail}")
     found = Questions(file=file, usable=tuple(usable), problems=tuple(problems)).without(dropped)
@@ -171,7 +180,9 @@ def _read_line(source: JsonlData, file: Path, record: Record) -> Usable:
     if loaded.dropped:
         raise DataError(loaded.dropped[0].detail)
     (task,) = loaded.tasks
-    if not os.path.isfile(task.databases[0]) or not os.path.samefile(task.databases[0], str(source.database)):
+    if excess := describe_excess(task.question):
+        raise DataError(f"{record.where}: {excess}")
+    if not is_same_database(task.databases[0], str(source.database)):
         raise DataError(f"{record.where}: it is about {task.databases[0]}, not about --db")
     if not task.needs_query:
         raise DataError(f"{record.where}: only an agent can give the response in 'expected' (docs/agents.md)")

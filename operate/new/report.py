@@ -5,8 +5,9 @@ from collections import Counter
 from collections.abc import Iterator
 
 from conf.terminal import visible
-from operate.new.project import GROWN, HELDOUT, LEFT_OUT, SETTINGS, TRAIN, Project
+from operate.new.project import GROWN, HELDOUT, LEFT_OUT, TRAIN, Project
 from operate.new.questions import Questions
+from records.project_paths import SETTINGS
 from rewards.sql.files import engine_of
 from rewards.sql.schema import DatabaseSchema
 

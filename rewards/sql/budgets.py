@@ -7,10 +7,14 @@ database of any size.
 import math
 import os
 from datetime import UTC, datetime
-from typing import ClassVar
+from operator import attrgetter
+from typing import ClassVar, TypeVar
 
+from conf.schema.base import Section
 from conf.schema.reward import BudgetConfig
 from rewards.sql.files import on_server
+
+Limits = TypeVar("Limits", bound=Section)
 
 MIB = 2**20
 DEFAULT = BudgetConfig()
@@ -25,6 +29,20 @@ MOST_S = 600.0
 MEMORY_PER_MIB = 4
 MOST_MEMORY_MIB = 4096
 UNCOUNTED = 2**62
+SMALL_MIB, MIB_PER_SHARE, MOST_SHARES = 10, 4, 100
+"""The default work is enough for a small database. Each further part adds as much, up to the limits of benchmarks."""
+MOST_CPU_S = 30.0
+"""Its second try must end before a reward actor counts as lost (reward.server.timeout_s)."""
+_LIMITS = {
+    "VM step": "sqlite.vm_steps",
+    "CPU budget": "cpu_s",
+    "planner expects": "postgres.cost",
+    " rows": "rows",
+    "a result of more": "bytes",
+    " characters, more": "sql_chars",
+}
+"""The setting, by a part of an executor's message."""
+_MEMORY = {"sqlite": "sqlite.heap_mib", "duckdb": "duckdb.memory_mib", "postgres": "postgres.memory_mib"}
 
 
 class TimeLimit(BudgetConfig):
@@ -36,6 +54,36 @@ class TimeLimit(BudgetConfig):
         return (
             f"over the time limit of {self.cpu_s:g} s: raise it with --timeout SECONDS (in Python: load(timeout=...))"
         )
+
+
+def fit_budget(budget: BudgetConfig, database: str) -> BudgetConfig:
+    """The budget on one database: see `BudgetConfig.follows_size`. Raises DatabaseUnreadable."""
+    if not budget.follows_size or (size_mib := measure_mib(database)) <= SMALL_MIB:
+        return budget
+    shares = min(MOST_SHARES, 1 + math.ceil((size_mib - SMALL_MIB) / MIB_PER_SHARE))
+    cpu_s, memory = min(MOST_CPU_S, DEFAULT.cpu_s + size_mib // MIB_PER_S), _memory_mib(size_mib)
+    sqlite = _grow(budget.sqlite, DEFAULT.sqlite, vm_steps=shares * DEFAULT.sqlite.vm_steps, heap_mib=memory)
+    duckdb = _grow(budget.duckdb, DEFAULT.duckdb, memory_mib=memory)
+    postgres = _grow(budget.postgres, DEFAULT.postgres, cost=shares * DEFAULT.postgres.cost)
+    grown = _grow(budget, DEFAULT, cpu_s=cpu_s, wall_s=min(2 * MOST_CPU_S, DEFAULT.wall_s * cpu_s / DEFAULT.cpu_s))
+    return grown.model_copy(update={"sqlite": sqlite, "duckdb": duckdb, "postgres": postgres})
+
+
+def _grow(section: Limits, default: Limits, **larger: float) -> Limits:
+    own, usual = dict(section), dict(default)
+    update = {name: max(value, own[name]) for name, value in larger.items() if own[name] == usual[name]}
+    return section.model_copy(update=update)
+
+
+def name_limit(error: str, budget: BudgetConfig, database: str, dialect: str) -> str | None:
+    """The limit that an executor's error is about, as `name=value` below `budget`. Raises DatabaseUnreadable.
+
+    >>> name_limit("out of the VM step budget", DEFAULT, "dogs.sqlite", "sqlite")
+    'sqlite.vm_steps=20000000'
+    """
+    names = _LIMITS | ({"memory budget": _MEMORY[dialect]} if dialect in _MEMORY else {})
+    name = next((name for words, name in names.items() if words in error), None)
+    return name and f"{name}={attrgetter(name)(fit_budget(budget, database))}"
 
 
 def answering_budget(trained: BudgetConfig, database: str, dialect: str, timeout: float | None = None) -> BudgetConfig:
@@ -51,6 +99,7 @@ def answering_budget(trained: BudgetConfig, database: str, dialect: str, timeout
     memory = _memory_mib(size_mib)
     own = {
         "clock": datetime.now(UTC).replace(tzinfo=None).isoformat(" ", "milliseconds"),
+        "follows_size": False,
         "cpu_s": seconds,
         # A busy machine or a slow disk must not make a lost process of a query that is within its limit.
         "wall_s": trained.wall_s + 10 * seconds,

@@ -12,6 +12,7 @@ from functools import lru_cache
 from hashlib import blake2b, file_digest
 from pathlib import Path
 
+from conf import paths
 from rewards.sql.schema import DatabaseUnreadable
 
 SQLITE = (".sqlite",)
@@ -19,8 +20,7 @@ SCRIPT_SUFFIX = ".pgsql"
 """The ending of an SQL script that makes a PostgreSQL database, such as pg_dump writes."""
 SUFFIXES = (*SQLITE, ".duckdb", SCRIPT_SUFFIX)
 """Possible endings of database files. If a folder has several, the first counts."""
-SERVER = "postgres:"
-"""What stands before the name of a database on the user's PostgreSQL server."""
+SERVER = paths.SERVER
 TABLE_SUFFIXES = (".csv", ".tsv", ".parquet", ".xlsx")
 """Endings of files with one table, which DuckDB reads."""
 DUCKDB_MARK = slice(8, 12), b"DUCK"

@@ -63,8 +63,10 @@ _Keys = list[_Key] | str
 class GoldStore:
     """Executes gold queries with `pool` and `budget`. Not thread-safe."""
 
-    def __init__(self, pool: ExecutorPool, budget: BudgetConfig) -> None:
+    def __init__(self, pool: ExecutorPool, budget: BudgetConfig, *, examines: bool = True) -> None:
+        """Without `examines` the golds only show whether they run, and nothing may be compared with them."""
         self._pool = pool
+        self._examines = examines
         self._budget = budget
         self._cache: BoundedCache[_Key, Gold] = BoundedCache(CACHED_BYTES, _bytes)
 
@@ -114,7 +116,7 @@ class GoldStore:
         golds = [_gold(key, runs, missing[key]) for key, runs in executed.items()]
         places = [Place(databases=missing[key], denotation=key[2], dialect=key[3]) for key in executed]
         room = HELD_BYTES - sum(map(_bytes, (*found.values(), *golds)))
-        known_golds = examined(golds, places, self._pool, self._budget, room)
+        known_golds = examined(golds, places, self._pool, self._budget, room) if self._examines else golds
         if known_golds is None:
             return None
         for key, gold in zip(executed, known_golds, strict=True):

@@ -22,6 +22,8 @@ class Reader:
     database: str
     pool: ExecutorPool
     budget: BudgetConfig
+    remedy: str = "raise the limits in the settings `budget`"
+    """How the user's command raises a limit."""
 
     @property
     def dialect(self) -> Dialect:
@@ -31,7 +33,7 @@ class Reader:
         """The result of a query. With `may_fail`, one that fails has no rows. Raises DatabaseUnreadable."""
         [run] = self.pool.run([Query(database=self.database, sql=sql, budget=self.budget, dialect=self.dialect.name)])
         if run.status != "ok" and (run.lost or not may_fail):
-            advice = "; raise the limits in the settings `budget`" if run.error_kind in ("timeout", "too_large") else ""
+            advice = f"; {self.remedy}" if run.error_kind in ("timeout", "too_large") else ""
             raise DatabaseUnreadable(f"{self.database}: {sql}: {run.error}{advice}")
         return run.rows
 

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from conf.terminal import visible
 from rewards.sql.dialect import dialect_of
-from rewards.sql.schema import fold
+from rewards.sql.schema import fold, name_parts
 from rewards.words import split_words
 from rollout.carriers import Prompt
 from rollout.prompt.schema import DescribedColumn, by_table
@@ -63,6 +63,53 @@ def least_relevant_tables_first(columns: Sequence[DescribedColumn], text: str) -
     tables = reversed(by_table(columns).values())
     order = sorted(tables, key=lambda own: max(_score(column, question_words) for column in own))
     return [column for own in order for column in own]
+
+
+def find_named(columns: Sequence[DescribedColumn], text: str) -> set[int]:
+    """The `id` of each column that the text names. Of the columns that have one of its words in their name or values,
+    these are the most relevant ones. A table whose whole name is said counts with its most relevant column.
+    """
+    said, named = words(text), set[int]()
+    by_word: dict[str, list[DescribedColumn]] = {}
+    for column in columns:
+        for word in said & words(column.name).union(*map(words, column.examples)):
+            by_word.setdefault(word, []).append(column)
+    for own in by_word.values():
+        scores = [_score(column, said) for column in own]
+        best = max(scores)
+        named.update(id(column) for column, score in zip(own, scores, strict=True) if score == best)
+    for table, own in by_table(columns).items():
+        if _is_said(table, said):
+            named.add(id(max(own, key=lambda column: (_score(column, said), column.is_key))))
+    return named
+
+
+def protect_named(order: Sequence[DescribedColumn], named: set[int], text: str) -> list[DescribedColumn]:
+    """`least_relevant_first` for a schema whose keys alone fill the prompt. The columns `named` are left out last.
+    Next longest stay the keys of their tables and of tables that join two of these, then the other columns of tables
+    whose name is said, and then the keys of any other table.
+    """
+    said = words(text)
+    leading = {fold(column.table) for column in order if id(column) in named}
+
+    def joins_two(own: Sequence[DescribedColumn]) -> bool:
+        return len(leading.intersection(fold(one.references[0]) for one in own if one.references)) > 1
+
+    joining = leading | {fold(table) for table, own in by_table(order).items() if joins_two(own)}
+
+    def rank(column: DescribedColumn) -> tuple[int, int]:
+        if id(column) in named:
+            return 4, _score(column, said) + _TABLE_WEIGHT * _is_said(column.table, said)
+        if column.is_key and fold(column.table) in joining:
+            return 3, 0
+        return 2 if _is_said(column.table, said) else int(column.is_key), 0
+
+    return sorted(order, key=rank)
+
+
+def _is_said(table: str, said: frozenset[str]) -> bool:
+    own = words(name_parts(table)[-1])
+    return bool(own) and own <= said
 
 
 def _score(column: DescribedColumn, question_words: frozenset[str]) -> int:

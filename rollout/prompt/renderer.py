@@ -2,8 +2,8 @@
 
 Guarantees: the text comes from the tokenizer's own chat template. Names of control tokens in the data are text. Rows
 are left out first, then comments, then whole columns: plain columns before primary and foreign keys, less relevant ones
-first. The Prompt reports these columns, and a <think> that the template opens. The question and the evidence are never
-shortened: if they alone exceed the budget, PromptTooLong is raised.
+first, and what the question names last. The Prompt reports these columns, and a <think> that the template opens. The
+question and the evidence are never shortened: if they alone exceed the budget, PromptTooLong is raised.
 """
 
 from collections.abc import Sequence
@@ -11,6 +11,7 @@ from copy import copy
 from dataclasses import replace
 from typing import Self
 
+from conf.lengths import describe_excess
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
@@ -20,7 +21,7 @@ from rollout.environments.tools import TOOLS
 from rollout.errors import PromptTooLong
 from rollout.linking.linker import Order, build_linker
 from rollout.prompt.chat import Chat, ChatTokenizer, Tools, check_calls, shows_tools
-from rollout.prompt.cut import least_relevant_first, least_relevant_tables_first
+from rollout.prompt.cut import find_named, least_relevant_first, least_relevant_tables_first, protect_named
 from rollout.prompt.messages import TEMPLATES, TemplateUnfit
 from rollout.prompt.parsers import VllmParser
 from rollout.prompt.rows import RowReader
@@ -86,6 +87,8 @@ class PromptRenderer:
         try:
             if task.messages:
                 return self._as_given(task)
+            if excess := describe_excess(task.question):
+                raise PromptTooLong(f"task {task.id}: {excess}")
             columns = self._schemas.read(task)
             told, order = self._link(replace(task, earlier=self._history), columns)
             prompt = self._within_budget(replace(task, evidence=told.evidence), columns, order)
@@ -124,7 +127,8 @@ class PromptRenderer:
         prompt.
         """
         ranked = least_relevant_tables_first if self._config.schema_format == "names" else least_relevant_first
-        order = selected(columns) if selected else ranked(columns, f"{task.question} {task.evidence}")
+        said = f"{task.question} {task.evidence}"
+        order = selected(columns) if selected else ranked(columns, said)
 
         def without(count: int) -> Prompt:
             shown = {id(column) for column in order[count:]}
@@ -138,6 +142,10 @@ class PromptRenderer:
         limit = self._config.max_tokens
         if len(order) < len(columns) and len((listed := without(0)).token_ids) <= limit:
             return listed
+        if not selected and self._config.schema_format != "names" and (named := find_named(columns, said)):
+            first = next(place for place, column in enumerate(order) if id(column) in named)
+            if len(without(first).token_ids) > limit:
+                order = protect_named(order, named, said)
         too_few, enough = 0, max(len(order) - 1, 0)
         best = without(enough)
         if len(best.token_ids) > limit:

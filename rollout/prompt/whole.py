@@ -3,8 +3,10 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from conf.lengths import describe_excess
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
+from rollout.errors import PromptTooLong
 from rollout.linking.linker import build_linker
 from rollout.prompt.dialog import Exchange, Template, continued
 from rollout.prompt.messages import TEMPLATES, Message
@@ -29,6 +31,8 @@ class MessageWriter:
         config = self._config
         if task.messages:  # a row of messages may have no database
             return self._template(config, task, "")
+        if excess := describe_excess(task.question):
+            raise PromptTooLong(f"task {task.id}: {excess}")
         columns = self._schemas.read(task)
         told, _ = self._link(replace(task, earlier=tuple(history)), columns)
         schema = self._schemas.text(task, config.schema_format) + self._rows.text(task, columns, config.rows)

@@ -10,7 +10,8 @@ from dataclasses import dataclass, replace
 
 from conf.schema.reward import BudgetConfig, ExecutionReward, RewardConfig
 from rewards.carriers import SqlTask
-from rewards.gold_check import FaultKind, GoldCheck
+from rewards.gold_check import FaultKind, GoldCheck, GoldFault
+from rewards.sql.budgets import name_limit
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
@@ -25,6 +26,7 @@ _REASONS: dict[FaultKind, DropReason] = {
     "unscorable": "gold unscorable",
     "disagrees": "gold disagrees",
 }
+RAISE_IT = "raise it below reward.execution.budget"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -35,11 +37,16 @@ class Checked:
     """Dropped tasks, and single golds that were removed from remaining tasks (id "<task id> gold <number>")."""
 
 
-def check_golds(tasks: Sequence[SqlTask], *, pool: ExecutorPool, reward: RewardConfig) -> Checked:
-    """The tasks that `reward` can score, with their usable golds. Equal golds run once."""
+def check_golds(
+    tasks: Sequence[SqlTask], *, pool: ExecutorPool, reward: RewardConfig, remedy: str = RAISE_IT
+) -> Checked:
+    """The tasks that `reward` can score, with their usable golds. Equal golds run once. `remedy` says how this command
+    raises a limit.
+    """
     kept: list[SqlTask] = []
     dropped: list[Dropped] = []
-    for task, check in zip(tasks, Verdicts(reward, pool).check_many(tasks), strict=True):
+    for task, check in zip(tasks, Verdicts(reward, pool, only_faults=True).check_many(tasks), strict=True):
+        check = _name_limits(check, task, reward.execution.budget, remedy)
         if not check.usable:
             dropped.append(_dropped(task, check))
             continue
@@ -104,6 +111,16 @@ def check_prompts(tasks: Sequence[SqlTask], render: Callable[[SqlTask], Prompt])
         except PromptTooLong as error:
             dropped.append(Dropped(id=task.id, reason="prompt too long", detail=str(error)))
     return prompts, dropped
+
+
+def _name_limits(check: GoldCheck, task: SqlTask, budget: BudgetConfig, remedy: str) -> GoldCheck:
+    def explain(fault: GoldFault | None) -> GoldFault | None:
+        if fault is None or fault.kind != "over budget":
+            return fault
+        limit = name_limit(fault.detail, budget, task.databases[0], task.dialect)
+        return replace(fault, detail=f"{fault.detail} (the limit is {limit}: {remedy})") if limit else fault
+
+    return replace(check, faults=tuple(map(explain, check.faults)))
 
 
 def _dropped(task: SqlTask, check: GoldCheck) -> Dropped:

@@ -155,7 +155,7 @@ def read_tasks(
         if row is not None and all(record.fields.get(key) in (None, "", []) for key in NEEDED[1]):
             tasks[task_id] = _without_gold(record, row, task_id, split, imitates=imitates)
             continue
-        expected = _expected(record, split)
+        expected = _expected(record, split, rates=imitates)
         golds, answer = _golds_and_answer(record) if expected is None or expected.outcome == "sql" else ((), None)
         db_id, databases = _databases(config, file, record)
         missing = [path for path in databases if not on_server(path) and not os.path.isfile(path)]
@@ -249,11 +249,15 @@ def _golds_and_answer(record: Record) -> tuple[tuple[str, ...], KnownAnswer | No
     return () if record.fields.get("sql") in (None, "", []) else _strings(record, "sql"), answer
 
 
-def _expected(record: Record, split: Split) -> Expected | None:
-    """How an agent should respond, from an object with the fields of `Expected`. Raises DataError."""
+def _expected(record: Record, split: Split, *, rates: bool) -> Expected | None:
+    """How a model should respond, from an object with the fields of `Expected`. `rates`: an unanswerable question may
+    serve only to fit a confidence, which needs no more than that word. Raises DataError.
+    """
     value = record.fields.get("expected")
     if value is None:
         return None
+    if isinstance(value, str) and value.strip().casefold() == "unanswerable":
+        value = {"outcome": "unanswerable"}
     if isinstance(value, dict):
         value = {name: own for name, own in value.items() if own is not None}  # Parquet has null for what is absent
         _reject_unknown(replace(record, where=f"{record.where} expected", fields=value), _EXPECTED_FIELDS)
@@ -261,7 +265,8 @@ def _expected(record: Record, split: Split) -> Expected | None:
         expected = _EXPECTED.validate_python(value)
     except ValidationError as error:
         raise DataError(f"{record.where}: 'expected': {first_line(error, otherwise='it cannot be read')}") from error
-    if split == "heldout" and is_bare(expected):  # training on it would pay for a bare claim
+    # Training on it would pay for a bare claim.
+    if is_bare(expected) and (split == "heldout" or (rates and expected.outcome == "unanswerable")):
         return expected
     # Without them, no response would be right.
     if expected.outcome == "clarify" and len(expected.options) < 2:
@@ -282,7 +287,7 @@ def _databases(config: JsonlData, file: Path, record: Record) -> tuple[str, tupl
         paths = tuple(path if on_server(path) else str(file.parent / plain_path(path)) for path in places)
         return record.name("db_id") or Path(paths[0].removeprefix(SERVER)).stem, paths
     if config.database is not None and ("db_id" not in record.fields or config.databases is None):
-        return record.name("db_id") or Path(config.database).stem, (config.database,)
+        return record.name("db_id") or Path(config.database.removeprefix(SERVER)).stem, (config.database,)
     if "db_id" not in record.fields:
         raise DataError(
             f"{record.where}: a question needs 'database' (a path) or 'db_id' (with data.databases set), unless "

@@ -17,6 +17,7 @@ import psycopg
 from psycopg import conninfo, pq
 from psycopg.sql import SQL, Identifier
 
+from conf.paths import refuse_server_address
 from rewards.sql.files import SERVER, Stamp, digest, located, on_server
 from rewards.sql.postgres.loaders import JSON, register_loaders
 from rewards.sql.postgres.messages import first_line
@@ -91,6 +92,7 @@ def readable(database: str) -> str:
     DatabaseUnreadable.
     """
     if on_server(database):
+        refuse_server_address(database)
         return _on_server(database.removeprefix(SERVER), os.environ.get(VARIABLE, ""))
     path, stamp = located(database)
     folder = socket_folder()

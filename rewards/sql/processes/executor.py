@@ -12,10 +12,13 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import cache
 from typing import TypeVar
 
+from conf.schema.reward import BudgetConfig
 from rewards.carriers import Execution
+from rewards.sql.budgets import fit_budget
 from rewards.sql.processes.dispatch import Counts, Outcome, Pending, QueryBatch, Slot
 from rewards.sql.processes.engine import Engine
 from rewards.sql.processes.worker import Worker
@@ -56,8 +59,13 @@ class ProcessExecutor:
         outcome = Outcome(take, len(queries))
         waiting: deque[Pending] = deque()
         readable = cache(self._engine.readable)  # it reads the state of files, and once is enough for a batch
+        fitted: dict[tuple[int, str], BudgetConfig] = {}
         for index, query in enumerate(queries):
             try:
+                if (key := (id(query.budget), query.database)) not in fitted:
+                    fitted[key] = fit_budget(query.budget, query.database)
+                if fitted[key] is not query.budget:
+                    query = replace(query, budget=fitted[key])
                 request = self._engine.request(query, readable(query.database))
                 waiting.append(Pending(index=index, query=query, request=request))
             except DatabaseUnreadable as error:

@@ -1,0 +1,69 @@
+"""The steps of `quorum new`, from the questions to the lines that it prints."""
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+
+from conf.errors import QuorumError
+from curation.folders import fill_folder
+from operate.new.answers import review_answers
+from operate.new.outlook import choose_recipe, describe_needs, describe_precision, open_model
+from operate.new.progress import Progress
+from operate.new.project import ONE_DATABASE, Project
+from operate.new.prompts import describe_cut, describe_prompt, open_renderer, render_sample
+from operate.new.questions import check_questions, cover_gaps, make_questions, read_schema, split_questions
+from operate.new.report import describe_database, describe_next, describe_questions
+from rewards.sql.executor import ExecutorPool
+
+
+def start_project(
+    project: Project, questions: Path | None, columns: Mapping[str, str], progress: Progress
+) -> list[str]:
+    """Writes the project and returns the lines to print. Raises QuorumError, and then leaves nothing behind."""
+    if columns and questions is None:
+        raise QuorumError("--column names a column of --questions: give that file too")
+    project.check()
+    progress.begin("reading the database")
+    schema, existed = read_schema(project.database), project.folder.exists()
+    try:
+        with fill_folder(project.folder):
+            return [describe_database(project, schema), *_fill(project, questions, columns, progress)]
+    finally:
+        if not existed:
+            with suppress(OSError):  # it has content unless something failed
+                project.folder.rmdir()
+
+
+def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progress: Progress) -> Iterator[str]:
+    project.write_settings()
+    config = project.read_settings()
+    progress.begin("looking for the model")
+    policy = open_model(config)
+    with ExecutorPool(config.reward.server.executors) as pool:
+        if file is None:
+            found = make_questions(project.database, config, pool, progress)
+        else:
+            found = check_questions(file, project.database, columns, config, pool, progress)
+        progress.begin("looking for the answers in the database")
+        found, remarks = review_answers(found, project.folder, config.reward.execution.budget, pool)
+    if (recipe := choose_recipe(config, policy)) is not ONE_DATABASE:
+        project.write_settings(recipe)
+        config = project.read_settings()
+    progress.begin("loading the tokenizer")
+    renderer = open_renderer(config, policy)
+    progress.begin("writing prompts")
+    found, prompts = render_sample(found, renderer, config)
+    train, heldout = split_questions(found)
+    project.write_splits(train, heldout, found.problems)
+    progress.begin("making questions about what yours leave out")
+    made = cover_gaps(project.database, train, heldout, config) if file and recipe is ONE_DATABASE else []
+    if made:
+        project.write_grown(made)
+        project.write_settings(recipe, grown=True)
+    progress.begin("estimating time and memory")
+    yield from describe_questions(project, found, len(train), len(heldout), len(made))
+    yield from remarks
+    yield from ("", *describe_prompt(renderer.render(train[0].task)), *describe_cut(prompts, found, config), "")
+    yield from describe_needs(config, policy)
+    yield describe_precision(len(heldout))
+    yield from ("", *describe_next(project, found, len(train) + len(made), heldout[0].task.question))
