@@ -70,6 +70,19 @@ class QuestionSet:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class Rating:
+    """What `quorum ask` has said of an answer.
+
+    >>> rating = Rating(certainty="sure", confidence=0.96, author="model", cost_usd=0.0)
+    """
+
+    certainty: str
+    confidence: float | None
+    author: str
+    cost_usd: float
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Prediction:
     """The answers of one source to one question.
 
@@ -101,6 +114,7 @@ class Prediction:
     """Completions that a provider held back."""
     unasked: str | None = None
     """Why the model could not be asked. The candidates then only hold the places."""
+    rating: Rating | None = field(default=None, compare=False)
 
     @property
     def texts(self) -> tuple[str, ...]:

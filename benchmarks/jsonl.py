@@ -13,6 +13,8 @@ The answers are a file of predictions, or come from a policy or a hosted model:
 Verdicts name the gold queries that fail, and their questions count as wrong. `exec_relaxed` also counts answers
 that are wrong only in their form. `agreement` in verdicts.jsonl tells how closely each answer agrees. A line
 with `answer` and no `sql` is compared with that answer, and scores.json says how many of them a constant guess hits.
+A line that is `expected` to be unanswerable is right if its answer is unsure, or has no query that runs. The answers of
+`quorum ask` are also scored by their confidence.
 
 Examples:
   quorum bench jsonl data.questions=FILE model.path=FOLDER output=RUN
@@ -23,7 +25,7 @@ Examples:
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import replace
+from dataclasses import asdict, replace
 from functools import cache, partial
 from typing import Any
 
@@ -31,6 +33,7 @@ from benchmarks.answers import floor_figures
 from benchmarks.carried import lookup_of
 from benchmarks.carriers import BenchmarkError, Prediction, Question, QuestionSet, ScoredQuestion, Table
 from benchmarks.questions import load_jsonl
+from benchmarks.rated import rated_figures
 from benchmarks.run import Benchmark, run
 from benchmarks.scoring.runner import Known, Runner, accepted, exhibit
 from benchmarks.scoring.voting import Voting
@@ -43,7 +46,7 @@ from rewards.gold_check import checked
 from rewards.sql.completion import NO_ANSWER
 from rewards.sql.gold_answer import Gold
 from rewards.sql.levels import CLOSE, agrees
-from rollout.lookup import Lookup
+from rollout.lookup import Lookup, query_shape
 
 
 class JsonlScorer:
@@ -60,12 +63,15 @@ class JsonlScorer:
         self._runner.run_tasks(((question.task, one.texts) for question, one in pairs), known)
         golds = self._runner.golds([question.task for question in questions])
         for (question, prediction), of_question in zip(pairs, golds, strict=True):
-            yield self._scored(question, prediction, of_question, known)
+            scored = self._scored(question, prediction, of_question, known)
+            yield replace(scored, verdict=scored.verdict | asdict(prediction.rating)) if prediction.rating else scored
 
     def _scored(
         self, question: Question, prediction: Prediction, golds: Sequence[Gold], known: Known
     ) -> ScoredQuestion:
         task = question.task
+        if task.is_unanswerable:
+            return self._scored_as_refusal(question, prediction, known)
         if task.answer_only:
             return self._scored_by_answer(question, prediction, known)
         check, counting = checked(golds, "score")
@@ -109,6 +115,24 @@ class JsonlScorer:
             level=task.difficulty or "unknown",
             gold_error=None,
             exhibit={} if right[sql] else exhibit(question, expected, runs[sql]),
+        )
+
+    def _scored_as_refusal(self, question: Question, prediction: Prediction, known: Known) -> ScoredQuestion:
+        task, rating = question.task, prediction.rating
+        withheld = rating is not None and rating.certainty == "unsure" and rating.author != "fallback"
+        runs = {sql: known[task.databases[0], sql] for sql in prediction.texts}
+        right = {sql: None if run.lost else withheld or run.status != "ok" for sql, run in runs.items()}
+        poll = self._voting.poll(question, prediction, runs, right)
+        sql = prediction.text(poll.chosen)
+        score = None if right[sql] is None else int(bool(right[sql]))
+        verdict = {"question_id": question.key, "db_id": task.db_id, "difficulty": task.difficulty, "exec": score}
+        verdict |= {"exec_relaxed": score, "agreement": None, "error": runs[sql].error, "chosen": poll.chosen}
+        return poll.scored(
+            *(prediction, right),
+            verdict=verdict | {"sql": sql, "question": task.question},
+            level="unanswerable",
+            gold_error=None,
+            exhibit={} if right[sql] else exhibit(question, Execution(status="ok"), runs[sql]),
         )
 
     def _verdict(
@@ -184,27 +208,40 @@ def _floors(
     figures, tables = floor_figures(questions)
     if lookup is None:
         return figures, tables
-    proposed = (lookup.propose(question.task, 1) for question in questions.questions)
+    asked = [question for question in questions.questions if question.task.needs_query]
+    proposed = (lookup.propose(question.task, 1) for question in asked)
     predictions = [Prediction(candidates=(found[0].sql if found else NO_ANSWER,)) for found in proposed]
     with Runner(config.execution, "replace") as runner:
-        scored = JsonlScorer(runner, Voting.configured(config, questions.questions)).score(
-            questions.questions, predictions
-        )
+        scored = JsonlScorer(runner, Voting.configured(config, questions.questions)).score(asked, predictions)
         verdicts = [one.verdict["exec"] for one in scored if one.verdict["exec"] is not None]
     row = ["the look-up of the model's known questions", f"{100 * sum(verdicts) / max(1, len(verdicts)):.1f}"]
     floor = {"right": sum(verdicts), "questions": len(verdicts)}
     return figures | {"lookup": floor}, [*tables, ("Floor", ["without a model", "%"], [row])]
 
 
+def _analyse(
+    config: JsonlBenchmark, questions: QuestionSet, lookup: Lookup | None, scored: Sequence[ScoredQuestion]
+) -> tuple[dict[str, Any], list[Table]]:
+    dialect = questions.questions[0].task.dialect
+    shapes = lookup and {query_shape(one.sql, dialect) for one in lookup.known}
+    floors, rated = _floors(config, questions, lookup), rated_figures(questions.questions, scored, shapes)
+    return floors[0] | rated[0], floors[1] + rated[1]
+
+
 def measure(config: JsonlBenchmark) -> int:
     """Runs one configuration. Raises BenchmarkError and DataError."""
-    questions, lookup = cache(lambda: load(config)), lookup_of(config.model.path, config.model.revision)
+    questions, lookup = (
+        cache(lambda: load(config)),
+        lookup_of(config.answered_by or config.model.path, config.model.revision),
+    )
+    if config.answered_by is not None and lookup is None:
+        raise BenchmarkError(f"answered_by={config.answered_by} has no known questions: leave the setting out")
     jsonl = Benchmark(
         name="jsonl",
         metrics=("exec", "exec_relaxed"),
         load=questions,
         scorer=partial(scorer, config),
-        analyse=lambda scored: _floors(config, questions(), lookup),
+        analyse=lambda scored: _analyse(config, questions(), lookup, scored),
     )
     return run(config, jsonl)
 

@@ -94,7 +94,7 @@ def load_jsonl(
         raise BenchmarkError(f"{len(loaded.dropped)} databases are missing, the first: {loaded.dropped[0].detail}")
     if not loaded.tasks:
         raise BenchmarkError(f"{file}: at least one question is expected")
-    other = next((task.id for task in loaded.tasks if not task.needs_query), None)
+    other = next((task.id for task in loaded.tasks if not task.needs_query and not task.is_unanswerable), None)
     if other is not None and not agents:
         raise BenchmarkError(f"{file}: question {other} has no gold query: measure it with `quorum bench agent`")
     _check_databases(loaded.tasks, file)

@@ -52,6 +52,24 @@ def _model(to: ArgumentParser) -> None:
         type=_seconds,
         help="time limit of one query (default: a few seconds, and one more for each 8 MiB of the database)",
     )
+    _fallback(to)
+
+
+def _fallback(to: ArgumentParser) -> None:
+    to.add_argument(
+        "--fallback",
+        metavar="URL|KEY=VALUE",
+        type=_fallback_setting,
+        action="append",
+        default=[],
+        help="an endpoint that gets the unsure questions; repeat it for its settings, such as name=NAME, "
+        "key_variable=NAME, or limit_usd=5 with prompt_usd and completion_usd",
+    )
+
+
+def _fallback_setting(text: str) -> tuple[str, str]:
+    key, equals, value = text.partition("=")
+    return (key, value) if equals and key.isidentifier() else ("api", text)
 
 
 def _seconds(text: str) -> float:
@@ -203,9 +221,7 @@ def _export(to: ArgumentParser) -> None:
 
 
 def _serve(to: ArgumentParser) -> None:
-    to.usage = (
-        "%(prog)s RUN [--db NAME=FILE ...] [--n N] [--timeout SECONDS] [--host HOST] [--port PORT] [-- VLLM OPTIONS]"
-    )
+    to.usage = "%(prog)s RUN [--db NAME=FILE ...] [OPTIONS] [-- VLLM OPTIONS]"
     _model(to)
     to.add_argument(
         "--db", metavar="NAME=FILE", action="append", default=[], help="a database for POST /ask; may be repeated"

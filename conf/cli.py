@@ -76,7 +76,7 @@ def run_entrypoint(
         if not overrides and not show:
             sys.stderr.write(what_to_choose(primary, about))
             return 2
-        with _terminable(), showing_file_notes(say):
+        with terminable(), showing_file_notes(say):
             if several and training is not None:
                 return training.sweep(overrides, here, None if show else command)
             line = read_command_line(overrides, primary)
@@ -104,7 +104,7 @@ def _here() -> Path:
 
 
 @contextmanager
-def _terminable() -> Iterator[None]:
+def terminable() -> Iterator[None]:
     """Makes SIGTERM raise Terminated while the block runs. A command may install a handler of its own."""
     if threading.current_thread() is not threading.main_thread():
         yield

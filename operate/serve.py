@@ -1,6 +1,6 @@
 """quorum serve: serves a model with vLLM's OpenAI server, and answers questions about databases.
 
-With --db it adds POST /ask, which takes a question and returns the query, its rows, and how many candidates agree.
+With --db it adds POST /ask, which takes a question and returns the query, its rows, and how sure the answer is.
 /ask/docs describes it. If RUN is an endpoint, no vLLM starts, and /ask is all that is served.
 
 Everything after -- is passed to vLLM. On the loopback address, only requests that name this machine are answered. Any
@@ -40,7 +40,7 @@ from conf.web.access import Access, is_loopback, usable_token
 from conf.web.address import authority, check_port
 from operate.ask.asker import Asker, check_single_turn, open_sampler
 from operate.ask.databases import check_database, locate_database
-from operate.ask.model import AskedModel, open_model
+from operate.ask.model import AskedModel, open_named
 from operate.ask.served import KEY
 from rollout.vllm_backend import SOCKET, can_fuse, gpu_environment
 from rollout.vllm_parts import cpu_misfit
@@ -254,9 +254,11 @@ def _open_asked(arguments: Namespace, more: Sequence[str]) -> Asked:
     """Raises QuorumError."""
     if arguments.n is not None and (arguments.n < 1 or not arguments.db):
         raise ServeRefused("--n is the number of candidates of POST /ask: it must be at least 1, and needs --db")
+    if arguments.fallback and not arguments.db:
+        raise ServeRefused("--fallback gets the unsure questions of POST /ask, which needs --db")
     databases = name_databases(arguments.db)
     with listening(Lines(say)):
-        model = open_model(arguments.run, arguments.checkpoint, arguments.name, timeout=arguments.timeout)
+        model = open_named(arguments)
     if model.endpoint and (more or not databases):
         raise ServeRefused("for an endpoint only POST /ask is served: give --db NAME=FILE, and no options of vLLM")
     if databases:

@@ -27,12 +27,13 @@ class Answering:
         server: str | None,
         seed: int,
         timeout: float | None,
+        fallback: dict[str, object],
     ) -> None:
         from operate.ask.asker import Asker, open_sampler
         from operate.ask.model import open_model
 
         with listening(Lines(say)):
-            model = open_model(source, checkpoint, name, served=server is not None, timeout=timeout)
+            model = open_model(source, checkpoint, name, served=server is not None, timeout=timeout, fallback=fallback)
         self._asker = self._opened.enter_context(closing(Asker(model, open_sampler(model, seed=seed, server=server))))
 
     def ask(
@@ -67,4 +68,13 @@ def _answer(voted: "VotedAnswer") -> Answer:
         written_sql=voted.written_sql or voted.sql,
         changes=voted.changes,
         notes=voted.notes,
+        certainty=voted.trust.certainty,
+        confidence=voted.trust.confidence,
+        basis=voted.trust.basis,
+        reasons=voted.trust.reasons,
+        similar=tuple((one.question, one.sql) for one in voted.trust.similar),
+        author=voted.trust.author,
+        cost_usd=voted.trust.cost_usd,
+        formatted_sql=voted.formatted_sql,
+        meaning=voted.meaning,
     )

@@ -3,7 +3,7 @@
 import os
 import threading
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Self, TypeAlias
 
@@ -104,6 +104,7 @@ def load(
     server: str | None = None,
     seed: int = 0,
     timeout: float | None = None,
+    fallback: str | Mapping[str, object] | None = None,
 ) -> Model:
     """Opens a model for questions, with the prompt and the sampling that it carries. Raises QuorumError.
 
@@ -113,6 +114,8 @@ def load(
         name: the model of an endpoint that has several.
         server: the address of a `quorum serve` with this model, which then samples instead of an engine here.
         timeout: the time limit of one query, seconds. None: it follows the size of the database.
+        fallback: the URL of an endpoint that gets the unsure questions, or its settings, such as
+            {"api": URL, "name": "large", "limit_usd": 5, "prompt_usd": 1, "completion_usd": 4}.
 
     >>> load("runs/shop").ask("How many lamps are there?", db="shop.sqlite").rows  # doctest: +SKIP
     ((12,),)
@@ -128,5 +131,9 @@ def load(
         raise ConfigError(f"timeout must be a number of seconds above 0 and up to {LONGEST_TIMEOUT_S}")
     if server is not None and checkpoint is not None:
         raise ConfigError("a server answers with the checkpoint that it serves: choose it for `quorum serve`")
+    if not isinstance(fallback, str | Mapping | None):
+        raise ConfigError("fallback must be a URL, or a dict with the URL as api")
+    named = {"api": fallback} if isinstance(fallback, str) else fallback or {}
+    larger = {str(key): plain_value(value, f"fallback.{key}") for key, value in named.items()}
     step = None if checkpoint is None else str(checkpoint)
-    return Model((source, step, name, server, seed, timeout), working_directory())
+    return Model((source, step, name, server, seed, timeout, larger), working_directory())

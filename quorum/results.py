@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from conf.errors import QuorumError
 
@@ -76,6 +76,24 @@ class Answer:
     """What the repair changed, in words."""
     notes: tuple[str, ...]
     """What to know about the prompt, such as columns that did not fit into it."""
+    certainty: Literal["verified", "sure", "unsure"] = "unsure"
+    """verified: your own query. sure: such answers were right as often as `basis` says. unsure: a guess."""
+    confidence: float | None = None
+    """The chance that the answer is right, from 0 to 1; None if nothing has measured it."""
+    basis: str = ""
+    """What the certainty rests on, in words."""
+    reasons: tuple[str, ...] = ()
+    """What speaks against an unsure answer."""
+    similar: tuple[tuple[str, str], ...] = ()
+    """For an unsure answer: the nearest verified questions, each with its query."""
+    author: Literal["user", "lookup", "model", "fallback"] = "model"
+    """Who wrote the query."""
+    cost_usd: float = 0.0
+    """What the fallback's reply has cost."""
+    formatted_sql: str = ""
+    """`sql`, laid out for a person."""
+    meaning: str = ""
+    """What the query returns, in one sentence."""
 
 
 class NoAnswer(QuorumError):

@@ -20,6 +20,7 @@ from conf.schema.stages import EvaluationConfig
 from records.files import RecordsDamaged, write_atomically
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
+from selection.confidence import Confidence
 from selection.weighing import CANDIDATES, SIGNALS
 
 CARRIED = "quorum.json"
@@ -52,11 +53,16 @@ class Carried(Section):
     """For a model that was trained on conversations: what a comment behind each earlier query says."""
     weights: dict[str, FiniteFloat] | None = None
     """For a model with a look-up of known questions beside it: how their results are weighed, in place of `voter`."""
+    lookup_leads: bool = False
+    """The look-up is much better than the model, so its queries also answer where none of the model's runs."""
+    confidence: Confidence | None = None
+    """For a model with a look-up: how its answers are rated."""
 
     @model_serializer(mode="wrap")
     def _omit_unused_weights(self, dump: SerializerFunctionWrapHandler) -> dict[str, Any]:
         """Earlier releases then still read the file of a model without a look-up."""
-        return {name: value for name, value in dump(self).items() if name != "weights" or value is not None}
+        unused = ("weights", "lookup_leads", "confidence") if self.weights is None else ()
+        return {name: value for name, value in dump(self).items() if name not in unused}
 
 
 def read_carried(place: Path) -> Carried | None:

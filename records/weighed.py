@@ -3,7 +3,7 @@
 It has one row for each evaluation whose model was the best so far, and is replaced whole.
 """
 
-import json
+import math
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -11,6 +11,8 @@ from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
 from records.files import RecordsDamaged, RecordsNotWritten, read_rows, write_atomically
+from records.statistics.reliability import Rated
+from selection.confidence import Certainty, Confidence
 
 WEIGHED = "weighed.jsonl"
 
@@ -31,6 +33,9 @@ class Verdict:
     """Whether the first query of the look-up is right."""
     known_shape: bool | None
     """Whether its gold query occurs in training once values are masked; None without a gold query."""
+    confidence: float | None = None
+    """That of the answer, by weights that were fitted without this question."""
+    certainty: Certainty = "unsure"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,6 +53,51 @@ class Weighed:
     candidates: int
     """Samples of the model for a question that the look-up is not sure of."""
     verdicts: tuple[Verdict, ...]
+    unanswerable: tuple[Verdict, ...] = ()
+    """Those of questions that the database cannot answer. They are in no accuracy."""
+    lookup_leads: bool = False
+    confidence: Confidence | None = None
+
+    @property
+    def carried(self) -> dict[str, object]:
+        """The fields of quorum.json that it has fitted."""
+        fitted = {"weights": self.weights, "candidates": self.candidates, "lookup_leads": self.lookup_leads}
+        return fitted | {"confidence": self.confidence}
+
+    @property
+    def rated(self) -> list[Rated]:
+        """All answers with their confidence; none if the run has fitted none."""
+        return [
+            Rated(
+                confidence=one.confidence,
+                given=one.certainty != "unsure",
+                right=one.both,
+                answerable=answerable,
+                known_shape=one.known_shape,
+            )
+            for answerable, part in ((True, self.verdicts), (False, self.unanswerable))
+            for one in part
+            if self.confidence is not None
+        ]
+
+    @property
+    def sureness(self) -> str:
+        """A sentence on the answers that are called sure; '' if the run has fitted no confidence."""
+        if self.confidence is None:
+            return ""
+        if self.confidence.threshold is None:
+            return f"{self.confidence.meaning.capitalize()}. {self._advise(self.confidence)}"
+        given = [one.right for one in self.rated if one.given]
+        return (
+            f"{len(given)} of {len(self.rated)} held-out answers are verified or sure, and {sum(given)} of these are "
+            f"right (evaluation.sure={self.confidence.target:g})."
+        )
+
+    def _advise(self, confidence: Confidence) -> str:
+        if not 0 < confidence.of < confidence.needed:
+            return "A better model, or a lower evaluation.sure, would have some."
+        needed = math.ceil(confidence.needed * len(self.rated) / confidence.of)
+        return f"At this rate, about {needed} held-out questions are needed."
 
     @property
     def right(self) -> dict[str, int]:
@@ -91,6 +141,6 @@ def add_weighed(run: Path, weighed: Weighed) -> None:
     """Keeps an evaluation in place of those from its step on. Raises RecordsDamaged, RecordsNotWritten."""
     rows = [*(one for step, one in read_weighed(run).items() if step < weighed.step), weighed]
     try:
-        write_atomically(run / WEIGHED, "".join(json.dumps(asdict(one)) + "\n" for one in rows))
+        write_atomically(run / WEIGHED, "".join(f"{TypeAdapter(Weighed).dump_json(one).decode()}\n" for one in rows))
     except OSError as error:
         raise RecordsNotWritten(f"{run / WEIGHED} cannot be written: {error.strerror}") from error

@@ -164,6 +164,11 @@ class SqlTask:
         return self.expected is None or self.expected.outcome == "sql"
 
     @property
+    def is_unanswerable(self) -> bool:
+        """Whether the right response is that the database cannot answer."""
+        return self.expected is not None and self.expected.outcome == "unanswerable"
+
+    @property
     def meant(self) -> str | None:
         """The meaning that the user of a vague question has in mind; None for other tasks."""
         return next(iter(self.expected.options), None) if self.expected and self.needs_query else None

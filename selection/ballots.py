@@ -29,6 +29,8 @@ class Entry:
     """For a query of the look-up: the known question that it comes from."""
     probability: float = 0.0
     """For a query of the look-up: its estimate of being right."""
+    likeness: float = 0.0
+    """For a query of the look-up: of the question to the known one, from 0 to 1."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -1,17 +1,21 @@
-"""Fits the weights of selection/weighing.py on questions whose right results are known.
+"""Fits the weights of selection/weighing.py and selection/confidence.py on questions whose right results are known.
 
-It is a conditional logit with a normal prior around the starting weights, so twenty questions move them little, and a
-thousand decide. A question counts only if it has a right and a wrong option.
+Both are conditional logits with a normal prior around the starting weights, so twenty questions move them little, and a
+thousand decide. For the choice, a question counts only if it has a right and a wrong option.
 """
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import TypeVar
 
 import numpy as np
 
+from selection.confidence import SIGNS, Signs, estimate_chance
 from selection.weighing import SIGNALS, Weights, best_place
 
+T = TypeVar("T")
 PRIOR_DEVIATION = 0.5
+SIGN_DEVIATION = 0.3
 FOLDS = 5
 
 
@@ -31,19 +35,21 @@ class Judged:
         return any(self.right) and self.right[best_place(self.signals, weights)]
 
 
-def fit_weights(questions: Sequence[Judged]) -> dict[str, float]:
+def fit_weights(
+    questions: Sequence[Judged], prior: Weights = SIGNALS, deviation: float = PRIOR_DEVIATION
+) -> dict[str, float]:
     """The weights with the highest posterior probability, rounded to three decimals."""
     from scipy.optimize import minimize  # slow to import
 
-    start = np.array(list(SIGNALS.values()))
+    start = np.array(list(prior.values()))
     telling = [
-        (np.array([[option.get(name, 0.0) for name in SIGNALS] for option in one.signals]), np.array(one.right))
+        (np.array([[option.get(name, 0.0) for name in prior] for option in one.signals]), np.array(one.right))
         for one in questions
         if any(one.right) and not all(one.right)
     ]
 
     def loss(weights: np.ndarray) -> tuple[float, np.ndarray]:
-        gradient = (weights - start) / PRIOR_DEVIATION**2
+        gradient = (weights - start) / deviation**2
         total = float(gradient @ (weights - start)) / 2
         for signals, right in telling:
             sums = signals @ weights
@@ -53,12 +59,27 @@ def fit_weights(questions: Sequence[Judged]) -> dict[str, float]:
         return total, gradient
 
     found = minimize(loss, start, jac=True, method="L-BFGS-B").x
-    return {name: round(float(weight), 3) for name, weight in zip(SIGNALS, found, strict=True)}
+    return {name: round(float(weight), 3) for name, weight in zip(prior, found, strict=True)}
 
 
-def cross_validate(questions: Sequence[Judged]) -> list[bool]:
-    """Whether each question is answered rightly by weights that were fitted without it."""
-    weights = [
-        fit_weights([one for place, one in enumerate(questions) if place % FOLDS != fold]) for fold in range(FOLDS)
-    ]
-    return [one.is_right(weights[place % FOLDS]) for place, one in enumerate(questions)]
+def choose_crosswise(questions: Sequence[Judged], prior: Weights = SIGNALS) -> list[int | None]:
+    """The option that each question gets from weights that were fitted without it; None if it has no option."""
+    weights = [fit_weights(_without(questions, fold), prior) for fold in range(FOLDS)]
+    return [best_place(one.signals, weights[at % FOLDS]) if one.signals else None for at, one in enumerate(questions)]
+
+
+def fit_confidence(signs: Sequence[Signs], rights: Sequence[bool]) -> dict[str, float]:
+    """A logistic regression: the choice between an answer's signs and none."""
+    pairs = zip(signs, rights, strict=True)
+    questions = [Judged(signals=(dict(one), {}), right=(right, not right)) for one, right in pairs]
+    return fit_weights(questions, SIGNS, SIGN_DEVIATION)
+
+
+def estimate_crosswise(signs: Sequence[Signs], rights: Sequence[bool]) -> list[float]:
+    """The chance of each answer, by weights that were fitted without it."""
+    weights = [fit_confidence(_without(signs, fold), _without(rights, fold)) for fold in range(FOLDS)]
+    return [estimate_chance(one, weights[at % FOLDS]) for at, one in enumerate(signs)]
+
+
+def _without(items: Sequence[T], fold: int) -> list[T]:
+    return [one for at, one in enumerate(items) if at % FOLDS != fold]

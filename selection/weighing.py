@@ -30,6 +30,8 @@ SIGNALS: Weights = {
 model, lookup: the log of the probability of all their queries with this result. empty: no row, or only NULL. zero: only
 zeros. missed_values, missed_names: how many values, and names of the schema, stand in the question and in another
 option's query, but not in this one. unnamed_values: how many values of the query the question lacks."""
+LED: Weights = {"model": 0.2}
+"""In place of those, where the look-up leads."""
 LEAST_MODEL, LEAST_LOOKUP = 1e-3, 2e-2
 """Added to each probability, so that neither source can veto a result. A query of the look-up that is less likely
 than that only supports the model's: alone it would answer another question."""
@@ -41,6 +43,9 @@ SURE = 0.9
 """From this probability of the look-up's first query on, the model gives only its greedy answer."""
 ALONE = 0.25
 """Least probability of a query of the look-up, if no query of the model runs. Less would be a guess."""
+LEADING = 2.0
+"""The look-up leads if it expects to be right for half of the held-out questions, and so many times as often as the
+model's greedy answers are. Samples of such a model cost much and add nothing."""
 MOST_COUNTED = 3
 _Words = tuple[str, ...]
 
@@ -56,6 +61,13 @@ class Option:
     ballot: Ballot
     """The likeliest query that gives it."""
     signals: dict[str, float]
+    likeness: float = 0.0
+    """Of the question to the nearest known one whose query gives this result."""
+
+
+def start_weights(lookup_leads: bool) -> Weights:
+    """The weights from which a fit starts."""
+    return {**SIGNALS, **LED} if lookup_leads else SIGNALS
 
 
 def count_candidates(tokens: float) -> int:
@@ -67,10 +79,10 @@ def count_candidates(tokens: float) -> int:
     return max(FEWEST_CANDIDATES, min(CANDIDATES, round(SAMPLED_TOKENS / max(tokens, 1))))
 
 
-def list_options(ballots: Sequence[Ballot], task: SqlTask) -> list[Option]:
-    """The different results of the ballots that ran."""
+def list_options(ballots: Sequence[Ballot], task: SqlTask, *, lookup_leads: bool = False) -> list[Option]:
+    """The different results of the ballots that ran. With `lookup_leads`, ALONE does not apply."""
     ran = [one for one in ballots if not one.candidate.failed]
-    if all(one.entry.known is not None for one in ran):
+    if not lookup_leads and all(one.entry.known is not None for one in ran):
         ran = [one for one in ran if one.entry.probability >= ALONE]
     if verified := [one for one in ran if one.entry.probability >= 1]:  # the user's own query for this very question
         ran = verified
@@ -103,7 +115,8 @@ def list_options(ballots: Sequence[Ballot], task: SqlTask) -> list[Option]:
             "missed_names": min(MOST_COUNTED, len(named_names - names)),
             "unnamed_values": min(MOST_COUNTED, sum(not _stands_in(value, said) for value in values)),
         }
-        options.append(Option(ballot=first, signals={name: float(value) for name, value in signals.items()}))
+        numbers = {name: float(value) for name, value in signals.items()}
+        options.append(Option(ballot=first, signals=numbers, likeness=max(one.entry.likeness for one in group)))
     return options
 
 

@@ -29,6 +29,7 @@ from rollout.prompt.tokenizer import load_tokenizer
 from rollout.tasks import DataError, Dropped, Stream, StreamDamaged, TaskSet, build_stream, mix_weights
 from rollout.tasks.carriers import Trace
 from rollout.tasks.check import Checked, check_databases, check_golds, check_prompts
+from rollout.tasks.records import evenly_spaced
 from trainer.evaluate import evaluation_reward
 from trainer.sft.arms import taught
 from trainer.sft.corpus import build_corpus
@@ -38,6 +39,7 @@ from trainer.sft.plain import plain, unify_style
 logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
+MOST_UNANSWERABLE = 250
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -56,6 +58,8 @@ class PreparedData:
     """What agents earn on the training tasks without looking. None if every task needs a query."""
     golds: Mapping[str, tuple[int, ...]] = field(default_factory=dict)
     """With algo.unsolved=gold: the tokens of the answer to imitate, by task id."""
+    unanswerable: tuple[Prompt, ...] = ()
+    """Questions for the fit of the confidence that the database cannot answer."""
 
     def cut_sentences(self, limit: int, file: Path) -> Iterator[str]:
         """One sentence for each split about the columns that prompt.max_tokens=`limit` leaves out. `file` lists them
@@ -155,6 +159,7 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
         ),
         prompts={prompt.task.id: prompt for prompt in train},
         heldout=tuple(heldout),
+        unanswerable=tuple(check_prompts(evenly_spaced(tasks.unanswerable, MOST_UNANSWERABLE), renderer.render)[0]),
         dropped=dropped,
         renderer=renderer,
         cut={"training": cut_prompts(train), "held-out": cut_prompts(heldout)},

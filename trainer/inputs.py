@@ -32,6 +32,7 @@ from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
 from rollout.tasks.check import check_agreement
 from trainer.data import check_heldout
+from trainer.known_questions import set_unanswerable_aside
 from trainer.link import fit_selector, teachable
 from trainer.model_check import check_policy
 from trainer.plan.machine import check_plan
@@ -70,6 +71,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
         before.check(identity.facts, config.learner)
         if not before.whole:
             report("identity_unchecked", str(before.where), UNCHECKED.format(where=before.where))
+    tasks = set_unanswerable_aside(config, tasks)
     return Inputs(tasks=tasks, policy=policy and _for_workers(config, policy), identity=identity)
 
 

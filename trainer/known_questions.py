@@ -1,6 +1,7 @@
 """Which of a run's questions go into its look-up (evaluation.lookup)."""
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from conf.schema.root import TrainConfig
@@ -12,13 +13,15 @@ if TYPE_CHECKING:
     from rollout.lookup import KnownQuestion, Lookup
 
 
-def known_questions(tasks: Iterable[SqlTask]) -> "list[KnownQuestion]":
-    """The user's own questions with their gold or found queries. Made ones are not what the user verified."""
+def known_questions(tasks: Iterable[SqlTask], found: Container[str] = ()) -> "list[KnownQuestion]":
+    """The user's own questions with their gold queries, or those that a search found for the ids `found`. Made
+    questions are not what the user verified.
+    """
     from rollout.lookup import KnownQuestion
 
     known = {task.id: task for task in tasks if task.has_gold and task.needs_query and task.source != GROWN}
     return [
-        KnownQuestion(question=task.question, sql=task.gold_sqls[0], evidence=task.evidence)
+        KnownQuestion(question=task.question, sql=task.gold_sqls[0], evidence=task.evidence, found=task.id in found)
         for task in known.values()
         if not task.earlier
     ]
@@ -30,4 +33,17 @@ def build_lookup(config: TrainConfig, tasks: TaskSet) -> "Lookup | None":
         return None
     from rollout.lookup import Lookup  # only a job with a look-up is sent its code
 
-    return Lookup(known_questions((*tasks.train, *tasks.sft)))
+    known = known_questions((*tasks.train, *tasks.sft), {task.id for task in tasks.train if task.answer_only})
+    return Lookup(known, unanswerable=[task.question for task in tasks.unanswerable if task.split != "heldout"])
+
+
+def set_unanswerable_aside(config: TrainConfig, tasks: TaskSet) -> TaskSet:
+    """With evaluation.lookup, such questions teach nothing: they only count in the fit of the confidence."""
+    aside = [task for task in (*tasks.heldout, *tasks.train) if task.is_unanswerable and not task.dialog]
+    if not config.evaluation.lookup or not aside:
+        return tasks
+    sft, train, heldout = (
+        tuple(task for task in part if not task.is_unanswerable or task.dialog)
+        for part in (tasks.sft, tasks.train, tasks.heldout)
+    )
+    return replace(tasks, sft=sft, train=train, heldout=heldout, unanswerable=tuple(aside))

@@ -137,7 +137,7 @@ class RunRecord:
             return None
         added = HeldoutHistory(self._folder.path).conclusion(step_of(best), self._databases, steps)
         weighed = read_weighed(self._folder.path).get(step_of(best))
-        return added if weighed is None else " ".join(filter(None, (weighed.sentence, added)))
+        return added if weighed is None else " ".join(filter(None, (weighed.sentence, added, weighed.sureness)))
 
 
 def missing_folders(path: Path) -> list[Path]:

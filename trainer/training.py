@@ -29,7 +29,6 @@ from records.weighed import add_weighed, read_weighed
 from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
 from rollout.tasks.records import evenly_spaced
-from selection.weighing import count_candidates
 from trainer.assembly import Assembly, describe_states
 from trainer.data import PreparedData, restore
 from trainer.ending import Ending
@@ -199,10 +198,13 @@ class Training:
             if self.lookup is not None and self.heldout.best_step == step:
                 from trainer.weigh import weigh  # only a job with a look-up is sent its code
 
-                episodes = Episodes(self.services.pool)
-                n = self.config.evaluation.n or count_candidates(metrics["eval/tokens_mean"])
-                asked = list(zip(prompts, answers, strict=True))
-                weighed = weigh(step, asked, self.lookup, episodes, n=n, config=self.config, pool=self._executors)
+                weighed = weigh(
+                    *(step, list(zip(prompts, answers, strict=True)), self.lookup, Episodes(self.services.pool)),
+                    unanswerable=self.data.unanswerable,
+                    tokens=metrics["eval/tokens_mean"],
+                    config=self.config,
+                    pool=self._executors,
+                )
                 add_weighed(self.folder.path, await self.preemption.interruptible(weighed))
         # The next one may be the best again, and then takes as long as the longest.
         self.ending.evaluation_s = max(time.monotonic() - began, self.ending.evaluation_s if self.lookup else 0.0)
@@ -283,9 +285,7 @@ class Training:
 
             write_lookup(policy, self.lookup)
             if fitted := [one for one in read_weighed(self.folder.path).values() if one.step <= step]:
-                carried = carried.model_copy(
-                    update={"weights": fitted[-1].weights, "candidates": fitted[-1].candidates}
-                )
+                carried = carried.model_copy(update=fitted[-1].carried)
         write_carried(policy, carried)
 
 

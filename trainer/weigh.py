@@ -1,36 +1,38 @@
-"""Answers the held-out questions as `quorum ask` will, and fits how the model and the look-up are weighed."""
+"""Answers the held-out questions as `quorum ask` will, and judges each option. trainer/rate.py fits on them."""
 
 import asyncio
 from collections.abc import Sequence
-from dataclasses import dataclass
+from functools import partial
+from statistics import fmean
 
 from conf.events import report
 from conf.schema.root import TrainConfig
 from records.carried import Carried, carried_by_training
-from records.weighed import Verdict, Weighed
+from records.weighed import Weighed
 from rewards.carriers import SqlTask
 from rewards.combine import RIGHT
 from rewards.components.format import extract
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.probe import Probe
+from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
 from rollout.carriers import Prompt
+from rollout.doubts import Doubts, find_doubts
 from rollout.episodes import Episodes
-from rollout.lookup import Lookup, Proposal, query_shape
+from rollout.lookup import Lookup, Proposal
 from rollout.short.learned import seen_joins
+from rollout.tasks.records import evenly_spaced
 from selection.ballots import Entry, cast_ballots
-from selection.fitting import Judged, cross_validate, fit_weights
-from selection.weighing import PROPOSALS, SIGNALS, SURE, Option, list_options
+from selection.confidence import list_signs
+from selection.fitting import Judged
+from selection.weighing import LEADING, PROPOSALS, SURE, Option, count_candidates, list_options
 from trainer.evaluate import CONCURRENT_TASKS, GreedyAnswer, evaluation_reward
 from trainer.pipeline.loop import TooManyUnscorable
+from trainer.rate import Answered, rate_answers
 
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class _Answered:
-    task: SqlTask
-    both: Judged
-    model: Judged
-    lookup: bool
+UNANSWERABLE_SHARE, LEAST_UNANSWERABLE = 0.25, 10
+"""Most unanswerable questions for each answerable one in a fit, unless they are so few."""
 
 
 async def weigh(
@@ -39,86 +41,114 @@ async def weigh(
     lookup: Lookup,
     episodes: Episodes,
     *,
-    n: int,
+    unanswerable: Sequence[Prompt] = (),
+    tokens: float,
     config: TrainConfig,
     pool: ExecutorPool,
 ) -> Weighed:
-    """`asked`: each question with the greedy answer that it has got already. `n`: samples where the look-up is not
-    sure. A question whose queries the infrastructure loses is left out, and reported.
+    """`asked`: each question with the greedy answer that it has got already. `tokens`: the mean length of these. A
+    question whose queries the infrastructure loses is left out, and reported.
 
     Raises TooManyUnscorable if that is more than reward.max_unscorable_share of them, and the errors of the engines.
     """
     carried, slots, judging = carried_by_training(config), asyncio.Semaphore(CONCURRENT_TASKS), asyncio.Lock()
     verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), pool)
+    most = max(LEAST_UNANSWERABLE, round(UNANSWERABLE_SHARE * len(asked)))
+    questions = [*asked, *((prompt, None) for prompt in evenly_spaced(unanswerable, most))]
+    proposed = await asyncio.to_thread(lambda: [_propose(lookup, prompt.task) for prompt, _ in questions])
+    expected = fmean(found[0].probability if found else 0.0 for found in proposed[: len(asked)])
+    leads = expected > LEADING * fmean(bool(greedy.right) for _, greedy in asked) and expected >= 1 / LEADING
+    n = config.evaluation.n or (1 if leads else count_candidates(tokens))
+    judge = partial(_judge, lookup=lookup, carried=carried, leads=leads, verdicts=verdicts, pool=pool)
 
-    async def answer(number: int, prompt: Prompt, greedy: GreedyAnswer) -> _Answered | DatabaseUnreadable:
-        async with judging:
-            proposals = [] if prompt.task.earlier else await asyncio.to_thread(lookup.propose, prompt.task, PROPOSALS)
-        written = [Entry(sql=greedy.text, logprob=greedy.logprob)]
-        if all(one.probability < SURE for one in proposals):
+    async def answer(number: int, prompt: Prompt, greedy: GreedyAnswer | None) -> Answered | DatabaseUnreadable:
+        count = 1 if any(one.probability >= SURE for one in proposed[number]) else n
+        if greedy is not None and count == 1:
+            written = [Entry(sql=greedy.text, logprob=greedy.logprob)]
+        else:
+            sampling = carried.sampling.model_copy(update={"temperature": 0.0} if count == 1 else {})
             async with slots:
-                group = await episodes.group(prompt, id=f"weigh-{number}", n=n, sampling=carried.sampling)
+                group = await episodes.group(prompt, id=f"weigh-{number}", n=count, sampling=sampling)
             written = [
                 Entry(sql=one.sql or extract(one.text, carried.format).sql or "", logprob=completion.logprob)
                 for one, completion in zip(group.answers, group.completions, strict=True)
             ]
         async with judging:  # the caches of `verdicts` are for one thread
             try:
-                return await asyncio.to_thread(_judge, prompt.task, written, proposals, carried, verdicts, pool)
+                return await asyncio.to_thread(judge, prompt.task, written, proposed[number])
             except DatabaseUnreadable as error:
                 return error
 
-    found = await asyncio.gather(*(answer(number, *one) for number, one in enumerate(asked)))
-    answered = [one for one in found if isinstance(one, _Answered)]
+    def doubt(task: SqlTask, sql: str) -> Doubts:
+        query = Query(database=task.databases[0], sql=sql, budget=carried.budget, dialect=task.dialect)
+        return find_doubts(task, lookup, Probe(query=query, executors=pool))
+
+    found = await asyncio.gather(*(answer(number, *one) for number, one in enumerate(questions)))
+    answered = _without_lost(found, config.reward.max_unscorable_share)
+    target = config.evaluation.sure
+    return await asyncio.to_thread(
+        rate_answers, step, answered, lookup, doubt, candidates=n, lookup_leads=leads, target=target
+    )
+
+
+def _propose(lookup: Lookup, task: SqlTask) -> list[Proposal]:
+    return [] if task.earlier else lookup.propose(task, PROPOSALS)
+
+
+def _without_lost(found: Sequence[Answered | DatabaseUnreadable], most: float) -> list[Answered]:
+    """Raises TooManyUnscorable."""
+    answered = [one for one in found if isinstance(one, Answered)]
     if lost := [one for one in found if isinstance(one, DatabaseUnreadable)]:
         what = f"{len(lost)} of {len(found)} held-out tasks could not be answered with the look-up"
-        if not answered or len(lost) > config.reward.max_unscorable_share * len(found):
+        if not any(one.task.needs_query for one in answered) or len(lost) > most * len(found):
             raise TooManyUnscorable(f"{what}; the last reason: {lost[-1]}")
         report("evaluation_unscored", "evaluation", f"{what} and are in no accuracy; the last reason: {lost[-1]}")
-    return await asyncio.to_thread(_summarise, step, answered, lookup, n)
+    return answered
 
 
 def _judge(
     task: SqlTask,
     written: Sequence[Entry],
     proposals: Sequence[Proposal],
+    *,
+    lookup: Lookup,
     carried: Carried,
+    leads: bool,
     verdicts: Verdicts,
     pool: ExecutorPool,
-) -> _Answered:
+) -> Answered:
     """Raises DatabaseUnreadable."""
     entries = [
         *written,
-        *(Entry(sql=one.sql, known=one.known.question, probability=one.probability) for one in proposals),
+        *(
+            Entry(sql=one.sql, known=one.known.question, probability=one.probability, likeness=one.likeness)
+            for one in proposals
+        ),
     ]
-    seen = seen_joins(carried.prompt.database)
+    seen, verified = seen_joins(carried.prompt.database), None if task.earlier else lookup.verify(task)
     ballots = cast_ballots(entries, task=task, budget=carried.budget, executors=pool, repair=carried.repair, seen=seen)
-    both, model = list_options(ballots, task), list_options([one for one in ballots if one.entry.known is None], task)
+    both = list_options(ballots, task, lookup_leads=leads)
+    model = list_options([one for one in ballots if one.entry.known is None], task)
     sqls = {*(one.ballot.candidate.sql for one in (*both, *model)), *(one.sql for one in proposals[:1])}
-    [compared] = verdicts.compare([(task, sorted(sqls))])
-    if not compared.usable or any(compared.of(sql).executed.unscorable for sql in sqls):
-        raise DatabaseUnreadable(f"{task.databases[0]}: the answers to {task.id} could not be executed")
-    right = {sql for sql in sqls if compared.of(sql).executed.level == RIGHT}
+    right = _find_right(task, sqls | ({verified.sql} if verified else set()), verdicts) if task.needs_query else set()
 
     def judged(options: Sequence[Option]) -> Judged:
         signals = tuple(one.signals for one in options)
         return Judged(signals=signals, right=tuple(one.ballot.candidate.sql in right for one in options))
 
-    floor = any(one.sql in right for one in proposals[:1])
-    return _Answered(task=task, both=judged(both), model=judged(model), lookup=floor)
-
-
-def _summarise(step: int, answered: Sequence[_Answered], lookup: Lookup, n: int) -> Weighed:
-    tasks, questions = [one.task for one in answered], [one.both for one in answered]
-    shapes = {query_shape(one.sql, tasks[0].dialect) for one in lookup.known}
-    verdicts = tuple(
-        Verdict(
-            task_id=task.id,
-            both=right,
-            model=one.model.is_right(SIGNALS),
-            lookup=one.lookup,
-            known_shape=query_shape(task.gold_sqls[0], task.dialect) in shapes if task.has_gold else None,
-        )
-        for task, one, right in zip(tasks, answered, cross_validate(questions), strict=True)
+    return Answered(
+        task=task,
+        both=judged(both),
+        queries=tuple((one.ballot.candidate.sql, list_signs(one, both)) for one in both),
+        model=judged(model),
+        lookup=any(one.sql in right for one in proposals[:1]),
+        verified=verified and verified.sql in right,
     )
-    return Weighed(step=step, weights=fit_weights(questions), candidates=n, verdicts=verdicts)
+
+
+def _find_right(task: SqlTask, sqls: set[str], verdicts: Verdicts) -> set[str]:
+    """Raises DatabaseUnreadable."""
+    [compared] = verdicts.compare([(task, sorted(sqls))])
+    if not compared.usable or any(compared.of(sql).executed.unscorable for sql in sqls):
+        raise DatabaseUnreadable(f"{task.databases[0]}: the answers to {task.id} could not be executed")
+    return {sql for sql in sqls if compared.of(sql).executed.level == RIGHT}

@@ -15,6 +15,7 @@ from benchmarks.repair.figures import describe_repair, repaired_answers
 from benchmarks.scoring.audit import problem_rows
 from records.report.chart import Chart, Drawn, Series, between, draw
 from records.report.page import Tile, render, share
+from records.report.reliability import reliability_chart
 
 PACKAGE = "benchmarks.report"
 NAMES = {
@@ -69,6 +70,7 @@ def write_report(
         tiles=_tiles(summary, metrics),
         by_level=_levels(summary, metrics),
         tables=tables,
+        reliability=reliability_chart(summary.get("confidence", {})),
         more_candidates=_curves(summary) if summary["n"] > 1 else None,
         voters=sorted(summary["voters"].items(), key=lambda item: -(_mean(item[1]) or 0)) if summary["n"] > 1 else (),
         error_kinds=summary["error_kinds"],

@@ -242,6 +242,9 @@ class JsonlBenchmark(BenchmarkConfig):
     """Everything `quorum bench jsonl` needs."""
 
     data: JsonlQuestions
+    answered_by: Word | None = None
+    """With the answers of `quorum ask` as predictions: the run or export that gave them. Its known questions give the
+    floor, and tell which queries have an unseen shape (null: model.path)."""
 
 
 class DialogBenchmark(BenchmarkConfig):

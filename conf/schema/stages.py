@@ -142,6 +142,9 @@ class EvaluationConfig(Section):
     lookup: bool = False
     """For one database: the model carries a look-up of the training questions, whose queries compete with its own.
     Held-out questions decide how both are weighed, in place of `selection`. The look-up also finds queries for SFT."""
+    sure: Annotated[float, Field(ge=0.5, lt=1), Needs(".lookup=true")] = 0.9
+    """The share of the answers called sure that should be right. The held-out questions set the threshold of confidence
+    for it. If they are too few to support it, nothing is called sure."""
 
 
 class CheckpointConfig(Section):

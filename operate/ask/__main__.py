@@ -1,7 +1,8 @@
 """quorum ask: asks a model questions about a database.
 
-Samples several candidates with the prompt that the model carries, runs them, repairs those that fail, and prints the
-chosen query, its result, and how many candidates agree on it. With --log it then asks whether the answer is right, and
+Prints whether the answer is verified, sure or unsure, what its query does, the query, and its result. A question that
+you have verified gets your own query. For any other, the model writes several candidates, which are run, repaired and
+weighed. --fallback names a larger model for the unsure ones. With --log it then asks whether the answer is right, and
 keeps the question as training data if so. A trained agent plays one episode instead, which is shown turn by turn. With
 --server the candidates come from `quorum serve RUN`, which saves the start of an engine; queries still run here.
 
@@ -15,6 +16,7 @@ Examples:
 import argparse
 import os
 import sys
+from collections import Counter
 from contextlib import closing, nullcontext
 from pathlib import Path
 
@@ -22,8 +24,9 @@ from rich.console import Console
 from rich.segment import Segment, Segments
 
 from conf.arguments import parser
-from conf.errors import QuorumError
-from conf.events import Lines, listening
+from conf.cli import terminable
+from conf.errors import QuorumError, Terminated
+from conf.events import Lines, listening, showing_file_notes
 from conf.terminal import say, table, tell, visible
 from operate.ask.agent import show_episode
 from operate.ask.answer import FROM_LOOKUP, NoAnswer, VotedAnswer
@@ -31,7 +34,7 @@ from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.databases import as_df, check_database
 from operate.ask.log import check_log, offer
 from operate.ask.many import FORMATS, answer_json, format_lines, format_table, read_question_file
-from operate.ask.model import AskedModel, open_model
+from operate.ask.model import AskedModel, open_named
 from records.files import Json, write_atomically
 
 SHOWN_ROWS = 20
@@ -44,16 +47,21 @@ def ask(model: AskedModel, arguments: argparse.Namespace) -> VotedAnswer:
 
 
 def show(answer: VotedAnswer, console: Console) -> None:
-    """Prints the query, the first rows of its result with complete values, and how many candidates agree."""
+    """Prints the query, the first rows of its result with complete values, and how sure the answer is."""
     execution = answer.execution
-    lines = [visible(answer.sql, lines=True), ""]
+    told = [*answer.trust.lines, "", *[f"It returns {answer.meaning}:"] * bool(answer.meaning)]
+    lines = [*map(visible, told), visible(answer.formatted_sql, lines=True), ""]
     lines += table(execution.columns, execution.rows[:SHOWN_ROWS], width=console.width)
     if not execution.rows:
         lines.append("no rows")
     if len(execution.rows) > SHOWN_ROWS:
         lines.append(f"... {len(execution.rows) - SHOWN_ROWS} more rows")
-    lines += ["", f"{answer.agreeing} of {answer.candidates} candidates agree on this result; {answer.ran} ran"]
-    lines += [visible(_repair_note(answer), lines=True)] if answer.repaired else []
+    below = []
+    if answer.candidates > 1 and answer.trust.confidence is None:
+        below += [f"{answer.agreeing} of {answer.candidates} candidates agree on this result; {answer.ran} ran"]
+    below += [visible(_repair_note(answer), lines=True)] if answer.repaired else []
+    below += map(visible, answer.trust.offer)
+    lines += [""] * bool(below) + below
     # Segments are written as they are: nothing in them is markup, and no line is folded, cut or indented anew.
     console.print(Segments([Segment("".join(f"{line}\n" for line in lines))]), end="", crop=False)
 
@@ -71,7 +79,14 @@ def _question(arguments: argparse.Namespace) -> Question:
 
 
 def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
-    answer = ask(model, arguments)
+    try:
+        answer = ask(model, arguments)
+    except NoAnswer as error:
+        if arguments.format is not None or error.sentence == str(error):
+            raise
+        for line in (*error.trust.reasons, *error.trust.offer):
+            say(visible(line))
+        raise QuorumError(f"{error.sentence}; --format json tells more") from error
     for note in answer.notes:
         say(note)
     found = answer_json(_question(arguments), answer)
@@ -81,6 +96,8 @@ def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
         _write(format_table([found["columns"], *found["rows"]]), arguments.output)
     else:
         _write(format_lines([found]), arguments.output)
+    if arguments.format == "csv":  # rows alone would look sure
+        say(visible("; ".join((answer.trust.headline, *answer.trust.reasons))))
     if arguments.format is not None and answer.repaired:
         say(_repair_note(answer))
     if arguments.log:
@@ -107,8 +124,22 @@ def _answer_many(model: AskedModel, questions: list[Question], arguments: argpar
             for note in notes:
                 if not note.startswith(FROM_LOOKUP):  # each answer has its own
                     say(note)
-            say(total + f", {looked_up} by the look-up" * bool(looked_up))
+            say(total + f", {looked_up} by the look-up" * bool(looked_up) + _count_outcomes(found))
     return 0
+
+
+def _count_outcomes(found: list[Json]) -> str:
+    """Nothing for a model without a confidence that has written all answers itself."""
+    if all(one["confidence"] is None and one["author"] == "model" for one in found):
+        return ""
+    counts = Counter(
+        "by the fallback" if one["author"] == "fallback" else one["certainty"] for one in found if "sql" in one
+    )
+    cost = sum(one["cost_usd"] for one in found)
+    told = ", ".join(
+        f"{counts[name]} {name}" for name in ("verified", "sure", "unsure", "by the fallback") if counts[name]
+    )
+    return f"; {told}" * bool(told) + f"; the fallback cost ${cost:.4f}" * bool(cost)
 
 
 def _write(text: str, file: Path | None) -> None:
@@ -151,12 +182,12 @@ def _answer(arguments: argparse.Namespace) -> int:
     check_database(arguments.db)
     file = arguments.questions
     columns = dict(arguments.column)
-    questions = read_question_file(file, arguments.db, arguments.evidence, columns) if file else [_question(arguments)]
-    with listening(Lines(say)):
-        served = arguments.server is not None
-        model = open_model(
-            arguments.run, arguments.checkpoint, arguments.name, served=served, timeout=arguments.timeout
+    with showing_file_notes(say):
+        questions = (
+            read_question_file(file, arguments.db, arguments.evidence, columns) if file else [_question(arguments)]
         )
+    with listening(Lines(say)):
+        model = open_named(arguments, served=arguments.server is not None)
     if model.is_agent:
         if any((arguments.log, arguments.n, arguments.server, arguments.questions, arguments.format)):
             raise QuorumError(
@@ -172,10 +203,12 @@ def main() -> int:
     arguments = parser("operate.ask").parse_intermixed_args()
     try:
         _check_arguments(arguments)
-        with as_df(arguments.table) if arguments.table else nullcontext(arguments.db) as arguments.db:
+        with terminable(), as_df(arguments.table) if arguments.table else nullcontext(arguments.db) as arguments.db:
             return _answer(arguments)
     except QuorumError as error:
         return tell(error)
+    except Terminated:
+        return Terminated.exit_code
     except KeyboardInterrupt:
         return 130
 

@@ -1,12 +1,14 @@
 """From the completions for one question to its answer: executes their queries, repairs them, and votes."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from conf.errors import QuorumError
-from conf.schema.reward import RewardConfig
+from conf.schema.reward import BudgetConfig, RewardConfig
 from conf.schema.rollout import Language
 from conf.terminal import visible
+from operate.ask.formatting import format_query
+from operate.ask.trust import Trust
 from rewards.acts import act_of
 from rewards.carriers import Execution, SqlTask
 from rewards.components.format import extract
@@ -18,6 +20,7 @@ from rollout.semantic.language import compile_completion, explain_failure
 from rollout.short.learned import seen_joins
 from selection.ballots import Ballot, Entry, cast_ballots
 from selection.candidate import Context
+from selection.confidence import Signs, list_signs
 from selection.voters import VOTERS
 from selection.weighing import Weights, best_place, list_options
 
@@ -26,7 +29,12 @@ FROM_LOOKUP = "the query comes from that of the known question"
 
 
 class NoAnswer(QuorumError):
-    """The model gave no query that runs. The message says why."""
+    """The model gave no query that runs. The message says why in detail, and `sentence` in short."""
+
+    def __init__(self, message: str, sentence: str = "") -> None:
+        super().__init__(message)
+        self.sentence = sentence or message
+        self.trust = Trust()
 
 
 class ReplyWithoutQuery(NoAnswer):
@@ -59,6 +67,21 @@ class VotedAnswer:
     """The query as the model wrote it, if it was repaired."""
     notes: tuple[str, ...] = ()
     """Sentences for the user about the prompt, the database, and where the query comes from."""
+    dialect: str = "sqlite"
+    trust: Trust = field(default_factory=Trust)
+    signs: Signs = field(default_factory=dict)
+    """What the choice among the candidates shows of its chance to be right; empty after a vote."""
+
+    @property
+    def formatted_sql(self) -> str:
+        return format_query(self.sql, self.dialect)
+
+    @property
+    def meaning(self) -> str:
+        """What the query returns, as one plain sentence; '' if it cannot be parsed."""
+        from operate.ask.meaning import describe_query  # sqlglot is slow to import
+
+        return describe_query(self.sql, self.dialect)
 
     @property
     def repaired(self) -> bool:
@@ -78,11 +101,12 @@ def choose(
     learned: str | None = None,
     proposals: Sequence[Proposal] = (),
     weights: Weights | None = None,
-    timeout: float | None = None,
+    lookup_leads: bool = False,
+    budget: BudgetConfig | None = None,
 ) -> VotedAnswer:
     """The chosen answer to the task's question. Its gold queries are not read. `opened` is the beginning of the answer
     in the prompt (Prompt.opened), and `learned` the setting prompt.database. With `weights` in place of the voter, the
-    look-up's `proposals` compete too.
+    look-up's `proposals` compete too. `budget` is that of this question; without it, one is made for the present.
 
     Raises NoAnswer, and DatabaseUnreadable if the database or an executor is lost.
     """
@@ -95,17 +119,23 @@ def choose(
         act = max(acts, key=acts.count)
         raise ReplyWithoutQuery(f"{len(acts)} of {len(sqls)} candidates ask back or decline: {act[:200]!r}", act)
     entries = [Entry(sql=sql, logprob=one.logprob) for sql, one in zip(sqls, completions, strict=True)]
-    entries += [Entry(sql=one.sql, known=one.known.question, probability=one.probability) for one in proposals]
-    budget = answering_budget(reward.execution.budget, task.databases[0], task.dialect, timeout)
+    entries += [
+        Entry(sql=one.sql, known=one.known.question, probability=one.probability, likeness=one.likeness)
+        for one in proposals
+    ]
+    budget = budget or answering_budget(reward.execution.budget, task.databases[0], task.dialect)
     seen = seen_joins(learned)
     ballots = cast_ballots(entries, task=task, budget=budget, executors=executors, repair=repair, seen=seen)
     own = [one for one in ballots if one.entry.known is None]
-    winner = _vote(own, task, voter) if weights is None else _weigh(ballots, task, weights)
+    winner, signs = (_vote(own, task, voter), {}) if weights is None else _weigh(ballots, task, weights, lookup_leads)
     if winner is None and not own:
-        raise NoAnswer(f"none of {len(sqls)} candidates holds a query; the first said: {completions[0].text[:200]!r}")
+        told = f"none of {len(sqls)} candidates holds a query; the first said: {completions[0].text[:200]!r}"
+        raise NoAnswer(told, "the model wrote no query")
     if winner is None:
         reason = explain_failure(own[0].entry.sql, task, language, learned) or own[0].execution.error
-        raise NoAnswer(f"none of {len(sqls)} candidates ran; {own[0].entry.sql!r} failed: {reason}")
+        short = (reason or "").partition("\n")[0][:200]
+        told = f"none of {len(sqls)} candidates ran; {own[0].entry.sql!r} failed: {reason}"
+        raise NoAnswer(told, f"the model wrote no query that runs ({short})")
     known, ran = winner.entry.known, [one for one in own if not one.candidate.failed]
     return VotedAnswer(
         sql=winner.candidate.sql,
@@ -116,6 +146,9 @@ def choose(
         changes=winner.changes,
         written_sql=winner.entry.sql if winner.changes else None,
         notes=() if known is None else (visible(f"{FROM_LOOKUP} {known!r}"),),
+        dialect=task.dialect,
+        trust=Trust(author="model" if known is None else "lookup"),
+        signs=signs,
     )
 
 
@@ -125,6 +158,10 @@ def _vote(ballots: Sequence[Ballot], task: SqlTask, voter: str) -> Ballot | None
     return ballots[VOTERS[voter]([one.candidate for one in ballots], context)] if rows else None
 
 
-def _weigh(ballots: Sequence[Ballot], task: SqlTask, weights: Weights) -> Ballot | None:
-    options = list_options(ballots, task)
-    return options[best_place([one.signals for one in options], weights)].ballot if options else None
+def _weigh(
+    ballots: Sequence[Ballot], task: SqlTask, weights: Weights, lookup_leads: bool
+) -> tuple[Ballot | None, Signs]:
+    if not (options := list_options(ballots, task, lookup_leads=lookup_leads)):
+        return None, {}
+    chosen = options[best_place([one.signals for one in options], weights)]
+    return chosen.ballot, list_signs(chosen, options)

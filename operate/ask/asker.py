@@ -1,11 +1,13 @@
 """The one way from a question to an answer, behind `quorum ask`, POST /ask, the chat and Python.
 
-Prompt, sampling, repair, execution and vote are configured by what the model carries. One candidate is the greedy
-answer; more are sampled, and vote. A model's look-up of known questions adds its own queries.
+A question that the user has verified gets that query, and needs no model. Any other is sampled, repaired, executed and
+voted on as the model's own settings say, with the queries of its look-up. The answer is then rated, and an unsure one
+goes to the fallback if there is one.
 """
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from conf.errors import QuorumError
@@ -13,22 +15,32 @@ from conf.lengths import check_length
 from conf.schema.learned import read_learned
 from conf.schema.reward import ExecutionReward, RewardConfig
 from conf.schema.rollout import SamplingConfig
-from operate.ask.answer import NoAnswer, VotedAnswer, choose
+from conf.terminal import visible
+from operate.ask.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer, choose
 from operate.ask.databases import locate_database
 from operate.ask.engine import LocalEngine
+from operate.ask.fallback import Fallback
 from operate.ask.model import AskedModel
-from operate.ask.samplers import ChatSampler, Sampled, Sampler, TokenSampler
+from operate.ask.rating import DECLINED, rate_answer, rate_verified
+from operate.ask.samplers import ChatSampler, LateSampler, Sampled, Sampler, TokenSampler
 from operate.ask.served import RemoteEngine
+from operate.ask.trust import SIMILAR, Trust
+from operate.ask.verified import NO_LOOKUP, VerifiedQuestions, read_own_data
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
+from rewards.sql.probe import Probe
+from rewards.sql.query import Query
+from rollout.doubts import find_doubts
 from rollout.lookup import LOOKUP, Proposal
 from rollout.short.learned import describe_difference
 from selection.weighing import PROPOSALS, SURE
 
 QUESTIONS_AT_ONCE = 8
 """Questions that are sampled together. Their answers arrive together too."""
+LOCAL_REPLIES = 8
+"""An engine gets more questions at once, until each of these places has so many replies."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -74,7 +86,9 @@ def open_sampler(model: AskedModel, *, seed: int = 0, server: str | None = None)
     """
     if server is not None:
         return TokenSampler(model, RemoteEngine(server, model.name, seed=seed))
-    return ChatSampler(model) if model.endpoint else TokenSampler(model, LocalEngine(model, seed=seed))
+    if model.endpoint:
+        return ChatSampler(model)
+    return LateSampler(partial(TokenSampler, model, LocalEngine(model, seed=seed)))
 
 
 def check_single_turn(model: AskedModel) -> None:
@@ -91,13 +105,17 @@ class Asker:
     sampler.
     """
 
-    def __init__(self, model: AskedModel, sampler: Sampler) -> None:
-        """Raises QuorumError for an agent, and for a damaged look-up."""
+    def __init__(self, model: AskedModel, sampler: Sampler, verified: VerifiedQuestions | None = None) -> None:
+        """Without `verified`, those of the model and its run count. Raises QuorumError for an agent, and for a damaged
+        look-up.
+        """
         check_single_turn(model)
         self._model, self._sampler, self._lookup = model, sampler, model.read_lookup()
+        self._verified = verified or VerifiedQuestions(self._lookup, read_own_data(model.folder))
         used = {"format": model.carried.format, "execution": ExecutionReward(budget=model.carried.budget)}
         self._reward = RewardConfig().model_copy(update=used)
         self._executors = ExecutorPool(model.executors)
+        self._fallback = model.fallback and Fallback(model.fallback, self._executors)
 
     def ask(self, question: Question, *, n: int | None = None, repair: bool | None = None) -> VotedAnswer:
         """`n` is the number of candidates; None, also for `repair`, means what the model carries.
@@ -113,19 +131,40 @@ class Asker:
         self, questions: Sequence[Question], *, n: int | None = None, repair: bool | None = None
     ) -> Iterator[VotedAnswer | NoAnswer]:
         """Like `ask`, for each question in order. A question without an answer does not end the others."""
-        carried = self._model.carried
-        repair = carried.repair if repair is None else repair
-        for start in range(0, len(questions), QUESTIONS_AT_ONCE):
-            tasks = [task_of(self._model, one) for one in questions[start : start + QUESTIONS_AT_ONCE]]
-            proposed = [
-                self._lookup.propose(task, PROPOSALS) if self._lookup and not task.earlier else [] for task in tasks
-            ]
-            written = self._sample(tasks, [self._count(proposals, n) for proposals in proposed])
-            for task, sampled, proposals in zip(tasks, written, proposed, strict=True):
-                yield self._answer(task, sampled, proposals, repair=repair)
+        repair = self._model.carried.repair if repair is None else repair
+        # A local engine decodes many replies for the price of few, and waits for the longest of each batch.
+        size = QUESTIONS_AT_ONCE * (1 if self._model.endpoint else max(1, LOCAL_REPLIES // self._count((), n)))
+        for start in range(0, len(questions), size):
+            tasks = [task_of(self._model, one) for one in questions[start : start + size]]
+            verified = [self._run_verified(task) for task in tasks]
+            rest = [task for task, own in zip(tasks, verified, strict=True) if not isinstance(own, VotedAnswer)]
+            answers = self._answer_each(rest, n, repair=repair)
+            for task, own in zip(tasks, verified, strict=True):
+                yield own if isinstance(own, VotedAnswer) else self._pass_on(task, _add_notes(next(answers), own))
 
     def close(self) -> None:
+        if self._fallback:
+            self._fallback.close()
         self._executors.close()
+
+    def _run_verified(self, task: SqlTask) -> VotedAnswer | tuple[str, ...]:
+        """The user's own query with its result, or else the notes on why there is none."""
+        if (verified := self._verified.verify(task)) is None:
+            return ()
+        [ran] = self._probe(task, verified.sql).run([verified.sql])
+        if ran.status != "ok":
+            return (visible(f"your own query for {verified.known.question!r} fails here: {ran.error}"),)
+        answer = VotedAnswer(sql=verified.sql, execution=ran, agreeing=0, ran=0, candidates=0, dialect=task.dialect)
+        return replace(answer, trust=rate_verified(verified))
+
+    def _answer_each(
+        self, tasks: Sequence[SqlTask], n: int | None, *, repair: bool
+    ) -> Iterator[VotedAnswer | NoAnswer]:
+        lookup = self._lookup or NO_LOOKUP
+        proposed = [[] if task.earlier else lookup.propose(task, PROPOSALS) for task in tasks]
+        written = self._sample(tasks, [self._count(proposals, n) for proposals in proposed])
+        for task, sampled, proposals in zip(tasks, written, proposed, strict=True):
+            yield self._answer(task, sampled, proposals, repair=repair)
 
     def _count(self, proposals: Sequence[Proposal], n: int | None) -> int:
         """The candidates for one question, if the user has asked for `n`."""
@@ -147,11 +186,13 @@ class Asker:
     def _answer(
         self, task: SqlTask, sampled: Sampled, proposals: Sequence[Proposal], *, repair: bool
     ) -> VotedAnswer | NoAnswer:
-        if sampled.refusal:
-            return NoAnswer(f"the question cannot be put to the model: {sampled.refusal}")
-        carried = self._model.carried
-        notes = (*sampled.notes, *self._remarks(task))
+        carried, lookup = self._model.carried, self._lookup or NO_LOOKUP
+        # It was fitted on single questions, with the look-up beside the model.
+        confidence = carried.confidence if self._lookup and not task.earlier else None
+        notes = () if sampled.refusal else (*sampled.notes, *self._remarks(task))
         try:
+            if sampled.refusal:
+                raise NoAnswer(f"the question cannot be put to the model: {sampled.refusal}")
             answer = choose(
                 sampled.completions,
                 task=task,
@@ -164,12 +205,36 @@ class Asker:
                 learned=carried.prompt.database,
                 proposals=proposals,
                 weights=carried.weights,
-                timeout=self._model.timeout,
+                lookup_leads=carried.lookup_leads,
+                budget=self._model.budget(task),
             )
         except NoAnswer as error:
-            error.args = ("; ".join((str(error), *notes)),)
-            return error
-        return replace(answer, notes=(*notes, *answer.notes))
+            error.trust = Trust(confidence=confidence and 0.0, basis=error.sentence)
+            return _add_notes(error, notes)
+        doubts = find_doubts(task, lookup, self._probe(task, answer.sql))
+        trust = rate_answer(answer, doubts, confidence, declined=lookup.is_unanswerable(task))
+        if carried.confidence and task.earlier:
+            trust = replace(trust, basis="the confidence of a follow-up is not measured")
+        return _add_notes(replace(answer, trust=trust), notes)
+
+    def _pass_on(self, task: SqlTask, answer: VotedAnswer | NoAnswer) -> VotedAnswer | NoAnswer:
+        """An unsure answer gets the nearest verified questions, and goes to the fallback. A question back does not."""
+        if answer.trust.certainty != "unsure" or isinstance(answer, ReplyWithoutQuery):
+            return answer
+        trust = replace(answer.trust, similar=self._verified.find_similar(task, SIMILAR))
+        if self._fallback and DECLINED not in trust.reasons:
+            other = self._fallback.answer(task, trust, self._model.budget(task))
+            if isinstance(other, VotedAnswer):
+                return other
+            trust = other
+        if isinstance(answer, VotedAnswer):
+            return replace(answer, trust=trust)
+        answer.trust = trust
+        return answer
+
+    def _probe(self, task: SqlTask, sql: str) -> Probe:
+        query = Query(database=task.databases[0], sql=sql, budget=self._model.budget(task), dialect=task.dialect)
+        return Probe(query=query, executors=self._executors)
 
     def _remarks(self, task: SqlTask) -> Iterator[str]:
         carried = self._model.carried
@@ -179,3 +244,11 @@ class Asker:
                 yield difference
         if carried.weights is not None and self._lookup is None:
             yield f"the model answers without its known questions, because its {LOOKUP} is not here"
+
+
+def _add_notes(answer: VotedAnswer | NoAnswer, notes: tuple[str, ...]) -> VotedAnswer | NoAnswer:
+    if isinstance(answer, VotedAnswer):
+        return replace(answer, notes=(*notes, *answer.notes))
+    answer.args = ("; ".join((str(answer), *notes)),)
+    answer.trust = replace(answer.trust, reasons=(*notes, *answer.trust.reasons))
+    return answer

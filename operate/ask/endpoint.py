@@ -1,5 +1,7 @@
 """Finds out which model an OpenAI-compatible endpoint serves, and what it carries if the server is `quorum serve`."""
 
+from collections.abc import Mapping
+
 from pydantic import BaseModel, ValidationError
 
 from conf.errors import QuorumError, first_line
@@ -34,7 +36,7 @@ def open_endpoint(url: str, name: str | None) -> tuple[EndpointConfig, Carried |
         config = EndpointConfig.model_validate({"api": url.rstrip("/"), "name": name} | PATIENCE)
     except ValidationError as error:
         raise EndpointUnusable(f"the endpoint cannot be used: {error.errors()[0]['msg']}") from None
-    config = config.model_copy(update={"name": name or _only_model(config)})
+    config = config.model_copy(update={"name": name or find_only_model(config)})
     status, body = _get(config, CARRIED)
     if status != 200:  # other servers have no such file
         return config, None
@@ -47,7 +49,22 @@ def open_endpoint(url: str, name: str | None) -> tuple[EndpointConfig, Carried |
     return config, carried.model_copy(update={"budget": Carried().budget})
 
 
-def _only_model(config: EndpointConfig) -> str:
+def read_fallback(settings: Mapping[str, object]) -> EndpointConfig:
+    """`settings` has `api`, and any other setting of a hosted model. Raises QuorumError."""
+    try:
+        config = EndpointConfig.model_validate({**PATIENCE, **settings})
+    except ValidationError as error:
+        first = error.errors()[0]
+        known = f" (known: {', '.join(EndpointConfig.model_fields)})" * (first["type"] == "extra_forbidden")
+        reason = ": ".join((*map(str, first["loc"][:1]), first["msg"].removeprefix("Value error, ")))
+        raise QuorumError(f"the fallback cannot be used: {reason}{known}") from None
+    if config.api is None:
+        raise QuorumError("the fallback has settings, but no address: give its URL too")
+    return config.model_copy(update={"api": config.api.rstrip("/")})
+
+
+def find_only_model(config: EndpointConfig) -> str:
+    """The name of the one model of a server. Raises EndpointUnusable."""
     status, body = _get(config, "models")
     if status in (401, 403):
         raise EndpointUnusable(f"{config.api} {describe_denial(config)}")

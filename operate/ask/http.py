@@ -25,8 +25,10 @@ from conf.passwords import without_passwords
 from conf.terminal import say, visible
 from operate.ask.answer import NoAnswer
 from operate.ask.asker import Asker, Question
-from operate.ask.many import answer_json
+from operate.ask.many import answer_json, trust_json
+from operate.ask.trust import Author
 from records.files import Json
+from selection.confidence import Certainty
 
 ASK = "/ask"
 MOST_CANDIDATES = 64
@@ -63,10 +65,36 @@ class Agreement(BaseModel):
     candidates: int
 
 
-class AskReply(BaseModel):
-    """The chosen query and its result."""
+class VerifiedQuestion(BaseModel):
+    """A question with the operator's own query."""
+
+    question: str
+    sql: str
+
+
+class Rating(BaseModel):
+    """How far an answer can be trusted."""
 
     model_config = ConfigDict(use_attribute_docstrings=True)
+
+    certainty: Certainty
+    """verified: the operator's own query. sure: such answers were right as often as `basis` says. unsure: a guess."""
+    confidence: float | None
+    """The chance that the answer is right, from 0 to 1; null if nothing has measured it."""
+    basis: str
+    """What the certainty rests on, in words."""
+    reasons: list[str]
+    """What speaks against an unsure answer."""
+    similar: list[VerifiedQuestion]
+    """For an unsure answer: the nearest verified questions."""
+    author: Author
+    """Who wrote the query."""
+    cost_usd: float
+    """What the fallback's reply has cost."""
+
+
+class AskReply(Rating):
+    """The chosen query and its result."""
 
     question: str
     sql: str
@@ -82,6 +110,10 @@ class AskReply(BaseModel):
     """What the repair changed, in words."""
     notes: list[str]
     """What to know about the prompt, such as columns that did not fit into it."""
+    formatted_sql: str
+    """`sql`, laid out for a person."""
+    meaning: str
+    """What the query returns, in one sentence."""
 
 
 class Problem(BaseModel):
@@ -90,10 +122,14 @@ class Problem(BaseModel):
     detail: str
 
 
+class Unanswered(Problem, Rating):
+    """Why the model has no answer. `basis` says it in short."""
+
+
 PROBLEMS: dict[int | str, dict[str, Any]] = {
     400: {"model": Problem, "description": "The request is wrong."},
     404: {"model": Problem, "description": "The server has no database of this name."},
-    422: {"model": Problem, "description": "The model wrote no query that runs, or the question is too long."},
+    422: {"model": Unanswered, "description": "The model wrote no query that runs, or the question is too long."},
     503: {"model": Problem, "description": "The model or the database failed."},
 }
 
@@ -127,6 +163,10 @@ def build_app(asker: Asker, databases: Mapping[str, Path], *, n: int | None, thr
         faults = (f"{'.'.join(map(str, one['loc'][1:])) or 'the JSON body'}: {one['msg']}" for one in error.errors())
         return JSONResponse({"detail": visible("; ".join(faults)[:MOST_CHARS])}, status_code=400)
 
+    @app.exception_handler(NoAnswer)
+    async def tell_no_answer(request: Request, error: NoAnswer) -> JSONResponse:
+        return JSONResponse({"detail": visible(str(error))} | trust_json(error.trust), status_code=422)
+
     @app.exception_handler(QuorumError)
     async def refuse_question(request: Request, error: QuorumError) -> JSONResponse:
         return JSONResponse({"detail": str(error)}, status_code=400)
@@ -138,8 +178,8 @@ def build_app(asker: Asker, databases: Mapping[str, Path], *, n: int | None, thr
 def _answer(asker: Asker, question: Question, *, n: int | None, repair: bool | None) -> Json:
     try:
         return answer_json(question, asker.ask(question, n=n, repair=repair))
-    except NoAnswer as error:
-        raise HTTPException(422, visible(str(error))) from error
+    except NoAnswer:
+        raise
     except QuorumError as error:
         # The reason may name the operator's files and servers.
         say(f"POST {ASK} failed: {without_passwords(str(error))}")

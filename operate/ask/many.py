@@ -12,8 +12,10 @@ from decimal import Decimal
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.terminal import say, visible
 from operate.ask.answer import NoAnswer, VotedAnswer
 from operate.ask.asker import Question
+from operate.ask.trust import Trust
 from records.files import Json
 from rewards.carriers import Value
 from rewards.tables.keys import parse_cells, read_keyed
@@ -21,6 +23,7 @@ from rewards.tables.records import read_lines_text
 from rollout.tasks.jsonl import FIELDS
 
 COLUMNS = ("question", "answer", "sql", "repaired", "written_sql", "agreeing", "ran", "candidates", "error")
+COLUMNS += ("certainty", "confidence", "author")
 _FORMULA = re.compile(r"""(^|[;\t\r\n])(?=[\s"]{0,64}[=+\-@＝＋－＠]|[\s"]{65})""")
 """Where a formula could begin. A spreadsheet that expects another separator also begins cells inside ours."""
 
@@ -36,8 +39,12 @@ def read_question_file(
     else:
         records = read_keyed(file, FIELDS, columns, needed=[("question",)], setting="--column {}=NAME")
         read = ("question", "evidence")  # a fault in another cell does not matter here
-        asked = (parse_cells(replace(one, fields={key: one.fields.get(key) for key in read})) for one in records)
-        texts = [(record.text("question"), record.optional_text("evidence")) for record in asked]
+        asked = [parse_cells(replace(one, fields={key: one.fields.get(key) for key in read})) for one in records]
+        blank = [one for one in asked if not str(one.fields.get("question", "")).strip()]
+        texts = [(one.text("question"), one.optional_text("evidence")) for one in asked if one not in blank]
+        if blank and texts:
+            more = f", and so are {len(blank) - 1} more" if len(blank) > 1 else ""
+            say(visible(f"warning: {blank[0].where} has no question, and is left out{more}"))
     if not texts:
         raise QuorumError(f"--questions {file} holds no question")
     return [Question(text=text.strip(), database=database, evidence=own or evidence) for text, own in texts]
@@ -64,7 +71,7 @@ def json_value(value: Value) -> object:
 def answer_json(question: Question, answer: VotedAnswer | NoAnswer) -> Json:
     """An answer as POST /ask gives it, or the question with its `error`."""
     if isinstance(answer, NoAnswer):
-        return {"question": question.text, "error": str(answer)}
+        return {"question": question.text, "error": str(answer)} | trust_json(answer.trust)
     return {
         "question": question.text,
         "sql": answer.sql,
@@ -75,6 +82,22 @@ def answer_json(question: Question, answer: VotedAnswer | NoAnswer) -> Json:
         "written_sql": answer.written_sql or answer.sql,
         "changes": list(answer.changes),
         "notes": list(answer.notes),
+        "formatted_sql": answer.formatted_sql,
+        "meaning": answer.meaning,
+        **trust_json(answer.trust),
+    }
+
+
+def trust_json(trust: Trust) -> Json:
+    """The fields that say how far an answer can be trusted."""
+    return {
+        "certainty": trust.certainty,
+        "confidence": trust.confidence,
+        "basis": json_value(trust.basis),
+        "reasons": json_value(trust.reasons),
+        "similar": [{"question": one.question, "sql": one.sql} for one in trust.similar],
+        "author": trust.author,
+        "cost_usd": trust.cost_usd,
     }
 
 

@@ -3,6 +3,8 @@
 No engine starts here, and neither torch nor transformers is imported.
 """
 
+from argparse import Namespace
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal
@@ -15,7 +17,7 @@ from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
 from conf.schema.stages import EvaluationConfig
 from conf.terminal import say
-from operate.ask.endpoint import open_endpoint
+from operate.ask.endpoint import open_endpoint, read_fallback
 from records.carried import CARRIED, Carried, carried_by_run, find_run, read_carried
 from records.index.collect import checkpoints
 from records.model_folder import model_folder
@@ -56,6 +58,8 @@ class AskedModel:
     """Processes that run queries."""
     timeout: float | None = None
     """The time limit of a query, seconds. None: it follows the size of the database."""
+    fallback: EndpointConfig | None = None
+    """The model that gets the unsure questions."""
 
     @property
     def policy(self) -> Path:
@@ -94,10 +98,13 @@ def open_model(
     *,
     served: bool = False,
     timeout: float | None = None,
+    fallback: Mapping[str, object] | None = None,
 ) -> AskedModel:
     """`checkpoint` chooses among those of a run (`trained_run`), `name` among the models of an endpoint. `served`: a
-    server has the weights, so it does not matter here which checkpoint is taken. Raises QuorumError.
+    server has the weights, so it does not matter here which checkpoint is taken. `fallback`: the settings of an
+    endpoint, with its address as `api`. Raises QuorumError.
     """
+    larger = read_fallback(fallback) if fallback else None
     hosted = source.startswith(("http://", "https://"))
     if name is not None and not hosted:
         raise NotUsable(f"a name chooses among the models of an endpoint, and {source} is no http:// or https:// URL")
@@ -113,7 +120,19 @@ def open_model(
     model.read_lookup()  # a damaged one is refused before an engine starts
     if model.plain:
         say(f"{source} carries no {CARRIED}, so it gets a general prompt, which may not be the one of its training")
-    return replace(model, timeout=timeout)
+    if larger and model.is_agent:
+        raise NotUsable(f"{source} is an agent, which has no unsure answers for a fallback")
+    return replace(model, timeout=timeout, fallback=larger)
+
+
+def open_named(arguments: Namespace, *, served: bool = False) -> AskedModel:
+    """The model of a command line (conf/arguments.py). Raises QuorumError."""
+    return open_model(
+        *(arguments.run, arguments.checkpoint, arguments.name),
+        served=served,
+        timeout=arguments.timeout,
+        fallback=dict(arguments.fallback),
+    )
 
 
 def model_of_run(run: TrainedRun) -> AskedModel:

@@ -4,7 +4,7 @@ import asyncio
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache, partial
 from operator import attrgetter
 from typing import Any, Generic, Protocol, TypeVar
 
@@ -109,6 +109,16 @@ class TokenSampler:
         remarks = renderer.remark, unshown(prompt, self._config), forgotten if prompt.dropped_turns else ""
         notes = tuple(filter(None, remarks))
         return prompt.token_ids, Sampled(opened=prompt.opened, notes=notes)
+
+
+class LateSampler:
+    """Makes its sampler for the first question that needs one, because loading a tokenizer takes seconds."""
+
+    def __init__(self, make: Callable[[], Sampler]) -> None:
+        self._make = cache(make)
+
+    def sample(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:
+        return self._make().sample(tasks, n=n, sampling=sampling)
 
 
 def unshown(prompt: Prompt, config: PromptConfig) -> str:

@@ -89,6 +89,7 @@ exchanges.addEventListener("click", (event) => {
   const action = event.target.dataset.do;
   const exchange = event.target.closest(".exchange");
   if (action === "choose") ask(event.target.textContent, exchange);
+  else if (action === "ask") ask(event.target.textContent, null);
   else if (action === "correct") openForm(exchange, true);
   else if (action === "right" && exchange.querySelector("[data-follow-up]")) openForm(exchange, false);
   else if (action) judge(exchange, { verdict: action });

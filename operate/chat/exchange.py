@@ -1,8 +1,10 @@
 """One question of a chat with its reply, as the terminal, the page and MCP show it."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal
 
+from operate.ask.formatting import format_query
+from operate.ask.trust import Trust
 from rewards.carriers import Execution, Value
 
 KEPT_ROWS = 200
@@ -19,10 +21,23 @@ class Result:
     rows: tuple[tuple[Value, ...], ...]
     count: int
     """Number of all rows."""
+    dialect: str = "sqlite"
 
     @classmethod
-    def of(cls, sql: str, execution: Execution) -> "Result":
-        return cls(sql=sql, columns=execution.columns, rows=execution.rows[:KEPT_ROWS], count=len(execution.rows))
+    def of(cls, sql: str, execution: Execution, dialect: str = "sqlite") -> "Result":
+        rows = execution.rows
+        return cls(sql=sql, columns=execution.columns, rows=rows[:KEPT_ROWS], count=len(rows), dialect=dialect)
+
+    @property
+    def formatted_sql(self) -> str:
+        return format_query(self.sql, self.dialect)
+
+    @property
+    def meaning(self) -> str:
+        """What the query returns, as one plain sentence; '' if it cannot be parsed."""
+        from operate.ask.meaning import describe_query  # sqlglot is slow to import
+
+        return describe_query(self.sql, self.dialect)
 
     def describe_size(self, shown: int = KEPT_ROWS) -> str:
         if self.count > shown:
@@ -47,6 +62,9 @@ class Reply:
     """For outcome=sql."""
     message: str = ""
     """For the other outcomes: the question back, what the database lacks, or why there is no answer."""
+    details: str = ""
+    """For outcome=no_answer: the whole reason, if `message` is a shorter one."""
+    trust: Trust = field(default_factory=Trust)
     options: tuple[str, ...] = ()
     """For outcome=clarify: the possible meanings."""
     steps: tuple[Step, ...] = ()
@@ -58,6 +76,11 @@ class Reply:
     notes: tuple[str, ...] = ()
     remembered: str = ""
     """The reply as the prompt of a follow-up shows it; '' if it shows none."""
+
+    @property
+    def shown_agreement(self) -> tuple[int, int, int] | None:
+        """A vote is shown only where there was one, and no confidence says more."""
+        return self.agreement if self.agreement and self.agreement[2] > 1 and self.trust.confidence is None else None
 
 
 @dataclass(kw_only=True, slots=True)

@@ -24,7 +24,7 @@ from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.passwords import without_passwords
 from conf.terminal import tell, visible
-from operate.ask.many import json_value
+from operate.ask.many import json_value, trust_json
 from operate.chat.chart import choose_bars
 from operate.chat.exchange import Exchange, Result, Verdict
 from operate.chat.main_thread import MainThread
@@ -75,7 +75,8 @@ def build_server(session: Session, main: MainThread) -> MCPServer:
         follows: Annotated[int | None, Field(description="The id of the answer that this question continues.")] = None,
     ) -> Json:
         """Answers a question in plain words with a read-only SQL query and its first rows. If `outcome` is clarify, the
-        model asks back: put its `message` to the user, and send the reply with `follows`.
+        model asks back: put its `message` to the user, and send the reply with `follows`. Tell the user if
+        `certainty` is unsure, and the `reasons`: such an answer is only a guess.
         """
         return await call(lambda: _answer_json(session.ask(question, db=db or None, follows=follows)))
 
@@ -104,6 +105,7 @@ def _describe(database: str) -> Json:
 def _result_json(result: Result) -> Json:
     found = {"sql": result.sql, "columns": json_value(result.columns), "rows": json_value(result.rows)}
     charts = ["\n".join(chart_lines(chart, CHART_WIDTH)) for chart in choose_bars(result)]
+    found |= {"formatted_sql": result.formatted_sql, "meaning": result.meaning}
     return found | {"row_count": result.count} | ({"charts": charts} if charts else {})
 
 
@@ -111,13 +113,14 @@ def _answer_json(exchange: Exchange) -> Json:
     """With the names of POST /ask where it has the same field."""
     reply = exchange.reply
     found: Json = {"id": exchange.id, "question": exchange.question, "outcome": reply.outcome}
+    found |= trust_json(reply.trust)
     if reply.result is not None:
         found |= _result_json(reply.result) | {"repaired": reply.written_sql is not None}
     optional = {
         "agreement": reply.agreement and dict(zip(("agreeing", "ran", "candidates"), reply.agreement, strict=True)),
         "written_sql": reply.written_sql,
         "changes": json_value(reply.changes),
-        "message": json_value(reply.message),
+        "message": json_value(reply.details or reply.message),
         "options": json_value(reply.options),
         "turns": [asdict(step) for step in reply.steps],
         "notes": json_value(reply.notes),

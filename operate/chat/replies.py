@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import cached_property
 
 from conf.errors import QuorumError
+from conf.schema.data import DialogsData, JsonlData
 from conf.schema.environment import SqlAgent
 from operate.ask.agent import execute_query, open_agent, response
 from operate.ask.answer import NoAnswer, ReplyWithoutQuery
@@ -13,6 +14,7 @@ from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.engine import LocalEngine
 from operate.ask.model import AskedModel
 from operate.ask.samplers import TokenSampler
+from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply, Result, Step
 from rewards.acts import act_of
 from rewards.carriers import Answer, Execution, Expected, SqlTask
@@ -29,13 +31,24 @@ _UNFINISHED = {"length": "the agent has used up its tokens", "turns": "the agent
 class Replier:
     """One model. Close it to end its processes. Not thread-safe."""
 
-    def __init__(self, model: AskedModel, *, n: int | None, repair: bool | None, server: str | None) -> None:
-        """`n`, `repair` and `server` are those of `quorum ask`. Nothing starts yet. Raises QuorumError."""
+    def __init__(
+        self,
+        model: AskedModel,
+        *,
+        n: int | None,
+        repair: bool | None,
+        server: str | None,
+        data: JsonlData | DialogsData | None = None,
+    ) -> None:
+        """`n`, `repair` and `server` are those of `quorum ask`. `data` names the training file, whose lines are
+        verified. Nothing starts yet. Raises QuorumError.
+        """
         if n is not None and n < 1:
             raise QuorumError("--n must be at least 1")
         if model.is_agent and (n or server):
             raise QuorumError("an agent plays episodes, without a vote: leave out --n and --server")
         self.model, self._n, self._repair, self._server = model, n, repair, server
+        self.verified = VerifiedQuestions(model.read_lookup(), data)
         self._opened = ExitStack()
 
     def start(self) -> None:
@@ -54,10 +67,12 @@ class Replier:
         except ReplyWithoutQuery as error:
             return _act(error.reply)
         except NoAnswer as error:
-            return Reply(outcome="no_answer", message=str(error))
+            details = "" if error.sentence == str(error) else str(error)
+            return Reply(outcome="no_answer", message=error.sentence, details=details, trust=error.trust)
         return Reply(
             outcome="sql",
-            result=Result.of(answer.sql, answer.execution),
+            result=Result.of(answer.sql, answer.execution, answer.dialect),
+            trust=answer.trust,
             agreement=(answer.agreeing, answer.ran, answer.candidates),
             written_sql=answer.written_sql,
             changes=answer.changes,
@@ -91,7 +106,7 @@ class Replier:
             engine = LocalEngine(self.model, seed=0)
             sampler = TokenSampler(self.model, engine)
             engine.start()
-        return self._opened.enter_context(closing(Asker(self.model, sampler)))
+        return self._opened.enter_context(closing(Asker(self.model, sampler, self.verified)))
 
     def _agent_task(self, question: Question, follows: Exchange | None) -> SqlTask:
         """The answer to a question back starts the episode anew, with what the user means."""
@@ -119,7 +134,12 @@ class Replier:
         ran = self.execute(task, sql)
         if ran.status != "ok":
             return Reply(outcome="no_answer", message=f"{sql!r} failed: {ran.error}", steps=steps)
-        return Reply(outcome="sql", result=Result.of(sql, ran), steps=steps, remembered=self.remember(task, sql, ran))
+        return Reply(
+            outcome="sql",
+            result=Result.of(sql, ran, task.dialect),
+            steps=steps,
+            remembered=self.remember(task, sql, ran),
+        )
 
 
 def _history(last: Exchange | None) -> tuple[tuple[str, str], ...]:

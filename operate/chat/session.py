@@ -5,20 +5,17 @@ from argparse import Namespace
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from pydantic import TypeAdapter, ValidationError
-
-from conf.errors import QuorumError, first_line
+from conf.errors import QuorumError
 from conf.events import Lines, listening
-from conf.schema.data import DialogsData, JsonlData, JsonlSource
+from conf.schema.data import JsonlData
 from conf.terminal import say
 from operate.ask.asker import Question, task_of
-from operate.ask.model import open_model
+from operate.ask.model import open_named
+from operate.ask.verified import read_own_data
 from operate.chat.exchange import Exchange, Result, Verdict
 from operate.chat.replies import Replier
 from operate.chat.training_file import TrainingFile
 from operate.serve import name_databases
-from records.carried import find_run
-from records.run_settings import read_settings
 from rewards.carriers import SqlTask
 from rewards.sql.files import on_server
 
@@ -77,14 +74,17 @@ class Session:
             right, remembered = self._execute(task, sql.strip())
         own = exchange.reply.result
         correction = None if right and own and right.sql == own.sql else right
+        wrong = shown.sql if shown and (right is None or right.sql != shown.sql) else None
         exchange.filed = self.training.record(
             task,
             right=right.sql if right else None,
-            wrong=shown.sql if shown and (right is None or right.sql != shown.sql) else None,
+            wrong=wrong,
             source=f"{self._verb}: {'corrected' if correction else 'right' if right else 'wrong'}",
             withheld="many wrong queries return no rows too" if right and not right.count else "",
             reworded=(exchange.filed_as, shown.sql) if shown and exchange.filed_as not in ("", task.question) else None,
         )
+        # Many wrong queries return no rows too.
+        self.replier.verified.judge(task, right=right.sql if right and right.count else None, wrong=wrong)
         exchange.verdict, exchange.filed_as = "right" if right else "wrong", task.question
         exchange.correction, exchange.remembered = correction, remembered
         return exchange
@@ -99,7 +99,7 @@ class Session:
         ran = self.replier.execute(task, sql)
         if ran.status != "ok":
             raise QuorumError(f"the query fails, so nothing was saved: {ran.error}")
-        return Result.of(sql, ran), self.replier.remember(task, sql, ran)
+        return Result.of(sql, ran, task.dialect), self.replier.remember(task, sql, ran)
 
     def _find(self, id: int) -> Exchange:
         if not 1 <= id <= len(self.exchanges):
@@ -114,18 +114,17 @@ def open_session(arguments: Namespace, databases: Sequence[str], *, verb: str) -
     if arguments.server and (arguments.checkpoint is not None or step_in_name):
         raise QuorumError("--server answers with the checkpoint that it serves: choose it for `quorum serve`")
     with listening(Lines(say)):
-        served = arguments.server is not None
-        model = open_model(
-            arguments.run, arguments.checkpoint, arguments.name, served=served, timeout=arguments.timeout
-        )
-    replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server)
-    data = _read_own_data(model.folder)
+        model = open_named(arguments, served=arguments.server is not None)
+    data = read_own_data(model.folder)
     if data is not None and arguments.train is None:
         say("a run cannot be resumed once its training file has grown: if you may want to, give --train FILE")
     if data is None:
         first = next(iter(named.values()))
         data = JsonlData(train=str(DEFAULT_FILE.absolute()), database=None if on_server(first) else str(first))
     training = TrainingFile(data, arguments.heldout, arguments.train and arguments.train.absolute())
+    replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server, data=data)
+    if arguments.train is not None:
+        replier.verified.add_file(training.source)
     try:
         training.check()
     except QuorumError as error:
@@ -134,18 +133,3 @@ def open_session(arguments: Namespace, databases: Sequence[str], *, verb: str) -
         # A run that has moved to another machine can still be asked.
         say(f"no question can be added to the training file, so choose another with --train: {error}")
     return Session(replier, named, training, verb=verb)
-
-
-def _read_own_data(folder: Path | None) -> JsonlData | DialogsData | None:
-    """The settings of the user's own questions, if the model is part of a run that has some. Raises QuorumError."""
-    if folder is None or (run := find_run(folder)) is None:
-        return None
-    settings = read_settings(run)
-    data = settings.saved("data.jsonl" if settings.saved("data.type") == "mix" else "data")
-    if not isinstance(data, dict) or data.get("type") not in ("jsonl", "dialogs"):
-        return None
-    try:
-        return TypeAdapter(JsonlSource if data["type"] == "jsonl" else DialogsData).validate_python(data)
-    except ValidationError as error:
-        reason = first_line(error, otherwise="they cannot be read")
-        raise QuorumError(f"the data settings in {settings.file} are of another version: {reason}") from error

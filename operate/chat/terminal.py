@@ -51,6 +51,8 @@ class TerminalChat:
             self._fresh = True
         elif line in ("/right", "/wrong") or command == "/sql":
             self._judge(command, rest)
+        elif line == "/details":
+            _show([(self._last and self._last.reply.details) or "there are no details"])
         elif line.startswith("/"):
             _show([HELP] if line == "/help" else [f"{line} is no command:", HELP])
         elif line:
@@ -90,17 +92,20 @@ def reply_lines(reply: Reply, *, width: int) -> Iterator[str]:
     if reply.result is None:
         yield f"no answer: {reply.message}" if reply.outcome == "no_answer" else reply.message
         yield from (f"  {number}  {option}" for number, option in enumerate(reply.options, start=1))
+        yield from (*reply.trust.lines[1:], *["/details tells more"] * bool(reply.details), *reply.trust.offer)
         return
+    yield from (*map(visible, reply.trust.lines), "")
     yield from _result_lines(reply.result, width)
-    if reply.agreement and reply.agreement[2] > 1:
-        yield "{0} of {2} candidates agree on this result; {1} ran".format(*reply.agreement)
+    if reply.shown_agreement:
+        yield "{0} of {2} candidates agree on this result; {1} ran".format(*reply.shown_agreement)
     if reply.written_sql is not None:
         yield f"this query was repaired ({'; '.join(reply.changes)}); the model wrote: {reply.written_sql}"
-    yield from reply.notes
+    yield from (*reply.notes, *map(visible, reply.trust.offer))
 
 
 def _result_lines(result: Result, width: int) -> Iterator[str]:
-    yield from (result.sql, "", *table(result.columns, result.rows[:SHOWN_ROWS], width=width))
+    yield from [visible(f"It returns {result.meaning}:")] * bool(result.meaning)
+    yield from (result.formatted_sql, "", *table(result.columns, result.rows[:SHOWN_ROWS], width=width))
     yield f"({result.describe_size(SHOWN_ROWS)})"
     for chart in choose_bars(result):
         yield from ("", *chart_lines(chart, width))

@@ -18,6 +18,7 @@ from records.report.course import Course, kept_in_sft, scores_of
 from records.report.curves import Section, merged, sections, sft_section
 from records.report.headline import StageShare, costs, results, stage_shares, with_lookup
 from records.report.page import Tile, picture, render
+from records.report.reliability import reliability_chart, reliability_table
 from records.report.samples import FIRST_GROUPS, MAX_GROUPS, SampleBrowser, browser, first_and_last, visible
 from records.run_folder import (
     CHECKPOINTS,
@@ -33,6 +34,7 @@ from records.run_folder import (
 )
 from records.sinks.console import Pace, duration
 from records.states import read_states
+from records.statistics.reliability import summarise_rated
 from records.summary import VALUE_AWARE, summarise
 from records.weighed import read_weighed
 
@@ -68,6 +70,10 @@ class RunView:
     models: tuple[ModelCard, ...]
     answers: tuple[QuestionView, ...]
     results: tuple[Tile, ...]
+    reliability: tuple[list[str], list[list[str]]] | None = None
+    """The table of how sure the held-out answers are."""
+    answered: Drawn | None = None
+    """Its chart."""
     costs: tuple[Tile, ...]
     stages: tuple[StageShare, ...]
     sections: tuple[Section, ...]
@@ -154,6 +160,8 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
     course = _course(path, sft_rows, grpo_rows, config, running=status == "running")
     by_step = {row["step"]: row for row in merged(grpo_rows)}
     step = max((row["step"] for row in rows), default=0) if in_sft else reached["steps"]
+    weighed = read_weighed(path).get(course.grpo_kept.step) if course.grpo_kept else None
+    figures = summarise_rated(weighed.rated) if weighed and weighed.rated else {}
     return RunView(
         name=path.resolve().name,
         status=status,
@@ -169,9 +177,11 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
         models=model_cards(course),
         answers=answers_over_time(course),
         results=(
-            *with_lookup(read_weighed(path).get(course.grpo_kept.step) if course.grpo_kept else None),
+            *with_lookup(weighed),
             *results(reached, by_step.get(0, {}), by_step[course.grpo_kept.step] if course.grpo_kept else {}),
         ),
+        reliability=reliability_table(figures) if figures else None,
+        answered=reliability_chart(figures),
         costs=costs(reached),
         stages=tuple(stage_shares(reached["seconds_by_stage"])),
         sections=(*(() if in_sft else sft_section(sft_rows)), *sections(rows)),

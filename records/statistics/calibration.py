@@ -43,3 +43,17 @@ def calibration(answers: Sequence[Judged]) -> dict[str, float]:
         "coverage": max((coverage for _, coverage, risk in curve if risk <= 0.05), default=0.0),
         "ece": sum(map(abs, gaps.values())) / len(answers),
     }
+
+
+def roc_area(answers: Sequence[Judged]) -> float | None:
+    """The chance that a right answer has a higher confidence than a wrong one, with ties as a half. None without both.
+
+    >>> roc_area([(0.9, True), (0.5, True), (0.5, False), (0.1, False)])
+    0.875
+    """
+    pairs, wrong, right = 0.0, 0, 0
+    for _, equal in groupby(sorted(answers), key=lambda answer: answer[0]):
+        rights = [one for _, one in equal]
+        pairs += rights.count(True) * (wrong + rights.count(False) / 2)
+        wrong, right = wrong + rights.count(False), right + rights.count(True)
+    return pairs / (right * wrong) if right and wrong else None

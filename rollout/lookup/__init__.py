@@ -4,11 +4,12 @@ No language model is involved. mentions.py and texts.py find the values that a q
 in a known query. tree.py splits queries into parts, and regression.py learns which words predict which parts.
 compose.py exchanges parts for those of library.py, filling.py puts the new values in, and ranking.py weighs the
 results. learned.py holds what is learned for one database, and search.py answers one question with it.
+phrasings.py finds known questions with the very same words, and vocabulary.py the words that none has.
 """
 
-from rollout.lookup.carriers import KnownQuestion, Proposal
+from rollout.lookup.carriers import KnownQuestion, Proposal, Verified
 from rollout.lookup.file import LOOKUP, read_lookup, write_lookup
 from rollout.lookup.lookup import Lookup
 from rollout.lookup.shape import query_shape
 
-__all__ = ["LOOKUP", "KnownQuestion", "Lookup", "Proposal", "query_shape", "read_lookup", "write_lookup"]
+__all__ = ["LOOKUP", "KnownQuestion", "Lookup", "Proposal", "Verified", "query_shape", "read_lookup", "write_lookup"]

@@ -13,6 +13,22 @@ class KnownQuestion:
     question: str
     sql: str
     evidence: str = ""
+    found: bool = False
+    """The user gave only the answer, and a search found the query. It may give that answer by chance."""
+
+
+@dataclass(frozen=True, slots=True)
+class Verified:
+    """The user's own query for a question.
+
+    >>> known = KnownQuestion("How old is Rex?", "SELECT age FROM dog WHERE name = 'Rex'")
+    >>> verified = Verified("SELECT age FROM dog WHERE name = 'Ace'", known, exchanged=True)
+    """
+
+    sql: str
+    known: KnownQuestion
+    exchanged: bool = False
+    """The known question has other values."""
 
 
 @dataclass(frozen=True, slots=True)

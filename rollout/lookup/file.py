@@ -23,13 +23,15 @@ class _File(BaseModel):
 
     version: Literal[1]
     known: tuple[KnownQuestion, ...]
+    unanswerable: tuple[str, ...] = ()
 
 
 def write_lookup(folder: str | Path, lookup: Lookup) -> None:
     """Writes LOOKUP into an existing folder. The file appears when it is complete. Raises QuorumError."""
     file = Path(folder, LOOKUP)
     try:
-        replace_text(file, _File(version=1, known=lookup.known).model_dump_json(indent=1) + "\n")
+        content = _File(version=1, known=lookup.known, unanswerable=lookup.unanswerable)
+        replace_text(file, content.model_dump_json(indent=1) + "\n")
     except (OSError, ValueError) as error:  # ValueError: half a surrogate pair
         raise QuorumError(f"{file} cannot be written: {error}") from error
 
@@ -41,7 +43,8 @@ def read_lookup(folder: str | Path) -> Lookup | None:
         content = file.read_bytes()
         if _Version.model_validate_json(content).version > 1:
             raise QuorumError(f"{file} was written by a newer Quorum: upgrade with pip install -U quorum-sql")
-        return Lookup(_File.model_validate_json(content).known)
+        read = _File.model_validate_json(content)
+        return Lookup(read.known, unanswerable=read.unanswerable)
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:

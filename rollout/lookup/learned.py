@@ -1,20 +1,25 @@
 """All that a look-up learns from its known questions and one database. Nothing changes it afterwards."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import lru_cache
 
 from rewards.sql.dialect import dialect_named
-from rollout.lookup.carriers import KnownQuestion
+from rollout.lookup.carriers import KnownQuestion, Verified
 from rollout.lookup.filling import Roles
 from rollout.lookup.fragments import Facts, facts_of
 from rollout.lookup.library import Library
 from rollout.lookup.literals import Columns, find_literals
 from rollout.lookup.mentions import Mention, Wording
+from rollout.lookup.phrasings import Phrasings
 from rollout.lookup.reading import Habits, Reading, mask
 from rollout.lookup.regression import Masked, Regression
-from rollout.lookup.slots import Link, Pair, Slot, link_values, reads_day_first
+from rollout.lookup.slots import Link, Pair, Slot, Variable, link_values, reads_day_first
 from rollout.lookup.texts import Source, StoredTexts, quote_text
 from rollout.lookup.tree import Part, parse_parts
+
+RECENT = 64
+"""Questions whose readings are kept. An answer needs its reading several times, and a large column is slow to ask."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -46,6 +51,7 @@ class Learned:
         named = sorted({link.literal.column for own in links for link in own if link.mention.kind == "text"})
         self._texts = StoredTexts(source, {name: columns.declared[name] for name in named}, seen)
         self.roles = Roles(zip((pair.wording for pair in pairs), links, strict=True), self._texts.shared())
+        self._phrasings = Phrasings(pairs, links)
         self._habits = Habits(self._texts.unstored)
         questions = [self._study(*each) for each in zip(pairs, quantities, links, strict=True)]
         parsed: dict[tuple[str | Slot, ...], Part] = {}
@@ -59,9 +65,21 @@ class Learned:
         """The places in `templates` of each query's questions."""
         for number, template in enumerate(self.templates):
             self.by_query.setdefault(template.query.key, []).append(number)
+        self.read = lru_cache(RECENT)(self._read)
+        """A new question and its evidence with the values that they may name. Raises DatabaseUnreadable."""
 
-    def read(self, question: str, evidence: str) -> Reading:
-        """A new question with the values that it may name. Raises DatabaseUnreadable."""
+    def write(self, pieces: Iterable[str | Slot], values: Mapping[Variable, Mention]) -> Iterator[str]:
+        """The pieces of a query, with these values in its slots."""
+        return (self.roles.write(one, values[one.variable]) if isinstance(one, Slot) else one for one in pieces)
+
+    def exchange_values(self, question: str, evidence: str) -> Iterator[Verified]:
+        """The queries of the known questions with the same words, with the new values. Raises DatabaseUnreadable."""
+        reading = self.read(question, evidence)
+        for number, values in self._phrasings.match(reading.wording, list(reading.chances)):
+            template = self.templates[number]
+            yield Verified("".join(self.write(template.pieces, values)), template.known, exchanged=True)
+
+    def _read(self, question: str, evidence: str) -> Reading:
         wording = Wording(question, evidence)
         mentions = [*wording.quantities(day_first=self._day_first), *self._texts.named(wording, ask=True)]
         return self._habits.read(wording, mentions)

@@ -102,6 +102,12 @@ class Wording:
         """A run of words as it was typed."""
         return self.text[self._starts[start] : self._ends[end - 1]]
 
+    def between(self, before: Mention | None, after: Mention | None) -> str:
+        """The text between two values. None stands for its start, and for its end."""
+        start = 0 if before is None else self._ends[before.end - 1]
+        gap = self.text[start : None if after is None else self._starts[after.start]]
+        return gap.removesuffix("-") if after is not None and after.value.startswith("-") else gap
+
     def places(self, match: re.Match[str]) -> tuple[int, int]:
         """The run of words that begin within a match in `text`."""
         return bisect_left(self._starts, match.start()), bisect_left(self._starts, match.end())

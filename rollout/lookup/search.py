@@ -15,7 +15,6 @@ from rollout.lookup.learned import Learned
 from rollout.lookup.ranking import Signs, probabilities, score
 from rollout.lookup.reading import Reading
 from rollout.lookup.regression import Regression
-from rollout.lookup.slots import Slot
 from rollout.lookup.tree import Part, flatten, join_tokens
 
 KNOWN = 24
@@ -100,11 +99,10 @@ class Search:
     def write(self, candidate: Candidate) -> str:
         """Its SQL. A known query keeps its author's spelling."""
         assert candidate.filling is not None
-        values, roles = candidate.filling.values, self._learned.roles
         pieces = (
             flatten(candidate.query.items) if candidate.changes else self._learned.templates[candidate.origin].pieces
         )
-        texts = (roles.write(piece, values[piece.variable]) if isinstance(piece, Slot) else piece for piece in pieces)
+        texts = self._learned.write(pieces, candidate.filling.values)
         return join_tokens(texts) if candidate.changes else "".join(texts)
 
     def _worth(self, fragments: Iterable[str]) -> float:

@@ -87,6 +87,8 @@ class TaskSet:
     """The answer to imitate, by task id. An SFT task without one is answered by its first gold query."""
     episodes: Mapping[str, WorkedEpisode] = field(default_factory=dict)
     """For agents: the episode to imitate, by task id."""
+    unanswerable: tuple[SqlTask, ...] = ()
+    """Questions that the database cannot answer, where they only fit a confidence (evaluation.lookup)."""
 
     def dropped_counts(self) -> dict[str, int]:
         """The number of dropped items by reason."""

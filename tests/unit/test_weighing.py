@@ -10,7 +10,7 @@ from operate.ask.answer import NoAnswer, choose
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion
 from rollout.lookup import KnownQuestion, Proposal
-from selection.fitting import Judged, cross_validate, fit_weights
+from selection.fitting import Judged, choose_crosswise, fit_weights
 from selection.weighing import SIGNALS
 from tests.kennel import write_kennel
 
@@ -25,7 +25,7 @@ def ask(tmp_path_factory):
     task = write_kennel(tmp_path_factory.mktemp("kennel"))
     reward = RewardConfig(format={"thinking": False})
 
-    def asked(question, written, proposed=(), weights=SIGNALS):
+    def asked(question, written, proposed=(), weights=SIGNALS, **more):
         same = {"token_ids": (1,), "version_spans": (), "finish_reason": "stop"}
         return choose(
             [Completion(text=text, logprobs=(math.log(chance),), **same) for text, chance in written],
@@ -33,6 +33,7 @@ def ask(tmp_path_factory):
             proposals=[Proposal(sql, 0.5, chance, KNOWN) for sql, chance in proposed],
             **{"voter": "value_aware", "reward": reward, "executors": pool, "language": "short", "repair": True},
             weights=weights,
+            **more,
         )
 
     with ExecutorPool(1) as pool:
@@ -72,6 +73,7 @@ def test_an_unlikely_proposal_does_not_hide_why_the_model_failed(ask):
     with pytest.raises(NoAnswer, match="failed: no key connects vet with dog"):
         ask("How old is Rex?", unjoined, [(REX, 0.1)])
     assert ask("How old is Rex?", unjoined, [(REX, 0.8)]).sql == REX
+    assert ask("How old is Rex?", unjoined, [(REX, 0.1)], lookup_leads=True).sql == REX
 
 
 def test_a_query_of_another_question_does_not_replace_an_empty_result(ask):
@@ -95,4 +97,4 @@ def test_held_out_questions_move_the_weights_to_the_source_that_is_right():
 def test_no_question_is_scored_with_weights_that_it_has_fitted():
     question = disagreeing(lookup_is_right=True)
     assert question.is_right(fit_weights([question]))
-    assert cross_validate([question]) == [False]
+    assert choose_crosswise([question, Judged(signals=(), right=())]) == [0, None]

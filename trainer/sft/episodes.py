@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from conf.schema.root import TrainConfig
 from rewards.carriers import Answer, SqlTask
+from rewards.outcomes import is_bare
 from rollout.environments.builder import Make, open_environment
 from rollout.environments.protocol import Text
 from rollout.prompt.schema import SPACED
@@ -25,7 +26,10 @@ def check_responses(tasks: Sequence[SqlTask], config: TrainConfig) -> None:
     """Raises DataError for tasks whose right response the run does not allow."""
     other = next((task for task in tasks if not task.needs_query and not task.dialog), None)
     if other is not None and config.environment.type == "none":
-        raise DataError(f"task {other.id} expects a response other than a query: choose environment=sql_agent")
+        rated = ", or experiment=one_database, whose confidence is fitted on it" * other.is_unanswerable
+        raise DataError(f"task {other.id} expects a response other than a query: choose environment=sql_agent{rated}")
+    if bare := next((task for task in tasks if task.split != "heldout" and is_bare(task.expected)), None):
+        raise DataError(f"task {bare.id}: 'expected' with outcome unanswerable needs 'missing' to be trained on")
     act = next((task for task in tasks if not task.needs_query and task.dialog), None)
     if act is not None and config.prompt.template == "finer":
         raise DataError(

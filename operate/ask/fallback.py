@@ -1,0 +1,96 @@
+"""A larger model for the unsure questions. It gets the question, the schema without values, and the nearest verified
+questions with their queries. Nothing is sent, not even a greeting, before the first unsure question.
+"""
+
+import asyncio
+import threading
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+from conf.errors import QuorumError
+from conf.passwords import without_passwords
+from conf.schema.endpoint import EndpointConfig
+from conf.schema.reward import BudgetConfig, FormatReward
+from conf.schema.rollout import PromptConfig, SamplingConfig
+from operate.ask.answer import VotedAnswer
+from operate.ask.endpoint import find_only_model
+from operate.ask.samplers import UntilMigration
+from operate.ask.trust import Trust
+from rewards.acts import act_of
+from rewards.carriers import SqlTask
+from rewards.components.format import extract
+from rewards.hosted.spending import cost_usd
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.probe import Probe
+from rewards.sql.query import Query
+from rollout.lookup import KnownQuestion
+from rollout.prompt.messages import Message
+from rollout.prompt.whole import MessageWriter
+
+if TYPE_CHECKING:
+    from rewards.hosted.client import OpenAIEndpoint
+
+PROMPT = PromptConfig(template="dialog", thinking=False, example_values=0)
+"""With this template, the model may say that the database cannot answer."""
+
+
+class Fallback:
+    """Threads may share it, and then share its rate and its spending limit. Close it to end its thread."""
+
+    def __init__(self, config: EndpointConfig, executors: ExecutorPool) -> None:
+        self._executors = executors
+        self._config, self._writer = config, UntilMigration(partial(MessageWriter, PROMPT))
+        self._preparing = threading.Lock()
+        self._endpoint: OpenAIEndpoint | None = None
+        self._loop = asyncio.new_event_loop()
+        self._thread = threading.Thread(target=self._loop.run_forever, name="fallback", daemon=True)
+        self._thread.start()
+
+    def answer(self, task: SqlTask, unsure: Trust, budget: BudgetConfig) -> VotedAnswer | Trust:
+        """Its answer, or else `unsure` with the reason why it has none. Raises DatabaseUnreadable."""
+        try:
+            text, cost = self._write(task, unsure.similar)
+        except QuorumError as error:
+            return _add_reason(unsure, f"the fallback failed: {without_passwords(str(error))}")
+        unsure, sql = replace(unsure, cost_usd=cost), extract(text, FormatReward(thinking=False)).sql
+        if not sql or act_of(sql) != "sql":
+            return _add_reason(unsure, f"the fallback wrote no query: {text[:200]!r}")
+        query = Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)
+        [ran] = Probe(query=query, executors=self._executors).run([sql])
+        if ran.status != "ok":
+            return _add_reason(unsure, f"the fallback's query failed: {ran.error}")
+        basis = f"the small model was unsure, so the fallback {self._config.name} wrote this query"
+        trust = Trust(basis=basis, similar=unsure.similar, author="fallback", cost_usd=cost)
+        return VotedAnswer(sql=sql, execution=ran, agreeing=1, ran=1, candidates=1, dialect=task.dialect, trust=trust)
+
+    def close(self) -> None:
+        if self._loop.is_closed():
+            return
+        if self._endpoint is not None:
+            asyncio.run_coroutine_threadsafe(self._endpoint.__aexit__(), self._loop).result()
+        self._loop.call_soon_threadsafe(self._loop.stop)
+        self._thread.join()
+        self._loop.close()
+
+    def _write(self, task: SqlTask, similar: Sequence[KnownQuestion]) -> tuple[str, float]:
+        """The reply and its cost. Raises QuorumError, also if the request could pass the spending limit."""
+        shown = [(one.question, one.sql) for one in reversed(similar)]
+        with self._preparing:
+            messages = self._writer.current(task).write(task, [*shown, *task.earlier])
+            if self._config.name is None:
+                self._config = self._config.model_copy(update={"name": find_only_model(self._config)})
+        return asyncio.run_coroutine_threadsafe(self._complete(messages), self._loop).result()
+
+    async def _complete(self, messages: list[Message]) -> tuple[str, float]:
+        from rewards.hosted.client import OpenAIEndpoint  # slow to import
+
+        self._endpoint = self._endpoint or OpenAIEndpoint(self._config)
+        reply = await self._endpoint.complete(messages, max_tokens=SamplingConfig().max_tokens, temperature=0.0)
+        [choice] = reply.choices
+        return choice.answer, cost_usd(self._config, reply.prompt_tokens, choice.tokens)
+
+
+def _add_reason(trust: Trust, reason: str) -> Trust:
+    return replace(trust, reasons=(*trust.reasons, reason))

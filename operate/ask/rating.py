@@ -1,0 +1,46 @@
+"""Says of an answer whether it is verified, sure or unsure, and why."""
+
+from dataclasses import replace
+
+from operate.ask.answer import VotedAnswer
+from operate.ask.trust import Trust
+from rollout.doubts import Doubts
+from rollout.lookup import Verified
+from selection.confidence import EXCHANGED, Confidence
+
+DECLINED = "you have marked this question as one that the database cannot answer"
+
+
+def rate_verified(verified: Verified) -> Trust:
+    """The trust in the user's own query."""
+    basis = "your own query for this question"
+    if verified.exchanged:
+        basis = f"your own query for {verified.known.question!r}, with the values of this question"
+    return Trust(certainty="verified", confidence=EXCHANGED if verified.exchanged else 1.0, basis=basis, author="user")
+
+
+def rate_answer(answer: VotedAnswer, doubts: Doubts, confidence: Confidence | None, *, declined: bool) -> Trust:
+    """`confidence` is None if it does not hold for this question. `declined`: the user has called it unanswerable."""
+    reasons = (*[DECLINED] * declined, *doubts.sentences, *_describe_result(answer))
+    if confidence is None:
+        return replace(answer.trust, reasons=reasons)
+    chance = 0.0 if declined else confidence.estimate({**answer.signs, **doubts.signs})
+    rated = replace(answer.trust, confidence=chance)
+    if confidence.is_sure(chance):
+        return replace(rated, certainty="sure", basis=confidence.meaning)
+    if confidence.threshold is None and chance >= confidence.least:
+        return replace(rated, basis=confidence.meaning, reasons=reasons)
+    return replace(rated, basis="this is only a best guess", reasons=reasons or (_describe_sources(answer),))
+
+
+def _describe_result(answer: VotedAnswer) -> list[str]:
+    empty = all(cell is None for row in answer.execution.rows for cell in row)
+    return ["the query finds nothing"] * empty + ["the model's query had to be repaired"] * answer.repaired
+
+
+def _describe_sources(answer: VotedAnswer) -> str:
+    if answer.trust.author == "lookup" and not answer.agreeing:
+        return "the query was adapted from a known question, and the model writes another"
+    if answer.agreeing < answer.ran:
+        return "the model's candidates give different results"
+    return "no known question is close enough to support this query"
