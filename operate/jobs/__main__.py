@@ -88,7 +88,7 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
     this version refuses.
     """
     from conf.load import load
-    from operate.jobs.settings import KINDS
+    from operate.jobs.settings import KINDS, find_starter
     from operate.jobs.submit import submit
 
     if not job.ended:
@@ -97,9 +97,10 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
         raise QuorumError(f"{job.id} was not submitted by quorum: its command is {job.entrypoint}")
     python, module, *settings = json.loads(job.metadata[ARGUMENTS])
     folder, arguments = job.metadata[FOLDER], continued(module, settings)
+    starter = None
     for kind in KINDS.values():
         if kind.module == module:
-            load(kind.schema, kind.primary, arguments)
+            starter = find_starter(load(kind.schema, kind.primary, arguments))
     return submit(
         client.address,
         python=python,
@@ -107,6 +108,7 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
         arguments=arguments,
         name=job.id.rsplit("-", 3)[0],
         folder=folder,
+        starter=starter,
     )
 
 

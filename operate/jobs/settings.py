@@ -19,6 +19,7 @@ from conf.schema.benchmark import (
     SpiderBenchmark,
 )
 from conf.schema.root import TrainConfig
+from operate.jobs.imports import choose_parts
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -51,6 +52,8 @@ class JobSettings:
     """CPUs that its actors request from Ray."""
     starter: str | None = None
     """The setting model.starter of a training."""
+    parts: tuple[str, ...] = ()
+    """The PARTS of the source that it needs."""
 
 
 def take_address(overrides: Sequence[str]) -> tuple[str | None, list[str]]:
@@ -100,10 +103,19 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSetti
     # The job's working directory is its package: what was relative is said again.
     arguments = [*inside, *(f"++{name}={_written(path)}" for name, path in relative.items())]
     final = load(kind.schema, kind.primary, arguments)
-    starter = final.model.starter if isinstance(final, TrainConfig) and final.model.type == "pretrained" else None
     return JobSettings(
-        arguments=tuple(arguments), name=_name(final), folder=_folder(final), cpus=_cpus(final), starter=starter
+        arguments=tuple(arguments),
+        name=_name(final),
+        folder=_folder(final),
+        cpus=_cpus(final),
+        starter=find_starter(final),
+        parts=choose_parts(final),
     )
+
+
+def find_starter(config: BaseModel) -> str | None:
+    """The setting model.starter of a training."""
+    return config.model.starter if isinstance(config, TrainConfig) and config.model.type == "pretrained" else None
 
 
 def _name(config: BaseModel) -> str:

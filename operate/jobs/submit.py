@@ -1,8 +1,8 @@
 """Packs the source and submits a job to Ray.
 
-The package is the source of this checkout, without runs, caches, environments, data or weights. It is refused above
-MAX_BYTES, so that a large file is noticed here and not on the cluster. The same source gives the same package, which
-Ray uploads once.
+The package is the source of this checkout that the job can import (imports.py), without runs, caches, environments,
+data or weights. It is refused above MAX_BYTES, so that a large file is noticed here and not on the cluster. The same
+source and parts give the same package, which Ray uploads once.
 
 No environment variable of this shell is sent. Put secrets (a wandb key, a hosted model's key) into the environment of
 the cluster's nodes, never into a job, because the dashboard shows a job's environment.
@@ -20,35 +20,15 @@ from collections.abc import Callable, Sequence
 from datetime import datetime
 from pathlib import Path
 
-from conf import PACKAGES
 from conf.errors import QuorumError
 from conf.options import FOLDER as CONF
 from operate.jobs.client import ARGUMENTS, CODE, FOLDER, JobsClient, JobsUnavailable, JobUnknown
+from operate.jobs.imports import PARTS, find_modules
 from records.index.register import CODE_VERSION, JOB_ID, code_version
 from rollout.models.starter import SHIPPED, starter_file
 
-SUFFIXES = (".py", ".c", ".h", ".yaml", ".j2", ".css", ".js")
-NOT_SENT = (
-    *("curation", "measure", "operate", "quorum"),
-    *("benchmarks.agent", "benchmarks.head_to_head", "benchmarks.study", "benchmarks.report.study_page"),
-    *("benchmarks.compare", "benchmarks.comparison", "benchmarks.dialog.needed", "benchmarks.report.compare_page"),
-    *("trainer.planned_runs", "trainer.plan.__main__", "trainer.sft.rows"),
-    *("records.index.__main__", "records.metrics_page"),
-    *("records.report.__main__", "records.statistics.calibration", "records.statistics.significance"),
-    *("rewards.examples", "rewards.http", "rewards.http_proxy", "rewards.score", "rewards.server"),
-    "rewards.instances.maker",
-)
-"""Packages and modules that serve only commands which are no jobs. A test proves that no job imports them."""
-APART = ("benchmarks", "trainer")
-"""The packages of the two kinds of jobs. Neither may import the other, so a job gets only its own."""
-FOR_BENCHMARKS = (
-    *("rewards.instances.conditions", "rewards.instances.copiers", "rewards.instances.counterexample"),
-    *("rewards.instances.duckdb_copier", "rewards.instances.duckdb_store", "rewards.instances.literals"),
-    *("rewards.instances.perturb", "rewards.instances.postgres_copier", "rewards.instances.small"),
-    *("rewards.instances.sqlite_copier", "rewards.instances.stores", "rewards.instances.typed_rows"),
-    *("rewards.sql.levels", "rewards.sql.sqlite.cheats", "selection.features", "selection.reranker"),
-)
-"""Modules of the other packages that a training does not import."""
+SUFFIXES = (".c", ".h", ".yaml", ".j2", ".css", ".js")
+"""Of the files that modules read. They go with the package in whose folder they lie."""
 MAX_BYTES = 20 * 2**20
 
 
@@ -56,28 +36,23 @@ class PackageTooLarge(QuorumError):
     """The package is too large to be only source code."""
 
 
-def source_files(root: Path, module: str = "trainer") -> list[Path]:
-    """The files to send for a job that runs `module`, relative to `root`, in order."""
-    found = []
-    others = set(APART) - {module.partition(".")[0]}
-    for package in (one for one in PACKAGES if is_sent(one) and one not in others):
+def source_files(root: Path, module: str = "trainer", parts: Sequence[str] = ()) -> list[Path]:
+    """The files to send for a job that runs `module` with these PARTS, relative to `root`, in order."""
+    found = set(find_modules(root, module, parts).values())
+    for package in [file.parent for file in found if file.name == "__init__.py"]:
         for folder, folders, names in os.walk(root / package):
-            folders[:] = sorted(name for name in folders if name != "__pycache__" and not name.startswith("."))
-            found += [Path(folder, name).relative_to(root) for name in sorted(names) if name.endswith(SUFFIXES)]
-    return [file for file in found if is_sent(".".join(file.with_suffix("").parts), job=module)]
+            folders[:] = [one for one in folders if one[0] != "." and not Path(folder, one, "__init__.py").is_file()]
+            found.update(Path(folder, name).relative_to(root) for name in names if name.endswith(SUFFIXES))
+    return sorted(found)
 
 
-def is_sent(module: str, *, job: str | None = None) -> bool:
-    """Whether a job that runs the module `job` gets `module`; None: whether any job does."""
-    left_out = (*NOT_SENT, *(FOR_BENCHMARKS if job == "trainer" else ()))
-    return not any(f"{module}.".startswith(f"{name}.") for name in left_out)
-
-
-def stage(root: Path, folder: Path, module: str = "trainer", starter: str | None = None) -> int:
+def stage(
+    root: Path, folder: Path, module: str = "trainer", starter: str | None = None, parts: Sequence[str] = ()
+) -> int:
     """Copies the source into the empty `folder`, and the adapters of model.starter if they come with Quorum. Returns
     the size in bytes. Raises PackageTooLarge.
     """
-    files = source_files(root, module)
+    files = source_files(root, module, parts)
     if starter is not None and (adapters := starter_file(starter)).parent == SHIPPED:
         files.append(adapters.relative_to(SHIPPED.parents[2]))
     sizes = {file: (root / file).stat().st_size for file in files}
@@ -116,6 +91,7 @@ def submit(
     name: str,
     folder: str,
     starter: str | None = None,
+    parts: Sequence[str] = tuple(PARTS),
 ) -> str:
     """Submits `python -m module arguments`. Returns the job's id. Raises SubmitFailed, PackageTooLarge."""
     # Ray puts the id into addresses and into names of files.
@@ -124,7 +100,7 @@ def submit(
     code = code_version(CONF.parent)
     variables = {CODE_VERSION: code, JOB_ID: identity, "RAY_JOB_STOP_WAIT_TIME_S": str(STOP_WAIT_S)}
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as package:
-        stage(CONF.parent, Path(package), module, starter)
+        stage(CONF.parent, Path(package), module, starter, parts)
         job = {
             "entrypoint": shlex.join([python, "-m", module, *arguments]),
             "submission_id": identity,

@@ -14,7 +14,6 @@ from typing import Any
 import pytest
 
 import operate.jobs.__main__
-from conf import PACKAGES
 from conf.errors import ConfigError, QuorumError
 from conf.load import load
 from conf.schema.root import TrainConfig
@@ -26,9 +25,7 @@ from operate.jobs.settings import KINDS, prepare, take_address
 from operate.jobs.submit import (
     MAX_BYTES,
     NO_NODE,
-    NOT_SENT,
     PackageTooLarge,
-    is_sent,
     source_files,
     stage,
     submit,
@@ -233,18 +230,6 @@ def test_a_job_gets_only_the_package_of_its_kind(tmp_path):
     assert not [file for file in source_files(ROOT, "trainer") if file.parts[0] == "benchmarks"]
 
 
-def test_what_is_sent_imports_nothing_that_stays():
-    import grimp
-
-    graph = grimp.build_graph(*PACKAGES, cache_dir=None)
-    assert set(NOT_SENT) <= graph.modules
-    assert all(is_sent(kind.module) for kind in KINDS.values())
-    imports = [(one, other) for one in graph.modules for other in graph.find_modules_directly_imported_by(one)]
-    assert [(one, other) for one, other in imports if is_sent(one) and not is_sent(other)] == []
-    of_training = [pair for pair in imports if is_sent(pair[0], job="trainer") and not pair[0].startswith("benchmarks")]
-    assert [(one, other) for one, other in of_training if not is_sent(other, job="trainer")] == []
-
-
 def test_a_training_gets_the_starter_adapters_that_it_names(tmp_path):
     settings = prepare(KINDS["train",], ["experiment=one_database", "data.train=a", "data.heldout=b"], tmp_path)
     stage(ROOT, tmp_path / "package", "trainer", settings.starter)
@@ -252,11 +237,12 @@ def test_a_training_gets_the_starter_adapters_that_it_names(tmp_path):
 
 
 def test_a_forgotten_large_file_is_named(tmp_path):
-    (tmp_path / "conf").mkdir()
-    with (tmp_path / "conf" / "dump.py").open("wb") as file:
+    (tmp_path / "trainer").mkdir()
+    (tmp_path / "trainer" / "__init__.py").touch()
+    with (tmp_path / "trainer" / "dump.yaml").open("wb") as file:
         file.truncate(MAX_BYTES + 1)
-    assert source_files(tmp_path) == [Path("conf/dump.py")]
-    with pytest.raises(PackageTooLarge, match=r"the largest file is conf/dump\.py"):
+    assert source_files(tmp_path) == [Path("trainer/__init__.py"), Path("trainer/dump.yaml")]
+    with pytest.raises(PackageTooLarge, match=r"the largest file is trainer/dump\.yaml"):
         stage(tmp_path, tmp_path / "package")
 
 

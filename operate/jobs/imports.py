@@ -1,0 +1,107 @@
+"""Finds the modules that a job can import, by reading their source. Nothing is imported for it.
+
+An import counts wherever it stands, and so does the name of a module in quotes, by which a process is started. The only
+ones that do not count are those of an unused `Part`. So a new import makes a package larger, and never incomplete.
+"""
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from conf import PACKAGES
+from conf.schema.root import TrainConfig
+
+_MODULE = rf"(?:{'|'.join(PACKAGES)})\b[\w.]*"
+_IMPORT = re.compile(rf"^( *)(?:import ({_MODULE})|from ({_MODULE}) import (\([^)]*\)|.*))", re.MULTILINE)
+_QUOTED = re.compile(rf'"((?:{"|".join(PACKAGES)})(?:\.[a-z_]\w*)+)(?:[.:][A-Z]\w*|:\w+)?"')
+_BY_PATH = ("conf.startup.sitecustomize",)
+"""Python finds it by its folder."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Part:
+    """Modules that are imported inside of functions, and only with certain settings."""
+
+    modules: tuple[str, ...]
+    """Modules, or whole packages."""
+    importers: tuple[str, ...]
+    """The modules whose functions import them only if `is_used`."""
+    is_used: Callable[[TrainConfig], bool]
+
+    def hides(self, importer: str, module: str) -> bool:
+        return importer in self.importers and any(f"{module}.".startswith(f"{one}.") for one in self.modules)
+
+
+def _may_search(config: TrainConfig) -> bool:
+    """Whether the data can have answers without queries, and the run would look for these."""
+    return config.sft.enabled and config.sft.search_minutes > 0 and config.data.type not in ("demo", "spider", "bird")
+
+
+HELP = Part(modules=("conf.help",), importers=("conf.cli",), is_used=lambda config: False)
+"""`quorum submit` answers --help itself."""
+PARTS = {
+    "lookup": Part(
+        modules=("rollout.lookup", "trainer.weigh"),
+        importers=("trainer.known_questions", "trainer.training", "trainer.sft.record"),
+        is_used=lambda config: config.evaluation.lookup or _may_search(config),
+    ),
+    "search": Part(modules=("trainer.search",), importers=("trainer.run",), is_used=_may_search),
+    "metric": Part(
+        modules=("rollout.semantic.metric",),
+        importers=("rollout.semantic.language",),
+        is_used=lambda config: config.prompt.language == "metric",
+    ),
+    "linking": Part(
+        modules=("rollout.linking",),
+        importers=("rollout.linking.linker", "trainer.link"),
+        is_used=lambda config: config.prompt.linking != "none",
+    ),
+    "judge": Part(
+        modules=("rewards.hosted.client",),
+        importers=("rewards.builder", "rewards.components.judge"),
+        is_used=lambda config: config.reward.judge.api is not None,
+    ),
+}
+"""The parts that a training may do without."""
+
+
+def choose_parts(config: object) -> tuple[str, ...]:
+    """The PARTS that a job with these settings gets. A benchmark takes settings from its model, and a resumed training
+    from its run. Both may lie on the cluster, so these jobs get all.
+    """
+    if not isinstance(config, TrainConfig) or config.resume == "auto":
+        return tuple(PARTS)
+    return tuple(name for name, part in PARTS.items() if part.is_used(config))
+
+
+def find_modules(root: Path, module: str, parts: Sequence[str]) -> dict[str, Path]:
+    """The modules that `python -m module` can import with these PARTS, each with its file below `root`."""
+    unused = [HELP, *(part for name, part in PARTS.items() if name not in parts)]
+    found: dict[str, Path] = {}
+    waiting = [module, f"{module}.__main__", *_BY_PATH]
+    while waiting:
+        name = waiting.pop()
+        if name in found or (file := _find_file(root, name)) is None:
+            continue
+        found[name] = file
+        waiting.append(name.rpartition(".")[0] or name)
+        source = (root / file).read_text(encoding="utf-8")
+        for other, inside in _read_imports(source):
+            if not (inside and any(part.hides(name, other) for part in unused)):
+                waiting.append(other)
+        if not name.startswith("conf."):  # its tables name the modules of all commands, and it starts none in a job
+            waiting += _QUOTED.findall(source)
+    return found
+
+
+def _read_imports(source: str) -> Iterator[tuple[str, bool]]:
+    """What may be an imported module, and whether its import stands inside of a block."""
+    for indent, whole, package, names in _IMPORT.findall(source):
+        for name in (whole or package, *(f"{package}.{one}" for one in re.findall(r"\w+", names))):
+            yield name, bool(indent)
+
+
+def _find_file(root: Path, module: str) -> Path | None:
+    place = Path(*module.split("."))
+    return next((file for file in (place / "__init__.py", place.with_suffix(".py")) if (root / file).is_file()), None)
