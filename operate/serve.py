@@ -35,7 +35,7 @@ from conf.events import Lines, listening
 from conf.installation import check_engines, hiding_environment
 from conf.paths import plain_path
 from conf.processes import new_short_folder, room_in
-from conf.terminal import say, tell
+from conf.terminal import say, tell_errors
 from conf.web.access import Access, is_loopback, usable_token
 from conf.web.address import authority, check_port
 from operate.ask.asker import Asker, check_single_turn, open_sampler
@@ -266,27 +266,25 @@ def _open_asked(arguments: Namespace, more: Sequence[str]) -> Asked:
     return Asked(model=replace(model, name=served_name(more, model.name)), databases=databases, n=arguments.n)
 
 
+@tell_errors
 def main() -> int:
     own, more = split(sys.argv[1:])
     arguments = parser("operate.serve").parse_args(own)
-    try:
-        check_options(more)
-        guard = access(arguments.host, arguments.port, more, os.environ)
-        check_port(arguments.host, arguments.port, host_setting="--host", port_setting="--port")
-        asked = _open_asked(arguments, more)
-        if asked.databases:
-            page = f"http://{authority(guard.host, guard.port)}/ask/docs"
-            say(f"POST /ask will answer questions about {', '.join(asked.databases)}: see {page}")
-        if asked.model.endpoint:
-            return serve_endpoint(asked, guard)
-        # vLLM's own options may name another dtype.
-        check_engines(asked.model.accelerator, None if more else asked.model.engine.dtype)
-        if asked.model.accelerator == "cpu" and (misfit := cpu_misfit()):
-            say(misfit)
-        line = command(asked.model, host=arguments.host, port=arguments.port, more=more)
-        variables = os.environ | environment(asked.model)
-    except QuorumError as error:
-        return tell(error)
+    check_options(more)
+    guard = access(arguments.host, arguments.port, more, os.environ)
+    check_port(arguments.host, arguments.port, host_setting="--host", port_setting="--port")
+    asked = _open_asked(arguments, more)
+    if asked.databases:
+        page = f"http://{authority(guard.host, guard.port)}/ask/docs"
+        say(f"POST /ask will answer questions about {', '.join(asked.databases)}: see {page}")
+    if asked.model.endpoint:
+        return serve_endpoint(asked, guard)
+    # vLLM's own options may name another dtype.
+    check_engines(asked.model.accelerator, None if more else asked.model.engine.dtype)
+    if asked.model.accelerator == "cpu" and (misfit := cpu_misfit()):
+        say(misfit)
+    line = command(asked.model, host=arguments.host, port=arguments.port, more=more)
+    variables = os.environ | environment(asked.model)
     variables |= {GUARDED: json.dumps(asdict(guard)), ASKED: TypeAdapter(Asked).dump_json(asked).decode()}
     if KEY in variables:
         variables[KEY] = variables[KEY].strip()

@@ -25,9 +25,9 @@ from rich.segment import Segment, Segments
 
 from conf.arguments import parser
 from conf.cli import terminable
-from conf.errors import QuorumError, Terminated
+from conf.errors import QuorumError
 from conf.events import Lines, listening, showing_file_notes
-from conf.terminal import say, table, tell, visible
+from conf.terminal import say, table, tell_errors, visible
 from operate.ask.agent import show_episode
 from operate.ask.answer import FROM_LOOKUP, NoAnswer, VotedAnswer
 from operate.ask.asker import Asker, Question, open_sampler, task_of
@@ -198,19 +198,13 @@ def _answer(arguments: argparse.Namespace) -> int:
     return _answer_many(model, questions, arguments) if file else _answer_one(model, arguments)
 
 
+@tell_errors
 def main() -> int:
     # QUESTION may be absent, and argparse otherwise looks for it only directly behind RUN.
     arguments = parser("operate.ask").parse_intermixed_args()
-    try:
-        _check_arguments(arguments)
-        with terminable(), as_df(arguments.table) if arguments.table else nullcontext(arguments.db) as arguments.db:
-            return _answer(arguments)
-    except QuorumError as error:
-        return tell(error)
-    except Terminated:
-        return Terminated.exit_code
-    except KeyboardInterrupt:
-        return 130
+    _check_arguments(arguments)
+    with terminable(), as_df(arguments.table) if arguments.table else nullcontext(arguments.db) as arguments.db:
+        return _answer(arguments)
 
 
 if __name__ == "__main__":

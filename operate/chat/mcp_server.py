@@ -23,7 +23,7 @@ from pydantic import Field
 from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.passwords import without_passwords
-from conf.terminal import tell, visible
+from conf.terminal import tell_errors, visible
 from operate.ask.many import json_value, trust_json
 from operate.chat.chart import choose_bars
 from operate.chat.exchange import Exchange, Result, Verdict
@@ -128,16 +128,12 @@ def _answer_json(exchange: Exchange) -> Json:
     return found | {name: value for name, value in optional.items() if value}
 
 
+@tell_errors
 def main() -> int:
     arguments = parser("operate.chat.mcp_server").parse_args()
-    try:
-        with closing(open_session(arguments, arguments.db, verb="mcp")) as session:
-            thread = MainThread()
-            thread.serve(build_server(session, thread).run)
-    except QuorumError as error:
-        return tell(error)
-    except KeyboardInterrupt:
-        return 130
+    with closing(open_session(arguments, arguments.db, verb="mcp")) as session:
+        thread = MainThread()
+        thread.serve(build_server(session, thread).run)
     return 0
 
 
