@@ -1,15 +1,13 @@
 """A model for a Python program to ask. operate/ask/asker.py does the answering."""
 
 import os
-import threading
-import weakref
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Self, TypeAlias
 
 from conf.arguments import LONGEST_TIMEOUT_S
-from conf.errors import ConfigError, QuorumError
-from quorum._child import Child
+from conf.errors import ConfigError
+from quorum._child import Holder
 from quorum._settings import plain_value, working_directory
 from quorum.results import Answer, NoAnswer, Run
 
@@ -21,12 +19,8 @@ class Model:
     """What `load` returns. Threads may share it; their questions are answered one after another."""
 
     def __init__(self, loading: tuple[object, ...], folder: Path) -> None:
-        self._loading, self._folder = loading, folder
-        self._lock = threading.Lock()
-        self._child: Child | None = None
-        self._end_child: Callable[[], object] = lambda: None
-        self._closed = False
-        self._started()  # a wrong model is refused here, and not at the first question
+        self._holder = Holder(folder, ("load", *loading), when_closed="this model is closed: load it again")
+        self._holder.start()  # a wrong model is refused here, and not at the first question
 
     def ask(
         self,
@@ -61,39 +55,20 @@ class Model:
             raise ConfigError("repair must be True or False")
         database = Path(place) if place.startswith(_SERVER) else working_directory() / place
         texts = plain_value(question, "question"), plain_value(evidence, "evidence")
-        with self._lock:
-            answer: Answer | str = self._started().call("ask", *texts, database, db is None, n, repair)
+        answer: Answer | str = self._holder.call("ask", *texts, database, db is None, n, repair)
         if isinstance(answer, str):
             raise NoAnswer(answer)
         return answer
 
     def close(self) -> None:
         """Ends the engine. It also ends with the program, and when nothing refers to the model any more."""
-        with self._lock:
-            self._closed = True
-            self._end_child()
+        self._holder.close()
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *error: object) -> None:
         self.close()
-
-    def _started(self) -> Child:
-        if self._closed:
-            raise QuorumError("this model is closed: load it again")
-        if self._child is not None and self._child.usable:
-            return self._child
-        self._end_child()
-        child = Child(self._folder)
-        self._end_child = weakref.finalize(self, child.close)
-        try:
-            child.call("load", *self._loading)
-        except QuorumError:
-            self._end_child()
-            raise
-        self._child = child
-        return child
 
 
 def load(
