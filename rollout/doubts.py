@@ -8,12 +8,13 @@ from dataclasses import dataclass
 from difflib import get_close_matches
 
 from rewards.carriers import SqlTask
+from rewards.quoting import quote_text
 from rewards.sql.probe import Probe
 from rewards.sql.query import Token
 from rollout.lookup import Lookup
 from rollout.lookup.literals import Columns, Literal, find_literals
 from rollout.lookup.mentions import Mention, text_key
-from rollout.lookup.texts import HELD, quote_text
+from rollout.lookup.texts import HELD
 
 MOST = 3
 """Of each kind, the doubts that are counted and told."""

@@ -15,6 +15,7 @@ import pyarrow.parquet as pq
 
 from conf.errors import DataError, first_line
 from curation.pseudonyms.replacer import Replacer
+from rewards.quoting import quote_text
 
 _OFFLINE: dict[str, Any] = {"autoinstall_known_extensions": "false"}
 _VIEW_OF_FILE = re.compile(
@@ -107,4 +108,4 @@ def _intervals_as_text(table: Path) -> None:
 
 
 def _literal(path: Path) -> str:
-    return "'" + str(path).replace("'", "''") + "'"
+    return quote_text(str(path))

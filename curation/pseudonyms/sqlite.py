@@ -14,6 +14,7 @@ from typing import Any
 
 from conf.errors import DataError
 from curation.pseudonyms.replacer import Replacer
+from rewards.sql.schema import identifier
 
 _CONTENT = re.compile(r"""\bUSING\s+fts\d\b.*\bcontent\s*=\s*(''|"")?""", re.IGNORECASE | re.DOTALL)
 """A full-text index of another table, or (with the group) of texts that are not stored."""
@@ -54,14 +55,14 @@ def _copy(old: sqlite3.Connection, new: sqlite3.Connection, replacer: Replacer, 
             later.append(statement)
             continue
         new.execute(statement)
-        table = _quoted(replacer.name(name, file))
+        table = identifier(replacer.name(name, file))
         if content := _CONTENT.search(sql):
             if content[1]:
                 raise DataError(f"{file}: the full-text index {name} does not store its texts, so it cannot be copied")
             later.append(f"INSERT INTO {table} ({table}) VALUES ('rebuild')")
             continue
         columns = _stored_columns(old, name, with_rowid=listed[name][1] and "rtree" not in sql.lower())
-        names = ", ".join(_quoted(replacer.name(column, name)) for column in columns)
+        names = ", ".join(identifier(replacer.name(column, name)) for column in columns)
         rows = _rows(old, name, columns, replacer)
         if replacer.learning:
             deque(rows, maxlen=0)
@@ -84,9 +85,5 @@ def _stored_columns(connection: sqlite3.Connection, table: str, *, with_rowid: b
 
 def _rows(connection: sqlite3.Connection, table: str, names: list[str], replacer: Replacer) -> Iterator[list[Any]]:
     columns = [replacer.column(table, name) for name in names]
-    for row in connection.execute(f"SELECT {', '.join(map(_quoted, names))} FROM {_quoted(table)} NOT INDEXED"):
+    for row in connection.execute(f"SELECT {', '.join(map(identifier, names))} FROM {identifier(table)} NOT INDEXED"):
         yield [replacer.value(value, column) for value, column in zip(row, columns, strict=True)]
-
-
-def _quoted(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'

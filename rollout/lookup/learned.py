@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 
+from rewards.quoting import quote_text
 from rewards.sql.dialect import dialect_named
 from rollout.lookup.carriers import KnownQuestion, Verified
 from rollout.lookup.filling import Roles
@@ -15,7 +16,7 @@ from rollout.lookup.phrasings import Phrasings
 from rollout.lookup.reading import Habits, Reading, mask
 from rollout.lookup.regression import Masked, Regression
 from rollout.lookup.slots import Link, Pair, Slot, Variable, link_values, reads_day_first
-from rollout.lookup.texts import Source, StoredTexts, quote_text
+from rollout.lookup.texts import Source, StoredTexts
 from rollout.lookup.tree import Part, parse_parts
 
 RECENT = 64

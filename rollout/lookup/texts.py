@@ -9,6 +9,7 @@ from contextlib import nullcontext
 from dataclasses import dataclass
 
 from conf.schema.reward import BudgetConfig
+from rewards.quoting import quote_text
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
@@ -43,11 +44,6 @@ class Source:
         if lost := next((run for run in runs if run.lost), None):
             raise DatabaseUnreadable(f"{self.database}: its stored texts cannot be read: {lost.error}")
         return [sorted(str(row[0]) for row in run.rows) if run.status == "ok" else None for run in runs]
-
-
-def quote_text(text: str) -> str:
-    """A text as a literal of SQL."""
-    return "'" + text.replace("'", "''") + "'"
 
 
 class StoredTexts:

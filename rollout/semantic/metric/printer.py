@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from rewards.quoting import quote_text
 from rollout.semantic.metric import nodes
 from rollout.semantic.metric.parser import keywords
 
@@ -42,7 +43,7 @@ def term(node: "nodes.Operand | nodes.Star | str") -> str:
         case nodes.Number(text):
             return text
         case nodes.Text(text):
-            return "'" + text.replace("'", "''") + "'"
+            return quote_text(text)
         case _:
             return f"({printed(node)})"
 
