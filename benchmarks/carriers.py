@@ -19,6 +19,10 @@ class BenchmarkError(QuorumError):
     """A benchmark cannot start or continue. The message says what was expected."""
 
 
+class StoppedAtSpendLimit(BenchmarkError):
+    """A hosted model has spent its limit. The answers that are paid for are kept."""
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Question:
     """One question of a benchmark.

@@ -18,6 +18,7 @@ from benchmarks.agent.prompts import worded
 from benchmarks.agent.responses import accept_any_response
 from benchmarks.agent.verdicts import record_episode
 from benchmarks.carriers import BenchmarkError, Question
+from benchmarks.generation.hosted import explain_stop
 from benchmarks.generation.progress import Progress
 from conf.schema.agent import AgentBenchmark
 from conf.schema.environment import Episode
@@ -147,8 +148,7 @@ async def _play_all(
             for question, chat in chats:
                 tasks.create_task(one(question, chat))
     except* (EndpointError, BenchmarkError) as errors:
-        done = len(progress.done)
-        raise BenchmarkError(f"{errors.exceptions[0]}; the same command continues after {done} questions") from None
+        raise explain_stop(errors.exceptions[0], progress) from None
 
 
 class _Player:

@@ -10,14 +10,14 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
-from benchmarks.carriers import BenchmarkError, Predictions, Question
+from benchmarks.carriers import BenchmarkError, Predictions, Question, StoppedAtSpendLimit
 from benchmarks.generation.history import rounds
 from benchmarks.generation.progress import Progress, settings, tokens, tries
 from conf.schema.benchmark import BenchmarkConfig
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.hosted.client import OpenAIEndpoint
-from rewards.hosted.endpoint import Choice, ContextExceeded, Endpoint, EndpointError
+from rewards.hosted.endpoint import Choice, ContextExceeded, Endpoint, EndpointError, SpendLimitReached
 from rewards.hosted.spending import LEDGER, cost_usd
 from rollout.prompt.messages import Message
 from rollout.prompt.whole import MessageWriter
@@ -61,8 +61,13 @@ async def _ask_all(
                     for question, messages in prompts:
                         tasks.create_task(one(question, messages))
     except* (EndpointError, BenchmarkError) as errors:
-        done = len(progress.done)
-        raise BenchmarkError(f"{errors.exceptions[0]}; the same command continues after {done} questions") from None
+        raise explain_stop(errors.exceptions[0], progress) from None
+
+
+def explain_stop(cause: BaseException, progress: Progress) -> BenchmarkError:
+    """The error with which the questions to a hosted model end early."""
+    kind = StoppedAtSpendLimit if isinstance(cause, SpendLimitReached) else BenchmarkError
+    return kind(f"{cause}; the same command continues after {len(progress.done)} questions")
 
 
 def _prompts(

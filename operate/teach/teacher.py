@@ -7,7 +7,7 @@ from itertools import groupby
 from pathlib import Path
 
 from benchmarks.agent.prompts import worded
-from benchmarks.carriers import BenchmarkError, Question
+from benchmarks.carriers import Question, StoppedAtSpendLimit
 from benchmarks.folder import GENERATIONS
 from conf.schema.benchmark import JsonlBenchmark, ModelSource
 from conf.schema.reward import AtomicReward, ExecutionReward, FormatReward, MemoryReward, RewardConfig
@@ -15,7 +15,6 @@ from conf.schema.teach import TeachConfig
 from operate.teach.samples import Sample, read_samples
 from rewards.carriers import RewardResult, ScoreRequest
 from rewards.cases import load_json
-from rewards.hosted.endpoint import SpendLimitReached
 from rewards.outcomes import earned
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
@@ -33,11 +32,8 @@ def ask_teacher(config: TeachConfig, questions: Sequence[Question], output: Path
     """
     try:
         _generate(config, questions, output)
-    except BenchmarkError as error:
-        causes = error.__context__
-        if isinstance(causes, ExceptionGroup) and isinstance(causes.exceptions[0], SpendLimitReached):
-            return str(error)
-        raise
+    except StoppedAtSpendLimit as error:
+        return str(error)
     return None
 
 
