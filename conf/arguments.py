@@ -14,6 +14,7 @@ from conf.about import about, wrapped
 
 LOOPBACK = "127.0.0.1"
 LONGEST_TIMEOUT_S = 86_400
+LARGEST_FACTOR = 1000
 
 
 def parser(module: str) -> ArgumentParser:
@@ -110,12 +111,27 @@ def _columns(to: ArgumentParser) -> None:
 
 def _new(to: ArgumentParser) -> None:
     to.add_argument("folder", metavar="FOLDER", type=Path, help="the new project; it also names the run")
-    to.add_argument("--db", metavar="FILE", type=_path, required=True, help="the database; it is only read")
+    to.add_argument(
+        "--db", metavar="FILE", type=_path, required=True, help="the database, or postgres:NAME; it is only read"
+    )
     to.add_argument(
         "--questions", metavar="FILE", type=_path, help="CSV, .xlsx, JSON or Parquet with question, and sql or answer"
     )
     _columns(to)
     to.add_argument("--model", help="the model to start from: a name on the hub, or a folder (default: SmolLM2-135M)")
+    to.add_argument(
+        "--budget",
+        metavar="FACTOR",
+        type=_factor,
+        default=1,
+        help="multiply the limits of a query, here and in training (default: 1; they follow the database's size)",
+    )
+
+
+def _factor(text: str) -> int:
+    if not text.isdecimal() or not 1 <= int(text) <= LARGEST_FACTOR:
+        raise ArgumentTypeError(f"write a whole number from 1 to {LARGEST_FACTOR}")
+    return int(text)
 
 
 def _ask(to: ArgumentParser) -> None:
@@ -185,7 +201,7 @@ def _mcp(to: ArgumentParser) -> None:
 
 
 def _explain(to: ArgumentParser) -> None:
-    to.add_argument("--db", metavar="FILE", type=Path, required=True, help="SQLite or DuckDB file; it is only read")
+    to.add_argument("--db", metavar="FILE", type=_path, required=True, help="SQLite or DuckDB file; it is only read")
     to.add_argument("--gold", metavar="SQL", required=True, help="the query that is right")
     to.add_argument("--sql", metavar="SQL", required=True, help="the query to compare with it")
     to.add_argument("--tries", type=int, default=8, help="small databases to try (default: 8)")

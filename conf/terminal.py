@@ -8,6 +8,7 @@ digits. Nothing is shortened. Text that is printed without these functions is no
 import re
 import sys
 from collections.abc import Callable, Sequence
+from datetime import timedelta
 from decimal import Decimal
 from functools import wraps
 from typing import ParamSpec
@@ -69,12 +70,28 @@ def cell(value: object) -> str:
     if isinstance(value, bytes):
         return f"x'{value.hex().upper()}'"
     if not isinstance(value, str):
-        return str(value)
+        return write_value(value)
     seen = _JOINING.sub("", value)
     plain = seen and value == value.strip().strip(_BLANK_BRAILLE) and seen.upper() != NULL and not value.startswith('"')
     if plain and not _ACTING_OR_LINE.search(value) and not _BLOB.fullmatch(seen):
         return value
     return f'"{_ESCAPED.sub(_spelled, value)}"'
+
+
+def write_value(value: object) -> str:
+    """As `str`, but decimals have no exponent, and a negative duration has one sign for all of it. So also in arrays.
+
+    >>> write_value(Decimal("-0.00000005")), write_value(timedelta(hours=-1)), write_value((Decimal("0E-2"), "a"))
+    ('-0.00000005', '-1:00:00', "(0.00, 'a')")
+    """
+    if isinstance(value, Decimal):
+        return format(value, "f")
+    if isinstance(value, timedelta) and value < timedelta():
+        return f"-{-value}".replace(", ", ", -")
+    if isinstance(value, tuple):
+        parts = (repr(one) if isinstance(one, str | bytes) else write_value(one) for one in value)
+        return f"({', '.join(parts)}{',' * (len(value) == 1)})"
+    return str(value)
 
 
 def _spelled(match: re.Match[str]) -> str:

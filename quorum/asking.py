@@ -7,6 +7,7 @@ from typing import Self, TypeAlias
 
 from conf.arguments import LONGEST_TIMEOUT_S
 from conf.errors import ConfigError
+from conf.paths import refuse_server_address
 from quorum._child import Holder
 from quorum._settings import plain_value, working_directory
 from quorum.results import Answer, NoAnswer, Run
@@ -53,6 +54,7 @@ class Model:
             raise ConfigError("n must be a whole number of at least 1")
         if repair not in (None, True, False):
             raise ConfigError("repair must be True or False")
+        refuse_server_address(place)
         database = Path(place) if place.startswith(_SERVER) else working_directory() / place
         texts = plain_value(question, "question"), plain_value(evidence, "evidence")
         answer: Answer | str = self._holder.call("ask", *texts, database, db is None, n, repair)

@@ -7,7 +7,7 @@ not paths, so a model or database may be moved.
 
 import json
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from conf.schema.data import Taught
@@ -15,6 +15,7 @@ from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import SplitDigest, digest_of, files_digest, split_digest, weights_digest
 from records.files import write_atomically
+from records.project_paths import make_relative
 from rollout.prompt.tokenizer import tokenizer_files
 from rollout.tasks import TaskSet
 
@@ -53,8 +54,10 @@ class Identity:
     facts: dict[str, Fact]
 
     def write(self, folder: Path) -> None:
-        """Writes identity.json by rename."""
-        write_atomically(folder / FILE, json.dumps(asdict(self), indent=1) + "\n")
+        """Writes identity.json by rename. It shows the files of a project by their place in it."""
+        facts = {name: replace(one, shown=make_relative(one.shown, folder, ".")) for name, one in self.facts.items()}
+        values = asdict(Identity(facts=facts))
+        write_atomically(folder / FILE, json.dumps(values, indent=1) + "\n")
 
 
 def identity_of(config: TrainConfig, tasks: TaskSet, model: Path | None) -> Identity:

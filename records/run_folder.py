@@ -27,6 +27,7 @@ from records.files import Json, RecordsDamaged, RowWriter, read_rows, rewind, wr
 from records.heldout import SFT_HELDOUT
 from records.identity import Identity
 from records.metrics import Row
+from records.project_paths import find_project, follow_copy, make_absolute, make_relative
 from records.states import FILE as STATES
 from records.summary import RunSummary
 from rewards.acts import gold_reply
@@ -145,7 +146,10 @@ class RunFolder:
         return self._metrics, self._ledger, self._samples
 
     def write_config(self, resolved_yaml: str) -> None:
-        """Writes the complete configuration. Raises RunFolderError."""
+        """Writes the complete configuration, with the files of a project by their place in it. Raises RunFolderError."""
+        if find_project(self.path) is not None:
+            values = OmegaConf.to_container(OmegaConf.create(resolved_yaml))
+            resolved_yaml = OmegaConf.to_yaml(OmegaConf.create(make_relative(values, self.path)))
         with _writing(self.path):
             write_atomically(self.path / CONFIG, resolved_yaml)
 
@@ -326,14 +330,15 @@ def read_summary(path: Path) -> dict[str, Any] | None:
 
 
 def read_config(path: Path) -> Json:
-    """The complete configuration of a run folder. Raises RecordsDamaged when it is missing or unreadable."""
+    """The complete configuration of a run folder, with absolute paths. Raises RecordsDamaged."""
     try:
         values = OmegaConf.to_container(OmegaConf.load(path / CONFIG))
     except (OSError, ValueError, RecursionError, YAMLError, OmegaConfBaseException) as error:
         raise RecordsDamaged(f"{path} holds no {CONFIG} that can be read: {' '.join(str(error).split())}") from error
     if not isinstance(values, dict):
         raise RecordsDamaged(f"{path / CONFIG} holds no settings")
-    return moved(values)
+    config: Json = make_absolute(moved(values), path)
+    return follow_copy(config, path) if find_project(path) else config  # earlier releases wrote absolute paths
 
 
 def has_rows(path: Path) -> bool:

@@ -104,6 +104,8 @@ class BudgetConfig(Section):
     postgres: PostgresBudget = PostgresBudget()
     retries: ClassVar[bool] = True
     """Whether a query that has used up `cpu_s` gets a second try."""
+    keeps_months: ClassVar[bool] = False
+    """Whether an interval with months or years becomes the engine's text, and not a number of days that it is not."""
 
     def describe_timeout(self) -> str:
         """The error of a query that has used up `cpu_s` for the last time."""

@@ -32,7 +32,7 @@ from operate.ask.agent import show_episode
 from operate.ask.answer import FROM_LOOKUP, NoAnswer, VotedAnswer
 from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.databases import as_df, check_database
-from operate.ask.log import check_log, offer
+from operate.ask.log import check_log, offer, open_log
 from operate.ask.many import FORMATS, answer_json, format_lines, format_table, read_question_file
 from operate.ask.model import AskedModel, open_named
 from records.files import Json, write_atomically
@@ -79,6 +79,7 @@ def _question(arguments: argparse.Namespace) -> Question:
 
 
 def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
+    log = open_log(arguments, model)
     try:
         answer = ask(model, arguments)
     except NoAnswer as error:
@@ -101,7 +102,7 @@ def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
     if arguments.format is not None and answer.repaired:
         say(_repair_note(answer))
     if arguments.log:
-        offer(answer, arguments, model.name)
+        offer(answer, arguments, model, log)
     return 0
 
 

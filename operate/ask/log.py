@@ -1,22 +1,29 @@
 """Keeps questions whose answers the user has accepted, one JSON object a line, in the form of training data.
 
 A question about one table is a row for `quorum data build task=single_table input=FILE`. One about a database is a task
-of data=jsonl. Nothing is written about an answer that the user does not accept, or whose query returned no rows. The
-rows of a result are never written.
+of data=jsonl, and is filed as the chat files it, so never if it is held out. Nothing is written about an answer that the
+user does not accept, or whose query returned no rows. The rows of a result are never written.
 """
 
 import json
+import os
 import sys
 from argparse import Namespace
 from datetime import UTC, datetime
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.schema.data import JsonlData
+from conf.terminal import say
 from curation.single_table.schema import create_table
 from operate.ask.answer import VotedAnswer
+from operate.ask.asker import Question, task_of
+from operate.ask.databases import locate_database
+from operate.ask.model import AskedModel
+from operate.ask.verified import read_own_data
+from operate.chat.training_file import TrainingFile
 from records.files import Json
 from rewards.sql.dialect import dialect_named
-from rewards.sql.files import on_server
 
 SUFFIX = ".jsonl"
 
@@ -29,17 +36,35 @@ def check_log(file: Path) -> None:
         raise QuorumError(f"--log {file}: no such folder")
 
 
-def offer(answer: VotedAnswer, arguments: Namespace, source: str) -> None:
-    """Asks whether the answer is right, and adds the question to the log if it is. `source` is the name of the run.
-    Raises QuorumError when the log cannot be written.
+def open_log(arguments: Namespace, model: AskedModel) -> TrainingFile | None:
+    """The log of questions about --db; None without one. Raises QuorumError if no question could be added."""
+    if not arguments.log or arguments.table:
+        return None
+    file, data = arguments.log.absolute(), read_own_data(model.folder)
+    if data is not None and not all(os.path.exists(one) for one in (data.train, data.heldout) if one):
+        say(f"warning: the questions of {model.name} are not here, so {arguments.log} may get one that it holds out")
+        data = None
+    log = TrainingFile(data or JsonlData(train=str(file), database=locate_database(arguments.db)), file=file)
+    log.check()
+    return log
+
+
+def offer(answer: VotedAnswer, arguments: Namespace, model: AskedModel, log: TrainingFile | None) -> None:
+    """Asks whether the answer is right, and adds the question to the log if it is. `log` comes from `open_log`. Raises
+    QuorumError when the log cannot be written.
     """
     if not answer.execution.rows:
         sys.stderr.write("not logged: the query returned no rows\n")
         return
     sys.stderr.write(f"Is this right? y adds the question to {arguments.log} [y/N] ")
     sys.stderr.flush()
-    if sys.stdin.readline().strip().lower() in ("y", "yes"):
-        _append(arguments.log, _row(answer, arguments, source))
+    if sys.stdin.readline().strip().lower() not in ("y", "yes"):
+        return
+    if log is None:
+        _append(arguments.log, _row(answer, arguments, model.name))
+    else:
+        task = task_of(model, Question(text=arguments.question, database=arguments.db, evidence=arguments.evidence))
+        say(log.record(task, right=answer.sql, wrong=None, source=model.name))
 
 
 def _append(log: Path, row: Json) -> None:
@@ -55,11 +80,10 @@ def _append(log: Path, row: Json) -> None:
 
 
 def _row(answer: VotedAnswer, arguments: Namespace, source: str) -> Json:
-    about = _table(arguments) if arguments.table else _database(arguments)
     return {
         "id": datetime.now(UTC).isoformat(),
         "question": arguments.question,
-        **about,
+        **_table(arguments),
         "sql": answer.sql,
         "source": source,
     }
@@ -71,8 +95,3 @@ def _table(arguments: Namespace) -> Json:
     file, folder = arguments.table.resolve(), arguments.log.resolve().parent
     place = {"table": str(file.relative_to(folder))} if file.is_relative_to(folder) else {}
     return {"schema": create_table(table), **place}
-
-
-def _database(arguments: Namespace) -> Json:
-    place = arguments.db if on_server(arguments.db) else arguments.db.resolve()
-    return {"database": str(place), **({"evidence": arguments.evidence} if arguments.evidence else {})}

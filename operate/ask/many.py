@@ -12,7 +12,7 @@ from decimal import Decimal
 from pathlib import Path
 
 from conf.errors import QuorumError
-from conf.terminal import say, visible
+from conf.terminal import say, visible, write_value
 from operate.ask.answer import NoAnswer, VotedAnswer
 from operate.ask.asker import Question
 from operate.ask.trust import Trust
@@ -63,7 +63,7 @@ def json_value(value: Value) -> object:
     if isinstance(value, date | time):
         return value.isoformat()
     if isinstance(value, Decimal | timedelta) or (isinstance(value, float) and not math.isfinite(value)):
-        return str(value)
+        return write_value(value)
     # A database may hold bytes that are no UTF-8 in a text.
     return value.encode("utf-8", "backslashreplace").decode() if isinstance(value, str) else value
 

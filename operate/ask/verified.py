@@ -6,7 +6,7 @@ it is added, and no longer once it is removed. A model without a look-up takes o
 
 import os
 import threading
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
@@ -15,6 +15,7 @@ from conf.errors import QuorumError, first_line
 from conf.schema.data import DialogsData, JsonlData, JsonlSource
 from conf.terminal import say, visible
 from records.carried import find_run
+from records.project_paths import follow_copy
 from records.run_settings import read_settings
 from rewards.carriers import SqlTask
 from rollout.lookup import KnownQuestion, Lookup, Verified
@@ -124,6 +125,8 @@ def read_own_data(folder: Path | None) -> JsonlData | DialogsData | None:
     if folder is None or (run := find_run(folder)) is None:
         return None
     settings = read_settings(run)
+    # Feedback in a copy must not change the original's training file.
+    settings = replace(settings, values=follow_copy(settings.values, run))
     data = settings.saved("data.jsonl" if settings.saved("data.type") == "mix" else "data")
     if not isinstance(data, dict) or data.get("type") not in ("jsonl", "dialogs"):
         return None

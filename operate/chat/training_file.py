@@ -21,6 +21,7 @@ from conf.output import replace_file
 from conf.schema.data import DialogsData, JsonlData
 from curation.single_table.splits import find_near_copies, normalised
 from records.files import Json, RowWriter
+from records.project_paths import find_project, name_from
 from rewards.carriers import SqlTask
 from rewards.sql.files import on_server
 from rewards.tables.keys import parse_cells, read_keyed
@@ -99,7 +100,7 @@ class TrainingFile:
                     journal.sync()
                 try:
                     self.check()
-                    removed = [self._remove(_id(line["database"], text), sql) for text, sql in taken_back]
+                    removed = [self._remove(self._find_ids(task, text), sql) for text, sql in taken_back]
                     told = f"Not added: {withheld}. " if withheld else ""
                     told = self._add(task, line) if right and not withheld else f"{told}Noted in {self.journal.name}."
                 except (QuorumError, OSError) as error:
@@ -109,13 +110,22 @@ class TrainingFile:
         return f"The earlier line was taken out of {self.target.name}. {told}" if any(removed) else told
 
     def _line(self, task: SqlTask, sql: str, source: str) -> Json:
-        database = task.databases[0]
-        if not on_server(database):
-            file, folder = Path(database).resolve(), self.target.absolute().parent.resolve()
-            database = str(file.relative_to(folder) if file.is_relative_to(folder) else file)
+        database = self._name_database(task)[0]
         id = _id(database, task.question)
         turn = {"dialog": id, "turn": 1} if isinstance(self._data, DialogsData) else {}
-        return {"id": id, **turn, "question": task.question, "database": database, "sql": sql, "source": source}
+        asked = {"question": task.question} | ({"evidence": task.evidence} if task.evidence else {})
+        return {"id": id, **turn, **asked, "database": database, "sql": sql, "source": source}
+
+    def _name_database(self, task: SqlTask) -> list[str]:
+        """The name of the database in a new line, and then any other that earlier lines may have."""
+        if on_server(database := task.databases[0]):
+            return [database]
+        file, folder = Path(database).resolve(), self.target.absolute().parent.resolve()
+        plain = str(file.relative_to(folder) if file.is_relative_to(folder) else file)
+        return [name_from(folder, database), plain] if find_project(folder) else [plain]
+
+    def _find_ids(self, task: SqlTask, question: str) -> list[str]:
+        return [_id(database, question) for database in self._name_database(task)]
 
     def _add(self, task: SqlTask, line: Json) -> str:
         before, sql = self._load_present(), _query(line["sql"])
@@ -126,7 +136,8 @@ class TrainingFile:
         if any(sql == _query(gold) for one in same for gold in one.gold_sqls):
             return f"{self.target.name} already has this question and query."
         lines = self._read_lines()
-        kept = [one for one in lines if _own_sql(one, line["id"]) is None]
+        ids = self._find_ids(task, task.question)
+        kept = [one for one in lines if _own_sql(one, ids) is None]
         ending = b"\r\n" if lines and lines[0].endswith(b"\r\n") else b"\n"
         gap = ending if kept and not kept[-1].endswith(b"\n") else b""
         content = b"".join((*kept, gap, json.dumps(line, ensure_ascii=False).encode(), ending))
@@ -141,12 +152,12 @@ class TrainingFile:
             told += " The file also has this question with another query: remove that line if it is wrong."
         return told if self.target == self.source else f"{told} {self.describe()}"
 
-    def _remove(self, id: str, sql: str | None) -> bool:
+    def _remove(self, ids: Sequence[str], sql: str | None) -> bool:
         """Takes back the line that an earlier verdict has added with this query."""
         if sql is None or not self.target.exists():
             return False
         lines = self._read_lines()
-        kept = [one for one in lines if _own_sql(one, id) != sql]
+        kept = [one for one in lines if _own_sql(one, ids) != sql]
         if len(kept) < len(lines):
             self._replace(b"".join(kept))
         return len(kept) < len(lines)
@@ -224,10 +235,10 @@ def _id(database: str, question: str) -> str:
     return "chat-" + sha256(f"{database}\n{_words(question)}".encode()).hexdigest()[:12]
 
 
-def _own_sql(line: bytes, id: str) -> object:
-    """The query of the line that has this id; None for any other line."""
-    fields = json.loads(line) if f'"{id}"'.encode() in line else {}
-    return fields.get("sql") if fields.get("id") == id else None
+def _own_sql(line: bytes, ids: Sequence[str]) -> object:
+    """The query of a line that has one of these ids; None for any other line."""
+    fields = json.loads(line) if any(f'"{id}"'.encode() in line for id in ids) else {}
+    return fields.get("sql") if fields.get("id") in ids else None
 
 
 def _words(question: str) -> str:
@@ -239,6 +250,6 @@ def _query(sql: str) -> str:
 
 
 def _is_same_question(one: SqlTask, other: SqlTask) -> bool:
-    if _words(one.question) != _words(other.question):
+    if (_words(one.question), one.evidence) != (_words(other.question), other.evidence or one.evidence):
         return False
     return os.path.realpath(one.databases[0]) == os.path.realpath(other.databases[0])

@@ -30,7 +30,7 @@ def _start(arguments: Namespace, progress: Progress) -> list[str]:
     from operate.new.project import Project
     from operate.new.start import start_project
 
-    project = Project(folder=arguments.folder, database=arguments.db, model=arguments.model)
+    project = Project(folder=arguments.folder, database=arguments.db, model=arguments.model, budget=arguments.budget)
     return start_project(project, arguments.questions, dict(arguments.column), progress)
 
 

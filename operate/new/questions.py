@@ -34,7 +34,7 @@ from rollout.tasks.heldout import hold_out_share
 from rollout.tasks.jsonl import FIELDS, NEEDED, read_tasks
 from rollout.tasks.records import Loaded
 
-RAISE_IT = "--budget 10 makes all limits ten times as large"
+RAISE_IT = "raise all limits with --budget FACTOR, such as 10"
 TOLD_TOGETHER = 500
 """Questions between two changes of the progress line."""
 GROWN_PER_COLUMN = 4

@@ -10,7 +10,7 @@ import secrets
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass, fields
+from dataclasses import asdict, dataclass, fields, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from conf.errors import QuorumError
 from conf.moved import moved
 from records.files import write_atomically
+from records.project_paths import follow_copy, make_absolute, make_relative
 
 if TYPE_CHECKING:
     from sqlite_utils import Database
@@ -66,6 +67,7 @@ class RunRow:
 
 
 _JSON = ("config", "data", "scores")
+_PATHS = ("folder", "config", "parent")
 
 
 def now() -> str:
@@ -88,7 +90,9 @@ class RunIndex:
 
     def put(self, row: RunRow) -> None:
         """Inserts the row, or replaces the row with the same id. Raises IndexUnusable."""
-        values = {name: json.dumps(value) if name in _JSON else value for name, value in asdict(row).items()}
+        own = asdict(row)
+        own |= {name: make_relative(own[name], self.path.parent) for name in _PATHS}
+        values = {name: json.dumps(value) if name in _JSON else value for name, value in own.items()}
         with self._open(make=True) as database:
             database["runs"].upsert(values, pk="id", alter=True)  # type: ignore[union-attr]
 
@@ -99,7 +103,7 @@ class RunIndex:
         with self._open() as database:
             if "runs" not in database.table_names():
                 return []
-            return [_row(values) for values in database["runs"].rows_where(order_by="started, id")]
+            return [_row(values, self.path.parent) for values in database["runs"].rows_where(order_by="started, id")]
 
     def find(self, run: str) -> RunRow:
         """The run with this id, folder or name. If several have the name, the newest. Raises IndexUnusable."""
@@ -137,9 +141,26 @@ class RunIndex:
             raise IndexUnusable(f"the run index {self.path} cannot be used: {error}") from error
 
 
-def _row(values: dict[str, Any]) -> RunRow:
+def _row(values: dict[str, Any], home: Path) -> RunRow:
     known = {field.name: values[field.name] for field in fields(RunRow)}
     # sqlite-utils makes a column of text where the first row holds nothing.
     known["wall_s"] = None if known["wall_s"] is None else float(known["wall_s"])
     found = {name: json.loads(known[name]) for name in _JSON}
-    return RunRow(**known | found | {"config": moved(found["config"])})
+    known |= found | {"config": moved(found["config"])}
+    return _follow_copy(RunRow(**known | {name: make_absolute(known[name], home) for name in _PATHS}), home.resolve())
+
+
+def _follow_copy(row: RunRow, home: Path) -> RunRow:
+    """An index that was copied or moved with its runs lists those beside it. Else `gc` would delete from the original."""
+    was = Path(row.folder)
+    own = home / was.name
+    if not was.is_absolute() or own.resolve() == was or not _has_id(own, row.id):
+        return row
+    parent = row.parent
+    if parent is not None and Path(parent).is_relative_to(was.parent):
+        parent = str(home / Path(parent).relative_to(was.parent))
+    return replace(row, folder=str(own), parent=parent, config=follow_copy(row.config, own))
+
+
+def _has_id(folder: Path, id: str) -> bool:
+    return (folder / RUN_ID).is_file() and run_id(folder) == id

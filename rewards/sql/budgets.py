@@ -49,6 +49,7 @@ class TimeLimit(BudgetConfig):
     """The budget of a question that somebody waits for. No verdict depends on it, so there is no second try."""
 
     retries: ClassVar[bool] = False
+    keeps_months: ClassVar[bool] = True
 
     def describe_timeout(self) -> str:
         return (

@@ -1,8 +1,12 @@
 """`quorum new`: the project that it writes, what it says, and what it refuses."""
 
 import json
+import queue
+import re
 import shlex
+import sqlite3
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -15,6 +19,7 @@ from conf.schema.benchmark import JsonlQuestions
 from conf.schema.questions import GrowConfig
 from operate.new.__main__ import main
 from operate.new.outlook import describe_precision
+from operate.new.progress import Progress
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.tasks import load_tasks
 from tests.dogs import write_dogs
@@ -39,6 +44,7 @@ def new(tmp_path, monkeypatch, capsys):
     """Runs the command in a folder with a database, questions and a model; returns its exit code and its text."""
     (tmp_path / "work").mkdir()
     monkeypatch.chdir(tmp_path / "work")
+    monkeypatch.setattr("operate.new.progress.QUIET_S", 3600)
     write_dogs(Path("dogs.sqlite"), [(f"dog {age}", age) for age in range(20)])
     Path("asked.csv").write_text("\n".join(["Prompt,SQL,Answer", *GOOD, *OTHER, *BAD]))
     train_tokenizer(GOOD, 300, 2048).save_pretrained("model")
@@ -159,6 +165,50 @@ def test_a_refusal_changes_nothing(arguments, told, new):
     assert (code, said.count("\n")) == (1, 1)
     assert told in said
     assert {path: path.is_file() and path.read_bytes() for path in Path().rglob("*")} == before
+
+
+def test_a_gold_over_a_limit_names_it_and_the_flag_that_raises_it(new):
+    endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1600000) SELECT count(*) FROM n"
+    long = f"{'Why? ' * 4001},SELECT 1,"
+    Path("asked.csv").write_text("\n".join(["Prompt,SQL,Answer", *GOOD, f'Count far?,"{endless}",', long]))
+    said = new("small", *ASKED)[1]
+    assert "line 20: gold over budget: out of the VM step budget (the limit is sqlite.vm_steps=20000000: " in said
+    assert "--budget FACTOR" in said
+    assert re.search(r"line 21: the question has 20,00. characters, and the limit is 20,000", said)
+    assert "19 can be used" in new("large", *ASKED, "--budget", "4")[1]
+    config = TrainingCommand("trainer").configure(read_command_line(["config=large/quorum.yaml"], "train"), Path.cwd())
+    assert (config.reward.execution.budget.sqlite.vm_steps, config.reward.execution.budget.rows) == (80e6, 400e3)
+
+
+def test_the_prompt_has_the_glossary_and_golds_that_need_a_cut_column_are_counted(new):
+    Path("model/config.json").write_text(json.dumps(SHAPE | {"hidden_size": 4096}))
+    with closing(sqlite3.connect("dogs.sqlite")) as connection:
+        connection.execute(f"CREATE TABLE vet ({', '.join(f'field_{n}' for n in range(400))}, wage)")
+    Path("dogs.semantic.yaml").write_text("glossary:\n  senior: age > 9\n")
+    asked = ["What is the top wage?,SELECT max(wage) FROM vet,", "And the best pay?,SELECT max(wage) + 0 FROM vet,"]
+    Path("asked.csv").write_text("\n".join(["Prompt,SQL,Answer", *GOOD[:3], *asked]))
+    code, said = new("shop", *ASKED)
+    assert (code, "  | -- senior means age > 9\n" in said) == (0, True), said
+    assert "5 of 5 prompts leave out columns" in said
+    assert "1 of 5 gold queries need such a column (asked.csv line 6)" in said
+
+
+@pytest.mark.parametrize("address", ["postgresql://me:s3cret@db.example/shop", "postgres://me:s3cret@db.example/shop"])
+def test_an_address_is_answered_with_the_form_that_works(address, new):
+    code, said = new("shop", *ASKED, "--db", address)
+    assert (code, "write postgres:NAME" in said, "s3cret" in said) == (2, True, False)
+
+
+def test_progress_is_silent_at_first_and_then_names_the_step(monkeypatch):
+    lines = queue.Queue()
+    with Progress(lines.put):
+        pass
+    assert lines.empty()
+    monkeypatch.setattr("operate.new.progress.QUIET_S", 0.01)
+    progress = Progress(lines.put)
+    progress.begin("counting")
+    with progress:
+        assert lines.get(timeout=30).endswith(" s: counting")
 
 
 def test_precision_follows_the_number_of_questions():

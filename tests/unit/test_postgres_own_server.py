@@ -9,6 +9,8 @@ import pytest
 
 from benchmarks import jsonl
 from conf.load import load
+from conf.own_files import read_command_line
+from conf.paths import absolute
 from conf.schema.benchmark import JsonlBenchmark
 from conf.schema.data import JsonlData
 from conf.schema.reward import BudgetConfig
@@ -21,6 +23,7 @@ from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.tasks import load_tasks
 from tests.postgres import server_or_skip
+from tests.unit.test_new import new  # noqa: F401 (a fixture)
 
 server_or_skip()
 import psycopg  # noqa: E402
@@ -66,6 +69,19 @@ def test_questions_about_a_server_of_the_users_own(shop: psycopg.Connection, tmp
         (result,) = Scorer(load(TrainConfig, "train", SETTINGS).reward, pool).score(one, [Answer(text="TABLE item")])
     assert result.correct
     assert PASSWORD not in repr((one, result))
+
+
+def test_a_project_about_the_server(shop: psycopg.Connection, new) -> None:  # noqa: F811
+    shop.execute("INSERT INTO item SELECT 'ink ' || n FROM generate_series(1, 30) n; ANALYZE")
+    lines = [f"Is there ink {n}?,SELECT count(*) FROM item WHERE name = 'ink {n}'" for n in range(8)]
+    Path("asked.csv").write_text("\n".join(["question,sql", *lines]))
+    code, said = new("live", "--db", "postgres:shop", "--questions", "asked.csv")
+    assert (code, "postgres:shop: postgres, 1 table" in said, "8 can be used" in said) == (0, True, True), said
+    assert "--db live=postgres:shop" in said
+    config = absolute(read_command_line(["config=live/quorum.yaml"], "train").load(TrainConfig, "train"), Path.cwd())
+    tasks = load_tasks(config.data)
+    assert {task.databases for task in (*tasks.sft, *tasks.heldout)} == {("postgres:shop",)}
+    assert not any(PASSWORD in file.read_text() for file in Path("live").iterdir())
 
 
 def test_a_benchmark_on_the_server_writes_the_password_nowhere(

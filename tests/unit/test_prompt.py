@@ -252,6 +252,37 @@ def test_a_prompt_of_names_keeps_relevant_tables_without_keys(tmp_path):
     assert list(by_table(order)) == ["other2", "other1", "other0", "mug"]
 
 
+@pytest.mark.parametrize(
+    ("question", "kept"),
+    [
+        ("What is the total fee of yard 7 crane?", {"yard_7_crane . fee", "yard_7_crane . height"}),
+        ("How many yard 31 cranes are there?", {"yard_31_crane . id"}),
+        ("The height of yard 3 crane, and the town of its yard 3?", {"yard_3_crane . height", "yard_3 . town"}),
+        ("Which ferry has the flag Peru?", {"ferry . flag", "ferry . name"}),
+    ],
+)
+def test_what_the_question_names_stays_where_keys_alone_would_fill_the_prompt(question, kept, tmp_path):
+    yards = "".join(
+        f"CREATE TABLE yard_{n} (id INTEGER PRIMARY KEY, town); "
+        f"CREATE TABLE yard_{n}_crane (id INTEGER PRIMARY KEY, home REFERENCES yard_{n} (id), fee, height);"
+        for n in range(60)
+    )
+    config = PromptConfig(schema_format="qualified", template="bare", thinking=False, max_tokens=90, example_values=0)
+    database = made(tmp_path, f"{yards} CREATE TABLE ferry (name, flag)")
+    prompt = PromptRenderer(config, WordTokenizer()).render(task(database, question))
+    assert len(prompt.token_ids) <= 90
+    assert {name for name in kept if name not in prompt.text} == set()
+    if "town" in question:
+        assert "yard_3_crane . home = yard_3 . id" in prompt.text
+
+
+def test_a_question_has_a_limit_of_length_whatever_the_budget(database):
+    renderer = PromptRenderer(PromptConfig(max_tokens=100_000, thinking=False), WordTokenizer())
+    assert "x" * 20_000 in renderer.render(task(database, "x" * 20_000)).text
+    with pytest.raises(PromptTooLong, match="has 20,001 characters, and the limit is 20,000"):
+        renderer.render(task(database, "x" * 20_001))
+
+
 def test_irrelevant_columns_go_first_and_keys_last(database):
     columns = SchemaReader(2).read(task(database))
     order = [f"{c.table}.{c.name}" for c in least_relevant_first(columns, "What amount did Mei spend?")]

@@ -74,6 +74,19 @@ def test_accepted_questions_about_a_database_are_tasks(ask, tmp_path: Path) -> N
     assert task.databases == (str(tmp_path / "dogs.sqlite"),)
 
 
+def test_a_held_out_question_is_not_logged(ask, tmp_path: Path, capsys) -> None:
+    write_dogs(tmp_path / "dogs.sqlite", [("rex", 3)])
+    held = {"question": "How old is the oldest dog?", "sql": "SELECT max(age) FROM dog", "database": "dogs.sqlite"}
+    (tmp_path / "heldout.jsonl").write_text(json.dumps(held))
+    log = tmp_path / "accepted.jsonl"
+    words = ("--db", str(tmp_path / "dogs.sqlite"), "--log", str(log))
+    assert ask(*words, "how old is the oldest dog", reply="y\n", sql="SELECT age FROM dog") == 0
+    assert "Not added: it is a held-out question" in capsys.readouterr().err
+    assert ask(*words, "Names?", reply="y\n", sql="SELECT name FROM dog") == 0
+    assert ask(*words, "Names?", reply="y\n", sql="SELECT name FROM dog") == 0
+    assert [json.loads(line)["question"] for line in log.read_text().splitlines()] == ["Names?"]
+
+
 def test_a_log_that_could_not_be_used_is_refused_before_the_question(ask, tmp_path: Path, capsys) -> None:
     for log, told in (("a.txt", "must end with .jsonl"), ("none/a.jsonl", "no such folder")):
         assert ask("--db", "dogs.sqlite", "--log", str(tmp_path / log), "How old?", reply="y\n") == 1

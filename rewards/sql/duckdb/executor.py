@@ -54,7 +54,8 @@ class DuckdbEngine:
         except DatabaseUnreadable:  # the child finds out why
             timed = draws = True
         clock_ms = limits.clock_ms if timed else None
-        return file, query.sql, limits.rows, limits.bytes, cpu_budgets * limits.cpu_s, clock_ms, draws
+        cpu_s = cpu_budgets * limits.cpu_s
+        return file, query.sql, limits.rows, limits.bytes, cpu_s, clock_ms, draws, limits.keeps_months
 
 
 def duckdb_executor(size: int) -> ProcessExecutor:

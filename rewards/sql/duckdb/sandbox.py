@@ -27,9 +27,11 @@ from rewards.sql.processes.cells import sent_rows
 from rewards.sql.processes.child import Answer, Refused, TooLarge, collect, confine, serve
 from rewards.sql.processes.heads import begins_with_bracket, first_keyword, with_is_prose
 
-Request = tuple[str, str, int, int, float, int | None, bool]
+Request = tuple[str, str, int, int, float, int | None, bool, bool]
 """(database file, sql, rows, bytes, CPU seconds, milliseconds since 1970 at which the clock stands or None where nobody
-asks for it, whether it may draw random numbers)."""
+asks for it, whether it may draw random numbers, whether intervals keep their months)."""
+Result = tuple[tuple[str, ...], Iterator[tuple[object, ...]]]
+"""(columns, rows)."""
 OPEN_FILES = 4
 """Most open files. Each keeps what it has read in memory, up to the limit of one query."""
 FETCHED_ROWS = 256
@@ -133,7 +135,7 @@ class Executor:
         return answer
 
     def _run(self, request: Request) -> Answer:
-        path, sql, max_rows, max_bytes, cpu_seconds, clock_ms, draws = request
+        path, sql, max_rows, max_bytes, cpu_seconds, clock_ms, draws, keeps_months = request
         connection: duckdb.DuckDBPyConnection | None = None
         try:
             check_head(sql)
@@ -144,9 +146,9 @@ class Executor:
             if draws:
                 connection.execute("SELECT setseed(0.5)")
             signal.setitimer(signal.ITIMER_PROF, cpu_seconds)
-            connection.execute(the_select(sql))
-            columns = tuple(entry[0] for entry in connection.description or ())
-            return "ok", columns, collect(sent_rows(_rows(connection), max_bytes), max_rows, max_bytes), None, None, 0
+            select = the_select(sql)
+            columns, rows = (keeps_months and read_with_months(connection, select)) or _read(connection, select)
+            return "ok", columns, collect(sent_rows(rows, max_bytes), max_rows, max_bytes), None, None, 0
         except DatabaseBroken as error:
             return "unscorable", (), (), None, str(error), 0
         except (duckdb.Error, Refused, TooLarge, MemoryError, UnicodeError, ValueError, RecursionError) as error:
@@ -160,9 +162,31 @@ class Executor:
             signal.setitimer(signal.ITIMER_PROF, 0)
 
 
-def _rows(connection: duckdb.DuckDBPyConnection) -> Iterator[tuple[object, ...]]:
+def _read(connection: duckdb.DuckDBPyConnection, select: duckdb.Statement) -> Result:
+    connection.execute(select)
+    return tuple(entry[0] for entry in connection.description or ()), _rows(connection)
+
+
+def read_with_months(connection: duckdb.DuckDBPyConnection, select: duckdb.Statement) -> Result | None:
+    """The result in which an interval with months is its text; None if it has no column of intervals. The Python client
+    counts 30 days for each month, so the text must be made by the query.
+    """
+    result = connection.sql(select)
+    width, places = len(result.columns), [at for at, kind in enumerate(result.types) if str(kind) == "INTERVAL"]
+    if not places:
+        return None
+    texts = (f"CASE WHEN year(#{at + 1}) <> 0 OR month(#{at + 1}) <> 0 THEN #{at + 1}::TEXT END" for at in places)
+
+    def merge(row: tuple[object, ...]) -> tuple[object, ...]:
+        written = dict(zip(places, row[width:], strict=True))
+        return tuple(written.get(at) or cell for at, cell in enumerate(row[:width]))
+
+    return tuple(result.columns), map(merge, _rows(result.project(f"*, {', '.join(texts)}")))
+
+
+def _rows(result: duckdb.DuckDBPyConnection | duckdb.DuckDBPyRelation) -> Iterator[tuple[object, ...]]:
     """DuckDB computes a result as it is fetched."""
-    while fetched := connection.fetchmany(FETCHED_ROWS):
+    while fetched := result.fetchmany(FETCHED_ROWS):
         yield from fetched
 
 

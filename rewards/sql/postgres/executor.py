@@ -37,7 +37,7 @@ class PostgresEngine:
         limits = query.budget
         return (
             *(file, query.sql, limits.rows, limits.bytes, cpu_budgets * limits.cpu_s),
-            *(limits.postgres.cost, limits.clock_ms),
+            *(limits.postgres.cost, limits.clock_ms, limits.keeps_months),
         )
 
 

@@ -35,6 +35,19 @@ class _TimeLoader(Loader):
             return bytes(data).decode()
 
 
+class _MonthsLoader(_TimeLoader):
+    """psycopg counts 30 days for a month, and 365 for a year."""
+
+    def load(self, data: Buffer) -> object:
+        text = bytes(data).decode()
+        return text if "year" in text or "mon" in text else super().load(data)
+
+
+def register_intervals(connection: psycopg.Connection, *, keeps_months: bool) -> None:
+    """With `keeps_months`, the next queries return an interval with months or years as its text."""
+    connection.adapters.register_loader("interval", _MonthsLoader if keeps_months else _TimeLoader)
+
+
 def register_loaders(connection: psycopg.Connection, as_text: Iterable[str] = AS_TEXT) -> None:
     """Lets a connection read every time, and the types `as_text` as their text."""
     for name in TIMES:

@@ -21,7 +21,7 @@ from collections.abc import Iterator
 
 import psycopg
 
-from rewards.sql.postgres.loaders import register_loaders
+from rewards.sql.postgres.loaders import register_intervals, register_loaders
 from rewards.sql.postgres.messages import first_line
 from rewards.sql.postgres.settings import session
 from rewards.sql.postgres.tokens import CLOCK, at_moment, called, parts, words
@@ -29,9 +29,9 @@ from rewards.sql.processes.cells import sent_rows
 from rewards.sql.processes.child import Answer, Refused, TooLarge, collect, confine, serve
 from rewards.sql.processes.heads import begins_with_bracket, first_keyword, with_is_prose
 
-Request = tuple[str, str, int, int, float, int, int]
+Request = tuple[str, str, int, int, float, int, int, bool]
 """(connection string, sql, rows, bytes, CPU seconds, planner cost, milliseconds since 1970 at which the clock
-stands)."""
+stands, whether intervals keep their months)."""
 OPEN_SESSIONS = 4
 STATEMENT_S = 600.0
 """After this many seconds the server itself ends a statement. The process that waits for it has been killed long
@@ -157,7 +157,7 @@ class Executor:
         self._watch = Watch()
 
     def answer(self, request: Request) -> Answer:
-        settings, sql, max_rows, max_bytes, cpu_seconds, max_cost, clock_ms = request
+        settings, sql, max_rows, max_bytes, cpu_seconds, max_cost, clock_ms, keeps_months = request
         try:
             check_head(sql)
             opened = self._session(settings)
@@ -168,6 +168,7 @@ class Executor:
             return "unscorable", (), (), None, str(error), 0
         try:
             text = prepared(sql, opened.volatile, clock_ms)
+            register_intervals(opened.connection, keeps_months=keeps_months)
             self._watch.begin(opened.pid, cpu_seconds)
             check_cost(begun(opened.connection, text), max_cost)
             first = opened.connection.execute(FETCH % FETCHED_ROWS[0])
