@@ -31,7 +31,7 @@ from conf.notice import warn_once
 from conf.options import chosen_groups, groups, preset
 from conf.own_data import load_implied
 from conf.passwords import NO_PASSWORD, with_password, without_passwords, without_secrets
-from conf.paths import inner_types, kinds
+from conf.paths import inner_types, kinds, refuse_server_address
 from conf.schema.base import Section
 from conf.terminal import visible
 
@@ -129,6 +129,8 @@ def _validated(schema: type[Config], primary: str, prepared: Sequence[str]) -> C
     # Before the schema looks: its refusals repeat the value.
     name = with_password(values)
     if name is not None:
+        if "database" in name:
+            refuse_server_address(str(OmegaConf.select(OmegaConf.create(values), name)))
         raise ConfigError(f"{name}: {NO_PASSWORD}")
     present_values(schema, primary, cast(dict[str, Any], values))
     try:

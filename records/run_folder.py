@@ -146,7 +146,7 @@ class RunFolder:
         return self._metrics, self._ledger, self._samples
 
     def write_config(self, resolved_yaml: str) -> None:
-        """Writes the complete configuration, with the files of a project by their place in it. Raises RunFolderError."""
+        """Writes the complete configuration, with a project's files by their place in it. Raises RunFolderError."""
         if find_project(self.path) is not None:
             values = OmegaConf.to_container(OmegaConf.create(resolved_yaml))
             resolved_yaml = OmegaConf.to_yaml(OmegaConf.create(make_relative(values, self.path)))

@@ -145,11 +145,17 @@ def choose(
         candidates=len(sqls),
         changes=winner.changes,
         written_sql=winner.entry.sql if winner.changes else None,
-        notes=() if known is None else (visible(f"{FROM_LOOKUP} {known!r}"),),
+        notes=(*_describe_stopped(own), *([] if known is None else [visible(f"{FROM_LOOKUP} {known!r}")])),
         dialect=task.dialect,
         trust=Trust(author="model" if known is None else "lookup"),
         signs=signs,
     )
+
+
+def _describe_stopped(own: Sequence[Ballot]) -> list[str]:
+    """A slow query may be the right one, so an answer says that it was chosen without it."""
+    stopped = [one.execution.error for one in own if one.execution.error_kind == "timeout"]
+    return [f"not every candidate could vote: {len(stopped)} {stopped[0]}"] if stopped else []
 
 
 def _vote(ballots: Sequence[Ballot], task: SqlTask, voter: str) -> Ballot | None:

@@ -1,8 +1,8 @@
 """Keeps questions whose answers the user has accepted, one JSON object a line, in the form of training data.
 
 A question about one table is a row for `quorum data build task=single_table input=FILE`. One about a database is a task
-of data=jsonl, and is filed as the chat files it, so never if it is held out. Nothing is written about an answer that the
-user does not accept, or whose query returned no rows. The rows of a result are never written.
+of data=jsonl, and is filed as the chat files it, so never if it is held out. Nothing is written about an answer that
+the user does not accept, or whose query returned no rows. The rows of a result are never written.
 """
 
 import json

@@ -151,7 +151,7 @@ def _row(values: dict[str, Any], home: Path) -> RunRow:
 
 
 def _follow_copy(row: RunRow, home: Path) -> RunRow:
-    """An index that was copied or moved with its runs lists those beside it. Else `gc` would delete from the original."""
+    """An index that was copied or moved with its runs lists those beside it, or `gc` would clear the original."""
     was = Path(row.folder)
     own = home / was.name
     if not was.is_absolute() or own.resolve() == was or not _has_id(own, row.id):
