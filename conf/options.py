@@ -1,6 +1,9 @@
 """The groups and options of the YAML files in this folder, read without Hydra so that help and completion are quick."""
 
+import os
 from collections.abc import Iterator, Mapping
+from copy import deepcopy
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -9,11 +12,11 @@ FOLDER = Path(__file__).resolve().parent
 
 def groups() -> dict[str, list[str]]:
     """Every Hydra group with its options, both in alphabetical order."""
-    return {
-        folder.name: sorted(file.stem for file in folder.glob("*.yaml"))
-        for folder in sorted(FOLDER.iterdir())
-        if folder.is_dir() and any(folder.glob("*.yaml"))
-    }
+    # Asked for each override, and Path.glob takes ten times as long.
+    folders = [entry for entry in os.scandir(FOLDER) if entry.is_dir() and entry.name != "__pycache__"]
+    files = {folder.name: os.listdir(folder) for folder in folders}
+    found = {name: [file for file in files[name] if file.endswith(".yaml")] for name in sorted(files)}
+    return {name: sorted(file.removesuffix(".yaml") for file in own) for name, own in found.items() if own}
 
 
 def summaries(group: str) -> dict[str, str]:
@@ -79,10 +82,14 @@ def settings_of(name: str) -> tuple[dict[str, str | None], dict[str, Any]]:
 
 
 def _read(file: str) -> dict[str, Any]:
+    return deepcopy(_parse((FOLDER / file).read_text(encoding="utf-8")))
+
+
+@lru_cache(maxsize=256)
+def _parse(text: str) -> dict[str, Any]:
     import yaml
 
-    content = yaml.safe_load((FOLDER / file).read_text(encoding="utf-8"))
-    return content or {}
+    return yaml.safe_load(text) or {}
 
 
 def flat(values: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
