@@ -8,7 +8,7 @@ export TOKENIZERS_PARALLELISM := false
 # Hundreds of processes would compile this project's modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: setup gpu quickstart test test-wheel test-all unit embedders semantic-readers chaos lint metrics-page lock lock-gpu clean
+.PHONY: setup gpu quickstart test test-changed test-wheel test-all unit embedders semantic-readers chaos lint metrics-page lock lock-gpu clean
 
 define FIND_PYTHON
 python=; for p in python3.11 python3.12 python3 python; do \
@@ -48,13 +48,18 @@ quickstart: setup
 	while grep -qs '"status": "finished"' runs/$$name/summary.json; do n=$$((n + 1)); name=quickstart-$$n; done; \
 	set -x; $(BIN)/python -m trainer experiment=quickstart $(if $(NAMED),,run.name=$$name) $(ARGS)
 
-# Unit tests side by side; the others have the machine to themselves, one after the other.
 SIDE_BY_SIDE := -n auto --maxprocesses 4
 SLOWEST := --durations=15
 
+# One job on each core. .test-logs/ gets their output, and the duration of every test.
+PARTS := training integration unit
 test: setup
-	$(BIN)/python -m pytest tests/unit -m "not slow" $(SIDE_BY_SIDE) $(SLOWEST) $(ARGS)
-	$(BIN)/python -m pytest tests/integration -m "not gpu and not slow" $(SLOWEST) $(ARGS)
+	$(BIN)/python -m tests.lanes $(PARTS) -- $(ARGS)
+
+# Those of them that the changes since a revision can affect. SINCE=origin/main also takes what is committed.
+SINCE := HEAD
+test-changed: setup
+	$(BIN)/python -m tests.lanes $(PARTS) --since $(SINCE) -- $(ARGS)
 
 # Builds the wheel, installs it into an empty environment outside the checkout, and runs README's commands from it.
 test-wheel: setup
@@ -105,4 +110,4 @@ lock-gpu: setup
 	  --no-emit-index-url --no-emit-find-links --no-annotate --no-header -o requirements/gpu.txt
 
 clean:
-	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .import_linter_cache
+	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .import_linter_cache .test-logs

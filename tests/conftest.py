@@ -5,12 +5,13 @@ import gc
 import math
 import os
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from pathlib import Path
 
 import pytest
 from hypothesis import settings
 
+from conf.garbage import postpone_full_collections
 from records.group_metrics import length_metrics, reward_metrics
 from records.metrics import StepMetrics
 from records.run_folder import LedgerRow, RunFolder
@@ -24,6 +25,13 @@ from tests.tiny_qwen2 import tiny_qwen2
 settings.register_profile("ci", derandomize=True, deadline=None)
 settings.register_profile("exploring", deadline=None)
 settings.load_profile("ci" if os.environ.get("CI") else "exploring")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Test files import torch and transformers."""
+    with postpone_full_collections():
+        return (yield)
 
 
 def pytest_collection_finish() -> None:

@@ -176,6 +176,8 @@ class Runs:
             *("checkpoint.every=2", "logging.samples_every=2"),
             # The precision in which engine and learner agree to 1e-4.
             *("learner.dtype=float32", "rollout.engine.dtype=float32"),
+            # Another job of the tests has the other core.
+            *("sft.threads=1", "learner.threads=1"),
             *overrides,
         ]
 

@@ -4,7 +4,6 @@ import asyncio
 import os
 import random
 import signal
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -135,12 +134,10 @@ def test_two_ranks_train_publish_and_save_and_a_killed_rank_is_reported(policy: 
 
         assert not watch.done()
         os.kill(handle.pid, signal.SIGKILL)
-        began = time.monotonic()
         with pytest.raises(LearnerLost, match="learner rank 0 was lost while waiting for work"):
             await asyncio.wait_for(watch, 60)
         with pytest.raises(LearnerLost, match="learner rank"):
-            await group.train(data)
-        assert time.monotonic() - began < 60
+            await asyncio.wait_for(group.train(data), 60)  # not after learner.step_timeout_s
         await group.close()
 
     asyncio.run(scenario())

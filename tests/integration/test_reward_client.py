@@ -16,6 +16,7 @@ from conf.schema.reward import BudgetConfig, ExecutionReward, RewardConfig, Serv
 from rewards.actor import ray_actors
 from rewards.carriers import SqlTask, plain_answers
 from rewards.client import RewardClient
+from rewards.ray_start import start_private_ray
 from rewards.replica import RewardServerLost
 from tests.dogs import write_dogs
 
@@ -28,7 +29,7 @@ ENDLESS = "WITH RECURSIVE t(a) AS (VALUES (1) UNION ALL SELECT a + 1 FROM t) SEL
 
 @pytest.fixture(scope="module", autouse=True)
 def private_ray() -> Iterator[None]:
-    ray.init(num_cpus=2, include_dashboard=False, logging_level="warning", log_to_driver=False)
+    start_private_ray(2)
     yield
     ray.shutdown()
 

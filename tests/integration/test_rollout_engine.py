@@ -17,6 +17,7 @@ from transformers import AutoModelForCausalLM, AutoTokenizer, PreTrainedModel, P
 from conf.schema.rollout import RolloutConfig, SamplingConfig
 from conf.schema.stages import ClusterConfig
 from rewards.carriers import Answer, SqlTask
+from rewards.ray_start import start_private_ray
 from rollout.carriers import Group, Prompt
 from rollout.environments.calls import call_structure
 from rollout.environments.protocol import Observation, Text
@@ -33,20 +34,13 @@ pytestmark = pytest.mark.integration
 T = TypeVar("T")
 CONTEXT = 160
 TASK = SqlTask(id="t", db_id="d", question="?", gold_sqls=("SELECT 1",), databases=("d.sqlite",))
-ROOT = Path(__file__).resolve().parents[2]
 
 
 @pytest.fixture(scope="module", autouse=True)
 def local_ray() -> Iterator[None]:
     import ray
 
-    ray.init(
-        num_cpus=2,
-        include_dashboard=False,
-        log_to_driver=False,
-        logging_level="ERROR",
-        runtime_env={"env_vars": {"PYTHONPATH": str(ROOT)}},
-    )
+    start_private_ray(2)
     yield
     ray.shutdown()
 

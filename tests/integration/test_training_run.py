@@ -120,6 +120,8 @@ class Part:
     tasks: list[list[str]]
     checkpoints: list[int]
     """Steps, in order."""
+    steps_at_signal: int | None
+    """Finished steps when the process had got SIGTERM."""
 
 
 class DisturbedRun:
@@ -164,7 +166,7 @@ class DisturbedRun:
         found = (self.folder / "checkpoints").glob("step-*/MANIFEST.json")
         return sorted(int(file.parent.name.removeprefix("step-")) for file in found)
 
-    def end(self) -> Part:
+    def end(self, steps_at_signal: int | None = None) -> Part:
         code = self.process.wait(timeout=420)
         summary = self.folder / "summary.json"
         return Part(
@@ -175,6 +177,7 @@ class DisturbedRun:
             status=json.loads(summary.read_text())["status"] if summary.exists() else None,
             tasks=trained_tasks(self.folder),
             checkpoints=self.checkpoints(),
+            steps_at_signal=steps_at_signal,
         )
 
 
@@ -213,13 +216,8 @@ def interrupted(disturbed, killed) -> Part:
 def preempted(disturbed, interrupted) -> Part:
     disturbed.start("resume=auto", "checkpoint.every=0")
     disturbed.wait_for_steps(1)
-    before = disturbed.checkpoints()
     disturbed.process.send_signal(signal.SIGTERM)
-    begun = time.monotonic()
-    while disturbed.checkpoints() == before:
-        assert time.monotonic() < begun + 30, "no checkpoint within 30 s of SIGTERM"
-        time.sleep(0.05)
-    return disturbed.end()
+    return disturbed.end(steps_at_signal=_lines(disturbed.folder / "ledger.jsonl"))
 
 
 @pytest.fixture(scope="module")
@@ -260,14 +258,18 @@ def test_ctrl_c_while_engines_start_is_one_line_and_starts_nothing_anew(runs, fi
         time.sleep(2)  # the actors' processes import what they need
         children = psutil.Process(process.pid).children(recursive=True)
         os.killpg(process.pid, signal.SIGINT)
-        begun = time.monotonic()
         process.stdout.read()
         assert process.wait(timeout=60) == 130
-        assert time.monotonic() - begun < 15  # 3 s where nothing else runs
         errors.seek(0)
         assert errors.read() == "interrupted\n"
     assert_all_end(children)
+    # It has not waited for the engine to start.
+    assert (has_loaded_weights(finished), has_loaded_weights(runs.place / "early")) == (True, False)
     assert json.loads((runs.place / "early" / "summary.json").read_text())["status"] == "stopped"
+
+
+def has_loaded_weights(run: Path) -> bool:
+    return any("Loading weights took" in log.read_text() for log in run.glob("logs/engine-*.log"))
 
 
 def test_a_run_is_not_gone_on_with_under_another_seed(runs, finished):
@@ -284,6 +286,7 @@ def test_sigterm_writes_a_checkpoint_of_the_last_step(interrupted, preempted):
     assert preempted.errors.strip().endswith("error: stopped by SIGTERM")
     assert set(preempted.checkpoints) - set(interrupted.checkpoints) == {len(preempted.tasks)}
     assert preempted.status == "stopped"
+    assert len(preempted.tasks) <= preempted.steps_at_signal + 1, "it has begun another step"
 
 
 def test_a_lost_learner_is_replaced_and_the_run_goes_on_from_its_checkpoint(preempted, bereaved):

@@ -93,17 +93,19 @@ def test_every_failure_has_its_kind_and_no_key_is_repeated(
 
 def test_a_slow_answer_is_given_up_and_asked_for_again(serve: Serve) -> None:
     """The first answer comes too late, the second in time."""
-    over = threading.Event()
+    over, answered = threading.Event(), []
 
     def late(number: int, body: dict[str, Any]) -> Any:
         if number == 0:
-            over.wait(5.0)
+            over.wait(60.0)
+        answered.append(number)
         return choices(body)
 
     server = serve(late)
     started = time.monotonic()
-    assert ask(server, timeout_s=0.3).requests == 2
-    assert 0.3 <= time.monotonic() - started < 5.0
+    assert ask(server, timeout_s=1.0).requests == 2
+    assert time.monotonic() - started >= 1.0
+    assert answered == [1]
     over.set()
 
 

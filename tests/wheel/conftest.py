@@ -1,11 +1,14 @@
 """An environment outside the checkout, made as README says from a wheel of this checkout."""
 
+import filecmp
 import os
 import re
 import shlex
 import shutil
 import subprocess
 import sys
+import sysconfig
+from importlib.util import cache_from_source
 from pathlib import Path
 
 import pytest
@@ -18,6 +21,21 @@ def run(*command, cwd):
     ended = subprocess.run([str(word) for word in command], cwd=cwd, capture_output=True, text=True, check=False)
     assert ended.returncode == 0, ended.stderr[-4000:]
     return ended.stdout
+
+
+def share_bytecode(packages):
+    """Gives an environment the bytecode of this one, which would take minutes to compile.
+
+    uv links both to the same downloads. Python compiles a source of another date again, when it is used.
+    """
+    ours = Path(sysconfig.get_path("purelib"))
+    for source in list(packages.rglob("*.py")):
+        twin = ours / source.relative_to(packages)
+        compiled = Path(cache_from_source(twin))
+        if compiled.is_file() and twin.is_file() and filecmp.cmp(twin, source):
+            target = Path(cache_from_source(source))
+            target.parent.mkdir(exist_ok=True)
+            shutil.copyfile(compiled, target)
 
 
 @pytest.fixture(scope="session")
@@ -50,9 +68,11 @@ def installed(wheel, tmp_path_factory):
         if any(Path(links).glob("torch-*.whl")):
             line = line.replace("--torch-backend cpu", f"--find-links {shlex.quote(links)}")
     run(UV, "venv", "--python", sys.executable, "env", cwd=folder)
-    tested = ("-c", ROOT / "requirements/cpu-dev.txt", "--compile-bytecode", "--python", "env/bin/python")
+    tested = ("-c", ROOT / "requirements/cpu-dev.txt", "--python", "env/bin/python")
     run(UV, *shlex.split(line), f"{wheel}[cpu]", *tested, cwd=folder)
-    inherited = {name: value for name, value in os.environ.items() if name not in ("PYTHONPATH", "VIRTUAL_ENV")}
+    share_bytecode(*(folder / "env").glob("lib/python*/site-packages"))
+    others = ("PYTHONPATH", "VIRTUAL_ENV", "PYTHONDONTWRITEBYTECODE")
+    inherited = {name: value for name, value in os.environ.items() if name not in others}
     paths = [one for one in os.environ["PATH"].split(os.pathsep) if not Path(one).is_relative_to(ROOT)]
     # What vLLM has cached about a model's class would spare it the process in which it imports that class.
     own = {"PATH": os.pathsep.join([str(folder / "env/bin"), *paths]), "VLLM_CACHE_ROOT": str(folder / "vllm")}

@@ -1,0 +1,96 @@
+"""Runs parts of CI on all cores: python -m tests.lanes [PART ...] [--since REVISION] [-- OPTIONS OF PYTEST]
+
+Without a part, all run. .test-logs/ gets the output of each job, and durations.tsv: every test, the slowest first.
+"""
+
+import argparse
+import os
+import shutil
+import signal
+import sys
+import time
+from collections import Counter
+from collections.abc import Sequence
+from pathlib import Path
+
+import psutil
+import pytest
+
+from tests.lanes.affected import NoSuchRevision, find_affected, list_changes
+from tests.lanes.parts import LOGS, PARTS, RELEASES, ROOT, list_jobs
+from tests.lanes.runner import Ended, run_jobs
+
+LANE_BYTES = 10 * 2**30
+"""Memory for one lane: its largest job holds five engines, or trains a pretrained model."""
+MOST_LANES = 4
+
+
+def count_lanes() -> int:
+    return max(1, min(len(os.sched_getaffinity(0)), psutil.virtual_memory().total // LANE_BYTES, MOST_LANES))
+
+
+def has_passed(ended: Ended, *, filtered: bool) -> bool:
+    """`filtered`: the user chose tests, and may have left none to this job."""
+    return ended.code == 0 or (filtered and ended.job.tests and ended.code == pytest.ExitCode.NO_TESTS_COLLECTED)
+
+
+def merge_durations(logs: Path) -> list[list[str]]:
+    """Writes the durations of all jobs to one file, and returns its rows."""
+    rows = []
+    for file in sorted(logs.glob("*.tsv")):
+        rows += [line.split("\t", 3) for line in file.read_text(encoding="utf-8").split("\n") if line]
+        file.unlink()
+    rows.sort(key=lambda row: -float(row[0]))
+    lines = ("\t".join(row) + "\n" for row in (["seconds", "cpu_seconds", "outcome", "test"], *rows))
+    (logs / "durations.tsv").write_text("".join(lines), encoding="utf-8")
+    return rows
+
+
+def conclude(ended: Sequence[Ended], rows: Sequence[Sequence[str]], seconds: float, *, filtered: bool) -> int:
+    """Prints the result of every job and of all tests. Returns the exit code."""
+    passed = {one.job.name: has_passed(one, filtered=filtered) for one in ended}
+    lines = [f"{one.job.name:20}{one.seconds:6.0f} s  {'ok' if passed[one.job.name] else 'FAILED'}" for one in ended]
+    lines += [f"FAILED {test}" for _, _, outcome, test in rows if outcome == "failed"]
+    counts = ", ".join(f"{count} {outcome}" for outcome, count in Counter(row[2] for row in rows).most_common())
+    failed = [name for name, good in passed.items() if not good]
+    if not rows and any(one.job.tests for one in ended):
+        failed.append("no test ran")
+    verdict = f"FAILED: {', '.join(failed)}" if failed else f"all {len(ended)} jobs passed"
+    lines.append(f"{verdict}; {counts or 'done'} in {seconds:.0f}s")
+    sys.stdout.writelines(f"{line}\n" for line in ("", *lines))
+    return 1 if failed else 0
+
+
+def main(arguments: list[str]) -> int:
+    cut = arguments.index("--") if "--" in arguments else len(arguments)
+    options = arguments[cut + 1 :]
+    parser = argparse.ArgumentParser(prog="python -m tests.lanes", description=__doc__)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
+    parser.add_argument("--since", metavar="REVISION", help="only the tests that the changes since then can affect")
+    asked = parser.parse_args(arguments[:cut])
+    parts = asked.parts or PARTS
+    if unknown := [part for part in parts if part not in PARTS]:
+        parser.error(f"{unknown[0]} is no part: choose among {', '.join(PARTS)}")
+    try:
+        only = None if asked.since is None else find_affected(ROOT, list_changes(ROOT, asked.since))
+    except NoSuchRevision as error:
+        parser.error(f"--since {asked.since}: {error}")
+    if "releases" in parts and not RELEASES.is_dir():
+        sys.stdout.write(f"no release is checked: there is no {RELEASES}\n")
+    # Jobs are in sessions of their own, so a signal to this process's group does not reach them.
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.default_int_handler)
+    shutil.rmtree(LOGS, ignore_errors=True)
+    LOGS.mkdir()
+    lanes, begun = count_lanes(), time.monotonic()
+    try:
+        ended = run_jobs(list_jobs(parts, lanes=lanes, only=only, options=options), lanes=lanes, logs=LOGS)
+    except KeyboardInterrupt:
+        return 130
+    finally:
+        rows = merge_durations(LOGS)
+    return conclude(ended, rows, time.monotonic() - begun, filtered=bool(options))
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,88 @@
+"""The parts of CI, and the jobs of each: commands that can run side by side.
+
+Every test file of a part's folder is in exactly one job. A new file needs no entry here.
+"""
+
+import sys
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+RELEASES = ROOT.parent / "shared" / "releases"
+RESUMED = ("63f86c71",)
+"""Releases whose check also trains their stored run for one more step."""
+LOGS = ROOT / ".test-logs"
+
+TRAINING = {
+    # These share the fixture `finished`, a whole run.
+    "recovery": ("training_run", "jobs_on_ray", "chaos"),
+    "asynchronous": ("asynchronous_run", "learned_selector"),
+    "recipes": ("python_front", "single_table", "spider_smoke"),
+}
+"""Jobs of tests/integration that train as a user does, with their files."""
+SERVICES = {
+    "engines": ("rollout_engine", "shared_prompts"),
+    "answers": ("benchmark_policy", "trained_policy"),
+    "learner": ("learner_group", "learner_ranks", "replay"),
+    "rewards": ("reward_client", "reward_http", "ray_calls", "cluster_devices"),
+}
+"""Its other jobs of many processes. One more job takes the remaining files."""
+PARTS = ("training", "wheel", "integration", "releases", "unit", "lint")
+"""From the jobs with the most processes to those with one."""
+
+
+@dataclass(frozen=True)
+class Job:
+    name: str
+    command: tuple[str, ...]
+    tests: bool = False
+    """Whether the command is pytest."""
+
+
+def list_jobs(
+    parts: Sequence[str], *, lanes: int, only: Collection[str] | None = None, options: Sequence[str] = ()
+) -> list[Job]:
+    """The jobs of these parts, in the order of PARTS. `only`: the test files to run, if not all. `options` go to
+    pytest.
+    """
+
+    def share(groups: dict[str, list[str]]) -> list[Job]:
+        chosen = {name: [file for file in files if only is None or file in only] for name, files in groups.items()}
+        return [_pytest(name, files, options) for name, files in chosen.items() if files]
+
+    services = {name: _integration_files(stems) for name, stems in SERVICES.items()}
+    jobs = {
+        "training": share({name: _integration_files(stems) for name, stems in TRAINING.items()}),
+        "wheel": share({"wheel": _test_files("wheel")}),
+        "integration": share(services | {"others": _others()}),
+        "unit": share({f"unit-{lane + 1}": _test_files("unit")[lane::lanes] for lane in range(lanes)}),
+    }
+    jobs["releases"] = [_release(check) for check in sorted(RELEASES.glob("*/check.py"))]
+    jobs["lint"] = [Job("lint", ("make", "--keep-going", "lint"))]
+    return [job for part in PARTS if part in parts for job in jobs[part]]
+
+
+def _test_files(folder: str) -> list[str]:
+    return sorted(str(file.relative_to(ROOT)) for file in (ROOT / "tests" / folder).rglob("test_*.py"))
+
+
+def _integration_files(stems: Sequence[str]) -> list[str]:
+    return [f"tests/integration/test_{stem}.py" for stem in stems]
+
+
+def _others() -> list[str]:
+    named = {file for stems in (TRAINING | SERVICES).values() for file in _integration_files(stems)}
+    return [file for file in _test_files("integration") if file not in named]
+
+
+def _pytest(name: str, files: Sequence[str], options: Sequence[str]) -> Job:
+    # A file that does not import is a failure, and the other files still run.
+    usual = ("-q", "--continue-on-collection-errors", "--durations=5", "-m", "not gpu and not slow")
+    progress = ("-p", "tests.lanes.progress", f"--durations-file={LOGS / name}.tsv")
+    return Job(name, (sys.executable, "-m", "pytest", *usual, *progress, *files, *options), tests=True)
+
+
+def _release(check: Path) -> Job:
+    resume = ("--resume",) if check.parent.name in RESUMED else ()
+    return Job(f"release-{check.parent.name}", (sys.executable, str(check), *resume))
