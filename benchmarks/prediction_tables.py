@@ -11,6 +11,7 @@ from pathlib import Path
 from benchmarks.carriers import BenchmarkError, Prediction, QuestionSet
 from benchmarks.pairing import Line, line_predictions
 from benchmarks.pairing_by_text import Entry, find_column, fold_text, pair_numbered, pair_unnumbered
+from benchmarks.rated import read_rating
 from conf.errors import DataError
 from conf.notice import warn_once
 from conf.terminal import visible
@@ -76,7 +77,7 @@ def row_predictions(file: Path, records: Sequence[Record], questions: QuestionSe
     entries = [
         Entry(
             fields={name: record.fields.get(name) for name in others},
-            prediction=Prediction(candidates=(record.optional_text(column),)),
+            prediction=Prediction(candidates=(record.optional_text(column),), rating=read_rating(record)),
         )
         for record in records
     ]

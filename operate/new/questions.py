@@ -70,6 +70,8 @@ class Questions:
     """None if templates made them."""
     usable: tuple[Usable, ...]
     problems: tuple[Problem, ...] = ()
+    unanswerable: tuple[Usable, ...] = ()
+    """Lines that say that the database cannot answer them. They are not among `usable`."""
 
     def without(self, dropped: Sequence[Dropped]) -> "Questions":
         """Without the lines of these tasks, or of one of their gold queries."""
@@ -81,6 +83,12 @@ class Questions:
         ]
         usable = tuple(one for one in self.usable if one.task.id not in faults)
         return replace(self, usable=usable, problems=tuple(sorted([*self.problems, *problems])))
+
+    def without_unanswerable(self) -> "Questions":
+        """For a recipe that fits no confidence."""
+        told = "only the recipe for one database, or an agent, can use an unanswerable question"
+        problems = (Problem(one.record.index, f"{one.record.where}: {told}") for one in self.unanswerable)
+        return replace(self, unanswerable=(), problems=tuple(sorted([*self.problems, *problems])))
 
 
 def read_schema(database: Path) -> DatabaseSchema:
@@ -162,21 +170,23 @@ def _check(
             usable.append(one)
         except DataError as error:
             problems.append(Problem(record.index, str(error)))
-    dropped: list[Dropped] = []
+    unanswerable = tuple(one for one in usable if one.task.is_unanswerable)
+    usable, dropped = [one for one in usable if one.task.needs_query], list[Dropped]()
     for start in range(0, len(usable), TOLD_TOGETHER):
         progress.begin(f"running the gold queries: {start:,} of {len(usable):,} questions are checked")
         tasks = [one.task for one in usable[start : start + TOLD_TOGETHER]]
         dropped += check_golds(tasks, pool=pool, reward=config.reward, remedy=RAISE_IT).dropped
     if lost := [one for one in dropped if one.reason == "gold unscorable"]:
         raise DataError(f"{len(lost)} gold queries could not be executed, through no fault of theirs: {lost[0].detail}")
-    found = Questions(file=file, usable=tuple(usable), problems=tuple(problems)).without(dropped)
+    found = Questions(file=file, usable=tuple(usable), problems=tuple(problems), unanswerable=unanswerable)
+    found = found.without(dropped)
     _check_enough(found)
     return found
 
 
 def _read_line(source: JsonlData, file: Path, record: Record) -> Usable:
     """Raises DataError."""
-    loaded, _ = read_tasks(source, file, [record], "train")
+    loaded, _ = read_tasks(source, file, [record], "train", imitates="expected" in record.fields)
     if loaded.dropped:
         raise DataError(loaded.dropped[0].detail)
     (task,) = loaded.tasks
@@ -184,7 +194,7 @@ def _read_line(source: JsonlData, file: Path, record: Record) -> Usable:
         raise DataError(f"{record.where}: {excess}")
     if not is_same_database(task.databases[0], str(source.database)):
         raise DataError(f"{record.where}: it is about {task.databases[0]}, not about --db")
-    if not task.needs_query:
+    if not task.needs_query and not task.is_unanswerable:
         raise DataError(f"{record.where}: only an agent can give the response in 'expected' (docs/agents.md)")
     return Usable(record=record, task=replace(task, id=str(record.index)))
 

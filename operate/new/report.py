@@ -31,6 +31,9 @@ def describe_questions(project: Project, found: Questions, train: int, heldout: 
     else:
         kinds = Counter((one.task.has_gold, one.task.answer is not None) for one in found.usable)
         counts = ", ".join(f"{kinds[kind]:,} {name}" for kind, name in _KINDS.items() if kinds[kind])
+        if found.unanswerable:
+            usable += len(found.unanswerable)
+            counts += f", {len(found.unanswerable):,} unanswerable, which teach the model's confidence"
         yield f"{found.file}: {_count(usable + len(found.problems), 'question')}; {usable:,} can be used: {counts}"
     if found.problems:
         yield f"{len(found.problems):,} left out ({project.folder / LEFT_OUT} lists all):"

@@ -48,13 +48,13 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
         found, remarks = review_answers(found, project.folder, config.reward.execution.budget, pool)
     if (recipe := choose_recipe(config, policy)) is not ONE_DATABASE:
         project.write_settings(recipe)
-        config = project.read_settings()
+        config, found = project.read_settings(), found.without_unanswerable()
     progress.begin("loading the tokenizer")
     renderer = open_renderer(config, policy)
     progress.begin("writing prompts")
     found, prompts = render_sample(found, renderer, config)
     train, heldout = split_questions(found)
-    project.write_splits(train, heldout, found.problems)
+    project.write_splits([*train, *found.unanswerable], heldout, found.problems)
     progress.begin("making questions about what yours leave out")
     made = cover_gaps(project.database, train, heldout, config) if file and recipe is ONE_DATABASE else []
     if made:
