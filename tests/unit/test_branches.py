@@ -10,8 +10,9 @@ from transformers import PreTrainedTokenizerBase
 from conf.errors import ConfigError
 from conf.load import load
 from conf.schema.algo import AlgoConfig
+from conf.schema.conflicts import TOKEN_LOSSES
 from conf.schema.rollout import SamplingConfig
-from conf.schema.root import TOKEN_LOSSES, TrainConfig
+from conf.schema.root import TrainConfig
 from records.group_metrics import reward_metrics
 from rewards.carriers import RewardResult
 from rollout.carriers import Group, Prompt, ScoredGroup
