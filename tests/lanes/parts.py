@@ -28,8 +28,8 @@ SERVICES = {
     "rewards": ("reward_client", "reward_http", "ray_calls", "cluster_devices"),
 }
 """Its other jobs of many processes. One more job takes the remaining files."""
-PARTS = ("training", "wheel", "integration", "releases", "unit", "lint")
-"""From the jobs with the most processes to those with one."""
+PARTS = ("wheel", "training", "integration", "releases", "unit", "lint")
+"""From the longest jobs of many processes to those of one."""
 
 
 @dataclass(frozen=True)
