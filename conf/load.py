@@ -11,18 +11,17 @@ run.name=20261130, model.revision=1e5, data.root=/tmp/a=b. Quotes, escapes and $
 import os
 import re
 from collections.abc import Collection, Sequence
-from functools import lru_cache, partial, reduce
+from functools import partial, reduce
 from types import NoneType
 from typing import Any, TypeVar, cast, get_args, get_origin
 
-from hydra.core.override_parser.overrides_parser import OverridesParser
 from hydra.core.override_parser.types import Override
 from hydra.errors import HydraException
 from omegaconf import DictConfig, OmegaConf
 from omegaconf.errors import OmegaConfBaseException
 from pydantic import BaseModel, ValidationError
 
-from conf.compose import add_experiment, compose_files
+from conf.compose import add_experiment, compose_files, parse_override
 from conf.effects import COMMAND_LINE, EXPERIMENT, Written, sections, without_effect
 from conf.errors import ConfigError, first_line
 from conf.explain import dotted_keys, explain_validation, fields_at, nearest
@@ -229,7 +228,7 @@ def quoted(text: str) -> str:
 
 
 def _parse(override: str) -> Override:
-    parsed = _parsed(override)
+    parsed = parse_override(override)
     if parsed is None or not parsed.key_or_group:
         raise ConfigError(f"cannot read {without_secrets(override)!r}: {WRITE}")
     return parsed
@@ -250,14 +249,6 @@ def _prepare(override: str) -> str:
     if parsed.is_add() or parsed.is_delete() or parsed.is_force_add():
         return override
     return f"++{override}"
-
-
-@lru_cache(maxsize=4096)  # each override is looked at several times, and Hydra's parser is slow
-def _parsed(override: str) -> Override | None:
-    try:
-        return OverridesParser.create().parse_override(override)
-    except HydraException:
-        return None
 
 
 def _as_text(override: str, schema: type[BaseModel]) -> str:
@@ -285,7 +276,7 @@ def _is_one_text(annotation: Any) -> bool:
 
 
 def _text(typed: str) -> str:
-    parsed = _parsed(f"name={typed}")
+    parsed = parse_override(f"name={typed}")
     value = None if parsed is None or parsed.is_sweep_override() else parsed.value()
     # Quotes that do not end are a slip and no part of a name, and what ${...} stands for is never its own text.
     return typed if isinstance(value, str) or typed[:1] in ("'", '"') or "${" in typed else quoted(typed)
