@@ -52,7 +52,7 @@ from trainer.plan.machine import with_choices
 from trainer.preemption import Preempted, Preemption
 from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders, remove_if_refused
-from trainer.search.stage import can_search, with_found_queries
+from trainer.searchable import can_search
 from trainer.sft.cache import left_out, may_hold
 from trainer.sft.record import SftRecord
 from trainer.sft.task import fine_tuned
@@ -182,6 +182,8 @@ class _Session:
                 self._start_ray(inputs.tasks, opened)
             tasks = self._checked(inputs.tasks, console)
             if can_search(config, tasks):
+                from trainer.search.stage import with_found_queries  # only a job that may search is sent its code
+
                 with console.stage("searching for queries"), self._clock.stage("check"):
                     tasks = with_found_queries(config, tasks, self._folder.path, again=self._before is None)
             if config.sft.enabled and not tasks.sft:

@@ -11,7 +11,7 @@ from rollout.tasks import TaskSet, load_tasks
 from trainer.plan.minutes import estimate_minutes
 from trainer.plan.probe import probe_core
 from trainer.plan.tokens import count_tokens
-from trainer.search.stage import can_search
+from trainer.searchable import can_search
 
 
 def describe_duration(config: TrainConfig, shape: ModelShape, policy: Path | None, tasks: TaskSet | None = None) -> str:

@@ -2,7 +2,7 @@
 
 from conf.schema.root import TrainConfig
 from rollout.tasks import TaskSet
-from trainer.search.stage import can_search
+from trainer.searchable import can_search
 
 
 def without_skipped_sft(config: TrainConfig, tasks: TaskSet | None) -> TrainConfig:

@@ -1,0 +1,19 @@
+"""For which questions a run searches queries. It is apart from trainer/search, which most runs never import."""
+
+from conf.schema.root import TrainConfig
+from rewards.carriers import SqlTask
+from rollout.tasks.carriers import TaskSet
+
+
+def can_search(config: TrainConfig, tasks: TaskSet) -> bool:
+    """Whether a run searches. Agents and conversations do not."""
+    return config.sft.enabled and config.sft.search_minutes > 0 and bool(list_open_tasks(config, tasks))
+
+
+def list_open_tasks(config: TrainConfig, tasks: TaskSet) -> list[SqlTask]:
+    """The questions that have only an answer. Every query without rows gives an empty one, so those are left out."""
+    if config.environment.type != "none":
+        return []
+    shown = {task.id for task in tasks.sft}
+    with_rows = (task for task in tasks.train if task.answer_only and task.answer and task.answer.rows)
+    return [task for task in with_rows if task.needs_query and not task.dialog and task.id not in shown]
