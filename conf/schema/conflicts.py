@@ -18,7 +18,7 @@ ORACLE = "oracle"
 
 def refuse_conflicts(config: "TrainConfig") -> None:
     """Raises ValueError for the first conflict."""
-    _sizes_fit(config)
+    _sections_agree(config)
     _conversations_can_be_taught(config)
     _language_can_be_taught(config)
     _lookup_can_be_weighed(config)
@@ -32,7 +32,7 @@ def refuse_conflicts(config: "TrainConfig") -> None:
     _failures_are_mended_before_the_run_ends(config)
 
 
-def _sizes_fit(config: "TrainConfig") -> None:
+def _sections_agree(config: "TrainConfig") -> None:
     budget = config.prompt.max_tokens + config.rollout.sampling.max_tokens
     limit = config.rollout.engine.max_model_len
     if limit is not None and limit < budget:
