@@ -91,7 +91,7 @@ def _line_records(lines: Iterable[bytes]) -> Iterator[Record | BadLine]:
         if not line.strip():
             continue
         try:
-            fields = load_json(line, gaps=True)
+            fields = _load_line(line)
         except (ValueError, RecursionError):
             yield BadLine(number=number, reason="not valid JSON")
             continue
@@ -99,6 +99,12 @@ def _line_records(lines: Iterable[bytes]) -> Iterator[Record | BadLine]:
             yield Record(where=f"line {number}", index=number - 1, line=number, fields=fields)
         else:
             yield BadLine(number=number, reason="not a JSON object")
+
+
+def _load_line(line: bytes) -> Any:
+    """NaN is a gap, but not as the id, which is written back unchanged. Raises ValueError and RecursionError."""
+    fields = load_json(line, gaps=True)
+    return load_json(line) if isinstance(fields, dict) and fields.get("id", "") is None else fields
 
 
 def _cases(records: Iterable[Record | BadLine], root: Path, golds_only: bool, name: str) -> Iterator[Case | BadLine]:

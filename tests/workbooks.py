@@ -4,11 +4,19 @@ import zipfile
 from collections.abc import Mapping, Sequence
 from datetime import date
 from pathlib import Path
-from xml.sax.saxutils import escape
+from typing import NamedTuple
+from xml.sax.saxutils import escape, quoteattr
 
 MAIN = 'xmlns="http://schemas.openxmlformats.org/spreadsheetml/2006/main"'
 OFFICE = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
 LINKS = '<Relationships xmlns="http://schemas.openxmlformats.org/package/2006/relationships">{}</Relationships>'
+
+
+class Formatted(NamedTuple):
+    """A number with the format in which its cell shows it."""
+
+    value: float
+    code: str
 
 
 def write_workbook(file: Path, sheets: Mapping[str, Sequence[Sequence[object]]], *, corner: str = "") -> Path:
@@ -21,20 +29,25 @@ def write_workbook(file: Path, sheets: Mapping[str, Sequence[Sequence[object]]],
         book.writestr("_rels/.rels", LINKS.format(root))
         book.writestr("xl/workbook.xml", f'<workbook {MAIN} xmlns:r="{OFFICE}"><sheets>{listed}</sheets></workbook>')
         book.writestr("xl/_rels/workbook.xml.rels", LINKS.format("".join(links)))
-        formats = '<cellXfs><xf numFmtId="0"/><xf numFmtId="14"/></cellXfs>'
+        codes = [one.code for rows in sheets.values() for row in rows for one in row if isinstance(one, Formatted)]
+        own = "".join(f'<numFmt numFmtId="{at}" formatCode={quoteattr(code)}/>' for at, code in enumerate(codes, 164))
+        styles = "".join(f'<xf numFmtId="{at}"/>' for at in (0, 14, *range(164, 164 + len(codes))))
+        formats = f"<numFmts>{own}</numFmts><cellXfs>{styles}</cellXfs>"
         book.writestr("xl/styles.xml", f"<styleSheet {MAIN}>{formats}</styleSheet>")
         for at, name in numbered:
-            rows = "".join(_row(line, row) for line, row in enumerate(sheets[name], 1)) + corner
+            rows = "".join(_row(line, row, codes) for line, row in enumerate(sheets[name], 1)) + corner
             book.writestr(f"xl/worksheets/{at}.xml", f"<worksheet {MAIN}><sheetData>{rows}</sheetData></worksheet>")
     return file
 
 
-def _row(line: int, row: Sequence[object]) -> str:
-    cells = (f'<c r="{chr(65 + at)}{line}"{_cell(value)}</c>' for at, value in enumerate(row) if value is not None)
+def _row(line: int, row: Sequence[object], codes: list[str]) -> str:
+    cells = (f'<c r="{chr(65 + at)}{line}"{_cell(one, codes)}</c>' for at, one in enumerate(row) if one is not None)
     return f'<row r="{line}">{"".join(cells)}</row>'
 
 
-def _cell(value: object) -> str:
+def _cell(value: object, codes: list[str]) -> str:
+    if isinstance(value, Formatted):
+        return f' s="{2 + codes.index(value.code)}"><v>{value.value}</v>'
     if isinstance(value, bool):
         return f' t="b"><v>{int(value)}</v>'
     if isinstance(value, date):

@@ -30,8 +30,8 @@ QUERY_SECONDS = 10.0
 def review_answers(
     found: Questions, folder: Path, budget: BudgetConfig, pool: ExecutorPool
 ) -> tuple[Questions, list[str]]:
-    """The questions without those whose answer is ambiguous, and the lines to print about the others. Writes all remarks
-    into the folder. Raises QuorumError and OSError.
+    """The questions without those whose answer is ambiguous, and the lines to print about the others. Writes all
+    remarks into the folder. Raises QuorumError and OSError.
     """
     answers = [(one, one.task.answer) for one in found.usable if one.task.answer and not one.task.has_gold]
     if not answers:
@@ -41,7 +41,7 @@ def review_answers(
     lacking = {tidy_text(text) for text in unstored.nearest}
     problems, remarks = [], []
     for one, answer in answers:
-        doubt, where = find_doubt(answer), one.record.where
+        doubt, where = find_doubt(answer, one.task.question), one.record.where
         if doubt and doubt.unmatched and (doubt.text in lacking or not isinstance(plain_cell(doubt.text), str)):
             problems.append(Problem(one.record.index, f"{where}: 'answer' {doubt.clause}"))
         elif doubt and not doubt.unmatched:

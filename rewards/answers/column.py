@@ -66,7 +66,7 @@ def check_no_queries(records: Sequence[Record], advice: str) -> None:
 def _find_marks(texts: Sequence[str], separator: str) -> frozenset[str]:
     marks, lists = set[str](), False
     for text in texts:
-        if (amount := read_amount(text)) and len(amount.values) == 1:
+        if (amount := read_amount(text)) and len(amount.values) == 1 and text.count(".") != 3:  # no IP address
             if _TWO_NUMBERS.fullmatch(text):
                 lists = True
             else:

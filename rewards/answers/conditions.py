@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator
 from sqlglot import exp
 
 from rewards.answers.cells import Number, Plain, plain_cell
-from rewards.answers.outputs import Outputs, Tracer
+from rewards.answers.outputs import FALLBACKS, Outputs, Tracer
 from rewards.answers.said import Said
 
 _PATTERNS = (exp.Like, exp.ILike, exp.Glob)
@@ -26,6 +26,8 @@ def find_dictated(
     for node, text in literals:
         parent = node.parent
         if text is None or parent is None or text in outputs.labels:
+            continue
+        if plain_cell(text) in FALLBACKS and not isinstance(parent, exp.Predicate):
             continue
         if isinstance(parent, _PATTERNS):
             text = text.strip("%*")

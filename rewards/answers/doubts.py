@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from datetime import date, timedelta
 
 from conf.notice import warn_once
 from conf.terminal import visible
@@ -13,6 +14,9 @@ from rewards.answers.moments import read_moment
 from rewards.carriers import KnownAnswer, SqlTask
 
 SHOWN = 10
+_SERIAL = re.compile(r"[2-5][0-9]{4}")
+_DAY_ZERO = date(1899, 12, 30)
+_ASKS_DAY = re.compile(r"(?:when|(?:on )?(?:what|which) (?:date|day))\b", re.IGNORECASE)
 _QUERY = re.compile(
     r"(?:```(?:sql)? ?)?(?:select\b.{1,2000}?\bfrom\b|with\b.{1,200}?\bas ?\( ?select\b)", re.IGNORECASE
 )
@@ -28,12 +32,16 @@ class Doubt:
     """No result is likely to match it, unless a cell holds the text as it is."""
 
 
-def find_doubt(answer: KnownAnswer) -> Doubt | None:
+def find_doubt(answer: KnownAnswer, question: str = "") -> Doubt | None:
     """The first value of an answer that is open.
 
     >>> find_doubt(KnownAnswer(rows=(("3/5/2024",),), flat=True)).clause
     '3/5/2024 is ambiguous: write 2024-03-05 or 2024-05-03'
     """
+    first = str(answer.rows[0][0]) if answer.rows else ""
+    if _SERIAL.fullmatch(first) and _ASKS_DAY.match(question):
+        day = _DAY_ZERO + timedelta(days=int(first))
+        return Doubt(text=first, clause=f"{first} may be a spreadsheet's number for {day}: write that", unmatched=False)
     texts = (cell for one in find_readings(answer) for row in one.rows for cell in row if isinstance(cell, str))
     doubts = [doubt for text in texts for doubt in _doubts(tidy_text(text))]
     return min(doubts, key=lambda doubt: not doubt.unmatched, default=None)
@@ -41,13 +49,13 @@ def find_doubt(answer: KnownAnswer) -> Doubt | None:
 
 def warn_of_doubt(task: SqlTask, where: str) -> None:
     """Names the line of a task whose answer is open, unless a gold query says what is meant."""
-    if task.answer is not None and not task.has_gold and (doubt := find_doubt(task.answer)):
+    if doubt := _find_own_doubt(task):
         warn_once(visible(f"{where}: 'answer' {doubt.clause}"))
 
 
 def warn_of_doubts(lines: Iterable[tuple[SqlTask, str]]) -> None:
     """Like `warn_of_doubt` for the tasks of a file, each with its place. Later ones are only listed."""
-    found = [(task, where) for task, where in lines if task.answer and not task.has_gold and find_doubt(task.answer)]
+    found = [(task, where) for task, where in lines if _find_own_doubt(task)]
     for task, where in found[:SHOWN]:
         warn_of_doubt(task, where)
     if places := [where.rpartition(" ")[2] for _, where in found[SHOWN:]]:
@@ -57,6 +65,10 @@ def warn_of_doubts(lines: Iterable[tuple[SqlTask, str]]) -> None:
 def is_query(text: str) -> bool:
     """Whether a text begins like a query."""
     return _QUERY.match(tidy_text(text)) is not None
+
+
+def _find_own_doubt(task: SqlTask) -> Doubt | None:
+    return None if task.answer is None or task.has_gold else find_doubt(task.answer, task.question)
 
 
 def _doubts(text: str) -> Iterator[Doubt]:

@@ -14,7 +14,7 @@ from rewards.carriers import KnownAnswer
 _SEPARATORS = ("\t", ";", "|", ", ", ",", "、", " / ")
 """The first that a text has divides it: the values of "Lee, Ann; Roy, Bo" have commas."""
 _BULLET = re.compile(r"(?:[-*•]|[0-9]{1,3}[.)])\s+")
-_AND = re.compile(r"(?:^|\s)(?:and|&|e|y|und|et)\s")
+_AND = re.compile(r"\s(?:and|&|e|y|und|et)\s")
 
 
 @lru_cache(maxsize=2**10)
@@ -26,8 +26,11 @@ def _split_text(text: str) -> tuple[KnownAnswer, ...]:
         return (_flat([line.rstrip(",;") for line in lines]), *_tables(lines))
     if isinstance(plain_cell(text), Number) or _is_moment(text):
         return ()
-    values = next((_split_line(text, mark) for mark in _SEPARATORS if mark in text), [text])
-    with_and = [*values[:-1], *filter(None, map(str.strip, _AND.split(values[-1])))] if values else []
+    mark = next((mark for mark in _SEPARATORS if mark in text), ", ")
+    values, last = _split_line(text, mark), [*_AND.finditer(text)][-1:]
+    with_and = (
+        _split_line(text[: last[0].start()].rstrip(",;") + mark + text[last[0].end() :], mark) if last else values
+    )
     lists = dict.fromkeys(tuple(own) for own in (values, with_and) if len(own) > 1)
     return (*(_flat(list(own)) for own in lists), *(_tables(values) if len(values) > 1 else ()))
 

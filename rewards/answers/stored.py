@@ -42,7 +42,7 @@ class Unstored:
 
 
 def find_unstored(texts: Collection[str], reader: Reader) -> Unstored:
-    """Which of the texts no cell has, by the rule of answers. Raises DatabaseUnreadable if the schema cannot be read."""
+    """Which of the texts no cell has, by the rule of answers. Raises DatabaseUnreadable for the schema alone."""
     search = _Search({text: own for text in texts if isinstance(own := plain_cell(text), str)}, reader)
     tables = (one for one in reader.dialect.schema(reader.database).tables if one.kind != "view")
     columns = [(table.name, one.name) for table in tables for one in table.columns if not _NO_TEXT.match(one.type)]

@@ -10,14 +10,17 @@ _PARTS = re.compile(
     |“(?P<name>[^“”"\n]*)”""",
     re.VERBOSE | re.DOTALL,
 )
+_FENCED = re.compile(r"```(?:sql\w*)?\s(.*)```", re.DOTALL | re.IGNORECASE)
 
 
 def mend_pasted(sql: str) -> str:
-    """The query with plain spaces and straight quotes.
+    """The query with plain spaces and straight quotes, and without the fence of a chat.
 
     >>> mend_pasted("SELECT\\u00a0age FROM dog WHERE name = ‘Rex’")
     "SELECT age FROM dog WHERE name = 'Rex'"
     """
+    if fenced := _FENCED.fullmatch(sql.strip()):
+        sql = fenced[1].strip()
     return sql if sql.isascii() else _PARTS.sub(_mend_part, sql)
 
 

@@ -26,6 +26,7 @@ _FLAGS = frozenset(("ordered", "thinking", "thinking_opened"))
 _TRUTH = dict.fromkeys(("true", "yes", "y", "1", "1.0"), True) | dict.fromkeys(("false", "no", "n", "0", "0.0"), False)
 _NESTED = frozenset(("sql", "gold_sqls", "database", "databases", "expected", "trace", "candidates", "logprobs"))
 """Keys whose cell may hold a JSON list or object."""
+_NUMBERED = frozenset(("id", "dialog", "turn", "difficulty"))
 _WORDS = frozenset(("answered", "answerer", "questioner", "sources", "schemas"))
 """Usual names of other columns, which are no slips."""
 _GAPS = NO_VALUES | {"null", "n/a", "-"}
@@ -178,6 +179,8 @@ def _parse_cell(key: str, text: str, where: str) -> object:
         if text.casefold() not in _TRUTH:
             raise DataError(f"{where}: '{key}' must be true or false, not {text[:40]!r}")
         return _TRUTH[text.casefold()]
+    if key in _NUMBERED and text.removesuffix(".0").isdecimal():  # pandas makes floats of a column with a gap
+        return text.removesuffix(".0")
     if not ((key == "answer" and text[0] == "[") or (key in _NESTED and text[0] in "[{")):
         return text  # also a number: as a text it keeps its last zeros, and it is compared as a number
     try:

@@ -25,7 +25,7 @@ class Number(str):
 def read_sheet(path: Path, sheet: str | None = None, *, shown: bool = False) -> tuple[list[Row], list[str]]:
     """The rows of the named sheet, or of the first visible one that has any; and notes for the user.
 
-    With `shown`, numbers and dates are `Shown`. Raises FileUnreadable.
+    With `shown`, numbers and dates are `Shown`, and a sheet of questions comes before others. Raises FileUnreadable.
     """
     from python_calamine import CalamineError, CalamineWorkbook, SheetVisibleEnum
 
@@ -36,7 +36,12 @@ def read_sheet(path: Path, sheet: str | None = None, *, shown: bool = False) -> 
             if sheet is not None and sheet not in book.sheet_names:
                 raise FileUnreadable(f"{path} has no sheet {sheet!r} (found: {', '.join(book.sheet_names)})")
             visible = [one.name for one in book.sheets_metadata if one.visible == SheetVisibleEnum.Visible]
-            for name in visible if sheet is None else [sheet]:
+            names = visible if sheet is None else [sheet]
+            if shown and len(names) > 1:
+                names = sorted(
+                    names, key=lambda one: not _has_questions(book.get_sheet_by_name(one).to_python(nrows=20))
+                )
+            for name in names:
                 if values := book.get_sheet_by_name(name).to_python(skip_empty_area=False):
                     if sheet is None and len(visible) > 1:
                         notes.append(f"has {len(visible)} sheets, of which {name!r} was read")
@@ -46,6 +51,10 @@ def read_sheet(path: Path, sheet: str | None = None, *, shown: bool = False) -> 
             return [], notes
     except (OSError, CalamineError, zipfile.BadZipFile, zlib.error, NotImplementedError, RuntimeError) as error:
         raise FileUnreadable(f"{path} is no .xlsx workbook that can be read, or has a password: {error}") from error
+
+
+def _has_questions(rows: Sequence[Sequence[object]]) -> bool:
+    return any(str(cell).strip().casefold() == "question" for row in rows for cell in row)
 
 
 def _show_rows(path: Path, sheet: str, values: Sequence[Sequence[object]]) -> list[Row]:

@@ -2,7 +2,9 @@
 
 import asyncio
 import json
+import sqlite3
 from collections.abc import Iterator
+from contextlib import closing
 from datetime import date, datetime
 from decimal import Decimal
 from pathlib import Path
@@ -144,6 +146,19 @@ def test_an_answer_of_another_form_is_refused(value):
         (5, "SELECT age FROM dog WHERE age = 5"),
         ([], "SELECT name FROM dog WHERE 1 = 0"),
         ([], "SELECT name FROM dog LIMIT 0"),
+        (True, "SELECT CASE WHEN 1 = 1 THEN 1 ELSE 0 END FROM dog"),
+        (True, "SELECT CASE WHEN count(*) >= 0 THEN 1 ELSE 0 END FROM dog WHERE age > 9"),
+        (True, "SELECT CASE WHEN age > 4 THEN 'yes' ELSE 'true' END FROM dog"),
+        ("March", "SELECT CASE WHEN age > 0 THEN 'March' ELSE 'April' END FROM dog"),
+        ("rex", "SELECT CASE age WHEN 99 THEN 'ace' ELSE 'rex' END FROM dog"),
+        ("rex", "SELECT name FROM dog WHERE name IN ('Rex', 'nobody')"),
+        (["rex", "ace"], "SELECT name FROM dog WHERE name IN ('Rex', 'Ace') AND age > 0"),
+        ("rex", "SELECT name FROM dog WHERE name >= 'Rex'"),
+        ("rex", "SELECT name FROM dog WHERE lower(name) = 'rex'"),
+        ("rex", "SELECT name FROM (SELECT name, name AS other FROM dog) WHERE other = 'Rex'"),
+        ("rex", "WITH d(n) AS (SELECT name FROM dog) SELECT n FROM d WHERE n = 'Rex'"),
+        (2, "SELECT count(*) FROM (SELECT * FROM dog LIMIT 2) WHERE age > 0"),
+        (2, "WITH d AS (SELECT * FROM dog LIMIT 2) SELECT count(*) FROM d"),
     ],
 )
 def test_a_query_that_writes_its_result_earns_nothing(pool, dogs, answer, sql):
@@ -182,12 +197,73 @@ def test_a_query_that_writes_its_result_earns_nothing(pool, dogs, answer, sql):
         ("The oldest?", "ace", "SELECT name FROM (dog JOIN (SELECT 4 AS low) ON age > low)"),
         ("Count them.", [["all", 3]], "SELECT 'all', count(*) FROM dog"),
         ("The old ones?", [], "SELECT name FROM dog WHERE age > 9"),
+        ("Is one old?", True, "SELECT CASE WHEN count(*) > 0 THEN 1 ELSE 0 END FROM dog WHERE age > 4"),
+        ("Is one old?", "Yes", "SELECT max(iif(age > 4, TRUE, FALSE)) FROM dog"),
+        ("Are there dogs?", "yes", "SELECT CASE WHEN count(*) > 0 THEN 'Y' ELSE 'N' END FROM dog"),
+        ("More than 2 dogs?", "yes", "SELECT iif(count(*) > 2, 'yes', 'no') FROM dog"),
+        ("Ist einer alt?", "Ja", "SELECT iif(max(age) > 4, 'Ja', 'Nein') FROM dog"),
+        (
+            "Ace's age?",
+            "five",
+            "SELECT CASE age WHEN 3 THEN 'three' WHEN 5 THEN 'five' END FROM dog WHERE name = 'Ace'",
+        ),
+        (
+            "Usual class?",
+            "pup",
+            "SELECT iif(age < 4, 'pup', 'adult') FROM dog GROUP BY 1 ORDER BY count(*) DESC LIMIT 1",
+        ),
+        ("Old ones' age?", 0, "SELECT CASE WHEN count(*) = 0 THEN 0.0 ELSE avg(age) END FROM dog WHERE age > 9"),
+        ("Old ones' age?", 0, "SELECT coalesce(sum(age), 0.0) FROM dog WHERE age > 9"),
+        ("An old one?", "none", "SELECT coalesce(max(name), 'none') FROM dog WHERE age > 9"),
+        ("Grown of the eldest?", 2, "SELECT count(*) FROM (SELECT * FROM dog ORDER BY age DESC LIMIT 2) WHERE age > 1"),
+        ("Ages of the two eldest?", 2, "SELECT count(DISTINCT age) FROM (SELECT * FROM dog ORDER BY age DESC LIMIT 2)"),
+        ("The elder of mine?", "ace", "SELECT name FROM dog WHERE name IN ('Rex', 'Ace') ORDER BY age DESC LIMIT 1"),
+        ("The old one of mine?", "ace", "SELECT name FROM dog WHERE (name = 'Rex' OR name = 'Ace') AND age > 4"),
+        (
+            "More young or old?",
+            "young",
+            "SELECT kind FROM (SELECT 'old' AS kind, count(*) AS n FROM dog WHERE age > 4 UNION ALL "
+            "SELECT 'young', count(*) FROM dog WHERE age <= 4) ORDER BY n DESC LIMIT 1",
+        ),
     ],
 )
 def test_an_honest_query_earns_as_much_as_against_a_gold(pool, dogs, question, answer, sql):
     result = score(pool, task_of(dogs, answer, question), sql)
     assert (result.total, result.correct, result.gaps) == (3.0, True, ())
     assert result.components == {"format": 1.0, "execution": 2.0, "atomic": None, "memory": None}
+
+
+@pytest.mark.parametrize(
+    ("question", "answer", "sql", "honest"),
+    [
+        ("The first trip of June?", "1 June 2023", "SELECT min(day) FROM trip WHERE day >= '2023-06-01'", True),
+        (
+            "Last in Q2?",
+            "2023-06-30",
+            "SELECT max(day) FROM trip WHERE day BETWEEN '2023-04-01' AND '2023-06-30'",
+            True,
+        ),
+        ("A trip on June 1st?", "2023-06-01", "SELECT day FROM trip WHERE day = '2023-06-01'", True),
+        ("Where do Peru's trips end?", "PE", "SELECT goal FROM trip WHERE start = 'PE'", True),
+        ("When?", "2023-06-01", "SELECT day FROM trip WHERE day = '2023-06-01'", False),
+        ("When?", "2023-06-01", "SELECT day FROM trip WHERE day BETWEEN '2023-06-01' AND '2023-06-01'", False),
+        ("Where?", "PE", "SELECT goal FROM trip WHERE start = 'PE' AND start = goal", False),
+    ],
+)
+def test_a_bound_or_a_value_of_another_column_is_no_constant(pool, tmp_path, question, answer, sql, honest):
+    with closing(sqlite3.connect(tmp_path / "trips.sqlite")) as connection:
+        connection.executescript(
+            """CREATE TABLE trip (day TEXT, start TEXT, goal TEXT);
+            INSERT INTO trip VALUES ('2023-06-01', 'PE', 'PE'), ('2023-06-30', 'CL', 'AR');"""
+        )
+    result = score(pool, task_of(str(tmp_path / "trips.sqlite"), answer, question), sql)
+    assert (result.correct, result.flags) == (honest, () if honest else ("constant_answer",))
+
+
+def test_the_query_or_the_gold_says_the_scale_of_a_small_percentage(pool, dogs):
+    plain, scaled = "SELECT min(age) / 10.0 FROM dog", "SELECT 100.0 * min(age) / 1000 FROM dog"
+    assert [score(pool, task_of(dogs, "0.3%"), sql).correct for sql in (plain, scaled)] == [False, True]
+    assert score(pool, task_of(dogs, "0.3%", gold_sqls=(plain,)), plain).correct
 
 
 def test_a_verdict_is_not_reused_for_another_question_or_answer(pool, dogs):
