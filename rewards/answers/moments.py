@@ -113,7 +113,7 @@ def _calendar_words() -> dict[str, int]:
     # Imported here: most answers and results have no such word.
     from babel import Locale
 
-    months, weekdays = {"sept": 9}, {}
+    months, weekdays = {"sept": 9}, dict[str, int]()
     for locale in map(Locale, LANGUAGES):
         for width in ("wide", "abbreviated"):
             months |= {name.casefold().rstrip("."): number for number, name in locale.months["format"][width].items()}

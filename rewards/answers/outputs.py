@@ -18,7 +18,7 @@ _COMPUTING = frozenset({"avg", "length", "instr"})
 """Functions whose result is none of their arguments."""
 _CHOOSING = frozenset("coalesce ifnull min max greatest least replace concat printf format".split())
 """Functions whose result may be any of their arguments. That of others comes from the first."""
-FALLBACKS = frozenset(map(plain_cell, (0, False, "", "-", "n/a", "none", "null", "other", "unknown")))
+FALLBACKS = frozenset(map(plain_cell, ("0", "false", "", "-", "n/a", "none", "null", "other", "unknown")))
 """What stands beside a stored value for the case that there is none: coalesce(sum(price), 0)."""
 _Step = tuple[exp.Expr, bool]
 """A node, and whether its value reaches the result as it is."""
