@@ -41,6 +41,11 @@ def _may_search(config: TrainConfig) -> bool:
 HELP = Part(modules=("conf.help",), importers=("conf.cli",), is_used=lambda config: False)
 """`quorum submit` answers --help itself."""
 PARTS = {
+    "demo": Part(
+        modules=("rollout.tasks.demo",),
+        importers=("rollout.tasks.builder", "rollout.tasks.dialogs"),
+        is_used=lambda config: config.data.type in ("demo", "demo_dialogs", "mix"),
+    ),
     "lookup": Part(
         modules=("rollout.lookup", "trainer.weigh"),
         importers=("trainer.known_questions", "trainer.training", "trainer.sft.record"),
@@ -91,7 +96,7 @@ def find_modules(root: Path, module: str, parts: Sequence[str]) -> dict[str, Pat
             if not (inside and any(part.hides(name, other) for part in unused)):
                 waiting.append(other)
         if not name.startswith("conf."):  # its tables name the modules of all commands, and it starts none in a job
-            waiting += _QUOTED.findall(source)
+            waiting += [one for one in _QUOTED.findall(source) if _rank_package(one) <= _rank_package(name)]
     return found
 
 
@@ -100,6 +105,11 @@ def _read_imports(source: str) -> Iterator[tuple[str, bool]]:
     for indent, whole, package, names in _IMPORT.findall(source):
         for name in (whole or package, *(f"{package}.{one}" for one in re.findall(r"\w+", names))):
             yield name, bool(indent)
+
+
+def _rank_package(module: str) -> int:
+    """A package starts nothing of those above it, though its docstrings may name them."""
+    return PACKAGES.index(module.partition(".")[0])
 
 
 def _find_file(root: Path, module: str) -> Path | None:

@@ -10,11 +10,10 @@ from types import MappingProxyType
 from typing import Any
 
 from conf.schema.algo import ByDatabaseSampler, DifficultySampler, SamplerConfig, UniformSampler
-from conf.schema.data import DataConfig, MixData
+from conf.schema.data import DataConfig, DemoData, MixData
 from rewards.carriers import SqlTask
 from rollout.tasks.by_database import ByDatabaseStream
 from rollout.tasks.carriers import DataError, TaskSet
-from rollout.tasks.demo import load_demo
 from rollout.tasks.dialogs import load_made, load_own, load_published
 from rollout.tasks.difficulty import DifficultyStream
 from rollout.tasks.jsonl import load_jsonl
@@ -23,12 +22,18 @@ from rollout.tasks.published import load_bird, load_spider
 from rollout.tasks.stream import Stream, TaskStream
 
 
+def _load_demo(config: DemoData) -> TaskSet:
+    from rollout.tasks.demo import load_demo  # only a job on the demo is sent its code
+
+    return load_demo(config)
+
+
 def _load_mix(config: MixData) -> TaskSet:
     return joined({name: load_tasks(source) for name, source in config.sources.items()})
 
 
 LOADERS: dict[str, Callable[[Any], TaskSet]] = {
-    "demo": load_demo,
+    "demo": _load_demo,
     "spider": load_spider,
     "bird": load_bird,
     "jsonl": load_jsonl,
