@@ -14,7 +14,7 @@ from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.own_files import HERE, read_command_line
-from conf.paths import absolute, plain_path
+from conf.paths import absolute, plain_path, split_checkpoint
 from conf.schema.root import TrainConfig
 from curation.folders import write_lines
 from curation.grow.checks import Grown
@@ -130,7 +130,7 @@ class Project:
             raise QuorumError(f"{self.folder} exists already, and nothing is overwritten: choose another name")
         if not on_server(self.database) and not os.path.isfile(self.database):
             raise QuorumError(f"--db {self.database}: no such file")
-        if self.model is not None and not os.path.exists(plain_path(self.model)) and not NAME.fullmatch(self.model):
+        if self.model is not None and not _is_here(self.model) and not NAME.fullmatch(self.model):
             raise QuorumError(f"--model {self.model}: no such folder or file, and no name on the hub")
 
     def commands(self, question: str, *, inside: bool = False) -> list[str]:
@@ -147,7 +147,7 @@ class Project:
         """`grown`: the project has made questions. Raises OSError."""
         model = self.model
         if model is not None:
-            model = self._setting(plain_path(model)) if os.path.exists(plain_path(model)) else json.dumps(model)
+            model = self._setting(plain_path(model)) if _is_here(model) else json.dumps(model)
         text = TEMPLATE.format(
             commands="\n".join(
                 f"#   {' '.join(one.splitlines())}" for one in self.commands("A question?", inside=True)
@@ -210,6 +210,11 @@ class Project:
         return json.dumps(
             located if os.path.isabs(located) or on_server(path) else f"{HERE}/{located}", ensure_ascii=False
         )
+
+
+def _is_here(model: str) -> bool:
+    """Whether a model is a file, a folder or RUN@STEP on this machine."""
+    return os.path.exists(split_checkpoint(Path(plain_path(model)))[0]) and bool(model)
 
 
 def _is_empty(folder: Path) -> bool:

@@ -120,7 +120,7 @@ def test_a_typed_setting_wins_and_the_scores_name_it(agent, tmp_path, monkeypatc
 
 
 def test_a_carried_parser_is_checked_like_a_typed_one(agent):
-    parsed = [*AGENT, "model=pretrained", "model.path=base", "environment.parser=hermes", "sft=none"]
+    parsed = [*AGENT, "model=pretrained", "model.path=base", "prompt=agent", "environment.parser=hermes", "sft=none"]
     (agent / "config.yaml").write_text(to_yaml(load(TrainConfig, "train", parsed)))
     with pytest.raises(BenchmarkError, match="environment.parser=hermes reads another"):
         bench_agent.measure(typed(agent, "constrained=true"))
