@@ -35,6 +35,8 @@ TRIED = 3
 """Mutants of a query that are run until one has another result."""
 AGAIN = "/again"
 """Ends the id of a second try."""
+AFTER_MISTAKE = "/mistake"
+"""Ends the id of a follow-up that is shown after a wrong query."""
 RETRIED_EVERY = 2
 """One of this many turns gets a mutant, which becomes a first try if it fails or finds nothing."""
 
@@ -100,7 +102,7 @@ def _recovery(tasks: TaskSet, config: TrainConfig) -> TaskSet:
         if not earlier and task.earlier and (found := wrong.get((task.databases[0], task.earlier[-1][1]))):
             earlier = (*task.earlier[:-1], (task.earlier[-1][0], found[0]))
         if earlier:
-            sft.append(replace(task, id=f"{task.id}/mistake", earlier=earlier))
+            sft.append(replace(task, id=task.id + AFTER_MISTAKE, earlier=earlier))
             traces[sft[-1].id] = trace_of(task, tasks)
     return replace(tasks, sft=tuple(sft), traces=traces)
 

@@ -1,8 +1,9 @@
 """quorum data rows: writes what SFT on conversations imitates, as chat messages for reading or for another trainer.
 
 It takes the settings of `quorum sft`, and `output=FILE`. Each line has id, dialog, turn, database, messages, target,
-sql, arm, history (gold, or seeded: with a planted mistake), leakage (none or oracle), sources and digest. No tokenizer
-is used, so prompts are not shortened to prompt.max_tokens, and names keep their spelling. data=jsonl reads the file.
+sql, arm, history (gold; seeded: with a planted mistake; generated: the model's own answers, from data.own_answers),
+leakage (none or oracle), sources and digest. No tokenizer is used, so prompts are not shortened to prompt.max_tokens,
+and names keep their spelling. data=jsonl reads the file.
 
 Examples:
   quorum data rows experiment=dialog data=demo_dialogs data.arm=recovery output=recovery.jsonl
@@ -17,15 +18,16 @@ from typing import Any
 from conf.cli import run_entrypoint
 from conf.errors import ConfigError
 from conf.output import OutputRefused, new_file, replace_text
-from conf.schema.data import Taught
+from conf.schema.data import Conversational, Taught
 from conf.schema.dialogs import RowsConfig
 from conf.terminal import visible
 from records.digests import digest_of
 from rollout.prompt.whole import MessageWriter
 from rollout.tasks import TaskSet, load_tasks
 from trainer.data import checked
-from trainer.sft.arms import AGAIN
+from trainer.sft.arms import AFTER_MISTAKE, AGAIN
 from trainer.sft.corpus import answer_text, trace_of
+from trainer.sft.own_answers import wrong_histories
 
 
 def write(config: RowsConfig) -> int:
@@ -44,8 +46,16 @@ def write(config: RowsConfig) -> int:
     return 0
 
 
+def _name_histories(given: TaskSet, config: RowsConfig) -> dict[str, str]:
+    """By id, where the earlier answers of a row come from, if no mistake was planted in them."""
+    data = config.data
+    folder = data.own_answers if isinstance(data, Conversational) and data.arm == "recovery" else None
+    own = wrong_histories(Path(folder), given.sft) if folder and given.sft else {}
+    return {task.id: "gold" for task in given.sft} | {name + AFTER_MISTAKE: "generated" for name in own}
+
+
 def _rows(given: TaskSet, tasks: TaskSet, arm: str, config: RowsConfig) -> Iterator[dict[str, Any]]:
-    prompt, writer, known = config.prompt, MessageWriter(config.prompt), {task.id for task in given.sft}
+    prompt, writer, histories = config.prompt, MessageWriter(config.prompt), _name_histories(given, config)
     for task in tasks.sft:
         messages = writer.write(task, task.earlier)
         target = answer_text(trace_of(task, tasks), thinking=prompt.thinking)
@@ -58,7 +68,7 @@ def _rows(given: TaskSet, tasks: TaskSet, arm: str, config: RowsConfig) -> Itera
             "target": target,
             **({"sql": list(task.gold_sqls)} if task.has_gold else {}),
             "arm": arm,
-            "history": "gold" if task.id in known else "seeded",
+            "history": histories.get(task.id, "seeded"),
             "leakage": "oracle" if arm == "hints" or prompt.linking == "oracle" else "none",
             "sources": [config.data.type],
             "digest": digest_of([messages, target]),
