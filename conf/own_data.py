@@ -18,6 +18,8 @@ from conf.options import groups, option_values, settings_of
 
 OWN_DATA, USUAL = "own_data", "quickstart"
 HELDOUT_SHARE = 0.15
+SFT_MINUTES = 20.0
+"""What the SFT stage gets of the experiment's pipeline.minutes."""
 _HELDOUT = ("data.heldout", "data.heldout_databases", "data.heldout_share", "data.sft")
 _NO_EFFECT = " has no effect"
 
@@ -65,9 +67,11 @@ def _give_way(typed: Mapping[str, str]) -> Iterator[str]:
         for name, value in option_values(group, typed[group]).items():
             if name in recipe:  # Hydra lets an experiment win over the option of a group
                 yield f"{name}={json.dumps(value)}"
-    if "pipeline.steps" in typed:
-        yield from (f"~{name}" for name in ("pipeline.minutes", "evaluation.patience"))
     stage = "sft" not in typed and typed.get("sft.enabled", "true").lower() == "true"
+    if "pipeline.steps" in typed:
+        yield from ("~pipeline.minutes", "~evaluation.patience")
+        if stage and "pipeline.minutes" not in typed:  # so the stage stays the same, and is found in the cache
+            yield f"sft.minutes={SFT_MINUTES}"
     if stage and "prompt.max_tokens" in typed:
         yield "sft.max_tokens=${one_sequence_or:1536}"
     if stage and typed.get("learner.packing") == "padded":  # many architectures have no other

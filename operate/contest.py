@@ -33,6 +33,7 @@ from conf.cli import run_entrypoint
 from conf.errors import ConfigError, QuorumError
 from conf.load import load, quoted
 from conf.output import replace_text
+from conf.own_data import typed_values
 from conf.paths import absolute
 from conf.schema.contest import ContestConfig
 from conf.schema.curation import BuildConfig
@@ -114,7 +115,9 @@ def _trainings(config: ContestConfig) -> tuple[PlannedRun, ...]:
 
 
 def _decisive(training: PlannedRun) -> dict[str, Any]:
-    return load(TrainConfig, "train", training.arguments).model_dump(include=BEFORE_GRPO)
+    # An implied experiment moves its time limit to the SFT stage when GRPO has a number of steps.
+    implied = None if "sft.minutes" in typed_values(training.arguments) else {"sft": {"minutes"}}
+    return load(TrainConfig, "train", training.arguments).model_dump(include=BEFORE_GRPO, exclude=implied)
 
 
 def run(config: ContestConfig) -> int:

@@ -241,5 +241,6 @@ def _refusal(page: str, schema: type[BaseModel], primary: str, settings: list[st
 def test_every_experiment_parses(name: str) -> None:
     places = {"demo": [], **dict.fromkeys(("jsonl", "dialogs"), ["data.train=/data/train.jsonl"])}
     data = places.get(settings_of(name)[0]["data"], ["data.root=/data"])
-    config, said = warned([f"experiment={name}", *data])
+    taught = ["data.sft=/data/rows.jsonl"] * (settings_of(name)[0].get("sft") == "teacher")
+    config, said = warned([f"experiment={name}", *data, *taught])
     assert (config.run.name, said) == (name, [])

@@ -30,6 +30,7 @@ def test_single_values_give_way(tmp_path: Path, capsys: pytest.CaptureFixture[st
     assert (long.run.name, long.learner.micro_batch_tokens, long.sft.max_tokens) == ("own_data", 3692, 3692)
     steps = loaded(*OWN, "pipeline.steps=500")
     assert (steps.pipeline.minutes, steps.evaluation.patience) == (None, None)
+    assert steps.sft_minutes == loaded(*OWN).sft_minutes
     assert loaded(*OWN, "pipeline.steps=500", "pipeline.minutes=5").pipeline.minutes == 5
     chosen = loaded(*OWN, "rollout=finer", "rollout.group_size=4")
     assert (chosen.run.name, chosen.rollout.sampling.max_tokens, chosen.rollout.group_size) == ("own_data", 2048, 4)
