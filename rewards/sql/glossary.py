@@ -31,6 +31,8 @@ SUFFIX = ".semantic.yaml"
 _SUFFIXES = (SUFFIX, ".semantic.yml")
 _PASTED_SPACES = re.compile(r"^[^:\n]*:[\t\xa0]|^[ \t\xa0]+", re.MULTILINE)
 """Tabs and no-break spaces, where YAML takes only plain ones. Those in a meaning stay."""
+_NO_BREAK = re.compile("""('[^']*'|"[^"]*")|\xa0""")
+"""A no-break space of a meaning, unless it is in quotes."""
 
 
 class Join(Section):
@@ -110,7 +112,11 @@ def read_parts(file: Path) -> dict[str, Any]:
     if not isinstance(terms, dict):
         raise ValueError("below `glossary:` each line must be `term: SQL`, indented, with a space after the colon")
     if unusable := next((term for term, meaning in terms.items() if not isinstance(meaning, str)), None):
-        raise ValueError(f"the glossary's {unusable!r} must be one SQL text: put it in double quotes if it has [ or {{")
+        raise ValueError(
+            f"the glossary's {unusable!r} must be one SQL text: write it after the colon, and in double quotes if it "
+            "begins with a bracket"
+        )
+    parts["glossary"] = {term: _NO_BREAK.sub(lambda found: found[1] or " ", sql) for term, sql in terms.items()}
     return {name: part for name, part in parts.items() if part is not None}
 
 

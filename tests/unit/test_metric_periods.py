@@ -9,13 +9,17 @@ from typing import Any
 import duckdb
 import pytest
 
+from conf.schema.reward import BudgetConfig
 from curation.dsl.source import Source, source_of
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.reader import Reader
 from rollout.semantic.metric.compiler import to_sql
 from rollout.semantic.metric.decompiler import decompile
 from rollout.semantic.metric.nodes import MetricError
 from rollout.semantic.metric.parser import parse
 from rollout.semantic.metric.periods import PERIODS
 from rollout.semantic.metric.printer import printed
+from tests.postgres import server_or_skip, write_script
 
 SHOP = """
 CREATE TABLE buyer (id INTEGER PRIMARY KEY, land TEXT, credit INTEGER);
@@ -78,6 +82,14 @@ def test_each_period_has_its_value(shop: Shop) -> None:
         assert (found, str(began).removesuffix(" 00:00:00")) == (text, start)
         if number:
             assert run(f"ROWS sale.sold.{grain}_number WHERE sale.id = 1", shop) == [(number,)]
+
+
+def test_postgres_has_the_same_periods(tmp_path: Path) -> None:
+    server_or_skip()
+    source = source_of(file := write_script(tmp_path / "shop.pgsql", SHOP))
+    with ExecutorPool(1) as pool:
+        reader = Reader(database=file, pool=pool, budget=BudgetConfig())
+        test_each_period_has_its_value((source, lambda sql: list(reader.rows(sql)), Path(file)))
 
 
 def test_by_month(shop: Shop) -> None:

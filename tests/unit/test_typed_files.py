@@ -30,7 +30,7 @@ def read_terms(folder: Path, text: str, name: str = "pets.semantic.yaml", encodi
 @pytest.mark.parametrize("name", ["pets.semantic.yml", "pets.sqlite.semantic.yaml", "pets.sqlite.semantic.yml"])
 @pytest.mark.parametrize("encoding", ["cp1252", "utf-16"])
 def test_a_glossary_under_another_ending_and_encoding(name: str, encoding: str, tmp_path: Path) -> None:
-    text = "Glossary:\r\n\tKöln:\xa0town = 'Köln\xa0Süd'\r\njoins:\r\n"
+    text = "Glossary:\r\n\tKöln:\xa0town\xa0= 'Köln\xa0Süd'\r\njoins:\r\n"
     assert read_terms(tmp_path, text, name, encoding) == {"Köln": "town = 'Köln\xa0Süd'"}
 
 
