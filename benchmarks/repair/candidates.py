@@ -1,7 +1,7 @@
 """Repairs the candidates of each question before the vote."""
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from benchmarks.carriers import Prediction, Question
@@ -32,13 +32,11 @@ class Mended:
     """The answers to one question after their repair."""
 
     prediction: Prediction
-    """Each candidate's first repair stands in its place. Further repairs follow the sampled candidates."""
+    """Each candidate's repair stands in its place."""
     mends: tuple[Mend, ...]
     """One for each candidate of `prediction`, and then one for its greedy query."""
-    places: tuple[int, ...]
-    """For each of `mends`, the number of its query in the prediction as it was written."""
-    by_query: Mapping[str, tuple[Mend, ...]] = field(default_factory=dict)
-    """All repairs of each query that has any."""
+    by_query: Mapping[str, Mend] = field(default_factory=dict)
+    """The repair of each query that has one."""
     lost: str | None = None
     """Why the infrastructure prevented a repair."""
 
@@ -58,13 +56,13 @@ class Mender:
 
     def mend(self, question: Question, prediction: Prediction) -> Mended:
         queries = [self._query(question, sql) for sql in prediction.texts]
-        found: dict[str, Sequence[Mend]] = {sql: (Mend(original=sql, sql=sql),) for sql in prediction.texts}
+        found = {sql: Mend(original=sql, sql=sql) for sql in prediction.texts}
         lost = None
         # One row is enough to know that a query needs no repair.
         executions = self._pool.each(queries, lambda index, execution: replace(execution, rows=execution.rows[:1]))
         for query, execution in zip(queries, executions, strict=True):
             try:
-                found[query.sql] = self._repairs(query, execution)
+                found[query.sql] = self._repair(query, execution)
             except DatabaseUnreadable as error:
                 lost = str(error)
         return replace(_in_place(prediction, found), lost=lost)
@@ -86,31 +84,22 @@ class Mender:
     def _query(self, question: Question, sql: str) -> Query:
         return Query(database=question.task.databases[0], sql=sql, budget=self._budget, dialect=question.task.dialect)
 
-    def _repairs(self, query: Query, execution: Execution) -> tuple[Mend, ...]:
+    def _repair(self, query: Query, execution: Execution) -> Mend:
         """Raises DatabaseUnreadable."""
         if execution.lost:
             raise DatabaseUnreadable(f"{query.database}: {execution.error}")
-        repairs = repair_query(query, self._pool, execution=execution).repairs
-        mends = tuple(Mend(original=query.sql, sql=one.sql, changes=one.changes) for one in repairs)
-        return mends or (Mend(original=query.sql, sql=query.sql, fails=execution.status != "ok"),)
+        found = repair_query(query, self._pool, execution=execution)
+        return Mend(original=query.sql, sql=found.sql, changes=found.changes, fails=found.execution.status != "ok")
 
 
-def _in_place(prediction: Prediction, found: Mapping[str, Sequence[Mend]]) -> Mended:
-    sampled = list(enumerate(prediction.candidates))
-    entries = [(place, found[sql][0]) for place, sql in sampled]
-    if len(sampled) > 1:  # a single answer has no vote that could decide, so it takes the likeliest repair
-        entries += [(place, further) for place, sql in sampled for further in found[sql][1:]]
-    greedy = [] if prediction.greedy is None else [(len(sampled), found[prediction.greedy][0])]
-    places, mends = zip(*entries, *greedy, strict=True)
-    logprobs, reasonings = prediction.logprobs, prediction.reasonings
-    own = dict(prediction.compiled)
+def _in_place(prediction: Prediction, found: Mapping[str, Mend]) -> Mended:
+    sampled = [found[sql] for sql in prediction.candidates]
+    greedy = [] if prediction.greedy is None else [found[prediction.greedy]]
+    mends, own = (*sampled, *greedy), dict(prediction.compiled)
     repaired = replace(
         prediction,
-        candidates=tuple(mend.sql for _, mend in entries),
-        logprobs=None if logprobs is None else tuple(logprobs[place] for place, _ in entries),
-        greedy=mends[-1].sql if greedy else None,
-        reasonings=tuple(reasonings[place] for place in places) if reasonings else (),
+        candidates=tuple(mend.sql for mend in sampled),
+        greedy=greedy[0].sql if greedy else None,
         compiled=tuple((mend.sql, own[mend.original]) for mend in mends if mend.original in own),
     )
-    by_query = {sql: tuple(own) for sql, own in found.items() if own[0].changes}
-    return Mended(prediction=repaired, mends=mends, places=places, by_query=by_query)
+    return Mended(prediction=repaired, mends=mends, by_query={sql: one for sql, one in found.items() if one.changes})

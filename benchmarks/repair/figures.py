@@ -27,7 +27,7 @@ def mark_question(one: Rescored, metrics: Sequence[str], *, official: bool) -> S
 
 def candidate_repairs(one: Rescored) -> dict[str, Any]:
     """The field `repairs` of a question's line in candidates.jsonl."""
-    mends = [mend for own in one.by_query.values() for mend in own]
+    mends = one.by_query.values()
     return {"repairs": [{"original": mend.original, "sql": mend.sql, "changes": mend.changes} for mend in mends]}
 
 

@@ -23,8 +23,8 @@ class Rescored:
     after: ScoredQuestion
     answer: Mend
     """The query that is chosen after the repair."""
-    by_query: Mapping[str, tuple[Mend, ...]]
-    """All repairs of its candidates."""
+    by_query: Mapping[str, Mend]
+    """The repairs of its candidates."""
     resampled: bool = False
     """The answer is one of the further samples."""
 
@@ -63,9 +63,6 @@ class Rescorer:
 
     def _rescored(self, before: ScoredQuestion, after: ScoredQuestion, mended: Mended) -> Rescored:
         chosen = after.verdict["chosen"]
-        # Further repairs only vote: pass@k and mean@n stay those of n candidates.
-        rights = after.rights[: len(before.rights)]
-        after = replace(after, verdict=after.verdict | {"chosen": mended.places[chosen]}, rights=rights)
         if mended.lost is not None and not after.unscorable:
             after = self._unscorable(after, mended.lost)
         return Rescored(before=before, after=after, answer=mended.mends[chosen], by_query=mended.by_query)

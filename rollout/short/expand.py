@@ -12,6 +12,7 @@ from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import Catalog, Source, own_columns, owners, sources_of
 from rewards.sql.repair.text import Span, Text, span_of
 from rewards.sql.schema import Table, fold
+from rollout.short.added import add_tables
 from rollout.short.graph import JoinGraph, equated_by
 from rollout.short.tokens import KEYWORDS, NotShort, Piece, Pieces
 
@@ -91,7 +92,7 @@ def _join(
         listed[fold(source.table.name)] = source.table
     keys = graph.connect(list(listed))
     tables = {fold(table.name): table for table in catalog.schema.tables}
-    added = [tables[name] for key in keys for name in (key.child, key.parent) if name not in listed]
+    added = add_tables(select, sources, keys, catalog, graph)
     _qualify(select, sources, added, keys, pieces, catalog)
     pieces.replace(span, _write_from(next(iter(listed)), keys, tables, catalog))
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from rewards.sql.gold_joins import Place
 from rewards.sql.keys import Key
+from rewards.sql.repair.keys import describe_key
 from rewards.sql.schema import fold
 from rollout.short.tokens import NotShort
 
@@ -63,7 +64,7 @@ class JoinGraph:
             [self.keys[rank] for rank in path] for path in paths if self._cost(path) == self._cost(paths[0])
         )
         if rivals:
-            ways = " or on ".join(" and ".join(map(_describe, path)) for path in (best, rivals[0]))
+            ways = " or on ".join(" and ".join(map(describe_key, path)) for path in (best, rivals[0]))
             raise NotShort(f"{goal} can be joined with {', '.join(inside)} on {ways}")
         return best
 
@@ -89,7 +90,3 @@ def equated(pairs: Iterable[tuple[Place, Place]]) -> set[frozenset[Place]]:
 def equated_by(keys: Iterable[Key]) -> set[frozenset[Place]]:
     """The same for the columns of keys."""
     return equated(((key.child, fold(own)), (key.parent, fold(other))) for key in keys for own, other in key.columns)
-
-
-def _describe(key: Key) -> str:
-    return " and ".join(f"{key.child}.{own} = {key.parent}.{other}" for own, other in key.columns)

@@ -1,8 +1,8 @@
 """Writes a query in the short form.
 
 Names are spelled as in the schema. A table has an alias, and a column its table, only where that is needed. A SELECT
-lists its tables if the graph gives back its joins, in the order in which it reads them, and without those that only
-connect others. Self joins, outer joins and joins with subqueries keep their conditions.
+lists its tables if the graph gives back its joins, in the order in which it reads them, and without those that the
+expansion may add (added.py). Self joins, outer joins and joins with subqueries keep their conditions.
 
 Nothing is executed here. Compare the results before a short form is taught (trainer/sft/short.py).
 """
@@ -12,13 +12,13 @@ from dataclasses import dataclass, field
 
 from sqlglot import exp
 
-from rewards.quoting import quote_text
 from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.gold_joins import Equality, Place, conjuncts, join_equalities
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import Catalog, Source, outer_sources, own_columns, owners, sources_of
-from rewards.sql.repair.text import Span, Text, span_of
+from rewards.sql.repair.text import Span, Text, quote_text, span_of
 from rewards.sql.schema import fold
+from rollout.short.added import add_tables
 from rollout.short.expand import BETWEEN_TABLES, result_names
 from rollout.short.graph import JoinGraph, equated, equated_by
 from rollout.short.tokens import KEYWORDS, NotShort, Pieces
@@ -123,7 +123,7 @@ class _Shortener:
         if any(id(part) not in left_out for part in ons):
             return
         same = equated((one.left, one.right) for one in found)
-        listed = self._fewest(self._in_order_of_use(scope, left_out), self._used(scope, left_out), same)
+        listed = self._fewest(scope.select, self._in_order_of_use(scope, left_out), self._used(scope, left_out), same)
         span = self._text.from_clause(_span(_table_of(sources[0]).parts[0])[0])
         if listed is None or span is None:
             return
@@ -145,15 +145,19 @@ class _Shortener:
         used = self._used(scope, left_out)
         return sorted(scope.sources, key=lambda one: used.index(id(one.node)) if id(one.node) in used else len(used))
 
-    def _fewest(self, sources: list[Source], used: Sequence[int], same: set[frozenset[Place]]) -> list[Source] | None:
+    def _fewest(
+        self, select: exp.Select, sources: list[Source], used: Sequence[int], same: set[frozenset[Place]]
+    ) -> list[Source] | None:
         """The sources without those that the graph adds by itself; None if it joins them in another way."""
 
         def gives_back(listed: Sequence[Source]) -> bool:
             assert self._graph is not None
             try:
-                return equated_by(self._graph.connect([fold(one.table.name) for one in listed if one.table])) == same
+                keys = self._graph.connect([fold(one.table.name) for one in listed if one.table])
+                add_tables(select, listed, keys, self._catalog, self._graph)
             except NotShort:
                 return False
+            return equated_by(keys) == same
 
         if not gives_back(sources):
             return None

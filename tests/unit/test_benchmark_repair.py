@@ -87,13 +87,13 @@ def test_on_request_the_repaired_answers_are_the_official_ones(folder: Path) -> 
         assert finished.name.endswith(" (repaired)") == (repair == "official")
 
 
-def test_candidates_are_repaired_before_the_vote_and_both_join_paths_vote(folder: Path) -> None:
+def test_candidates_are_repaired_before_the_vote_unless_their_join_is_open(folder: Path) -> None:
     wrong = "SELECT 'Rome' FROM note"
-    sampled = [[wrong, BROKEN, BROKEN], [wrong, TWO_WAYS, "SELECT title FROM city WHERE id + 0 = 2"]]
+    sampled = [[wrong, BROKEN, BROKEN], [TWO_WAYS, TWO_WAYS, "SELECT title FROM city WHERE id + 0 = 2"]]
     lines = [{"index": place, "candidates": own, "greedy": own[1]} for place, own in enumerate(sampled)]
     (folder / "sampled.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
     scores, verdicts = bench(folder, "predictions=sampled.jsonl", "limit=2", "repair=official")
-    assert means(scores) == [1.0, 0.0, 1.0]
+    assert means(scores) == [1.0, 0.5, 1.0]
     assert [(one["chosen"], one["repaired"]) for one in verdicts] == [(1, True), (2, False)]
     assert (scores["n"], scores["candidates"], scores["repair"]["without"]["greedy"]["mean"]) == (3, 6, 0.0)
 

@@ -69,8 +69,8 @@ def test_two_foreign_keys_to_one_composite_key_are_two_joins_on_both_columns(tmp
     pairs = {(("b", "b"), ("n", "n")), (("b", "b"), ("exam_n", "n"))}
     assert {key.columns for key in read_keys(database, SQLITE)} == pairs
     assert {tuple(join.columns.items()) for join in semantic_model(SQLITE.schema(database)).joins} == pairs
-    repaired = repair_query(query(database, "SELECT room.seats FROM course"), pool)
-    assert {repair.execution.rows for repair in repaired.repairs} == {((10,),), ((20,),)}
+    broken = "SELECT room.seats FROM course JOIN room ON course.exam_n = room.number"
+    assert repair_query(query(database, broken), pool).execution.rows == ((20,),)
 
 
 def test_a_seen_key_is_added_once_and_only_if_its_columns_exist(tmp_path):

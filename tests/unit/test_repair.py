@@ -68,9 +68,9 @@ MENDED = {
         f"select city.title from {OWNED[5:]} JOIN city ON owner.city_id = city.id where age != 3 -- old",
     ),
     "a join condition": ("SELECT dog.age FROM dog JOIN owner ON dog.id = owner.dog_id", f"SELECT dog.age {OWNED}"),
-    "a join beside another fault that follows no key": (
+    "a fault beside a join that follows no key": (
         "SELECT owner.age FROM dog JOIN owner ON dog.id = owner.id",
-        f"SELECT dog.age {OWNED}",
+        "SELECT dog.age FROM dog JOIN owner ON dog.id = owner.id",
     ),
     "a table that only ON names": (
         "SELECT title FROM dog JOIN city ON owner.city_id = city.id",
@@ -85,7 +85,10 @@ MENDED = {
         "SELECT d.age, o.name FROM dog AS d JOIN owner AS o ON d.owner_id = o.id",
     ),
     "an alias that nothing defines": ("SELECT T2.age FROM dog AS T1", "SELECT T1.age FROM dog AS T1"),
-    "an ambiguous column": (f"SELECT name {OWNED}", f"SELECT dog.name {OWNED}"),
+    "an ambiguous column": (
+        "SELECT id FROM dog JOIN owner ON dog.id = owner.id",
+        "SELECT dog.id FROM dog JOIN owner ON dog.id = owner.id",
+    ),
     "bare names beside an added table": ("SELECT name, owner.id FROM dog", f"SELECT dog.name, owner.id {OWNED}"),
     "a star beside an added table": (
         "SELECT * FROM dog WHERE owner.name = 'Bo'",
@@ -120,8 +123,10 @@ MENDED = {
         "SELECT owner.age FROM dog, owner WHERE dog.owner_id = owner.id",
         "SELECT dog.age FROM dog, owner WHERE dog.owner_id = owner.id",
     ),
-    "a repeated table": (f"SELECT owner.name {OWNED} JOIN owner ON dog.id = owner.id", f"SELECT owner.name {OWNED}"),
-    "a table that does not exist": ("SELECT age FROM dog JOIN cat ON cat.id = dog.id", "SELECT age FROM dog"),
+    "a repeated table": (
+        f"SELECT owner.name {OWNED} JOIN owner ON owner.id = dog.owner_id",
+        f"SELECT owner.name {OWNED}",
+    ),
     "other forms of names": ("SELECT dogs.dog_age FROM dogs", "SELECT dog.age FROM dog"),
 }
 
@@ -135,9 +140,10 @@ def test_a_failing_query_is_mended_and_the_rest_of_its_text_stays(mend: Mend, br
 
 
 def test_each_part_of_with_and_union_is_mended(mend: Mend) -> None:
-    repaired = mend("WITH t AS (SELECT owner.name FROM dog) SELECT x.name FROM t UNION SELECT x.title FROM city")
+    repaired = mend("WITH t AS (SELECT owner.name AS n FROM dog) SELECT x.n FROM t UNION SELECT x.title FROM city")
     assert (
-        repaired.sql == f"WITH t AS (SELECT owner.name {OWNED}) SELECT t.name FROM t UNION SELECT city.title FROM city"
+        repaired.sql
+        == f"WITH t AS (SELECT owner.name AS n {OWNED}) SELECT t.n FROM t UNION SELECT city.title FROM city"
     )
 
 
@@ -151,12 +157,16 @@ def test_the_changes_are_told_in_words(mend: Mend) -> None:
     )
 
 
-def test_equally_short_paths_give_one_repair_each(mend: Mend) -> None:
-    repaired = mend("SELECT city.title FROM trip WHERE km = 10")
-    assert {one.execution.rows for one in repaired.repairs} == {(("Oslo",),), (("Évora",),)}
-    assert len(mend("SELECT city.title FROM trip").repairs) == 1  # both paths give the same rows
+def test_equally_short_paths_give_a_repair_only_if_they_agree_or_the_query_names_one(mend: Mend) -> None:
+    assert not mend("SELECT city.title FROM trip WHERE km = 10").repairs
+    assert sorted(mend("SELECT city.title FROM trip").execution.rows) == [("Oslo",), ("Évora",)]
     hinted = mend("SELECT title FROM trip JOIN city ON trip.goal = city.code WHERE km = 10")
-    assert [one.execution.rows for one in hinted.repairs] == [(("Évora",),), (("Oslo",),)]
+    assert [one.execution.rows for one in hinted.repairs] == [(("Évora",),)]
+
+
+def test_a_join_without_a_condition_gets_one_where_the_engine_needs_it(tmp_path: Path, pool: ExecutorPool) -> None:
+    assert mender(tmp_path, "duckdb", KENNEL, pool)("SELECT age FROM dog JOIN owner").sql == f"SELECT age {OWNED}"
+    assert len(mender(tmp_path, "sqlite", KENNEL, pool)("SELECT ages FROM dog JOIN owner").execution.rows) == 9
 
 
 @pytest.mark.parametrize(

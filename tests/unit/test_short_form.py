@@ -68,6 +68,12 @@ FORMS = [
         "SELECT max( dog_id) FROM dog AND trick WHERE title = 'roll'",
         [(1,)],
     ),
+    # It is listed where it repeats rows under an aggregate.
+    (
+        f"SELECT sum(d.age) FROM {SKILLED} WHERE t.title <> 'beg'",
+        "SELECT sum( age) FROM dog AND trick AND skill WHERE title <> 'beg'",
+        [(18,)],
+    ),
     (
         "SELECT count(*) FROM dog, owner WHERE dog.owner_id = owner.owner_id AND city = 'Leeds'",
         "SELECT count(*) FROM owner AND dog WHERE city = 'Leeds'",
@@ -135,8 +141,8 @@ def test_a_reply_that_was_not_expanded_runs_on_no_engine(any_engine, pool):
     ("reply", "sql"),
     [
         (
-            "SELECT count( title), dog_id FROM trick AND dog GROUP BY dog_id",
-            "SELECT count(title), dog.dog_id FROM trick JOIN skill ON trick.trick_id = skill.trick_id "
+            "SELECT max( title), dog_id FROM trick AND dog GROUP BY dog_id",
+            "SELECT max(title), dog.dog_id FROM trick JOIN skill ON trick.trick_id = skill.trick_id "
             "JOIN dog ON skill.dog_id = dog.dog_id GROUP BY dog.dog_id",
         ),
         (
@@ -170,6 +176,38 @@ def test_what_cannot_be_joined_fails_with_its_reason(reply, reason, task, pool):
     assert compile_reply(reply, task, None) == reply
     assert sorted(find_fault(reply, task, None).split()) == sorted(reason.split())
     assert run(reply, task, pool).status == "error"
+
+
+@pytest.mark.parametrize("output", ["sum( age)", "avg( age)", "count(*)", "count( title)", "sum( age) OVER ()"])
+def test_no_table_is_added_that_would_repeat_rows_under_an_aggregate(output, any_engine):
+    reply = f"SELECT {output} FROM dog AND trick"
+    assert compile_reply(reply, any_engine, None) == reply
+    assert "need skill between them, which would repeat rows" in find_fault(reply, any_engine, None)
+
+
+def test_a_table_is_added_under_an_aggregate_if_its_keys_rule_out_repeats(tmp_path, pool):
+    more = """
+    CREATE TABLE medal (dog_id REFERENCES dog, vet_id REFERENCES judge, PRIMARY KEY (dog_id, vet_id));
+    CREATE TABLE judge (vet_id INTEGER PRIMARY KEY, hat TEXT);
+    INSERT INTO judge VALUES (1, 'red'), (2, 'red'); INSERT INTO medal VALUES (1, 1), (1, 2), (3, 1);
+    """
+    task = write_kennel(tmp_path, more=more)
+    for reply, rows in {
+        "SELECT sum( trick_id) FROM skill AND owner WHERE city = 'Leeds'": ((3,),),
+        "SELECT count(*) FROM dog AND judge": ((3,),),
+        "SELECT sum( age) FROM dog AND judge WHERE judge . vet_id = 1": ((11,),),
+        "SELECT sum( age) FROM dog AND judge WHERE hat = 'red'": (),
+    }.items():
+        assert run(compile_reply(reply, task, None), task, pool).rows == rows
+
+
+def test_no_table_is_added_in_one_of_several_roles_that_gold_queries_use(task, pool):
+    bought, sold = (f"SELECT 1 FROM sale JOIN owner ON {role}_id = owner_id" for role in ("buyer", "seller"))
+    reply = "SELECT price FROM sale AND dog WHERE age = 4"
+    assert run(compile_reply(reply, task, learn(task, [sold])), task, pool).rows == ((30,),)
+    assert "a table that it does not list can be joined on" in find_fault(
+        reply, task, learn(task, [sold, sold, bought])
+    )
 
 
 def test_the_graph_learns_the_joins_of_gold_queries(task, pool):

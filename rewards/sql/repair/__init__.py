@@ -1,8 +1,10 @@
 """Repairs queries that fail, without a model. `repair_query` executes one query and mends it if it must.
 
-It moves columns to the tables that have them, adds the tables that FROM lacks, and joins along foreign keys. A query
-that runs is never changed, with one exception: if it returns no row, its texts get the spelling that the database
-stores. A repaired query runs, but may be wrong, so show `changes` wherever it is used.
+It makes the smallest change that runs: it mends names, moves columns to the tables that have them, adds the tables that
+FROM lacks, and replaces broken join conditions by keys. It makes none that could answer another question: where an
+added table would repeat rows under an aggregate, a role is lost, a table does not exist, or two readings give different
+rows. A query that runs is never changed, with one exception: if it returns no row, its texts get the spellings that the
+database stores. The query may have been wrong apart from its fault, so show `changes` wherever a repair is used.
 """
 
 from rewards.sql.repair.repairer import Repair, Repaired, repair_queries, repair_query

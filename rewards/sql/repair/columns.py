@@ -5,13 +5,10 @@ from dataclasses import dataclass, field, replace
 
 from sqlglot import exp
 
-from rewards.quoting import quote_text
-from rewards.sql.keys import Key
-from rewards.sql.repair.keys import shortest_paths
-from rewards.sql.repair.scopes import Catalog, Source, column_names, owners
-from rewards.sql.repair.text import Edits, Span, Text, span_of
-from rewards.sql.schema import Table, fold
-from rewards.words import name_stem
+from rewards.sql.repair.homes import Home, Scope, find_homes, has_unknown_qualifier, named_table
+from rewards.sql.repair.scopes import Source, SourceColumn, Unmendable, owners
+from rewards.sql.repair.text import Edits, Span, quote_text, span_of
+from rewards.sql.schema import fold
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -20,54 +17,40 @@ class Placement:
 
     sources: tuple[Source, ...]
     edits: Edits = field(default_factory=dict)
-    homes: dict[Span, Source] = field(default_factory=dict)
-    """The sources of the columns that were moved."""
+    homes: dict[Span, SourceColumn] = field(default_factory=dict)
+    """What the columns that were moved now read."""
     changes: tuple[str, ...] = ()
 
+    def locate(self, column: exp.Column) -> SourceColumn | None:
+        """What a column of the SELECT or of a subquery reads; None if that is none of the sources."""
+        if (span := span_of(column)) is not None and span in self.homes:
+            return self.homes[span] if self.homes[span][0] in self.sources else None
+        found = owners(column, [one for one in self.sources if one.node is not None])
+        return (found[0], fold(column.name)) if found else None
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Scope:
-    """One SELECT of a query that failed."""
-
-    select: exp.Select
-    text: Text
-    catalog: Catalog
-    keys: Sequence[Key]
-    sources: tuple[Source, ...]
-    """Those that exist, each name once."""
-    outer: tuple[Source, ...]
-
-    def is_misplaced(self, column: exp.Column) -> bool:
-        """Whether the column belongs to no source as it is written, or to several."""
-        found = owners(column, self.sources)
-        if not column.table and self._is_result_name(column):
-            return False
-        if len(found) > 1:
-            return sum(one.columns is not None for one in found) > 1 and not self._is_merged(column)
-        is_field = any(fold(column.table) in (one.columns or ()) for one in self.sources if one.name != column.table)
-        is_field = is_field and self.text.dialect == "duckdb" and self.catalog.table(column.table) is None
-        return not (found or owners(column, self.outer) or is_field or self.text.may_be_text(column))
-
-    def _is_result_name(self, column: exp.Column) -> bool:
-        aliases = {fold(one.alias): one for one in self.select.expressions if isinstance(one, exp.Alias)}
-        named = aliases.get(fold(column.name))
-        return named is not None and column.find_ancestor(exp.Alias) is not named
-
-    def _is_merged(self, column: exp.Column) -> bool:
-        joins = [one.join for one in self.sources if one.join is not None]
-        merged = {fold(name.name) for join in joins for name in join.args.get("using") or ()}
-        return fold(column.name) in merged or any(join.method == "NATURAL" for join in joins)
+    def sources_in(self, part: exp.Expr) -> frozenset[Source]:
+        return frozenset(found[0] for one in part.find_all(exp.Column) if (found := self.locate(one)))
 
 
-def place_columns(scope: Scope, columns: Sequence[exp.Column]) -> Iterator[Placement]:
-    """The ways to place the columns, the likeliest first. A column that no table has stays as it is."""
+def place_columns(
+    scope: Scope, columns: Sequence[exp.Column], renamed: Sequence[tuple[exp.Column, Home]]
+) -> Iterator[Placement]:
+    """All ways to place the columns, of which those `renamed` have their place. A column that no table has stays as it
+    is. Raises Unmendable if a qualifier stands for something that the database lacks or leaves open.
+    """
+    placed = Placement(sources=scope.sources)
+    for column, home in renamed:
+        placed = _move(scope, [column], home, placed)
     misplaced: dict[tuple[str, str], list[exp.Column]] = {}
     for column in columns:
-        if scope.is_misplaced(column) and span_of(column) is not None:
+        if scope.is_misplaced(column) and span_of(column) not in (None, *placed.homes):
             misplaced.setdefault((fold(column.table), fold(column.name)), []).append(column)
     # Columns that name their table come first: the tables that they add are then there for the others.
     groups = sorted(misplaced.values(), key=lambda group: named_table(scope, group[0]) is None)
-    return _place(scope, groups, Placement(sources=scope.sources))
+    for one in _place(scope, groups, placed):
+        if _keeps_sides_apart([column for group in groups for column in group], one):
+            _check_aliases(scope, columns, one)
+            yield one
 
 
 def protect_columns(scope: Scope, columns: Sequence[exp.Column], sources: Sequence[Source]) -> dict[Span, str]:
@@ -93,68 +76,48 @@ def _place(scope: Scope, groups: Sequence[Sequence[exp.Column]], placed: Placeme
     if not groups:
         yield placed
         return
-    homes = _homes(scope, groups[0][0], placed.sources)
+    homes = find_homes(scope, groups[0][0], placed.sources)
     if not homes:
         yield from _place(scope, groups[1:], placed)
-    for home, name in homes:
-        yield from _place(scope, groups[1:], _move(scope, groups[0], home, name, placed))
+    for home in homes:
+        yield from _place(scope, groups[1:], _move(scope, groups[0], home, placed))
 
 
-def _move(scope: Scope, columns: Sequence[exp.Column], home: Source, name: str, placed: Placement) -> Placement:
-    old, new = scope.text.written(columns[0]), _qualify(home, name)
+def _move(scope: Scope, columns: Sequence[exp.Column], home: Home, placed: Placement) -> Placement:
+    (source, name), column = home, columns[0]
+    spelled = scope.text.written(column.this) if name == column.name else scope.facts.catalog.dialect.quoted(name)
+    old, new = scope.text.written(column), _qualify(source, spelled)
     spans = [span for span in map(span_of, columns) if span is not None]
     return replace(
         placed,
-        sources=placed.sources if home in (*placed.sources, *scope.outer) else (*placed.sources, home),
+        sources=placed.sources if source in (*placed.sources, *scope.outer) else (*placed.sources, source),
         edits={**placed.edits, **dict.fromkeys(spans, new)},
-        homes=placed.homes | dict.fromkeys(spans, home),
+        homes=placed.homes | dict.fromkeys(spans, (source, fold(name))),
         changes=placed.changes if fold(old) == fold(new) else (*placed.changes, f"read {old} as {new}"),
     )
 
 
+def _keeps_sides_apart(moved: Sequence[exp.Column], placed: Placement) -> bool:
+    """False if a comparison now has one column twice, or a join one table."""
+    for column in moved:
+        home, parent = placed.locate(column), column.parent
+        for other in parent.iter_expressions() if home and isinstance(parent, exp.Binary) else ():
+            found = placed.locate(other) if isinstance(other, exp.Column) and other != column else None
+            if found and home and (found == home or (found[0] is home[0] and isinstance(parent, exp.EQ))):
+                return False
+    return True
+
+
+def _check_aliases(scope: Scope, columns: Sequence[exp.Column], placed: Placement) -> None:
+    """Raises Unmendable if an unknown alias became one with another, as in `SELECT b.town, s.town`."""
+    aliases: dict[Source, str] = {}
+    for column in columns:
+        if span_of(column) in placed.homes and has_unknown_qualifier(scope, column, scope.sources):
+            home, alias = placed.homes[span_of(column) or (0, 0)], fold(column.table)
+            others = (placed.locate(one) for one in columns if fold(one.table) not in ("", alias))
+            if aliases.setdefault(home[0], alias) != alias or home in others:
+                raise Unmendable
+
+
 def _qualify(source: Source, name: str) -> str:
     return f"{source.written}.{name}" if source.written else name
-
-
-def named_table(scope: Scope, column: exp.Column) -> Table | None:
-    """The table that the column's qualifier names, if it has the column."""
-    table = scope.catalog.table(column.table) if column.table else None
-    return table if table is not None and fold(column.name) in {"*", *column_names(table)} else None
-
-
-def _homes(scope: Scope, column: exp.Column, sources: Sequence[Source]) -> list[tuple[Source, str]]:
-    """The sources that may be meant, with the column's name in each: the table that the column names, or else sources
-    of FROM, or else the nearest tables. Other forms of the name count only if no table has the name itself.
-    """
-    name = scope.text.written(column.this)
-    if (named := named_table(scope, column)) is not None:
-        present = [one for one in sources if one.table is named] or [one for one in scope.outer if one.table is named]
-        return [(one, name) for one in present or [scope.catalog.source(named, sources)]]
-    if present := [one for one in sources if one.has(column.name)]:
-        return [(one, name) for one in present]
-    tables = [table for table in scope.catalog.schema.tables if fold(column.name) in column_names(table)]
-    if tables:
-        return [(scope.catalog.source(table, sources), name) for table in _nearest(scope.keys, tables, sources)]
-    return [
-        (one, scope.catalog.dialect.quoted(stored.name))
-        for one in sorted(sources, key=lambda one: one.name != fold(column.table))
-        if one.table is not None
-        for stored in one.table.columns
-        if _is_form_of(column.name, stored.name, one.table.name)
-    ]
-
-
-def _is_form_of(written: str, column: str, table: str) -> bool:
-    """Whether two names differ only in separators, a plural, or the table's name in front."""
-    return name_stem(written) in (name_stem(column), name_stem(table) + name_stem(column)) or name_stem(
-        table
-    ) + name_stem(written) == name_stem(column)
-
-
-def _nearest(keys: Sequence[Key], tables: Sequence[Table], sources: Sequence[Source]) -> Sequence[Table]:
-    """The tables with the shortest path to a source; all of them if none has a path."""
-    goals = {fold(one.table.name) for one in sources if one.table is not None}
-    lengths = {
-        table.name: len(paths[0]) for table in tables if (paths := shortest_paths(keys, fold(table.name), goals))
-    }
-    return [table for table in tables if lengths.get(table.name) == min(lengths.values(), default=None)]

@@ -4,9 +4,10 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
 from rewards.sql.keys import Key
-from rewards.sql.repair.columns import Scope
-from rewards.sql.repair.keys import shortest_paths
-from rewards.sql.repair.scopes import Source
+from rewards.sql.repair.homes import Scope
+from rewards.sql.repair.keys import component_of, shortest_paths
+from rewards.sql.repair.roles import Hint, Pair
+from rewards.sql.repair.scopes import Source, Unconnected
 from rewards.sql.repair.text import Edits
 from rewards.sql.schema import fold
 
@@ -17,7 +18,11 @@ class Condition:
 
     sql: str
     sources: frozenset[Source]
-    """The sources that it reads. That of an outer join includes the joined source, with which it must stay."""
+    """The sources that it reads."""
+    owner: Source | None = None
+    """The source in whose ON it stood. Before that, it would change what an outer join keeps."""
+    pairs: tuple[Pair, ...] = ()
+    """The columns that it equates."""
     key: Key | None = None
     """The key from which the repair made it; None for a condition of the query."""
 
@@ -27,16 +32,20 @@ class Joined:
     sources: tuple[Source, ...]
     conditions: tuple[Condition, ...]
 
+    @property
+    def made(self) -> list[Condition]:
+        return [condition for condition in self.conditions if condition.key is not None]
+
 
 def connect(
-    scope: Scope, joined: Joined, linked: Sequence[frozenset[Source]], hints: Collection[str]
+    scope: Scope, joined: Joined, linked: Sequence[frozenset[Source]], hints: Sequence[Hint]
 ) -> Iterator[Joined]:
-    """The ways to join all sources, one for each choice among equally short paths; none if a source cannot be reached.
+    """The ways to join all sources, one for each choice among equally good paths. Raises Unconnected.
 
-    `linked` are sets of sources that belong together without a condition of `joined`. `hints` are folded column names
-    from conditions that were given up: paths over them come first.
+    `linked` are sets of sources that belong together without a condition of `joined`. `hints` come from the conditions
+    that were given up.
     """
-    inside = _component(joined.sources[0], [*linked, *(condition.sources for condition in joined.conditions)])
+    inside = component_of(joined.sources[0], [*linked, *(condition.sources for condition in joined.conditions)])
     outside = [one for one in joined.sources if one not in inside]
     if not outside:
         yield joined
@@ -47,15 +56,23 @@ def connect(
         if start in inside and start.table is not None
         for goal in outside
         if goal.table is not None
-        for path in shortest_paths(scope.keys, fold(start.table.name), {fold(goal.table.name)})
+        for path in shortest_paths(scope.facts.keys, fold(start.table.name), {fold(goal.table.name)})
     ]
-    used = {condition.key for condition in joined.conditions}
-    shortest = min((len(path) for _, path, _ in routes), default=0)
-    routes = [route for route in routes if len(route[1]) == shortest]
-    routes.sort(key=lambda route: _rank(route[1], used, hints))
+    if not routes:
+        raise Unconnected
+    shortest = min(len(path) for _, path, _ in routes)
+    ways = [
+        (goal, _follow(scope, joined, start, path, goal, is_reversed=is_reversed))
+        for start, path, goal in routes
+        if len(path) == shortest
+        for is_reversed in ((False, True) if path[0].child == path[0].parent else (False,))
+    ]
+    seen = {key.equalities for key in scope.facts.seen} if len(ways) > 1 else set()
+    ranks = [_rank(way.conditions[len(joined.conditions) :], hints, seen) for _, way in ways]
+    best = [way for way, rank in zip(ways, ranks, strict=True) if rank == min(ranks)]
     # Routes to the other sources follow in later steps. As alternatives they would only repeat the same joins.
-    for start, path, goal in (route for route in routes if route[2] is routes[0][2]):
-        yield from connect(scope, _follow(scope, joined, start, path, goal), linked, hints)
+    for way in (way for goal, way in best if goal is best[0][0]):
+        yield from connect(scope, way, linked, hints)
 
 
 def write_from(scope: Scope, joined: Joined, edits: Edits, *, kept: Sequence[Source] = ()) -> str:
@@ -71,7 +88,7 @@ def write_from(scope: Scope, joined: Joined, edits: Edits, *, kept: Sequence[Sou
         if len(placed) == 1:
             pieces.append(entry)
             continue
-        due = [condition for condition in waiting if condition.sources <= set(placed)]
+        due = [condition for condition in waiting if condition.sources | {condition.owner or source} <= set(placed)]
         waiting = [condition for condition in waiting if condition not in due]
         word, on = "LEFT JOIN" if source in optional else "JOIN", " AND ".join(condition.sql for condition in due)
         pieces.append(f"{word} {entry} ON {on}" if on else f"CROSS JOIN {entry}")
@@ -82,37 +99,35 @@ def _joins(condition: Condition, source: Source, placed: Sequence[Source]) -> bo
     return len(condition.sources) > 1 and condition.sources - set(placed) == {source}
 
 
-def _component(first: Source, links: Sequence[frozenset[Source]]) -> set[Source]:
-    found = {first}
-    while more := [link for link in links if link & found and not link <= found]:
-        found = found.union(*more)
-    return found
-
-
-def _rank(path: Sequence[Key], used: Collection[Key | None], hints: Collection[str]) -> tuple[int, int, int]:
-    """Lower is likelier: keys that are not in use yet, with columns that the query wrote, and over a table that links
-    two others, not over one to which both refer.
+def _rank(path: Sequence[Condition], hints: Sequence[Hint], seen: Collection[object]) -> tuple[int, int, int]:
+    """Lower is likelier: with what the query wrote, along keys that gold queries use, and over a table that links two
+    others, not over one to which both refer.
     """
-    named = {fold(name) for key in path for pair in key.columns for name in pair}
-    shared_parents = len(path) - len({key.parent for key in path})
-    return sum(key in used for key in path), -len(named & set(hints)), shared_parents
+    pairs = [pair for condition in path for pair in condition.pairs]
+    keys = [condition.key for condition in path if condition.key is not None]
+    shared_parents = len(keys) - len({key.parent for key in keys})
+    return -sum(hint.rate(pairs) for hint in hints), sum(key.equalities not in seen for key in keys), shared_parents
 
 
-def _follow(scope: Scope, joined: Joined, start: Source, path: Sequence[Key], goal: Source) -> Joined:
-    """`joined` with the tables and conditions of one path."""
+def _follow(
+    scope: Scope, joined: Joined, start: Source, path: Sequence[Key], goal: Source, *, is_reversed: bool
+) -> Joined:
+    """`joined` with the tables and conditions of one path. In a self join `start` is the child, unless reversed."""
     sources, conditions, here = list(joined.sources), list(joined.conditions), start
-    quoted = scope.catalog.dialect.quoted
+    quoted = scope.facts.catalog.dialect.quoted
     for step, key in enumerate(path, start=1):
         assert here.table is not None
         table, there = fold(here.table.name), goal
         if step < len(path):
-            between = scope.catalog.table(key.other(table))
+            between = scope.facts.catalog.table(key.other(table))
             assert between is not None
-            there = scope.catalog.source(between, (*sources, *scope.outer))
+            there = scope.facts.catalog.source(between, (*sources, *scope.outer))
             sources.append(there)
-        pairs = key.columns if table == key.child else [(theirs, own) for own, theirs in key.columns]
+        is_child = table == key.child and not is_reversed
+        pairs = key.columns if is_child else [(theirs, own) for own, theirs in key.columns]
         sql = " AND ".join(f"{here.written}.{quoted(near)} = {there.written}.{quoted(far)}" for near, far in pairs)
-        conditions.append(Condition(sql=sql, sources=frozenset((here, there)), key=key))
+        equal = tuple(((here, fold(near)), (there, fold(far))) for near, far in pairs)
+        conditions.append(Condition(sql=sql, sources=frozenset((here, there)), pairs=equal, key=key))
         here = there
     return Joined(sources=tuple(sources), conditions=tuple(conditions))
 
@@ -122,14 +137,16 @@ def _optional(joined: Joined) -> set[Source]:
     the left join keeps.
     """
     left = {one for one in joined.sources if one.join is not None and one.join.side == "LEFT"}
+    if any(one.join is not None and one.join.side in ("RIGHT", "FULL") for one in joined.sources):
+        return set(joined.sources)
     free = left | {one for one in joined.sources if one.node is None}
     links = [condition.sources & free for condition in joined.conditions if condition.key is not None]
-    return set().union(*(_component(one, links) for one in left))
+    return set().union(*(component_of(one, links) for one in left))
 
 
 def _entry(scope: Scope, source: Source, edits: Edits) -> str:
     if source.node is not None and not source.misnamed:
         return scope.text.render(source.node, edits)
     assert source.table is not None
-    name = scope.catalog.dialect.quoted(source.table.name)
+    name = scope.facts.catalog.dialect.quoted(source.table.name)
     return name if source.name == fold(source.table.name) else f"{name} AS {source.written}"

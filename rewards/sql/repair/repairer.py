@@ -10,15 +10,14 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key, read_keys
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rewards.sql.repair.keys import shortest_paths
-from rewards.sql.repair.scopes import Catalog
+from rewards.sql.repair.facts import Facts
+from rewards.sql.repair.scopes import Catalog, Unconnected, Unmendable
 from rewards.sql.repair.selects import rewrite_query, selects_of
 from rewards.sql.repair.spelling import respell
 from rewards.sql.repair.text import Draft
-from rewards.sql.schema import fold
 
-MAX_REPAIRS = 4
-"""Most repairs of one query."""
+_FAULTS = ("syntax", "runtime")
+"""The kinds of error that a repair may mend."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -38,8 +37,8 @@ class Repair:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Repaired:
-    """A query with its repairs. `sql`, `execution` and `changes` are those of the answer to use: the first repair, or
-    else the query itself.
+    """A query with its repair. `sql`, `execution` and `changes` are those of the answer to use: the repair, or else the
+    query itself.
 
     >>> untouched = Repaired(original="SELECT 1", before=Execution(status="ok", rows=((1,),)))
     >>> untouched.sql, untouched.changes
@@ -50,8 +49,7 @@ class Repaired:
     before: Execution
     """The execution of the query as it was written."""
     repairs: tuple[Repair, ...] = ()
-    """The likeliest first, each with another result. There are several where join paths are equally short, or several
-    tables have a column. Empty if the query needs no repair, or none runs."""
+    """At most one. Empty if the query needs no repair, if none runs, or if one could answer another question."""
 
     @property
     def sql(self) -> str:
@@ -80,18 +78,17 @@ def repair_query(
     ('added the table owner', 'joined on dog.owner_id = owner.id')
     """
     before = executors.run([query])[0] if execution is None else execution
-    failed = before.error_kind in ("syntax", "runtime")
+    failed = before.error_kind in _FAULTS
     if not failed and not _is_empty(before):
         return Repaired(original=query.sql, before=before)
     probe = Probe(query=query, executors=executors)
     catalog = Catalog(schema=probe.dialect.schema(query.database), dialect=probe.dialect)
     sql = query.sql.lstrip(LEADING_SPACE)  # as the parser does, whose positions the edits use
     if failed:
-        repairs = _mend(sql, catalog, probe, seen)
+        repair = _mend(sql, catalog, probe, seen)
     else:
-        respelled = _respell(Draft(sql=sql), catalog, probe)
-        repairs = [] if respelled is None else [respelled]
-    return Repaired(original=query.sql, before=before, repairs=tuple(repairs))
+        repair = _respell(Draft(sql=sql), catalog, probe)
+    return Repaired(original=query.sql, before=before, repairs=() if repair is None else (repair,))
 
 
 def repair_queries(queries: Sequence[Query], executors: ExecutorPool, *, seen: Sequence[Key] = ()) -> list[Repaired]:
@@ -106,34 +103,38 @@ def _is_empty(execution: Execution) -> bool:
     return execution.status == "ok" and not execution.rows
 
 
-def _mend(sql: str, catalog: Catalog, probe: Probe, seen: Sequence[Key]) -> list[Repair]:
-    """Inferred keys are tried only if those of the schema and the user give no repair and leave tables unconnected."""
+def _mend(sql: str, catalog: Catalog, probe: Probe, seen: Sequence[Key]) -> Repair | None:
+    """Keys are inferred, which is slow, only if those of the schema and the user do not reach a table of the query."""
     if not selects_of(sql, catalog):
-        return []
-    keys = read_keys(probe.query.database, catalog.dialect, seen=seen)
-    repairs = _try(rewrite_query(sql, catalog, keys), catalog, probe)
-    first, *others = [fold(table.name) for table in catalog.schema.tables] or [""]
-    if not repairs and not all(shortest_paths(keys, first, {other}) for other in others):
-        keys = read_keys(probe.query.database, catalog.dialect, seen=seen, infer=probe)
-        repairs = _try(rewrite_query(sql, catalog, keys), catalog, probe)
-    return repairs
+        return None
+    for infer in (None, probe):
+        keys = read_keys(probe.query.database, catalog.dialect, seen=seen, infer=infer)
+        try:
+            return _try(rewrite_query(sql, Facts(catalog=catalog, keys=keys, seen=seen, probe=probe)), catalog, probe)
+        except Unconnected:
+            continue
+        except Unmendable:
+            break
+    return None
 
 
-def _try(drafts: Sequence[Draft], catalog: Catalog, probe: Probe) -> list[Repair]:
-    """The drafts that run, those with rows first. Of drafts with the same result only the first is kept, so that a
-    query does not get more votes by being broken.
-    """
-    by_result: dict[object, Repair] = {}
-    for draft, execution in zip(drafts, probe.run([draft.sql for draft in drafts]), strict=True):
-        if execution.status == "ok":
-            repair = Repair(sql=draft.sql, execution=execution, changes=draft.changes)
-            repair = (_is_empty(execution) and _respell(draft, catalog, probe)) or repair
-            rows = repair.execution.rows
-            by_result.setdefault(
-                rows if catalog.dialect.is_sorted(draft.sql) else frozenset(Counter(rows).items()), repair
-            )
-    repairs = sorted(by_result.values(), key=lambda repair: _is_empty(repair.execution))
-    return [replace(repair, changes=tuple(dict.fromkeys(repair.changes))) for repair in repairs[:MAX_REPAIRS]]
+def _try(drafts: Sequence[Draft], catalog: Catalog, probe: Probe) -> Repair | None:
+    """The first draft that runs. Raises Unmendable if another gives another result, or may do so beyond its limits."""
+    first: tuple[Repair, object] | None = None
+    for draft in drafts:
+        [execution] = probe.run([draft.sql])
+        if execution.error_kind in _FAULTS:
+            continue
+        if execution.status != "ok":
+            raise Unmendable
+        repair = Repair(sql=draft.sql, execution=execution, changes=draft.changes)
+        repair = (_is_empty(execution) and _respell(draft, catalog, probe)) or repair
+        rows = repair.execution.rows
+        result = rows if len(drafts) == 1 or catalog.dialect.is_sorted(draft.sql) else Counter(rows)
+        first = first or (repair, result)
+        if result != first[1]:
+            raise Unmendable
+    return None if first is None else replace(first[0], changes=tuple(dict.fromkeys(first[0].changes)))
 
 
 def _respell(draft: Draft, catalog: Catalog, probe: Probe) -> Repair | None:

@@ -18,6 +18,14 @@ _IMPLICIT = frozenset(("*", "rowid"))
 """Names that a table has without declaring them."""
 
 
+class Unmendable(Exception):
+    """Whatever made this query run could answer another question."""
+
+
+class Unconnected(Unmendable):
+    """No known key leads to a table that the query needs."""
+
+
 @dataclass(frozen=True, kw_only=True, slots=True, eq=False)
 class Source:
     """One entry of a FROM clause."""
@@ -47,6 +55,10 @@ class Source:
     def misnamed(self) -> bool:
         """Whether the query wrote another form of the table's name."""
         return self.table is not None and isinstance(self.node, exp.Table) and not _is_named(self.node, self.table)
+
+
+SourceColumn = tuple[Source, str]
+"""A source, and the folded name of one of its columns."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -110,6 +122,15 @@ def own_columns(select: exp.Select) -> Iterator[exp.Column]:
 def owners(column: exp.Column, sources: Sequence[Source]) -> list[Source]:
     """The sources that the column can mean as it is written."""
     return [one for one in sources if one.has(column.name) and fold(column.table) in ("", one.name)]
+
+
+def conjuncts_of(condition: exp.Expr | None) -> list[exp.Expr]:
+    """The parts that AND joins, also inside of brackets, and without their own brackets."""
+    while isinstance(condition, exp.Paren):
+        condition = condition.this
+    if isinstance(condition, exp.And):
+        return [*conjuncts_of(condition.this), *conjuncts_of(condition.expression)]
+    return [] if condition is None or condition == exp.true() else [condition]  # sqlglot's stand-in for a missing ON
 
 
 def _source(node: exp.Expr, join: exp.Join | None, catalog: Catalog, text: Text) -> Source:

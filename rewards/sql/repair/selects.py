@@ -1,40 +1,46 @@
 """Rewrites the SELECTs of a query that failed: their columns, their tables and their join conditions.
 
-Nothing is executed here. A draft may still fail, and the caller keeps only those that run.
+Only what has a fault is changed. A draft may still fail, and the caller keeps only those that run.
 """
 
-from collections.abc import Iterator, Sequence
-from itertools import islice
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice, pairwise
+from typing import TypeVar
 
 from sqlglot import exp
 
-from rewards.sql.keys import Key
 from rewards.sql.query import ParseFailure
-from rewards.sql.repair.columns import Placement, Scope, named_table, place_columns, protect_columns
+from rewards.sql.repair.columns import Placement, place_columns, protect_columns
+from rewards.sql.repair.conditions import is_equality, is_key_column, read_hint, sort_conditions
+from rewards.sql.repair.facts import Facts
+from rewards.sql.repair.homes import Scope
 from rewards.sql.repair.joins import Condition, Joined, connect, write_from
-from rewards.sql.repair.keys import is_key
-from rewards.sql.repair.scopes import Catalog, Source, outer_sources, own_columns, owners, sources_of
-from rewards.sql.repair.text import Draft, Edits, Text, apply_edits, span_of
-from rewards.sql.schema import fold
+from rewards.sql.repair.keys import describe_key, parallel_keys
+from rewards.sql.repair.repeats import JoinedSelect, repeats_rows
+from rewards.sql.repair.scopes import Catalog, Source, Unmendable, conjuncts_of, outer_sources, own_columns, sources_of
+from rewards.sql.repair.text import Draft, Edits, Span, Text, apply_edits, span_of
 
 MAX_DRAFTS = 8
-"""Most alternatives that are followed at each choice."""
+"""Most alternatives at each choice. With more, what the query means is open."""
 MAX_SOURCES = 12
 """A SELECT with more is left as it is, because the choices among join paths multiply."""
+T = TypeVar("T")
 
 
-def rewrite_query(sql: str, catalog: Catalog, keys: Sequence[Key]) -> list[Draft]:
-    """The rewritten queries, the likeliest first; none if nothing is to be changed or the text cannot be parsed."""
-    drafts = [Draft(sql=sql)]
+def rewrite_query(sql: str, facts: Facts) -> list[Draft]:
+    """All readings of the query that are equally near to it; none if nothing is to be changed or the text cannot be
+    parsed. Raises Unmendable, and DatabaseUnreadable.
+    """
+    drafts, catalog = [Draft(sql=sql)], facts.catalog
     # Subqueries first: a table that is added to the query around them would make their columns correlated.
     for index in reversed(range(len(selects_of(sql, catalog)))):
         rewritten = {
             new.sql: Draft(sql=new.sql, changes=(*draft.changes, *new.changes))
             for draft in drafts
             for select in selects_of(draft.sql, catalog)[index : index + 1]
-            for new in _rewrite_select(select, Text(sql=draft.sql, dialect=catalog.dialect.name), catalog, keys)
+            for new in _rewrite_select(select, Text(sql=draft.sql, dialect=catalog.dialect.name), facts)
         }
-        drafts = list(rewritten.values())[:MAX_DRAFTS]
+        drafts = _take_all(rewritten.values())
     return [draft for draft in drafts if draft.changes]
 
 
@@ -46,26 +52,26 @@ def selects_of(sql: str, catalog: Catalog) -> list[exp.Select]:
         return []
 
 
-def _rewrite_select(select: exp.Select, text: Text, catalog: Catalog, keys: Sequence[Key]) -> list[Draft]:
+def _take_all(alternatives: Iterable[T]) -> list[T]:
+    taken = list(islice(alternatives, MAX_DRAFTS + 1))
+    if len(taken) > MAX_DRAFTS:
+        raise Unmendable
+    return taken
+
+
+def _rewrite_select(select: exp.Select, text: Text, facts: Facts) -> list[Draft]:
+    catalog = facts.catalog
     listed = sources_of(select, catalog, text)
     if not listed or len(listed) > MAX_SOURCES:
         return [Draft(sql=text.sql)]
+    if not all(source.exists for source in listed):
+        raise Unmendable
     named: dict[object, Source] = {}
     for source in listed:
-        if source.exists:
-            named.setdefault((source.name, source.table) if source.table else source, source)
-    outer = tuple(outer_sources(select, catalog, text))
-    scope = Scope(select=select, text=text, catalog=catalog, keys=keys, sources=tuple(named.values()), outer=outer)
-    return list(islice(_Rewriter(scope, listed).drafts(), MAX_DRAFTS)) or [Draft(sql=text.sql)]
-
-
-def _conjuncts(condition: exp.Expr | None) -> list[exp.Expr]:
-    parts = [] if condition is None else condition.unnest().flatten() if _is_and(condition) else [condition]
-    return [part for part in parts if part != exp.true()]  # sqlglot's stand-in for a missing ON
-
-
-def _is_and(condition: exp.Expr) -> bool:
-    return isinstance(condition.unnest(), exp.And)
+        named.setdefault((source.name, source.table.name) if source.table else source, source)
+    sources, outer = tuple(named.values()), tuple(outer_sources(select, catalog, text))
+    scope = Scope(select=select, text=text, facts=facts, sources=sources, outer=outer)
+    return _take_all(_Rewriter(scope, listed).drafts()) or [Draft(sql=text.sql)]
 
 
 class _Rewriter:
@@ -73,130 +79,141 @@ class _Rewriter:
 
     def __init__(self, scope: Scope, listed: Sequence[Source]) -> None:
         self._scope, self._listed = scope, listed
-        joins = [(one, one.join) for one in listed if one.join is not None]
-        # The order or the column names of these joins matter, so their text stays and new joins follow it.
-        self._fixed = any(
-            join.side in ("RIGHT", "FULL") or join.method or join.args.get("using") or join.kind in ("SEMI", "ANTI")
-            for _, join in joins
-        )
-        self._on = (
-            [] if self._fixed else [(one, part) for one, join in joins for part in _conjuncts(join.args.get("on"))]
-        )
-        equalities = [part for _, part in self._on if self._is_equality(part)]
-        self._broken = [part for part in equalities if self._is_broken(part)]
-        self._doubtful = [part for part in equalities if part not in self._broken and not self._follows_key(part)]
-        given_up = {id(column) for part in self._broken for column in part.find_all(exp.Column)}
+        self._on = sort_conditions(scope, listed)
+        self._hints = [read_hint(one, part, scope) for one, part in self._on.dropped if is_equality(part, scope)]
+        given_up = {id(column) for _, part in self._on.dropped for column in part.find_all(exp.Column)}
         self._columns = [column for column in own_columns(scope.select) if id(column) not in given_up]
+        self._without_on = {one for one in scope.sources if not self._on.is_fixed and _lacks_on(one, scope.text)}
 
     def drafts(self) -> Iterator[Draft]:
-        """A condition that is valid but follows no key is first replaced, and then kept."""
-        for placement in islice(place_columns(self._scope, self._columns), MAX_DRAFTS):
-            for dropped in [self._broken + self._doubtful, self._broken][: 1 + bool(self._doubtful)]:
-                yield from self._join(placement, dropped)
+        scope = self._scope
+        for placement in _take_all(place_columns(scope, self._columns, self._on.renamed)):
+            joined = Joined(sources=placement.sources, conditions=self._kept(placement, placement.edits))
+            links = self._links(placement, joined.conditions)
+            for way in filter(self._keeps_roles, _take_all(connect(scope, joined, links, self._hints))):
+                self._check_repeats(placement, way, links)
+                edits = {**protect_columns(scope, self._columns, way.sources), **placement.edits, **self._rename()}
+                if way.made or self._on.dropped or list(way.sources) != list(self._listed):
+                    conditions = (*way.made, *self._kept(placement, edits))
+                    edits |= self._replace_from(Joined(sources=way.sources, conditions=conditions), edits)
+                yield Draft(sql=apply_edits(scope.text.sql, edits), changes=(*placement.changes, *self._describe(way)))
 
-    def _is_equality(self, part: exp.Expr) -> bool:
-        sides = (part.this, part.expression) if isinstance(part, exp.EQ) else (None,)
-        return all(isinstance(side, exp.Column) and not self._is_text(side) for side in sides)
-
-    def _is_text(self, column: exp.Column) -> bool:
-        return self._scope.text.may_be_text(column) and not owners(column, self._scope.sources)
-
-    def _is_broken(self, equality: exp.Expr) -> bool:
-        """A key whose table is only missing from FROM is not broken: it tells which table is meant."""
-        left, right = equality.this, equality.expression
-        misplaced = self._scope.is_misplaced(left) or self._scope.is_misplaced(right)
-        return left == right or (misplaced and not self._is_key(equality, self._scope.keys))
-
-    def _follows_key(self, equality: exp.Expr) -> bool:
-        """True as well if a side is no column of a table of this SELECT, since no key can say better."""
-        # Beside a broken condition, a part of a longer key may be all that is left of it.
-        keys = [key for key in self._scope.keys if len(key.columns) == 1 or not self._broken]
-        left, right = self._end(equality.this), self._end(equality.expression)
-        return None in (left, right) or left == right or self._is_key(equality, keys)
-
-    def _is_key(self, equality: exp.Expr, keys: Sequence[Key]) -> bool:
-        left, right = self._end(equality.this), self._end(equality.expression)
-        return left is not None and right is not None and left != right and is_key(keys, left, right)
-
-    def _end(self, column: exp.Column) -> tuple[str, str] | None:
-        """The folded table and name of a column; None if it has no one table."""
-        found = owners(column, self._scope.sources)
-        if found or not self._scope.is_misplaced(column):
-            table = found[0].table if len(found) == 1 else None
-        else:
-            table = named_table(self._scope, column)
-        return None if table is None else (fold(table.name), fold(column.name))
-
-    def _reads(self, part: exp.Expr, placement: Placement) -> frozenset[Source]:
-        found: set[Source] = set()
-        for column in part.find_all(exp.Column):
-            span = span_of(column)
-            moved = placement.homes.get(span) if span is not None else None
-            found.update([moved] if moved is not None else owners(column, self._scope.sources)[:1])
-        return frozenset(found & set(placement.sources))
-
-    def _links(self, placement: Placement) -> list[frozenset[Source]]:
-        """Sources that need no join condition: WHERE compares them, or the query crosses them on purpose."""
-        where = self._scope.select.args.get("where")
-        compared = [] if where is None else [one for one in where.find_all(exp.EQ) if self._is_equality(one)]
-        links = [self._reads(one, placement) for one in compared if one.parent_select is self._scope.select]
-        first = self._scope.sources[:1]
-        for one in self._scope.sources:
-            without_on = one.join is not None and not _conjuncts(one.join.args.get("on"))
-            if self._fixed or (one.join is not None and without_on and (one.join.kind == "CROSS" or one.table is None)):
-                links.append(frozenset((*first, one)))
-            elif without_on and first[0].table is None:
-                links.append(frozenset((*first, one)))
+    def _links(self, placement: Placement, kept: Sequence[Condition]) -> list[frozenset[Source]]:
+        """Sources that need no join condition: WHERE compares them, the query crosses them, or its FROM is valid."""
+        scope, where = self._scope, self._scope.select.args.get("where")
+        written = frozenset(scope.sources)
+        # An added table always follows a key, unless WHERE equates it with another.
+        links = [
+            placement.sources_in(part) if is_equality(part, scope) else placement.sources_in(part) & written
+            for part in conjuncts_of(where and where.this)
+            if isinstance(part, exp.Predicate) and not part.find(exp.Select)
+        ]
+        if not self._hints and not self._without_on and all(one.sources <= written for one in kept):
+            return [*links, written]
+        for before, one in pairwise(scope.sources):
+            if one.join is not None and not conjuncts_of(one.join.args.get("on")):
+                is_crossed = one.join.kind == "CROSS" or _follows_comma(one, scope.text)
+                links += [frozenset((before, one))] * (is_crossed or None in (before.table, one.table))
         return links
 
-    def _join(self, placement: Placement, dropped: Sequence[exp.Expr]) -> Iterator[Draft]:
-        scope = self._scope
-        if not placement.sources:
-            return
-        hints = {fold(column.name) for part in dropped for column in part.find_all(exp.Column)}
-        kept = self._kept(placement, dropped, placement.edits)
-        ways = connect(scope, Joined(sources=placement.sources, conditions=kept), self._links(placement), hints)
-        for way in islice(ways, MAX_DRAFTS):
-            edits = {**protect_columns(scope, self._columns, way.sources), **placement.edits}
-            made = way.conditions[len(kept) :]
-            changes = (*placement.changes, *self._describe(way.sources, dropped, made))
-            if len(changes) > len(placement.changes):
-                joined = Joined(sources=way.sources, conditions=(*made, *self._kept(placement, dropped, edits)))
-                edits |= self._replace_from(joined, edits)
-            yield Draft(sql=apply_edits(scope.text.sql, edits), changes=changes)
+    def _keeps_roles(self, way: Joined) -> bool:
+        """Whether each condition that was given up was about keys, and a made one means the same."""
+        scope, pairs = self._scope, [pair for condition in way.made for pair in condition.pairs]
+        for hint in self._hints:
+            valid = [(side.source, side.name) for side in hint.sides if side.exists and side.source is not None]
+            is_repeated = hint.owner not in scope.sources
+            if is_repeated and len(valid) == len(hint.sides):
+                continue
+            if not all(is_key_column(source, name, scope) for source, name in valid):
+                return False
+            if not (is_repeated or hint.select(pairs)) or not hint.is_met(pairs, scope.facts.catalog):
+                return False
+        return True
 
-    def _kept(self, placement: Placement, dropped: Sequence[exp.Expr], edits: Edits) -> tuple[Condition, ...]:
-        conditions = []
-        for source, part in self._on:
-            if part not in dropped:
-                sql = self._scope.text.render(part, edits)
-                stays = source in placement.sources and source.join is not None and source.join.side == "LEFT"
-                sources = self._reads(part, placement) | ({source} if stays else set())
-                conditions.append(Condition(sql=f"({sql})" if isinstance(part, exp.Or) else sql, sources=sources))
+    def _check_repeats(self, placement: Placement, way: Joined, links: Sequence[frozenset[Source]]) -> None:
+        joined = JoinedSelect(
+            select=self._scope.select,
+            sources=way.sources,
+            links=[*links, *(condition.sources for condition in way.conditions)],
+            equal=[pair for condition in way.conditions for pair in condition.pairs],
+            locate=placement.locate,
+            is_unique=self._scope.facts.is_unique,
+        )
+        if repeats_rows(joined):
+            raise Unmendable
+
+    def _kept(self, placement: Placement, edits: Edits) -> tuple[Condition, ...]:
+        scope, conditions = self._scope, []
+        for source, part in self._on.kept:
+            sql, sides = scope.text.render(part, edits), (part.this, part.expression)
+            left, right = (placement.locate(one) for one in sides) if is_equality(part, scope) else (None, None)
+            conditions.append(
+                Condition(
+                    sql=f"({sql})" if isinstance(part, exp.Or) else sql,
+                    sources=placement.sources_in(part),
+                    owner=source,
+                    pairs=((left, right),) if left and right else (),
+                )
+            )
         return tuple(conditions)
 
+    def _rename(self) -> dict[Span, str]:
+        quoted = self._scope.facts.catalog.dialect.quoted
+        misnamed = [(_span_of_table(one), one.table) for one in self._listed if one.misnamed]
+        return {span: quoted(table.name) for span, table in misnamed if span is not None and table is not None}
+
     def _replace_from(self, joined: Joined, edits: Edits) -> Edits:
-        text = self._scope.text
+        scope = self._scope
         names = [one.node.args.get("alias") or one.node for one in self._listed if one.node is not None]
         places = [span_of(name.this) for name in names if isinstance(name.this, exp.Identifier)]
-        clause = text.from_clause(places[0][0]) if places and places[0] is not None else None
+        clause = scope.text.from_clause(places[0][0]) if places and places[0] is not None else None
         if clause is None:
             return {}
-        if self._fixed:
-            return {(clause[1], clause[1]): " " + write_from(self._scope, joined, edits, kept=self._scope.sources)}
-        return {clause: write_from(self._scope, joined, edits)}
+        if self._on.is_fixed or self._can_append(joined):
+            added = Joined(sources=joined.sources, conditions=tuple(joined.made))
+            return {(clause[1], clause[1]): " " + write_from(scope, added, edits, kept=scope.sources)}
+        return {clause: write_from(scope, joined, edits)}
 
-    def _describe(self, sources: Sequence[Source], dropped: Sequence[exp.Expr], made: Sequence[Condition]) -> list[str]:
+    def _can_append(self, joined: Joined) -> bool:
+        """Whether the clause is valid as it stands. A join after a comma could not see the tables before that."""
+        written = frozenset(self._scope.sources)
+        if self._on.dropped or self._without_on or len(self._listed) > len(written):
+            return False
+        has_comma = any(one.join is not None and not one.join.args.get("on") for one in written)
+        return not has_comma and all((one.sources <= written) == (one.key is None) for one in joined.conditions)
+
+    def _describe(self, way: Joined) -> list[str]:
         changes = []
         for one in self._listed:
             assert one.node is not None
-            if one not in sources:
-                changes.append(f"left out the {'repeated' if one.exists else 'unknown'} table {one.node.name}")
+            if one not in way.sources:
+                changes.append(f"left out the repeated table {one.node.name}")
             elif one.misnamed and one.table is not None:
                 changes.append(f"read the table {one.node.name} as {one.table.name}")
-        changes += [f"added the table {one.table.name}" for one in sources if one.node is None and one.table]
-        changes += [f"left out the condition {self._scope.text.render(part, {})}" for part in dropped]
-        changes += [
-            f"joined on {one.sql}{' (an inferred key)' if one.key and one.key.inferred else ''}" for one in made
-        ]
+        changes += [f"added the table {one.table.name}" for one in way.sources if one.node is None and one.table]
+        changes += [f"left out the condition {self._scope.text.render(part, {})}" for _, part in self._on.dropped]
+        taken = [one.key for one in way.made]
+        for one in way.made:
+            assert one.key is not None
+            others = [describe_key(key) for key in parallel_keys(one.key, self._scope.facts.keys) if key not in taken]
+            notes = " (an inferred key)" * one.key.inferred + "".join(f", not on {other}" for other in others)
+            changes.append(f"joined on {one.sql}{notes}")
         return changes
+
+
+def _lacks_on(source: Source, text: Text) -> bool:
+    """Whether a table follows the word JOIN without a condition, which only SQLite accepts."""
+    if source.join is None or source.table is None or text.dialect == "sqlite":
+        return False
+    return source.join.kind != "CROSS" and not source.join.args.get("on") and not _follows_comma(source, text)
+
+
+def _follows_comma(source: Source, text: Text) -> bool:
+    span = _span_of_table(source)
+    return span is not None and text.sql[: span[0]].rstrip().endswith(",")
+
+
+def _span_of_table(source: Source) -> Span | None:
+    """Where the table's name stands, with its schema."""
+    spans = [span_of(part) for part in source.node.parts] if isinstance(source.node, exp.Table) else []
+    return (spans[0][0], spans[-1][1]) if spans and spans[0] and spans[-1] else None

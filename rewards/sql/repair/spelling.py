@@ -1,59 +1,119 @@
 """Gives the texts of a query the spelling that the database stores: the same letters in another case, and no spaces
 around them. A text that its column contains as it is written stays.
 
+A text becomes all its stored spellings, and all texts of a query get theirs or none does. Otherwise the query would
+find some of the rows that were meant, or rows that it was to leave out.
+
 Spaces are never added. Where stored texts are padded, published gold queries find nothing either, and an answer that
 finds the rows would be scored as wrong.
 """
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 from sqlglot import exp
 
-from rewards.quoting import quote_text
 from rewards.sql.probe import Probe
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import Catalog, outer_sources, owners, sources_of
-from rewards.sql.repair.text import Draft, Text, apply_edits, span_of
+from rewards.sql.repair.text import Draft, Span, Text, apply_edits, function_name, quote_text, span_of
 from rewards.sql.schema import fold
 
 MAX_TEXTS = 16
-"""Most texts of one query that are looked up. Each lookup reads a column."""
+"""Most texts of a query that is respelled. Each lookup reads a column."""
+_LIST_OPERATORS = {"=": "IN", "==": "IN", "<>": "NOT IN", "!=": "NOT IN"}
+_MATCHES = (exp.EQ, exp.NEQ, exp.In, exp.Is, exp.NullSafeEQ, exp.NullSafeNEQ, exp.Like, exp.Glob, exp.RegexpLike)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Compared:
+    """A text to which =, <> or IN compares a column of a table."""
+
+    literal: exp.Expr
+    column: exp.Column
+    lookup: str
+    """The query for its stored spellings."""
 
 
 def respell(draft: Draft, catalog: Catalog, probe: Probe) -> Draft | None:
-    """The query with the stored spellings; None if no text has another. Raises DatabaseUnreadable."""
+    """The query with the stored spellings; None if no text has another, or if those of one text are not known. Raises
+    DatabaseUnreadable.
+    """
     try:
         tree = catalog.dialect.parse(draft.sql)
     except ParseFailure:
         return None
     text = Text(sql=draft.sql, dialect=catalog.dialect.name)
-    compared = list(_compared_texts(tree, catalog, text))[:MAX_TEXTS]
-    found = probe.run([_lookup(table, column, literal.name) for table, column, literal in compared])
+    found = list(_compared_texts(tree, catalog, text))
+    compared = [one for one in found if one is not None]
+    if len(compared) < len(found) or len(compared) > MAX_TEXTS:
+        return None
     edits, changes = {}, []
-    for (_, _, literal), lookup in zip(compared, found, strict=True):
-        stored, span = [value for value, *_ in lookup.rows if isinstance(value, str)], span_of(literal)
-        if stored and literal.name not in stored and span is not None:
-            edits[span] = quote_text(stored[0])
-            changes.append(f"spelled {text.written(literal)} as the database does: {edits[span]}")
+    for one, lookup in zip(compared, probe.run([one.lookup for one in compared]), strict=True):
+        stored = [value for value, *_ in lookup.rows if isinstance(value, str)]
+        if lookup.status != "ok":
+            return None
+        if stored and one.literal.name not in stored:
+            listed = ", ".join(map(quote_text, stored))
+            if (edit := _replace_text(one, listed, len(stored), text)) is None:
+                return None
+            edits[edit[0]] = edit[1]
+            changes.append(f"spelled {text.written(one.literal)} as the database does: {listed}")
     return Draft(sql=apply_edits(draft.sql, edits), changes=(*draft.changes, *changes)) if edits else None
 
 
-def _compared_texts(tree: exp.Expr, catalog: Catalog, text: Text) -> Iterator[tuple[str, str, exp.Expr]]:
-    """Table and column, quoted, with each text to which = or IN compares the column."""
-    for comparison in tree.find_all(exp.EQ, exp.In, bfs=False):
-        select = comparison.parent_select
-        if select is None:
+def _replace_text(compared: _Compared, listed: str, count: int, text: Text) -> tuple[Span, str] | None:
+    """Several spellings turn = into IN. None if more than the operator stands between column and text."""
+    literal, column = span_of(compared.literal), span_of(compared.column)
+    if literal is None or column is None:
+        return None
+    if count == 1 or isinstance(compared.literal.parent, exp.In):
+        return literal, listed
+    first, last = sorted((literal, column))
+    operator = _LIST_OPERATORS.get(text.sql[first[1] : last[0]].strip())
+    return None if operator is None else ((first[0], last[1]), f"{text.written(compared.column)} {operator} ({listed})")
+
+
+def _compared_texts(tree: exp.Expr, catalog: Catalog, text: Text) -> Iterator[_Compared | None]:
+    """None for a text whose letter case matters, and that cannot be looked up."""
+    for literal in tree.find_all(exp.Literal, exp.Column, bfs=False):
+        may_be_text = text.may_be_text(literal) if isinstance(literal, exp.Column) else literal.is_string
+        match, select = _match_of(literal) if may_be_text else None, literal.parent_select
+        if match is None or select is None:
             continue
-        levels = sources_of(select, catalog, text), outer_sources(select, catalog, text)
-        sides = list(comparison.iter_expressions())
-        columns = [side for side in sides if isinstance(side, exp.Column) and owners(side, [*levels[0], *levels[1]])]
-        if len(columns) != 1 or (table := owners(columns[0], [*levels[0], *levels[1]])[0].table) is None:
+        sources = [*sources_of(select, catalog, text), *outer_sources(select, catalog, text)]
+        if isinstance(literal, exp.Column) and owners(literal, sources):
             continue
-        names = [one.name for one in table.columns if fold(one.name) == fold(columns[0].name)]
-        for side in sides:
-            is_text = side.is_string or (isinstance(side, exp.Column) and text.may_be_text(side))
-            if names and is_text and side is not columns[0]:
-                yield catalog.dialect.quoted(table.name), catalog.dialect.quoted(names[0]), side
+        other = match.expression if literal is match.this else match.this
+        is_plain = isinstance(match, exp.EQ | exp.NEQ | exp.In) and literal.parent is match
+        found = owners(other, sources) if is_plain and isinstance(other, exp.Column) else []
+        table = found[0].table if found else None
+        names = [one.name for one in table.columns if fold(one.name) == fold(other.name)] if table else []
+        if table is not None and names:
+            quoted = catalog.dialect.quoted
+            lookup = _lookup(quoted(table.name), quoted(names[0]), literal.name)
+            yield _Compared(literal=literal, column=other, lookup=lookup)
+        elif _depends_on_case(literal.name, match, other, text):
+            yield None
+
+
+def _match_of(literal: exp.Expr) -> exp.Expr | None:
+    """The comparison of which the text is a side. That of `CASE status WHEN 'open'` is the CASE."""
+    node = literal
+    while isinstance(node.parent, exp.Paren | exp.Cast | exp.Tuple | exp.Array | exp.Any | exp.All):
+        node = node.parent
+    parent = node.parent
+    if isinstance(parent, exp.If) and node is parent.this and isinstance(parent.parent, exp.Case):
+        return parent.parent
+    return parent if isinstance(parent, _MATCHES) else None
+
+
+def _depends_on_case(written: str, match: exp.Expr, other: exp.Expr | None, text: Text) -> bool:
+    if written.lower() == written.upper():
+        return False
+    if isinstance(match, exp.Like) and text.dialect == "sqlite" and written.isascii():
+        return False
+    return written != {"lower": written.lower(), "upper": written.upper()}.get(function_name(other))
 
 
 def _lookup(table: str, column: str, written: str) -> str:

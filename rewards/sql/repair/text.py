@@ -35,6 +35,13 @@ def span_of(node: exp.Expr) -> Span | None:
     return parts[0].meta["start"], parts[-1].meta["end"] + 1
 
 
+def function_name(node: exp.Expr | None) -> str:
+    """In lower case; '' for anything but a call. The engines' parsers keep the names of nearly all functions."""
+    if isinstance(node, exp.Anonymous):
+        return node.name.lower()
+    return node.sql_name().lower() if isinstance(node, exp.AggFunc) else ""
+
+
 def apply_edits(sql: str, edits: Edits) -> str:
     """The text with each span replaced. An edit inside another one is left out.
 

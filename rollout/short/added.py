@@ -1,0 +1,73 @@
+"""Checks the tables that an expansion adds between the listed ones. The rules are those of a repair.
+
+Nothing is executed, so only primary keys and the targets of declared foreign keys count as unique.
+"""
+
+from collections.abc import Sequence
+
+from sqlglot import exp
+
+from rewards.sql.keys import Key, declared_keys
+from rewards.sql.repair.keys import describe_key, parallel_keys
+from rewards.sql.repair.repeats import JoinedSelect, repeats_rows
+from rewards.sql.repair.scopes import Catalog, Source, SourceColumn, owners
+from rewards.sql.schema import Table, fold
+from rollout.short.graph import JoinGraph
+from rollout.short.tokens import NotShort
+
+
+def add_tables(
+    select: exp.Select, sources: Sequence[Source], keys: Sequence[Key], catalog: Catalog, graph: JoinGraph
+) -> list[Table]:
+    """The tables of the keys that are none of the SELECT's sources. Raises NotShort if one of them has several roles,
+    or would repeat rows under an aggregate.
+    """
+    by_name = {fold(one.table.name): one for one in reversed(sources) if one.table is not None}
+    missing = dict.fromkeys(name for key in keys for name in (key.child, key.parent) if name not in by_name)
+    if not missing:
+        return []
+    tables = {fold(table.name): table for table in catalog.schema.tables}
+    added = {name: catalog.source(tables[name], sources) for name in missing}
+    for key in keys:
+        if key.child in added or key.parent in added:
+            _check_role(key, graph)
+    if repeats_rows(_join(select, sources, by_name | added, keys, catalog)):
+        names = " and ".join(tables[name].name for name in added)
+        raise NotShort(f"its tables need {names} between them, which would repeat rows under an aggregate")
+    return [tables[name] for name in added]
+
+
+def _check_role(key: Key, graph: JoinGraph) -> None:
+    """Of several keys between two tables, only the one that alone occurs in gold queries goes without saying."""
+    seen = graph.keys[: graph.seen]
+    if others := parallel_keys(key, seen if key in seen else graph.keys):
+        raise NotShort(
+            f"a table that it does not list can be joined on {describe_key(key)} or on {describe_key(others[0])}"
+        )
+
+
+def _join(
+    select: exp.Select, written: Sequence[Source], by_name: dict[str, Source], keys: Sequence[Key], catalog: Catalog
+) -> JoinedSelect:
+    added = [one for one in by_name.values() if one.node is None]
+
+    def locate(column: exp.Column) -> SourceColumn | None:
+        found = owners(column, written) or owners(column, added)
+        return (found[0], fold(column.name)) if found else None
+
+    def is_unique(table: Table, names: frozenset[str]) -> bool:
+        referred = (key for key in declared_keys(catalog.schema) if key.parent == fold(table.name))
+        return any({fold(other) for _, other in key.columns} <= names for key in referred)
+
+    links = [frozenset((by_name[key.child], by_name[key.parent])) for key in keys]
+    in_list = frozenset().union(*links)
+    for one in written:  # those that follow the list with conditions of their own
+        if one not in in_list and one.join is not None:
+            links.append(frozenset((one, *(at[0] for at in map(locate, one.join.find_all(exp.Column)) if at))))
+    equal = [
+        ((by_name[key.child], fold(own)), (by_name[key.parent], fold(other)))
+        for key in keys
+        for own, other in key.columns
+    ]
+    sources = [*written, *added]
+    return JoinedSelect(select=select, sources=sources, links=links, equal=equal, locate=locate, is_unique=is_unique)
