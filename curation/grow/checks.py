@@ -17,6 +17,8 @@ HELD_OUT = "near-duplicate of a held-out question"
 TOO_COSTLY = "its check would read a large table once more"
 MOST_ROWS = 20_000
 """Nobody asks for a longer list, and each run of its query would be slow."""
+_BATCH = 100
+"""Questions that are checked together. Few are then tried in vain after a large table's allowance has run out."""
 _FAILS, _EMPTY = "the query fails or exceeds the budget", "the result is empty or zero"
 _TOO_LONG, _TIED = "the result has too many rows", "a tie or a missing value decides the result"
 LITERAL = re.compile(r"""'(?:[^']|'')*'|"(?:[^"]|"")*"|`[^`]*`|(?<![\w.])\d+(?:\.\d+)?(?![\w.])""")
@@ -112,21 +114,10 @@ class Sieve:
     def keep(self, made: Sequence[Grown]) -> list[Grown]:
         """The questions that pass every check, with their results. Raises DatabaseUnreadable."""
         new = [one for one in made if self.is_new(one.question)]
-        tried = {one: narrow for one in new if (narrow := self._narrow(one))}
-        self._execute([sql for one in tried.values() for sql in one.statements], self._budget)
-        faults: dict[Grown, str | None] = {}
-        for one in new:
-            fault, settled = self._judge_first_rows(one, tried[one]) if one in tried else (None, False)
-            if settled:
-                faults[one] = fault
-            elif not self._large.charge(*(sql for sql in (one.sql, one.with_ties) if sql and sql not in self._results)):
-                faults[one] = TOO_COSTLY
-        whole = [one for one in new if one not in faults]
-        self._execute([sql for one in whole for sql in one.statements], self._budget)
-        faults |= {one: self._find_fault(one) for one in whole}
-        self.dropped.update(filter(None, faults.values()))
-        results = {one: self._results[one.sql].cells for one in whole}
-        return self.drop_heldout([replace(one, result=results.get(one)) for one in new if faults[one] is None])
+        kept: list[Grown] = []
+        for start in range(0, len(new), _BATCH):
+            kept += self._check(new[start : start + _BATCH])
+        return self.drop_heldout(kept)
 
     def is_new(self, question: str) -> bool:
         """Whether a question is seen for the first time."""
@@ -146,6 +137,25 @@ class Sieve:
     def _means_heldout(self, one: Grown) -> bool:
         asked = self._asked.get(one.result, ())
         return any(all(find_mention(value).search(question) for value in one.values) for question in asked)
+
+    def _check(self, new: Sequence[Grown]) -> list[Grown]:
+        """The questions whose queries have no fault."""
+        hopeful = (one for one in new if (self._by_first_rows and only_grows(one.sql)) or self._large.affords(one.sql))
+        tried = {one: narrow for one in hopeful if (narrow := self._narrow(one))}
+        self._execute([sql for one in tried.values() for sql in one.statements], self._budget)
+        faults: dict[Grown, str | None] = {}
+        for one in new:
+            fault, settled = self._judge_first_rows(one, tried[one]) if one in tried else (None, False)
+            if settled:
+                faults[one] = fault
+            elif not self._large.charge(*(sql for sql in (one.sql, one.with_ties) if sql and sql not in self._results)):
+                faults[one] = TOO_COSTLY
+        whole = [one for one in new if one not in faults]
+        self._execute([sql for one in whole for sql in one.statements], self._budget)
+        faults |= {one: self._find_fault(one) for one in whole}
+        self.dropped.update(filter(None, faults.values()))
+        results = {one: self._results[one.sql].cells for one in whole}
+        return [replace(one, result=results.get(one)) for one in new if faults[one] is None]
 
     def _narrow(self, one: Grown) -> Grown | None:
         """The question with its queries on the first rows of large tables; None if it has no such form."""

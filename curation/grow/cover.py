@@ -8,13 +8,12 @@ columns, and keys of several columns get no questions.
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from heapq import heapify, heappop, heappush
 from typing import TypeVar
 
 from curation.grow.checks import Grown, Sieve
 from curation.grow.dice import Dice, Unsuited
-from curation.grow.english import say_name
 from curation.grow.keys import Link, find_links
 from curation.grow.naming import NAMING_SHAPES
 from curation.grow.parts import Draft
@@ -52,12 +51,6 @@ KINDS = {
     }.items()
 }
 """A query with none of them is of the kind "plain"."""
-_TECHNICAL = re.compile(
-    r"\b(row ?guid|guid|uuid|row ?(id|version)|password|salt|hash|checksum|etl)\b"
-    r"|^(last |date )?(modified|updated?)( (date|time|at|on|by))?$"
-)
-_RECORDS = ("history", "archive", "log", "routing", "inventory")
-"""Last words of tables that are named after all their rows together."""
 _SHAPES = SHAPES | NAMING_SHAPES
 
 
@@ -76,12 +69,12 @@ def cover_database(
     if count <= 0:
         return []
     seen = seen_keys(golds, reader.dialect.schema(reader.database), reader.dialect)
-    subjects = [one for one in map(_for_people, read_subjects(reader)) if one.fields]
+    subjects = read_subjects(reader)
     too_few = len(read_keys(reader.database, reader.dialect, seen=seen)) < len(subjects) - 1
     dice = _AimedDice(seed)
     subjects, dice.links = find_links(subjects, reader, seen=seen, infer=too_few)
     cover = _Cover(dice, subjects, golds, reader, seen)
-    sieve = Sieve(reader, (), [_as_task(one) for one in heldout])
+    sieve = Sieve(reader, (), [_as_task(one) for one in heldout], by_first_rows=True)
     kept: list[Grown] = []
     while len(kept) < count and (made := cover.draw(count - len(kept))):
         passed = sieve.keep([one for one, _ in made])
@@ -92,14 +85,6 @@ def cover_database(
 
 def _as_task(one: SqlTask | str) -> SqlTask:
     return SqlTask(id="", db_id="", question=one, gold_sqls=(), databases=()) if isinstance(one, str) else one
-
-
-def _for_people(subject: Subject) -> Subject:
-    """The table without the columns that only programs read, and with a noun for one row."""
-    fields = tuple(
-        one for one in subject.fields if one is subject.label or not _TECHNICAL.search(say_name(one.column.name))
-    )
-    return replace(subject, fields=fields, noun=subject.noun + " record" * subject.noun.endswith(_RECORDS))
 
 
 class _AimedDice(Dice):

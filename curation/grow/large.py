@@ -6,6 +6,7 @@ machine keeps the same questions.
 """
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from curation.grow.profile import SAMPLED_ROWS
@@ -14,7 +15,7 @@ from rewards.sql.schema import name_parts
 
 LARGE_ROWS = 50_000
 """A table with more rows is large."""
-ALLOWED_ROWS = 80_000_000
+ALLOWED_ROWS = 40_000_000
 """Rows of large tables that all checks together may read."""
 _UNCOUNTED_ROWS = 10_000_000
 """The assumed size of a table that cannot be counted within the budget."""
@@ -63,13 +64,18 @@ class LargeTables:
             return found
         return 1 + (found - 1) * max(table.rows for table in self._read_by(sql)) // SAMPLED_ROWS
 
+    def affords(self, *statements: str) -> bool:
+        """Whether the queries may still run on the whole tables."""
+        return self._count_rows(statements) <= self._left
+
     def charge(self, *statements: str) -> bool:
-        """Whether the queries may run on the whole tables. If so, their rows are used up."""
-        rows = sum(table.rows * len(table.named.findall(sql)) for sql in statements for table in self._tables)
-        if rows > self._left:
-            return False
-        self._left -= rows
-        return True
+        """Like `affords`, and uses up their rows if they may."""
+        if allowed := self.affords(*statements):
+            self._left -= self._count_rows(statements)
+        return allowed
+
+    def _count_rows(self, statements: Sequence[str]) -> int:
+        return sum(table.rows * len(table.named.findall(sql)) for sql in statements for table in self._tables)
 
     def _read_by(self, sql: str) -> list[_Table]:
         return [table for table in self._tables if table.named.search(sql)]

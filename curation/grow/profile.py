@@ -29,6 +29,12 @@ Row = tuple[Value, ...]
 _NEEDS_NOUN = re.compile(r"number|line ?\d*")
 """The product number of a product is not "the number of" it."""
 _PLACEHOLDERS = frozenset(("-", "?", "n/a", "nan", "none", "null", "unknown"))
+_TECHNICAL = re.compile(
+    r"\b(row ?guid|guid|uuid|row ?(id|version)|password|salt|hash|checksum|etl)\b"
+    r"|^(last |date )?(modified|updated?)( (date|time|at|on|by))?$"
+)
+_RECORDS = ("history", "archive", "log", "routing", "inventory")
+"""Last words of tables that are named after all their rows together."""
 _EVENT = re.compile(r"(\w+ed|born|paid|sent|sold)(?: at| on)?")
 _PLAIN_MEASURE = re.compile(r"(?:(?:annual|body|current|list|monthly|net|retail|sale|surface|total|unit) )?\w+")
 """The shipping cost is not what a thing costs, nor the minimum age how old it is."""
@@ -83,13 +89,13 @@ class Subject:
 
 
 def read_subjects(reader: Reader) -> list[Subject]:
-    """The tables that have rows. Raises DatabaseUnreadable."""
+    """The tables that have rows, without the columns that only programs read. Raises DatabaseUnreadable."""
     quoted, subjects = reader.dialect.quoted, []
     tables = reader.dialect.schema(reader.database).tables
     names = (name for table in tables for name in (table.name, *(column.name for column in table.columns)))
     known = {make_singular(word) for name in names for word in say_name(name).split()}
     for table in tables:
-        columns = [column for column in table.columns if column.type not in ("BLOB", "BYTEA")]
+        columns = [column for column in table.columns if _is_for_people(table, column)]
         if table.kind != "table" or not columns:
             continue
         source, noun = quoted(table.name), split_compound(make_singular(say_name(table.name)), known)
@@ -104,6 +110,7 @@ def read_subjects(reader: Reader) -> list[Subject]:
         )
         if fields:
             label = _find_label(noun, fields)
+            noun += " record" * noun.endswith(_RECORDS)
             subjects.append(Subject(table=table, sql=source, noun=noun, fields=fields, label=label, rows=rows))
     return subjects
 
@@ -115,6 +122,14 @@ def can_name(value: Value) -> TypeGuard[str | float]:
     if value.lower() in _PLACEHOLDERS:
         return False
     return literal(value) is not None and value == value.strip() and "\\" not in value and not personal_data(value)
+
+
+def _is_for_people(table: Table, column: Column) -> bool:
+    """A key counts whatever its name, since joins need it. The number of a row is none."""
+    words = say_name(column.name)
+    joins = any(fold(key.column) == fold(column.name) for key in table.foreign_keys)
+    joins |= column.primary_key and not words.startswith("row")
+    return column.type not in ("BLOB", "BYTEA") and (joins or not _TECHNICAL.search(words))
 
 
 def _unify_cell(cell: Value) -> Value:

@@ -140,6 +140,8 @@ def _is_flag(words: str, column: Column, texts: Sequence[str]) -> bool:
         return False
     if "BOOL" in column.type or words.startswith(("is ", "has ", "can ")):
         return True
+    if not yes:  # amounts that are all zero
+        return words.endswith("flag")
     return _head(words) not in _TWO_KINDS and _head(words) not in _MEASURES and not QUANTITY.match(words)
 
 

@@ -91,7 +91,7 @@ def is_common(word: str) -> bool:
     return word.lower() in _COMMON_WORDS
 
 
-def _find_uses(tree: exp.Expression, names: set[str]) -> Iterator[_Use]:
+def _find_uses(tree: exp.Expr, names: set[str]) -> Iterator[_Use]:
     tables: dict[str, set[str]] = {}
     for table in tree.find_all(exp.Table):
         tables.setdefault(fold(table.alias_or_name), set()).add(fold(table.name))

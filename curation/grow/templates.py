@@ -31,7 +31,10 @@ def draw_questions(dice: Dice, subjects: Sequence[Subject], sieve: Sieve, count:
             if one is not None and uses[one.sql] < WORDINGS:
                 uses[one.sql] += 1
                 made.append(one)
-        kept += sieve.keep(made)
+        passed = sieve.keep(made)
+        if len(made) >= DRAWS and not passed:  # above all where a large table cannot be read again
+            break
+        kept += passed
     return kept
 
 

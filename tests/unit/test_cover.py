@@ -31,6 +31,7 @@ CREATE TABLE ticket (ticket_id INTEGER PRIMARY KEY, film_id INTEGER REFERENCES f
 INSERT INTO ticket VALUES (1, 1, 8, '2021-03-01'), (2, 1, 9.5, '2022-04-01'), (3, 2, 7, '2022-05-01');
 """
 GOLDS = ["SELECT title FROM film WHERE length > 80"] * 3
+ASKS = "^(which|what|(what is|what are|show|give me|find|list|tell me|name) (the|all))"
 ORDINARY = {
     "film": "film_id title length is_silent",
     "actor": "actor_id first_name last_name",
@@ -93,10 +94,10 @@ def test_questions_have_the_answers_that_their_words_ask_for(cinema):
         "titles of the films of (the )?(actor )?(tom )?o'neil": {("Dawn",), ("Noon",)},
         "price of (the )?ticket \\D*2": {(9.5,)},
         "title of the film of (the )?ticket \\D*3": {("Noon",)},
-        "titles of the films marked as silent": {("Dawn",)},
+        "(titles of the )?films (are )?marked as silent": {("Dawn",)},
     }
     for words, rows in meanings.items():
-        found = [one for one in made if re.search(f"the {words}[?.]?$", one.question.lower())]
+        found = [one for one in made if re.search(f"{ASKS} {words}[?.]?$", one.question.lower())]
         assert found, words
         assert all(set(cinema.rows(one.sql)) == rows for one in found), found
     assert {one.sql for one in made} >= {
