@@ -95,7 +95,7 @@ def test_the_functions_that_know_a_part_work_in_a_package_without_it(tmp_path):
         (["experiment=quickstart", "prompt.language=metric"], ("demo", "metric")),
         (["experiment=quickstart", "evaluation.lookup=true"], ("demo", "lookup")),
         (["experiment=quickstart", "reward.judge.api=http://127.0.0.1:9/v1", "reward.judge.name=m"], ("demo", "judge")),
-        (["experiment=one_database", *OWN], ("lookup", "search")),
+        (["experiment=one_database", *OWN], ("lookup", "search", "linking")),
         (["experiment=quickstart", "resume=auto"], tuple(PARTS)),
     ],
 )
