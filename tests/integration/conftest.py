@@ -190,6 +190,6 @@ def runs(tmp_path_factory: pytest.TempPathFactory) -> Runs:
 @pytest.fixture(scope="session")
 def finished(runs: Runs) -> Path:
     """The folder of a run that nothing has disturbed; other tests read it, none writes there."""
-    answer = subprocess.run(runs.command("whole"), capture_output=True, text=True, timeout=420)
+    answer = subprocess.run(runs.command("whole"), capture_output=True, text=True, timeout=840)
     assert answer.returncode == 0, answer.stdout[-2000:] + answer.stderr[-4000:]
     return runs.place / "whole"

@@ -70,7 +70,7 @@ def command(place: Path, *overrides: str) -> list[str]:
 @pytest.fixture(scope="module")
 def run(place) -> Path:
     process = subprocess.Popen(command(place), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    deadline = time.monotonic() + 400
+    deadline = time.monotonic() + 800
     while len(rows(place / "run" / "ledger.jsonl")) < 3:
         assert process.poll() is None, process.communicate()[0][-4000:]
         assert time.monotonic() < deadline, "the run made no progress"
@@ -78,7 +78,7 @@ def run(place) -> Path:
     process.send_signal(signal.SIGTERM)
     output, _ = process.communicate(timeout=120)
     assert process.returncode == 143, output[-4000:]
-    answer = subprocess.run(command(place, "resume=auto"), capture_output=True, text=True, timeout=420)
+    answer = subprocess.run(command(place, "resume=auto"), capture_output=True, text=True, timeout=600)
     assert answer.returncode == 0, answer.stdout[-2000:] + answer.stderr[-4000:]
     return place / "run"
 

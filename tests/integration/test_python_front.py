@@ -52,7 +52,7 @@ def test_the_examples_run_as_printed_beside_the_users_own_modules(tmp_path):
     for name in ("rewards", "rollout", "trainer", "benchmarks"):
         (tmp_path / f"{name}.py").write_text("MINE = True\n")
     (tmp_path / "script.py").write_text(SMALL + examples + AFTER)
-    done = subprocess.run([sys.executable, "script.py"], cwd=tmp_path, capture_output=True, text=True, timeout=560)
+    done = subprocess.run([sys.executable, "script.py"], cwd=tmp_path, capture_output=True, text=True, timeout=1120)
     assert done.returncode == 0, done.stdout[-2000:] + done.stderr[-4000:]
     lines = done.stdout.splitlines()
     assert lines[:2] == re.findall(r"^print\(.*\)  # (.*)", examples, re.MULTILINE)

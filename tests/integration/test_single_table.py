@@ -20,7 +20,7 @@ KEY = "sk-secret-of-this-test"
 def ran(*command: str) -> str:
     environment = {**os.environ, "OPENAI_API_KEY": KEY}
     ended = subprocess.run(
-        [sys.executable, "-m", *command], cwd=ROOT, env=environment, capture_output=True, text=True, timeout=550
+        [sys.executable, "-m", *command], cwd=ROOT, env=environment, capture_output=True, text=True, timeout=1100
     )
     assert ended.returncode == 0, ended.stdout[-2000:] + ended.stderr[-4000:]
     return ended.stdout

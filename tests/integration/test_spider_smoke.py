@@ -26,7 +26,7 @@ def trained(place: Path, *data: str) -> Path:
         *("model.layers=2", "sft.steps=4", "rollout.workers=1"),
         *("rollout.sampling.max_tokens=16", "rollout.group_size=4", "pipeline.prompts_per_step=4", "evaluation.n=2"),
     ]
-    answer = subprocess.run(command, capture_output=True, text=True, timeout=580)
+    answer = subprocess.run(command, capture_output=True, text=True, timeout=1160)
     assert answer.returncode == 0, answer.stdout[-2000:] + answer.stderr[-4000:]
     return place / "spider_smoke"
 

@@ -79,6 +79,8 @@ def _others() -> list[str]:
 def _pytest(name: str, files: Sequence[str], options: Sequence[str]) -> Job:
     # A file that does not import is a failure, and the other files still run.
     usual = ("-q", "--continue-on-collection-errors", "--durations=5", "-m", "not gpu and not slow")
+    # pyproject.toml's limit for a test that hangs is for a machine of its own, and a job may have half of it.
+    usual += ("--timeout=1200",)
     progress = ("-p", "tests.lanes.progress", f"--durations-file={LOGS / name}.tsv")
     return Job(name, (sys.executable, "-m", "pytest", *usual, *progress, *files, *options), tests=True)
 
