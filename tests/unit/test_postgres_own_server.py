@@ -23,6 +23,7 @@ from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.tasks import load_tasks
 from tests.postgres import server_or_skip
+from trainer.search.stage import with_found_queries
 from tests.unit.test_new import new  # noqa: F401 (a fixture)
 
 server_or_skip()
@@ -82,6 +83,25 @@ def test_a_project_about_the_server(shop: psycopg.Connection, new) -> None:  # n
     tasks = load_tasks(config.data)
     assert {task.databases for task in (*tasks.sft, *tasks.heldout)} == {("postgres:shop",)}
     assert not any(PASSWORD in file.read_text() for file in Path("live").iterdir())
+
+
+@pytest.mark.parametrize("experiment", ["own_data", "one_database"])
+def test_the_search_finds_queries_on_the_server(shop: psycopg.Connection, tmp_path: Path, experiment: str) -> None:
+    shop.execute(
+        """CREATE SCHEMA sales; CREATE TABLE sales."Bill" (town text, sent date, due numeric(8, 2), tags text[]);
+        INSERT INTO sales."Bill" VALUES ('Oslo', '2021-04-02', 110.50, '{a}'), ('Oslo', '2022-04-09', 270.25, NULL),
+          ('Cork', '2022-06-01', 300.00, '{}'), ('Lima', '2022-07-01', NULL, '{b}');
+        GRANT USAGE ON SCHEMA sales TO clerk; GRANT SELECT ON sales."Bill" TO clerk; ANALYZE"""
+    )
+    answers = {"The total due of the bills sent in 2022": 570.25, "Which town has the highest due?": "Cork"}
+    lines = ({"question": asked, "answer": answer, "database": "postgres:shop"} for asked, answer in answers.items())
+    (file := tmp_path / "train.jsonl").write_text("\n".join(map(json.dumps, lines)))
+    config = load(TrainConfig, "train", [f"experiment={experiment}", f"data.train={file}", f"data.heldout={file}"])
+    taught = with_found_queries(config, load_tasks(config.data), tmp_path, again=True)
+    assert [task.gold_sqls[0].replace('sales."Bill"', "b") for task in taught.sft] == [
+        "SELECT sum(b.due) FROM b WHERE to_char(b.sent, 'YYYY') = '2022'",
+        "SELECT b.town FROM b WHERE b.due IS NOT NULL ORDER BY b.due DESC LIMIT 1",
+    ]
 
 
 def test_a_benchmark_on_the_server_writes_the_password_nowhere(

@@ -114,7 +114,8 @@ def test_the_query_that_the_question_means_is_found(database, pool, question, an
         # Each dog has a name of its own, so DISTINCT would add nothing.
         ("How many names do the pugs have?", 3, "SELECT count(*) FROM dog WHERE dog.breed = 'pug'"),
         ("How many different breeds are there?", 3, "SELECT count(DISTINCT dog.breed) FROM dog"),
-        ("The age of Rex, not of a pug", 9, "SELECT dog.age FROM dog WHERE dog.name = 'Rex'"),
+        # A condition on pugs would remove no row, and without one the query lacks a named value.
+        ("The age of Rex, not of a pug", 9, None),
         (
             "Which boxer is not Rex?",
             "Ace",
@@ -174,8 +175,12 @@ def test_a_large_table_is_left_out_by_name(database, pool, monkeypatch):
 
 def test_the_search_ends_with_its_time(database, pool):
     asked = tasks_of(database, *[("What is the age of Rex?", 9)] * 10)
-    search = find_queries(asked, pool, BudgetConfig(), seconds=6, clock=count().__next__)
-    assert (search.searched, len(search.queries)) == (3, 3)
+    whole, cut = count(), count()
+    assert len(find_queries(asked, pool, BudgetConfig(), seconds=1e9, clock=whole.__next__).queries) == 10
+    seconds = next(whole) // 2
+    search = find_queries(asked, pool, BudgetConfig(), seconds=seconds, clock=cut.__next__)
+    assert 3 <= search.searched == len(search.queries) <= 6
+    assert next(cut) < 1.05 * seconds
 
 
 @pytest.fixture

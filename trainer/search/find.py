@@ -1,31 +1,28 @@
 """Searches, learns the lexicon from what was found, and searches again with it."""
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import reduce
-from heapq import nlargest
+from itertools import islice
 from math import exp
 from operator import or_
 from random import Random
 
 from conf.schema.reward import BudgetConfig
 from rewards.answers.equality import Number, plain_rows
-from rewards.carriers import KnownAnswer, SqlTask
+from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key
-from rewards.sql.probe import Probe
-from rewards.sql.query import Query
-from rewards.words import split_words
+from rollout.lookup.mentions import text_key
+from trainer.search.databases import Databases
 from trainer.search.lexicon import Lexicon, Reading
-from trainer.search.mentions import find_numbers, find_texts
+from trainer.search.mentions import Mentions, Quantity
+from trainer.search.needs import need_of
 from trainer.search.outputs import Found, Outputs
 from trainer.search.selects import Selects
-from trainer.search.tables import Tables
 from trainer.search.words import stem
 
-MAX_CELLS = 3_000_000
-"""Most cells in memory, of all databases together."""
 KEPT = 20
 """Queries of one question among which the lexicon chooses."""
 ROUNDS = 3
@@ -53,19 +50,37 @@ class Search:
 class _Question:
     """One question, with the queries that give its answer, the best first."""
 
-    def __init__(self, task: SqlTask, answer: KnownAnswer, tables: Tables) -> None:
-        self.task, self._answer, self._tables = task, answer, tables
-        words = split_words(f"{task.question} {task.evidence}", names=False)
-        self._texts, self._numbers = list(find_texts(words, tables)), list(find_numbers(words))
-        self._words = words
-        named = {place for text in self._texts for place in text.places}
-        self.counted = [None if place in named else stem(word) for place, word in enumerate(words)]
+    def __init__(self, task: SqlTask, databases: Databases) -> None:
+        assert task.answer is not None
+        self.task, self._answer, self._tables = task, task.answer, databases.tables_of(task)
+        self._mentions = Mentions(task.question, task.evidence, self._tables)
+        self._needs, self._words = databases.needs_of(task, self._mentions), self._mentions.words
+        named = {place for text in self._mentions.texts for place in text.places}
+        self.counted = [None if place in named else stem(word) for place, word in enumerate(self._words)]
         self.shares: dict[str, float] = {}
         self._found: list[Found] = []
 
-    def search(self, lexicon: Lexicon) -> None:
-        selects = Selects(self._tables, self._reading(lexicon), self._texts, self._numbers)
-        self._keep(list(Outputs(self._tables, selects, self._answer, ordered=self.task.ordered)))
+    def search(self, lexicon: Lexicon, late: Callable[[], bool]) -> None:
+        """Keeps the earlier queries if it gets `late`, since the best one may be among those not tried."""
+        # Most SELECTs lack a value, and this is quicker to see than that they do not give the answer.
+        mentions, limit = self._mentions, str(len(self._answer.rows))
+        said = {need.said for need in self._needs.all if need.words == {need.said} and need.said in self._words}
+        said |= {self._words[at] for one in mentions.quantities if self._is_needed(one, limit) for at in one.places}
+        said -= self._tables.names | self._tables.keys
+        if not said <= {self._words[at] for one in (*mentions.texts, *mentions.quantities) for at in one.places}:
+            return
+        selects = Selects(self._tables, self._reading(lexicon), mentions, late)
+        outputs, found = Outputs(self._tables, selects, self._answer, ordered=self.task.ordered), list[Found]()
+        for select in selects:
+            if said <= {self._words[at] for at in select.used} and not late():
+                found += outputs.complete(select)
+        if not late():
+            found.sort(key=lambda one: -one.fit.score)
+            self._keep(list(islice((one for one in found if not self._needs.missing(one.sql)), KEPT)))
+
+    def _is_needed(self, quantity: Quantity, limit: str) -> bool:
+        """Whether a condition must have it. The number of the answer's rows may stand in a LIMIT."""
+        return quantity.value != limit and need_of(quantity, self._mentions) in self._needs.all
 
     def rank(self, lexicon: Lexicon) -> None:
         reading = self._reading(lexicon)
@@ -85,12 +100,60 @@ class _Question:
         return Reading(lexicon, self._words, self.counted, self.shares)
 
     def _keep(self, found: Sequence[Found]) -> None:
-        self._found = nlargest(KEPT, found, key=lambda one: one.fit.score)
+        self._found = sorted(found, key=lambda one: -one.fit.score)
         weights = [exp(one.fit.score - self._found[0].fit.score) for one in self._found]
         self.shares = {}
         for one, weight in zip(self._found, weights, strict=True):
             for part in dict.fromkeys(one.fit.parts):
                 self.shares[part.name] = self.shares.get(part.name, 0.0) + weight / sum(weights)
+
+
+class Searcher:
+    """A search in steps, for tasks whose answers have rows. If the time until `deadline` does not suffice, it takes a
+    random part of them, database by database. Otherwise the result is the same on every machine.
+    """
+
+    def __init__(
+        self, tasks: Sequence[SqlTask], databases: Databases, deadline: float, clock: Callable[[], float]
+    ) -> None:
+        self._tasks, self._databases, self._deadline, self._clock = tasks, databases, deadline, clock
+        self._questions: list[_Question] = []
+        self.is_complete = False
+        """Whether there was time for all its steps."""
+
+    def steps(self, is_open: Callable[[SqlTask], bool] = lambda _: True) -> Iterator[int]:
+        """Searches one open question a step, and yields 1 if that has got a query. Raises DatabaseUnreadable."""
+        unlearned, spent, has_all = _unlearned(self._tasks), 0.0, True
+        for task in filter(is_open, _shuffled(self._tasks)):
+            if self._clock() + spent >= self._deadline:  # the second search takes as long
+                has_all = False
+                break
+            question = _Question(task, self._databases)
+            started = self._clock()
+            question.search(unlearned, self._is_late)
+            spent += self._clock() - started
+            self._questions.append(question)
+            yield int(question.best() is not None)
+        learned = _learn(self._questions)
+        for question in self._questions:
+            if self._is_late():
+                break
+            had = question.best() is not None
+            question.search(learned, self._is_late)
+            yield int(not had and question.best() is not None)
+        self.is_complete = has_all and not self._is_late()
+
+    def finish(self) -> Search:
+        """The result of the steps so far."""
+        _learn(self._questions)
+        return Search(
+            queries={one.task.id: sql for one in self._questions if (sql := one.best()) is not None},
+            searched=len(self._questions),
+            left_out=self._databases.left_out,
+        )
+
+    def _is_late(self) -> bool:
+        return self._clock() >= self._deadline
 
 
 def find_queries(
@@ -102,31 +165,15 @@ def find_queries(
     seen: Sequence[Key] = (),
     clock: Callable[[], float] = time.monotonic,
 ) -> Search:
-    """Searches for tasks whose answers have rows. If `seconds` do not suffice, it takes a random part of them, database
-    by database. Otherwise the result is the same on every machine. Subqueries also follow the keys `seen` in gold
-    queries. Raises DatabaseUnreadable.
+    """Runs a `Searcher` for at most `seconds`. Subqueries also follow the keys `seen` in gold queries. Raises
+    DatabaseUnreadable.
     """
-    started, databases = clock(), dict[str, Tables]()
-    questions: list[_Question] = []
-    unlearned = _unlearned(tasks)
-    for task in _shuffled(tasks):
-        if clock() - started > seconds / 2:  # the second search takes as long
-            break
-        if (database := task.databases[0]) not in databases:
-            probe = Probe(query=Query(database=database, sql="", budget=budget, dialect=task.dialect), executors=pool)
-            databases[database] = Tables(probe, MAX_CELLS - sum(one.cells for one in databases.values()), seen)
-        assert task.answer is not None
-        questions.append(_Question(task, task.answer, databases[database]))
-        questions[-1].search(unlearned)
-    learned = _learn(questions)
-    for question in questions:
-        question.search(learned)
-    _learn(questions)
-    return Search(
-        queries={one.task.id: sql for one in questions if (sql := one.best()) is not None},
-        searched=len(questions),
-        left_out=tuple(name for one in databases.values() for name in one.left_out),
-    )
+    deadline = clock() + seconds
+    databases = Databases(tasks, pool, budget, seen=seen, late=lambda: clock() >= deadline)
+    searcher = Searcher(tasks, databases, deadline, clock)
+    for _ in searcher.steps():
+        pass
+    return searcher.finish()
 
 
 def _shuffled(tasks: Sequence[SqlTask]) -> list[SqlTask]:
@@ -137,7 +184,7 @@ def _shuffled(tasks: Sequence[SqlTask]) -> list[SqlTask]:
 
 def _unlearned(tasks: Sequence[SqlTask]) -> Lexicon:
     """A lexicon that knows only how usual each word is."""
-    stems = [[stem(word) for word in split_words(task.question, names=False)] for task in tasks]
+    stems = [[stem(word) for word in text_key(task.question).split()] for task in tasks]
     return Lexicon(stems, [{}] * len(tasks))
 
 

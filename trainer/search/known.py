@@ -1,13 +1,13 @@
 """Finds queries for questions that have only an answer, among the proposals of a look-up of known questions.
 
 What is found becomes known too, so that later rounds reach wordings and kinds of query that the first one did not.
-A query may give the answer by chance. So it must use every value that its question names, and the commoner the answer,
-the likelier the query must have been beforehand.
+A query may give the answer by chance. So it must use every value that its question names (needs.py), and the commoner
+the answer, the likelier the query must have been beforehand.
 """
 
 import time
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from conf.schema.reward import RewardConfig
 from rewards.carriers import SqlTask
@@ -17,10 +17,11 @@ from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
 from rollout.lookup import KnownQuestion, Lookup, Proposal
 from trainer.evaluate import evaluation_reward
+from trainer.search.databases import Databases
 
 STEPS = (1, 3, 8)
 """A question's proposals are executed up to each of these ranks in turn, until one gives the answer."""
-TOGETHER = 32
+TOGETHER = 8
 """Questions between two looks at the clock."""
 GROWTH = 1.3
 """The look-up learns again when it knows this many times more, and after each round."""
@@ -32,6 +33,54 @@ RARE = 0.002
 """The same for any other answer."""
 
 
+class LookupSearcher:
+    """Works in steps on those tasks without a gold whose answer a proposal may give on the primary instance. The rule
+    of evaluations judges, whatever `reward_config` does in training.
+    """
+
+    def __init__(
+        self,
+        known: Sequence[KnownQuestion],
+        tasks: Sequence[SqlTask],
+        databases: Databases,
+        pool: ExecutorPool,
+        reward_config: RewardConfig,
+    ) -> None:
+        self._known, self._databases, self._pool = list(known), databases, pool
+        self._verdicts = Verdicts(evaluation_reward(reward_config, "primary"), pool)
+        self._waiting = {task.id: task for task in tasks if task.answer_only and task.needs_query and not task.dialog}
+        answers, count = Counter(repr(task.answer) for task in self._waiting.values()), len(self._waiting)
+        self._least = {
+            name: _least(task, (answers[repr(task.answer)] - 1) / count) for name, task in self._waiting.items()
+        }
+
+    def learn(self, queries: Mapping[str, str]) -> None:
+        """Makes these queries known, by task id. Their tasks are not tried any more."""
+        for name, sql in queries.items():
+            if task := self._waiting.pop(name, None):
+                self._known.append(KnownQuestion(task.question, sql, task.evidence))
+
+    def steps(self) -> Iterator[dict[str, str]]:
+        """The queries of a few tasks a step, by task id, until a round finds nothing. Raises DatabaseUnreadable."""
+        while self._waiting and self._known:
+            lookup, waiting = Lookup(self._known, pool=self._pool), list(self._waiting.values())
+            for start in range(0, len(waiting), TOGETHER):
+                if len(self._known) >= GROWTH * len(lookup.known):
+                    lookup = Lookup(self._known, pool=self._pool)
+                part = [task for task in waiting[start : start + TOGETHER] if task.id in self._waiting]
+                offers = [(task, self._offers(lookup, task)) for task in part]
+                found = {task.id: proposal.sql for task, proposal in _first_right(offers, self._verdicts)}
+                self.learn(found)
+                yield found
+            if len(self._waiting) == len(waiting):
+                return
+
+    def _offers(self, lookup: Lookup, task: SqlTask) -> list[Proposal]:
+        proposals, needs = lookup.propose(task, 4 * STEPS[-1]), self._databases.needs_of(task)
+        likely = (one for one in proposals if one.complete and one.probability >= self._least[task.id])
+        return [one for one in likely if not needs.missing(one.sql)]
+
+
 def find_by_lookup(
     known: Sequence[KnownQuestion],
     tasks: Sequence[SqlTask],
@@ -40,32 +89,14 @@ def find_by_lookup(
     *,
     seconds: float,
 ) -> dict[str, str]:
-    """A query by task id, for those tasks without a gold whose answer a proposal gives on the primary instance.
-
-    The rule of evaluations judges, whatever `reward_config` does in training. It ends when a round finds nothing, or
-    soon after `seconds`: only then does the result depend on the machine. Raises DatabaseUnreadable.
+    """Runs a `LookupSearcher` to its end, or until soon after `seconds`: only then does the result depend on the
+    machine. Raises DatabaseUnreadable.
     """
-    deadline = time.monotonic() + seconds
-    verdicts = Verdicts(evaluation_reward(reward_config, "primary"), pool)
-    waiting = [task for task in tasks if task.answer_only and task.needs_query and not task.dialog]
-    answers = Counter(repr(task.answer) for task in waiting)
-    least = {task.id: _least(task, (answers[repr(task.answer)] - 1) / len(waiting)) for task in waiting}
-    found: dict[str, str] = {}
-    grown = list(known)
-    while waiting and grown and time.monotonic() < deadline:
-        lookup = Lookup(grown, pool=pool)
-        for start in range(0, len(waiting), TOGETHER):
-            if time.monotonic() >= deadline:
-                return found
-            if len(grown) >= GROWTH * len(lookup.known):
-                lookup = Lookup(grown, pool=pool)
-            offers = [(task, _offers(lookup, task, least[task.id])) for task in waiting[start : start + TOGETHER]]
-            for task, proposal in _first_right(offers, verdicts):
-                found[task.id] = proposal.sql
-                grown.append(KnownQuestion(task.question, proposal.sql, task.evidence))
-        if not any(task.id in found for task in waiting):
-            break
-        waiting = [task for task in waiting if task.id not in found]
+    deadline, found = time.monotonic() + seconds, dict[str, str]()
+    databases = Databases(tasks, pool, reward_config.execution.budget, known=known)
+    steps = LookupSearcher(known, tasks, databases, pool, reward_config).steps()
+    while time.monotonic() < deadline and (more := next(steps, None)) is not None:
+        found |= more
     return found
 
 
@@ -77,11 +108,6 @@ def _least(task: SqlTask, share: float) -> float:
         return COMMON
     is_small = len(cells) == 1 and len(cells[0]) == 1
     return min(COMMON, max(SMALL if is_small else RARE, 5 * share))
-
-
-def _offers(lookup: Lookup, task: SqlTask, least: float) -> list[Proposal]:
-    proposals = lookup.propose(task, 4 * STEPS[-1])
-    return [proposal for proposal in proposals if proposal.complete and proposal.probability >= least]
 
 
 def _first_right(

@@ -123,7 +123,7 @@ class Reading:
 
     def __init__(self, lexicon: Lexicon, words: Sequence[str], counted: Sequence[str | None], own: Shares) -> None:
         stems, self._words = [stem(word) for word in words], [singular(word) for word in words]
-        self._lexicon, self._stems, self._counted, self._own = lexicon, stems, counted, own
+        self._lexicon, self.stems, self._counted, self._own = lexicon, stems, counted, own
         self._usual = [
             (lexicon.asked[word] + 0.5) / (lexicon.questions + 10 * DOUBT) for word in stems
         ]  # shares of questions
@@ -137,14 +137,14 @@ class Reading:
 
     def of_value(self, places: Container[int]) -> Fit:
         """The fit of a value that these words name."""
-        gains = tuple(VALUE_GAIN if place in places else 0.0 for place in range(len(self._stems)))
+        gains = tuple(VALUE_GAIN if place in places else 0.0 for place in range(len(self.stems)))
         return Fit(sum(gains), 0.0, gains, (), 1.0)
 
     def _fit(self, part: Part) -> Fit:
         lexicon, own = self._lexicon, self._own.get(part.name, 0.0)
         pairs, others = lexicon.pairs.get(part.name, {}), lexicon.parts.get(part.name, 0.0) - own
         likely, gains = part.prior, []
-        for whole, word, counted, usual in zip(self._words, self._stems, self._counted, self._usual, strict=True):
+        for whole, word, counted, usual in zip(self._words, self.stems, self._counted, self._usual, strict=True):
             named = NAMED * (word in part.stems or whole in part.cues)
             together = 0.0 if counted is None else max(0.0, pairs.get(word, 0.0) - own)
             likely = max(likely, named, together / (lexicon.words[word] - bool(self._own) + DOUBT))

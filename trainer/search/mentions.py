@@ -1,14 +1,44 @@
-"""The stored texts and the numbers that a question names."""
+"""The stored texts, numbers and dates that a question names, and the comparison that it asks for with each.
+
+The look-up's reader finds numbers and dates. The words for comparisons and months are English.
+"""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
+from itertools import pairwise
 from typing import NamedTuple
 
+from rewards.words import name_stem
+from rollout.lookup.mentions import Mention, Wording, text_key
 from trainer.search.tables import MAX_VALUE_WORDS, Field, Tables
 
-_NUMBER = re.compile(r"\d{1,15}(?:,\d{3}){0,4}(?:\.\d{1,15})?")
-_SPELLED = {word: number for number, word in enumerate("two three four five six seven eight nine ten".split(), 2)}
-"""Not "one", which is seldom a number."""
+FUNCTION_WORDS = frozenset(
+    text_key(
+        "a all also am among an and any are as at be been but by can did do does each for from give had has have he "
+        "her his how i if in is it its list many me much my not of on one or our out please s she show so t tell than "
+        "that the their them there these they this those to up us was we were what when where which who whose will "
+        "with you"
+    ).split()
+)
+_MONTHS = "january february march april may june july august september october november december".split()
+_QUOTED = re.compile(r"""(?<!\w)(?:"[^"\n]+"|'[^'\n]+'|“[^”\n]+”|\u2018[^\u2019\n]+\u2019)(?!\w)""")
+_SENTENCE = re.compile(r"(?:^|[.?!;:]\s|\n)\W*\w")
+_STATED = re.compile(r"""([<>!] ?=|<>|[<>=]) ?['"]?-?\w""")
+_BEFORE = {
+    ">=": r"at least|since|minimum of|(?:on|in) or after|(?:more|greater|higher) than or equal(?: to)?"
+    r"|equal (?:to )?or (?:above|over|(?:more|greater|higher) than)",
+    "<=": r"at most|up to|until|through|maximum of|(?:on|in) or before|(?:less|lower) than or equal(?: to)?"
+    r"|equal (?:to )?or (?:below|under|(?:less|lower) than)",
+    ">": r"(?:more|greater|higher|larger|bigger|longer|later) than|over|above|after|exceed|exceeding",
+    "<": r"(?:less|fewer|lower|smaller|shorter|cheaper|earlier) than|under|below|before|prior to",
+    "=": r"in|on|during|exactly",
+}
+_AFTER = {
+    ">=": r"(?:or|and) (?:more|above|over|higher|greater|longer|later|after|up)|onward",
+    "<=": r"(?:or|and) (?:less|fewer|below|under|lower|shorter|earlier|before)",
+}
+_OPPOSITE = {">": "<=", "<": ">=", ">=": "<", "<=": ">", "=": "!="}
+_OF_TIME = frozenset("in during since before after until year".split())
 
 
 class StoredText(NamedTuple):
@@ -18,29 +48,122 @@ class StoredText(NamedTuple):
     code: int
 
 
-class NamedNumber(NamedTuple):
+class Quantity(NamedTuple):
+    """A number or a period."""
+
     places: range
-    sql: str
+    kind: str
+    """As of the look-up's mentions, or: month of year; year, for a number that can be nothing else."""
+    value: str
+    sign: str
+    """The comparison that the words beside it state; '' if they state none."""
+    column: str = ""
+    """The name that is written before its sign, as `name_stem` gives it."""
 
 
-def find_texts(words: Sequence[str], tables: Tables) -> Iterator[StoredText]:
-    """Each column with each of its texts that some words in a row spell, also in the plural."""
-    for start in range(len(words)):
-        for end in range(start + 1, min(start + MAX_VALUE_WORDS, len(words)) + 1):
-            *first, last = words[start:end]
-            for form in dict.fromkeys((last, last.removesuffix("s"))):
-                for field, code in tables.by_words.get((*first, form), ()):
-                    yield StoredText(range(start, end), field, code)
-
-
-def find_numbers(words: Sequence[str]) -> Iterator[NamedNumber]:
-    """The numbers in digits, and small ones in English words.
-
-    >>> [number.sql for number in find_numbers(("top", "three", "above", "1,200.5"))]
-    ['3', '1200.5']
+class Mentions:
+    """What one question names. Of its evidence, only the values count that the question lacks and that are marked as
+    values: by quotes, by a capital, or by a sign before them.
     """
-    for place, word in enumerate(words):
-        if word in _SPELLED:
-            yield NamedNumber(range(place, place + 1), str(_SPELLED[word]))
-        elif word.isascii() and _NUMBER.fullmatch(word):
-            yield NamedNumber(range(place, place + 1), word.replace(",", ""))
+
+    def __init__(self, question: str, evidence: str, tables: Tables) -> None:
+        self.wording = wording = Wording(question.replace("\u2212", "-").replace("-$", "-"), evidence)
+        self.words, self.asked = wording.words, wording.asked
+        self.quoted = {at for match in _QUOTED.finditer(wording.text) for at in range(*wording.places(match))}
+        """The places of the words within quotes."""
+        self.stated = {wording.places(one)[0]: one[1].replace(" ", "") for one in _STATED.finditer(wording.text)}
+        """The signs that are written as such, by the place of the word after them."""
+        self._columns = {
+            wording.places(match)[0]: name_stem("".join(re.findall(r"\b\w+(?= ?$)", wording.text[: match.start()])))
+            for match in _STATED.finditer(wording.text)
+        }
+        first = {wording.places(match)[0] for match in _SENTENCE.finditer(wording.text)}
+        typed = [wording.written(at, at + 1) for at in range(len(self.words))]
+        self.capitals = {at for at, word in enumerate(typed) if word[0].isupper() and at not in first and word != "I"}
+        """The places of the words that have a capital within a sentence."""
+        self.texts = list(self._find_texts(tables))
+        self.quantities = list(self._find_quantities())
+
+    def is_marked(self, place: int) -> bool:
+        """Whether a word is written like a value."""
+        return place in self.quoted or place in self.capitals or place in self.stated
+
+    def _find_texts(self, tables: Tables) -> Iterator[StoredText]:
+        seen: set[tuple[str, ...]] = set()
+        for start in range(len(self.words)):
+            last = self.asked if start < self.asked else len(self.words)
+            for end in range(start + 1, min(start + MAX_VALUE_WORDS, last) + 1):
+                run = tuple(self.words[start:end])
+                if run not in tables.by_words or (start >= self.asked and run in seen):
+                    continue
+                if self.is_marked(start) or (start < self.asked and not FUNCTION_WORDS.issuperset(run)):
+                    seen.add(run)
+                    yield from (StoredText(range(start, end), *stored) for stored in tables.by_words[run])
+
+    def _find_quantities(self) -> Iterator[Quantity]:
+        found = [one for one in self.wording.quantities(day_first=False) if self._is_quantity(one)]
+        found = sorted((*found, *self._find_months(found)), key=lambda one: one.start)
+        asked = [one for one in found if one.start < self.asked]
+        hinted = {one.value: one for one in found if one.start >= self.asked and one.start in self.stated}
+        signs = {one: self._read_sign(one) for one in asked}
+        for low, high in pairwise(asked):
+            opening = next((word for word in self.words[: low.start][::-1] if word not in ("the", "year")), "")
+            if re.fullmatch("between and|from (to|through|until)", f"{opening} {self.words[high.start - 1]}"):
+                signs[low], signs[high] = ">=", "<="
+        for one in asked:
+            hint = hinted.get(one.value, one)
+            stated = self.stated.get(hint.start, "")
+            yield from self._quantities(one, stated if stated.strip("=") else signs[one] or stated, hint)
+        numbers = {word.lstrip("0") for one in asked for word in one.value.split("-")} | {one.value for one in asked}
+        for one in hinted.values():
+            if one.value not in numbers and (one.kind == "number" or all(own.kind == "number" for own in asked)):
+                yield from self._quantities(one, self.stated[one.start], one)
+
+    def _is_quantity(self, mention: Mention) -> bool:
+        """Neither "one" nor the 1 of "top 1" is a value."""
+        is_first = mention.value == "1" and self.words[mention.start - 1] == "top"
+        return not is_first and mention.written.lower() != "one"
+
+    def _find_months(self, found: list[Mention]) -> Iterator[Mention]:
+        """The months without a year. "May" and "march" are other words too, unless a preposition precedes them."""
+        taken = {at for one in found for at in range(one.start, one.end)}
+        for at, word in enumerate(self.words[: self.asked]):
+            if word in _MONTHS and at not in taken:
+                if word not in ("may", "march") or at in self.capitals or self.words[at - 1] in _OF_TIME:
+                    value = f"{_MONTHS.index(word) + 1:02}"
+                    yield Mention(start=at, end=at + 1, kind="month of year", value=value, written=word)
+
+    def _quantities(self, mention: Mention, sign: str, hint: Mention) -> Iterator[Quantity]:
+        """Each way to read a mention: 03/06/2021 may be in March or in June. `hint` may state its column."""
+        places, kind = range(mention.start, mention.end), mention.kind
+        if kind == "number" and is_year(mention.value) and _OF_TIME & {*self.words[: mention.start][-1:]}:
+            kind = "year"
+        sign = "!=" if sign == "<>" else sign
+        column = self._columns.get(hint.start, "")
+        yield Quantity(places, kind, mention.value, sign, column)
+        if kind in ("day", "moment", "day of year"):
+            for other in self.wording.quantities(day_first=True):
+                if other.start == mention.start and other.value != mention.value:
+                    yield Quantity(places, other.kind, other.value, sign, column)
+
+    def _read_sign(self, mention: Mention) -> str:
+        if mention.start in self.stated:
+            return self.stated[mention.start]
+        before = " ".join(self.words[max(0, mention.start - 8) : mention.start])
+        after = " ".join(self.words[mention.end : min(mention.end + 4, self.asked)])
+        for sign, words in _AFTER.items():
+            if re.match(rf"(?:\w+ )?(?:{words})\b(?! than| [0-9])", after):
+                return sign
+        for sign, words in _BEFORE.items():
+            if match := re.search(rf"\b(no |not |never )?(?:{words})(?: the)?(?: year| month| age)?(?: of)?$", before):
+                return _OPPOSITE[sign] if match[1] else sign
+        return ""
+
+
+def is_year(number: str) -> bool:
+    """Whether a number may be a year.
+
+    >>> is_year("2023"), is_year("500"), is_year("2023.5")
+    (True, False, False)
+    """
+    return re.fullmatch("(1[0-9]|2[01])[0-9]{2}", number) is not None

@@ -26,6 +26,9 @@ _AGGREGATES: dict[str, Callable[[NDArray[np.float64]], float]] = {
 }
 
 
+_Aggregate = tuple[Fit, str, Callable[[Rows], float | None]]
+
+
 class Found(NamedTuple):
     """A query that gives the answer in memory."""
 
@@ -53,15 +56,16 @@ class Outputs:
         self._lists = {sheet: [one for own in layouts for one in _lists(sheet, own)] for sheet in tables.sheets}
         alone = rows[0][0] if len(rows) == len(rows[0]) == 1 else None
         self._number = float(alone.value) if isinstance(alone, Number) else None
+        self._known: dict[Sheet, list[_Aggregate]] = {}
         self._verdicts: dict[tuple[tuple[Field, ...], bytes], bool | None] = {}
 
-    def __iter__(self) -> Iterator[Found]:
-        for select in self._selects:
-            yield from self._columns(select)
-            if not select.extreme:
-                yield from self._sorted(select)
-                yield from self._aggregate(select)
-                yield from self._groups(select)
+    def complete(self, select: Select) -> Iterator[Found]:
+        """The queries with this SELECT that give the answer."""
+        yield from self._columns(select)
+        if not select.extreme:
+            yield from self._sorted(select)
+            yield from self._aggregate(select)
+            yield from self._groups(select)
 
     def _codes_of(self, cells: Sequence[Plain]) -> NDArray[np.bool_]:
         """The stored values that may be one of the cells."""
@@ -74,6 +78,8 @@ class Outputs:
 
     def _shown(self, fit: Fit, fields: tuple[Field, ...], rows: Rows) -> tuple[Fit, str] | None:
         """The fit and the list of columns, if these rows of them are the answer."""
+        if len(rows) < len(self._answer.rows) and len(fields) == len(self._wanted):
+            return None
         key = fields, rows.tobytes()
         if key not in self._verdicts:
             cells = list(zip(*(map(self._tables.values.__getitem__, one.codes[rows]) for one in fields), strict=True))
@@ -93,14 +99,14 @@ class Outputs:
         if self._ordered and len(rows) > 1:  # without ORDER BY, the right order would be luck
             return
         for fields, allowed in self._lists[select.sheet]:
-            if allowed[rows].all() and all(map(select.can_show, fields)):
+            if allowed[rows].all() and all(map(select.can_show, fields)) and not _is_foregone(select, fields):
                 if shown := self._shown(select.fit, fields, rows):
                     yield Found(shown[0], select.sql(shown[1]), select.used)
 
     def _sorted(self, select: Select) -> Iterator[Found]:
         """All rows in the order that is asked for, or as many first ones as the question says."""
         count = len(self._answer.rows)
-        limits = [(f" LIMIT {count}", one.places) for one in self._selects.numbers if one.sql == str(count)]
+        limits = [(f" LIMIT {count}", one.places) for one in self._selects.numbers if one.value == str(count)]
         if self._ordered and len(select.rows) == count:
             limits = [("", range(0))]
         if count < 2 or len(select.rows) < count:
@@ -109,13 +115,22 @@ class Outputs:
             for field, name in product(select.sheet.fields, DIRECTIONS):
                 if field.order is None:
                     continue
-                rows = select.rows[np.argsort(field.order[select.rows] * (-1 if name == "max" else 1))[:count]]
+                keys = field.order[select.rows] * (-1 if name == "max" else 1)
+                if not limit and self._selects.sorts_null_first(name):
+                    keys[np.isnan(keys)] = -np.inf
+                rows = select.rows[np.argsort(keys)[:count]]
+                own = self._selects.without_null(select, field, name) if limit else select
                 fit = select.fit | self._selects.column("order", field) | self._selects.operation(name)
                 if allowed[rows].all() and (shown := self._shown(fit | self._selects.value(places), fields, rows)):
-                    sql = f"{select.sql(shown[1])} ORDER BY {field.sql}{DIRECTIONS[name]}{limit}"
+                    sql = f"{own.sql(shown[1])} ORDER BY {field.sql}{DIRECTIONS[name]}{limit}"
                     yield Found(shown[0], sql, select.used | set(places))
 
-    def _aggregates(self, sheet: Sheet) -> Iterator[tuple[Fit, str, Callable[[Rows], float | None]]]:
+    def _aggregates(self, sheet: Sheet) -> list[_Aggregate]:
+        if sheet not in self._known:
+            self._known[sheet] = list(self._list_aggregates(sheet))
+        return self._known[sheet]
+
+    def _list_aggregates(self, sheet: Sheet) -> Iterator[_Aggregate]:
         selects = self._selects
         yield selects.operation("count"), "count(*)", len
         for field in sheet.fields:
@@ -156,6 +171,11 @@ class Outputs:
                     yield Found(own | fit, f"{select.sql(shown)} GROUP BY {field.sql}", select.used)
 
 
+def _is_foregone(select: Select, fields: Sequence[Field]) -> bool:
+    """Whether the result proves nothing: it repeats what the question says, or any row would give it."""
+    return all(field in select.equal or (select.extreme and field.distinct == 1) for field in fields)
+
+
 def _lists(sheet: Sheet, wanted: Sequence[NDArray[np.bool_]]) -> Iterator[_Columns]:
     """The lists of columns that have some of the answer's values in each place."""
     each = [[(field, mask) for field in sheet.fields if (mask := own[field.codes]).any()] for own in wanted]
@@ -174,4 +194,4 @@ def _aggregator(name: str, field: Field) -> Callable[[Rows], float | None]:
 
 
 def _counter(field: Field) -> Callable[[Rows], float]:
-    return lambda rows: len(set(field.codes[rows].tolist()) - {NULL})
+    return lambda rows: int(np.count_nonzero(np.bincount(field.groups[rows[field.codes[rows] != NULL]])))

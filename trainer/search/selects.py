@@ -1,33 +1,33 @@
 """The rows that a question may be about: a beam search over FROM, WHERE and ORDER BY, from the inside out.
 
-    SELECT ... FROM t WHERE <at most two conditions on named values> [AND <a subquery>] [<the highest or lowest>]
+    SELECT ... FROM t WHERE <a few conditions on named values> [AND <a subquery>] [<the highest or lowest>]
 
 A subquery is such a SELECT itself: `c [NOT] IN (...)` along a link of two columns, or `c > (...)` on the same column.
 """
 
-import operator
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from heapq import nlargest
-from itertools import combinations
+from itertools import islice
 from typing import NamedTuple, TypeVar
 
 import numpy as np
-from numpy.typing import NDArray
 
-from rewards.sql.repair.text import quote_text
-from trainer.search.lexicon import IMPLIED, OPERATIONS, UNNAMED, Fit, Part, Reading
-from trainer.search.mentions import NamedNumber, StoredText
+from trainer.search.conditions import COMPARE, Condition, Conditions, fit_column
+from trainer.search.lexicon import IMPLIED, OPERATIONS, Fit, Part, Reading
+from trainer.search.mentions import Mentions
 from trainer.search.tables import NULL, Field, Rows, Sheet, Tables
 
 NESTING = 2
 """Most subqueries within each other."""
 CONDITIONS, SELECTS, SUBQUERIES = 24, 80, 30
 """Widths of the beam: conditions on values, SELECTs of one level, and those that the next level builds on."""
-_COMPARE = {"=": operator.eq, ">": operator.gt, "<": operator.lt, ">=": operator.ge, "<=": operator.le}
+SIDE_BY_SIDE = 4
+"""Most conditions on values in one WHERE."""
 DIRECTIONS = {"max": " DESC", "min": ""}
-_LABELS = frozenset(("name", "title"))
-
-Mask = NDArray[np.bool_]
+_EXTREME = {"max": np.fmax.reduce, "min": np.fmin.reduce}
+NULLS_FIRST = {"sqlite": "min", "postgres": "max"}
+"""The direction in which an engine sorts NULL first. DuckDB has none."""
 
 
 class Select(NamedTuple):
@@ -44,6 +44,8 @@ class Select(NamedTuple):
     extreme: bool = False
     """It keeps the rows with the highest or lowest value."""
     group: Field | None = None
+    equal: tuple[Field, ...] = ()
+    """The columns that its conditions set to one value."""
 
     def sql(self, shown: str) -> str:
         where = f" WHERE {' AND '.join(self.conditions)}" if self.conditions else ""
@@ -53,18 +55,7 @@ class Select(NamedTuple):
         """Whether a column has the same value whichever row comes first."""
         if not self.tail:
             return True
-        return self.group in (None, field) and (len(self.rows) == 1 or len(set(field.codes[self.rows].tolist())) == 1)
-
-
-class _Condition(NamedTuple):
-    fit: Fit
-    sheet: Sheet
-    sql: str
-    mask: Mask
-    used: frozenset[int]
-    text_of: Field | None = None
-    excludes: bool = False
-    """It is `!=`, which holds for almost every row. So it must remove one that the other conditions keep."""
+        return self.group in (None, field) and (len(self.rows) == 1 or not np.ptp(field.codes[self.rows]))
 
 
 class _Subquery(NamedTuple):
@@ -73,7 +64,7 @@ class _Subquery(NamedTuple):
     field: Field
 
 
-T = TypeVar("T", Select, _Condition, _Subquery)
+T = TypeVar("T", Select, Condition, _Subquery)
 
 
 def _best(found: Iterable[T], width: int) -> list[T]:
@@ -83,17 +74,28 @@ def _best(found: Iterable[T], width: int) -> list[T]:
 class Selects:
     """The search for one question."""
 
-    def __init__(
-        self, tables: Tables, reading: Reading, texts: Sequence[StoredText], numbers: Sequence[NamedNumber]
-    ) -> None:
-        self._tables, self._reading = tables, reading
-        self.numbers = numbers
-        self._conditions = _best((*self._on_texts(texts), *self._on_numbers()), CONDITIONS)
+    def __init__(self, tables: Tables, reading: Reading, mentions: Mentions, late: Callable[[], bool]) -> None:
+        self._tables, self._reading, self._late = tables, reading, late
+        self.numbers = [one for one in mentions.quantities if one.kind == "number"]
+        by_value: dict[frozenset[int], list[Condition]] = {}
+        for one in Conditions(tables, reading, mentions):
+            by_value.setdefault(one.used, []).append(one)
+        # Each value has its share of the beam, since a query needs them all.
+        share = max(CONDITIONS // 4, CONDITIONS // max(1, len(by_value)))
+        kept = _best((one for own in by_value.values() for one in _best(own, share)), 2 * CONDITIONS)
+        self._conditions = sorted(kept, key=lambda one: one.excludes)
 
     def column(self, role: str, field: Field) -> Fit:
-        """The fit of a column in a role."""
-        label = role == "show" and field.stems - field.sheet.stems <= _LABELS
-        return self._reading.of(Part(f"{role} {field.sql}", field.stems, IMPLIED if label else UNNAMED))
+        return fit_column(self._reading, role, field)
+
+    def sorts_null_first(self, direction: str) -> bool:
+        return NULLS_FIRST.get(self._tables.dialect.name) == direction
+
+    def without_null(self, select: Select, field: Field, direction: str) -> Select:
+        """The SELECT, kept from rows without a value in `field` if the engine would sort those first."""
+        if not field.has_null or not self.sorts_null_first(direction):
+            return select
+        return select._replace(conditions=(*select.conditions, f"{field.sql} IS NOT NULL"))
 
     def _linked(self, role: str, field: Field) -> Fit:
         """The fit of a column that links a subquery. Nobody names the ids by which tables are joined."""
@@ -112,55 +114,40 @@ class Selects:
         yield from level
         # Within one table a second level is almost never meant, and finds many answers by chance.
         for _ in range(min(NESTING, len(self._tables.sheets))):
+            if self._late():
+                return
             level = self._with_extremes(self._around(level))
             yield from level
-
-    def _on_texts(self, texts: Sequence[StoredText]) -> Iterator[_Condition]:
-        for places, field, code in texts:
-            fit, used = self.column("where", field) | self.value(places), frozenset(places)
-            text, equal = quote_text(str(self._tables.values[code])), field.codes == code
-            yield _Condition(fit, field.sheet, f"{field.sql} = {text}", equal, used, field)
-            others = ~equal & (field.codes != NULL)
-            fit |= self.operation("not")
-            yield _Condition(fit, field.sheet, f"{field.sql} != {text}", others, used, field, excludes=True)
-
-    def _on_numbers(self) -> Iterator[_Condition]:
-        fields = [field for sheet in self._tables.sheets for field in sheet.fields if field.numeric]
-        for places, number in self.numbers:
-            for field in fields:
-                assert field.order is not None
-                fit = self.column("where", field) | self.value(places)
-                for sign, compare in _COMPARE.items():
-                    if (mask := compare(field.order, float(number))).any():
-                        own = fit if sign == "=" else fit | self.operation(sign)
-                        yield _Condition(own, field.sheet, f"{field.sql} {sign} {number}", mask, frozenset(places))
 
     def _whole(self, sheet: Sheet) -> Select:
         return Select(self._reading.of(Part(f"from {sheet.sql}", sheet.stems, IMPLIED)), sheet, sheet.rows)
 
     def _plain(self) -> Iterator[Select]:
         for sheet in self._tables.sheets:
-            whole, own = self._whole(sheet), [one for one in self._conditions if one.sheet is sheet]
-            yield whole
-            for one in own:
-                yield from _narrowed(whole, one)
-            for one, other in combinations(own, 2):
-                # With one text in a column, that it is not another says nothing.
-                if not (one.text_of and one.text_of is other.text_of):
-                    earlier, later = (other, one) if one.excludes else (one, other)
-                    for first in _narrowed(whole, earlier):
-                        yield from _narrowed(first, later)
+            yield from self._with_conditions(self._whole(sheet), SIDE_BY_SIDE)
 
     def _around(self, level: Sequence[Select]) -> Iterator[Select]:
         """The SELECTs that have one of `level` as a subquery."""
         for condition in _best((*self._memberships(level), *self._comparisons(level)), SELECTS):
             for select in _narrowed(self._whole(condition.sheet), condition):
-                yield select
-                for one in self._conditions:
-                    if one.sheet is select.sheet:
-                        yield from _narrowed(select, one)
+                yield from self._with_conditions(select, SIDE_BY_SIDE // 2)
 
-    def _memberships(self, level: Sequence[Select]) -> Iterator[_Condition]:
+    def _with_conditions(self, select: Select, most: int) -> Iterator[Select]:
+        """The SELECT itself, and with up to `most` conditions on values."""
+        own = [one for one in self._conditions if one.sheet is select.sheet]
+        level = [(select, 0)]
+        yield select
+        for _ in range(most):
+            longer = (
+                (found, place + 1)
+                for shorter, start in level
+                for place in range(start, len(own))
+                for found in _narrowed(shorter, own[place])
+            )
+            level = nlargest(SUBQUERIES, longer, key=lambda one: one[0].fit.score)
+            yield from (found for found, _ in level)
+
+    def _memberships(self, level: Sequence[Select]) -> Iterator[Condition]:
         subqueries = (
             _Subquery(select.fit | self._linked("show", field), select, field)
             for select in level
@@ -175,14 +162,16 @@ class Selects:
             for other in field.links:
                 mask, own = member[other.codes], fit | self._linked("where", other)
                 within = own | self.operation("same") if other is field else own
-                yield _Condition(within, other.sheet, f"{other.sql} IN ({inner})", mask, select.used)
+                yield Condition(within, other.sheet, f"{other.sql} IN ({inner})", mask, select.used)
                 # Without a key or a named value, NOT IN within a table only removes the rows that are in the way.
                 linked = other.sheet is not select.sheet or (other is not field and other.identifies)
                 if not has_null and (linked or (select.used and not select.extreme)):  # with a NULL it keeps no row
                     mask, own = ~mask & (other.codes != NULL), own | self.operation("not")
-                    yield _Condition(own, other.sheet, f"{other.sql} NOT IN ({inner})", mask, select.used)
+                    sql = f"{other.sql} NOT IN ({inner})"
+                    if not mask.all():
+                        yield Condition(own, other.sheet, sql, mask, select.used)
 
-    def _comparisons(self, level: Sequence[Select]) -> Iterator[_Condition]:
+    def _comparisons(self, level: Sequence[Select]) -> Iterator[Condition]:
         named = (one for one in level if len(one.rows) == 1 and one.used and not one.extreme)
         subqueries = (
             _Subquery(select.fit | self.column("order", field), select, field)
@@ -192,65 +181,80 @@ class Selects:
         for fit, select, field in _best(subqueries, SUBQUERIES // 3):
             assert field.order is not None
             for sign in "<>":
-                mask = _COMPARE[sign](field.order, field.order[select.rows[0]])
+                mask = COMPARE[sign](field.order, field.order[select.rows[0]])
                 sql = f"{field.sql} {sign} ({select.sql(field.sql)})"
-                yield _Condition(fit | self.operation(sign), field.sheet, sql, mask, select.used)
+                yield Condition(fit | self.operation(sign), field.sheet, sql, mask, select.used)
 
     def _with_extremes(self, selects: Iterable[Select]) -> list[Select]:
+        """The fit of an extreme is known before its rows, so only the rows of the best ones are computed."""
         kept = _best(selects, SELECTS)
         several = [one for one in kept if len(one.rows) > 1][:SUBQUERIES]
-        extremes = (found for one in several for found in (*self._extremes(one), *self._extreme_groups(one)))
-        return [*kept, *_best(extremes, SELECTS)]
+        ways = sorted((way for one in several for way in self._ways_to_rank(one)), key=lambda way: -way[0].score)
+        extremes = (found for fit, rank in ways if not self._late() for found in rank(fit))
+        return [*kept, *islice(extremes, SELECTS)]
 
-    def _extremes(self, select: Select) -> Iterator[Select]:
-        for field in _ordered(select.sheet):
-            assert field.order is not None
-            values, fit = field.order[select.rows], select.fit | self.column("order", field)
-            for name, found in (("max", np.fmax.reduce(values)), ("min", np.fmin.reduce(values))):
-                rows = select.rows[values == found]
-                if not 0 < len(rows) < len(select.rows):
-                    continue
-                own = select._replace(fit=fit | self.operation(name), rows=rows, extreme=True)
-                yield own._replace(tail=f" ORDER BY {field.sql}{DIRECTIONS[name]} LIMIT 1")
-                if len(rows) > 1:
-                    equal = f"{field.sql} = ({select.sql(f'{name}({field.sql})')})"
-                    yield own._replace(conditions=(*select.conditions, equal))
+    def _ways_to_rank(self, select: Select) -> Iterator[tuple[Fit, Callable[[Fit], Iterator[Select]]]]:
+        for name in DIRECTIONS:
+            fit = select.fit | self.operation(name)
+            grouped = fit | self.operation("group")
+            summed = grouped | self.operation("sum")
+            for field in _ordered(select.sheet):
+                yield fit | self.column("order", field), partial(self._extremes, select, field, name)
+            yield grouped, partial(self._extreme_groups, select, None, name)
+            for field in select.sheet.fields:
+                if field.numeric and not field.identifies:
+                    yield summed | self.column("order", field), partial(self._extreme_groups, select, field, name)
 
-    def _extreme_groups(self, select: Select) -> Iterator[Select]:
+    def _extremes(self, select: Select, field: Field, name: str, fit: Fit) -> Iterator[Select]:
+        assert field.order is not None
+        values = field.order[select.rows]
+        rows = select.rows[values == _EXTREME[name](values)]
+        if 0 < len(rows) < len(select.rows):
+            own = select._replace(fit=fit, rows=rows, extreme=True)
+            yield self.without_null(own, field, name)._replace(tail=f" ORDER BY {field.sql}{DIRECTIONS[name]} LIMIT 1")
+            if len(rows) > 1:
+                equal = f"{field.sql} = ({select.sql(f'{name}({field.sql})')})"
+                yield own._replace(conditions=(*select.conditions, equal))
+
+    def _extreme_groups(self, select: Select, summed: Field | None, name: str, fit: Fit) -> Iterator[Select]:
         """The value of a column with the most or fewest rows, or with the highest or lowest sum."""
-        fit = select.fit | self.operation("group")
-        measures = [field for field in select.sheet.fields if field.numeric and not field.identifies]
         for field in select.sheet.fields:
-            if field.numeric and not field.identifies:
+            if (field.numeric and not field.identifies) or field.unique or field in select.equal:
                 continue
-            codes, groups, counts = np.unique(field.codes[select.rows], return_inverse=True, return_counts=True)
-            if not 1 < len(codes) < len(select.rows):
+            groups = field.groups[select.rows]
+            counts = np.bincount(groups)
+            if not 1 < np.count_nonzero(counts) < len(select.rows):
                 continue
-            totals: list[tuple[Fit, str, NDArray[np.float64]]] = [(fit, "count(*)", counts.astype(np.float64))]
-            for measure in measures:
-                assert measure.order is not None
-                sums = np.bincount(groups, np.nan_to_num(measure.order[select.rows])).astype(np.float64)
-                totals.append(
-                    (fit | self.operation("sum") | self.column("order", measure), f"sum({measure.sql})", sums)
-                )
-            for own, sql, values in totals:
-                for name, found in (("max", values.max()), ("min", values.min())):
-                    tail = f" GROUP BY {field.sql} ORDER BY {sql}{DIRECTIONS[name]} LIMIT 1"
-                    rows = select.rows[(values == found)[groups]]
-                    yield select._replace(
-                        fit=own | self.operation(name), rows=rows, tail=tail, extreme=True, group=field
-                    )
+            totals, own, sql = np.where(counts, counts, np.nan), select, "count(*)"
+            if summed:
+                assert summed.order is not None
+                values = summed.order[select.rows]
+                sums = np.bincount(groups, np.nan_to_num(values))
+                totals = np.where(np.bincount(groups, ~np.isnan(values)), sums, np.nan)
+                own, sql = self.without_null(select, summed, name), f"sum({summed.sql})"
+            if len(rows := select.rows[(totals == _EXTREME[name](totals))[groups]]):
+                tail = f" GROUP BY {field.sql} ORDER BY {sql}{DIRECTIONS[name]} LIMIT 1"
+                yield own._replace(fit=fit, rows=rows, tail=tail, extreme=True, group=field)
 
 
 def _ordered(sheet: Sheet) -> list[Field]:
     return [field for field in sheet.fields if field.order is not None]
 
 
-def _narrowed(select: Select, condition: _Condition) -> Iterator[Select]:
-    """The SELECT with one more condition, unless that repeats a value, keeps no row, or holds for the whole table."""
-    if select.used & condition.used:
+def _narrowed(select: Select, condition: Condition) -> Iterator[Select]:
+    """The SELECT with one more condition, unless that repeats a value or a column, or keeps no row. Only a condition on
+    a named value may hold for the whole table.
+    """
+    if select.used & condition.used or condition.equal in select.equal:
         return
     rows = select.rows[condition.mask[select.rows]]
-    if len(rows) and not condition.mask.all() and not (condition.excludes and len(rows) == len(select.rows)):
-        conditions = (*select.conditions, condition.sql)
-        yield Select(select.fit | condition.fit, select.sheet, rows, conditions, select.used | condition.used)
+    is_idle = len(rows) == len(select.rows) and (condition.excludes or (not condition.used and condition.mask.all()))
+    if len(rows) and not is_idle:
+        yield Select(
+            select.fit | condition.fit,
+            select.sheet,
+            rows,
+            (*select.conditions, condition.sql),
+            select.used | condition.used,
+            equal=(*select.equal, condition.equal) if condition.equal else select.equal,
+        )

@@ -6,11 +6,11 @@ keeps the queries for its user, and so that a resumed run has the same ones what
 
 import json
 import logging
-import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from time import monotonic
 
 from pydantic import BaseModel, ValidationError
 
@@ -19,24 +19,22 @@ from conf.schema.root import TrainConfig
 from conf.terminal import visible
 from records.files import RecordsDamaged, write_atomically
 from rewards.carriers import SqlTask
-from rewards.combine import RIGHT
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.schema import DatabaseUnreadable
-from rewards.verdicts import CHECKED_TOGETHER, Verdicts
 from rollout.short.learned import seen_joins
-from rollout.tasks.carriers import TaskSet, Trace
-from trainer.data import plain_answers
-from trainer.evaluate import evaluation_reward
+from rollout.tasks.carriers import TaskSet
 from trainer.known_questions import known_questions
-from trainer.search.find import find_queries
-from trainer.search.known import find_by_lookup
-from trainer.sft.short import short_answers
+from trainer.search.databases import Databases
+from trainer.search.find import Searcher
+from trainer.search.known import TOGETHER, LookupSearcher
+from trainer.search.labels import Labels
+from trainer.search.turns import Worker, take_turns
 
 logger = logging.getLogger(__name__)
 
 FILE = "found_queries.jsonl"
-LOOKUP_SHARE, SEARCH_SHARE = 0.75, 0.85
-"""With a look-up: its most of sft.search_minutes at first, and the search's most of what remains."""
+HEAD_START, TRIAL, SEARCH_END = 0.4, 0.08, 0.85
+"""Shares of sft.search_minutes: what the look-up has before the search may begin; over which the finds of each are
+counted; and after which the search ends, so that the engine can execute its queries."""
 
 
 class _Line(BaseModel):
@@ -56,13 +54,13 @@ def with_found_queries(config: TrainConfig, tasks: TaskSet, run: Path, *, again:
     """
     asked, file = _open_tasks(config, tasks), run / FILE
     with ExecutorPool(config.reward.server.executors) as pool:
-        search = partial(_search_and_look_up, tasks) if config.evaluation.lookup else _search
-        queries = search(config, asked, pool) if again or not file.is_file() else _read(file)
-        found = _confirmed(config, asked, queries, pool)
-        traces = {task.id: Trace(reasoning="", sql=task.gold_sqls[0]) for task in found}
-        traces |= plain_answers(found, config, pool, say=False)
-        if config.prompt.language == "short":
-            traces = short_answers([(task, traces[task.id]) for task in found], config, pool, say=False)
+        labels = Labels(config, asked, pool)
+        if again or not file.is_file():
+            _Stage(config, tasks, asked, labels, pool).run()
+        else:
+            labels.confirm(_read(file))
+    found = [labels.tasks[task.id] for task in asked if task.id in labels.tasks]
+    traces = {task.id: labels.traces[task.id] for task in found}
     lines = (_Line(id=task.id, question=task.question, sql=task.gold_sqls[0]).model_dump() for task in found)
     write_atomically(file, "".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines))
     logger.info(
@@ -81,43 +79,60 @@ def _open_tasks(config: TrainConfig, tasks: TaskSet) -> list[SqlTask]:
     return [task for task in with_rows if task.needs_query and not task.dialog and task.id not in shown]
 
 
-def _search_and_look_up(
-    shown: TaskSet, config: TrainConfig, tasks: Sequence[SqlTask], pool: ExecutorPool
-) -> dict[str, str]:
-    """The look-up comes first, because its queries are written as the user writes them. It then tries again with what
-    the search has found for the rest.
+class _Stage:
+    """Fills `labels` within sft.search_minutes. The look-up comes first, because its queries are written as the user
+    writes them. If it has not ended after its head start, it takes turns with the search. In the end it tries again
+    with what the search has found.
     """
-    known, found = known_questions(shown.sft), dict[str, str]()
-    seconds = 60 * config.sft.search_minutes
-    deadline = time.monotonic() + seconds
 
-    def rest() -> list[SqlTask]:
-        return [task for task in tasks if task.id not in found]
+    def __init__(
+        self, config: TrainConfig, tasks: TaskSet, asked: Sequence[SqlTask], labels: Labels, pool: ExecutorPool
+    ) -> None:
+        self._minutes, self._asked, self._labels = config.sft.search_minutes, asked, labels
+        self._started, self._seconds = monotonic(), 60 * config.sft.search_minutes
+        known, end = known_questions(tasks.sft), self._after(SEARCH_END)
+        budget, seen = config.reward.execution.budget, seen_joins(config.prompt.database)
+        databases = Databases(asked, pool, budget, seen=seen, known=known, late=lambda: monotonic() >= end)
+        if asked:  # or else reading the tables would count as a step of the look-up
+            databases.needs_of(asked[0])
+        self._searcher = Searcher(asked, databases, end, monotonic)
+        self._lookup = LookupSearcher(known, asked if config.evaluation.lookup else (), databases, pool, config.reward)
 
-    found |= find_by_lookup(known, tasks, pool, config.reward, seconds=LOOKUP_SHARE * seconds)
-    if rest() and (left := deadline - time.monotonic()) > 0:
-        found |= _search(config, rest(), pool, seconds=SEARCH_SHARE * left)
-        known += known_questions(replace(task, gold_sqls=(found[task.id],)) for task in tasks if task.id in found)
-        found |= find_by_lookup(known, rest(), pool, config.reward, seconds=deadline - time.monotonic())
-    return found
+    def run(self) -> None:
+        window, work = TRIAL * self._seconds, partial(take_turns, clock=monotonic)
+        lookup = Worker(self._look_up(), window)
+        search = Worker(self._searcher.steps(lambda task: task.id not in self._labels.tasks), window)
+        work([lookup], self._after(HEAD_START))
+        work([lookup, search], self._after(SEARCH_END), while_working=search)
+        result = self._searcher.finish()
+        work([Worker(self._confirm(result.queries), window)], self._after(1))
+        if lookup.ended and any(name in self._labels.tasks for name in result.queries):
+            lookup = Worker(self._look_up(), window, longest=lookup.longest)
+        work([lookup], self._after(1))
+        if not self._searcher.is_complete or not lookup.ended:
+            logger.info(
+                f"sft.search_minutes={self._minutes:g} ended the stage, and more may find more. The search has tried "
+                f"{result.searched} of {len(self._asked)} questions"
+            )
+        if names := result.left_out:
+            logger.info(
+                f"too large for the search, or unreadable: {visible(', '.join(names[:5]))}{', ...' * (len(names) > 5)}"
+            )
 
+    def _after(self, share: float) -> float:
+        return self._started + share * self._seconds
 
-def _search(
-    config: TrainConfig, tasks: Sequence[SqlTask], pool: ExecutorPool, *, seconds: float | None = None
-) -> dict[str, str]:
-    minutes, budget, seen = (
-        config.sft.search_minutes,
-        config.reward.execution.budget,
-        seen_joins(config.prompt.database),
-    )
-    search = find_queries(tasks, pool, budget, seconds=60 * minutes if seconds is None else seconds, seen=seen)
-    if search.searched < len(tasks):
-        logger.info(f"sft.search_minutes={minutes:g} were enough for {search.searched} of {len(tasks)} questions")
-    if names := search.left_out:
-        logger.info(
-            f"too large for the search, or unreadable: {visible(', '.join(names[:5]))}{', ...' * (len(names) > 5)}"
-        )
-    return search.queries
+    def _look_up(self) -> Iterator[int]:
+        for found in self._lookup.steps():
+            self._labels.add(found)
+            yield len(found)
+
+    def _confirm(self, queries: Mapping[str, str]) -> Iterator[int]:
+        new = [(name, sql) for name, sql in queries.items() if name not in self._labels.tasks]
+        for start in range(0, len(new), TOGETHER):
+            right = self._labels.confirm(dict(new[start : start + TOGETHER]))
+            self._lookup.learn(right)
+            yield len(right)
 
 
 def _read(file: Path) -> dict[str, str]:
@@ -126,20 +141,3 @@ def _read(file: Path) -> dict[str, str]:
     except (OSError, ValidationError) as error:
         reason = first_line(error, otherwise="it cannot be read")
         raise RecordsDamaged(f"{file} is damaged ({reason}): remove it to search again") from error
-
-
-def _confirmed(
-    config: TrainConfig, tasks: Sequence[SqlTask], queries: Mapping[str, str], pool: ExecutorPool
-) -> list[SqlTask]:
-    """The tasks whose query is right, with that query as their gold."""
-    verdicts = Verdicts(evaluation_reward(config.reward, "primary"), pool)
-    pairs = [(task, [queries[task.id]]) for task in tasks if task.id in queries]
-    right = []
-    for start in range(0, len(pairs), CHECKED_TOGETHER):
-        part = pairs[start : start + CHECKED_TOGETHER]
-        for (task, [sql]), verdict in zip(part, verdicts.compare(part), strict=True):
-            if not verdict.usable:
-                raise DatabaseUnreadable(f"{task.databases[0]}: the query found for {task.id} could not be executed")
-            if verdict.of(sql).executed.level == RIGHT:
-                right.append(replace(task, gold_sqls=(sql,)))
-    return right

@@ -1,7 +1,7 @@
 """A database in memory, as arrays on which a condition takes microseconds."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
 from functools import cached_property
@@ -15,7 +15,9 @@ from rewards.carriers import Value
 from rewards.sql.keys import Key, read_keys
 from rewards.sql.probe import Probe
 from rewards.sql.schema import Table, fold
-from rewards.words import split_words
+from rewards.words import name_stem, spoken
+from rollout.lookup.mentions import text_key
+from trainer.search.periods import Dates, read_dates
 from trainer.search.words import stems_of_name
 
 MAX_ROWS = 50_000
@@ -24,6 +26,8 @@ MAX_VALUE_WORDS = 8
 """A stored text with more words is not looked for in questions."""
 SHARED_TEXTS, SHARED_SHARE = 3, 0.5
 """Two columns of texts name the same things if they share this many texts, and this share of the smaller one's."""
+NARROW = 3
+"""A table with more columns of numbers and dates, apart from ids, is wide."""
 NULL = 0
 
 Rows = NDArray[np.intp]
@@ -37,6 +41,8 @@ class Field:
     sheet: "Sheet"
     sql: str
     """Its name after that of its table, as a query needs them."""
+    key: str
+    """Its own name, as `name_stem` gives it."""
     stems: frozenset[str]
     codes: Rows
     """For each row, the place of its value in `Tables.values`."""
@@ -44,18 +50,35 @@ class Field:
     order: NDArray[np.float64] | None
     """For each row, its number, or the rank of a date or of a number that is stored as text; NaN for NULL. None: nobody
     asks for the order of such values."""
+    dates: Dates | None = None
+    truths: tuple[str, ...] = ()
+    """For a yes/no column, how a query writes no and yes."""
     identifies: bool = False
     """It is an id or a number in a key, which nobody sums."""
     links: list["Field"] = field(default_factory=list)
     """The columns that name the same things, itself included."""
 
     @cached_property
+    def distinct(self) -> int:
+        """The number of its different values, NULL among them."""
+        return int(self.groups.max()) + 1
+
+    @cached_property
+    def groups(self) -> Rows:
+        """For each row, the place of its value among those of this column."""
+        return np.unique(self.codes, return_inverse=True)[1]
+
+    @cached_property
+    def has_null(self) -> bool:
+        return NULL in self.codes
+
+    @property
     def unique(self) -> bool:
         """Whether each row has a value of its own."""
-        return NULL not in self.codes and len(np.unique(self.codes)) == len(self.codes)
+        return not self.has_null and self.distinct == len(self.codes)
 
 
-@dataclass(kw_only=True, slots=True, eq=False)
+@dataclass(kw_only=True, eq=False)
 class Sheet:
     """A table with at least one row."""
 
@@ -64,34 +87,57 @@ class Sheet:
     rows: Rows
     fields: list[Field] = field(default_factory=list)
 
+    @cached_property
+    def is_wide(self) -> bool:
+        return sum(one.order is not None and not one.identifies for one in self.fields) > NARROW
+
 
 class Tables:
-    """The tables of one database, as far as they fit into `room` cells. Raises DatabaseUnreadable."""
+    """The tables of one database, as far as they fit into `room` cells and are read before it is `late`. Raises
+    DatabaseUnreadable.
+    """
 
-    def __init__(self, probe: Probe, room: int, seen: Sequence[Key] = ()) -> None:
+    def __init__(self, probe: Probe, room: int, seen: Sequence[Key], late: Callable[[], bool]) -> None:
+        self.dialect = probe.dialect
         self.cells = 0
         self.sheets: list[Sheet] = []
         self.left_out: list[str] = []
-        """Names of the tables that are too large, or cannot be read within the budget."""
+        """Names of the tables that are too large, or cannot be read within the budget or in time."""
         self._codes: dict[Value, int] = {None: NULL}
         self._named: dict[tuple[str, str], Field] = {}
         schema = probe.dialect.schema(probe.query.database)
+        names = (one.name for table in schema.tables for one in (table, *table.columns))
+        self.names = frozenset(word for name in names for word in text_key(f"{name} {spoken(name)}").split())
+        """The words in the names of all tables and columns."""
         for table in schema.tables:
-            if table.kind != "virtual":
+            if late():
+                self.left_out.append(table.name)
+            elif table.kind != "virtual":
                 self.cells += self._read(table, probe, (room - self.cells) // max(1, len(table.columns)))
+        self.keys = frozenset(one.key for one in self._named.values())
         self.values: list[Value] = list(self._codes)
-        self.plain: list[Plain] = [plain_cell(value) for value in self.values]
-        """The values as answers are compared."""
-        self.numbers = np.array([float(one.value) if isinstance(one, Number) else np.nan for one in self.plain])
-        self.by_text: dict[str | None, list[int]] = defaultdict(list)
-        for code, one in enumerate(self.plain):
-            if not isinstance(one, Number):
-                self.by_text[one].append(code)
         self.by_words: dict[tuple[str, ...], list[tuple[Field, int]]] = defaultdict(list)
         """The columns and codes of the texts that a question can name."""
         self._link_texts()
-        if len(self.sheets) > 1:
+        if len(self.sheets) > 1 and not late():
             self._link_keys(read_keys(probe.query.database, probe.dialect, seen=seen, infer=probe))
+
+    @cached_property
+    def plain(self) -> list[Plain]:
+        """The values as answers are compared. The look-up does not need them."""
+        return [plain_cell(value) for value in self.values]
+
+    @cached_property
+    def numbers(self) -> NDArray[np.float64]:
+        return np.array([float(one.value) if isinstance(one, Number) else np.nan for one in self.plain])
+
+    @cached_property
+    def by_text(self) -> dict[str | None, list[int]]:
+        codes: dict[str | None, list[int]] = defaultdict(list)
+        for code, one in enumerate(self.plain):
+            if not isinstance(one, Number):
+                codes[one].append(code)
+        return codes
 
     def _read(self, table: Table, probe: Probe, room: int) -> int:
         """Adds a table of at most `room` rows, and returns the number of its cells."""
@@ -107,15 +153,19 @@ class Tables:
         sheet = Sheet(sql=source, stems=stems_of_name(table.name), rows=np.arange(len(read.rows)))
         for column, cells in zip(columns, zip(*read.rows, strict=True), strict=False):
             if present := [cell for cell in cells if cell is not None]:
-                numeric = all(isinstance(cell, int | float | Decimal) for cell in present)
+                is_bool = isinstance(present[0], bool)
+                numeric = not is_bool and all(isinstance(cell, int | float | Decimal) for cell in present)
                 one = Field(
                     sheet=sheet,
                     sql=f"{source}.{quoted(column.name)}",
+                    key=name_stem(column.name),
                     stems=stems_of_name(column.name),
                     codes=np.array([self._codes.setdefault(cell, len(self._codes)) for cell in cells], dtype=np.intp),
                     numeric=numeric,
                     identifies=numeric and "id" in stems_of_name(column.name),
                     order=np.array(cells, dtype=np.float64) if numeric else _ranks(cells, present),
+                    dates=None if numeric else read_dates(cells),
+                    truths=("FALSE", "TRUE") if is_bool else ("0", "1") * (numeric and {*present} == {0, 1}),
                 )
                 sheet.fields.append(one)
                 self._named[fold(table.name), fold(column.name)] = one
@@ -128,7 +178,7 @@ class Tables:
         for one in self._named.values():
             texts = [code for code in np.unique(one.codes).tolist() if isinstance(self.values[code], str)]
             for code in texts:
-                if 0 < len(words := split_words(str(self.values[code]), names=False)) <= MAX_VALUE_WORDS:
+                if 0 < len(words := tuple(text_key(str(self.values[code])).split())) <= MAX_VALUE_WORDS:
                     self.by_words[words].append((one, code))
             if one.order is None and len(texts) >= SHARED_TEXTS:
                 names[one] = set(texts)

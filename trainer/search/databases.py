@@ -1,0 +1,61 @@
+"""What the search and the look-up know of the databases. Each is read when a question first needs it."""
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+
+from conf.schema.reward import BudgetConfig
+from rewards.carriers import SqlTask
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.keys import Key
+from rewards.sql.probe import Probe
+from rewards.sql.query import Query
+from rollout.lookup import KnownQuestion
+from rollout.lookup.mentions import text_key
+from trainer.search.mentions import Mentions
+from trainer.search.needs import NeedReader, Needs
+from trainer.search.tables import Tables
+
+MAX_CELLS = 3_000_000
+"""Most cells in memory, of all databases together."""
+
+
+class Databases:
+    """`seen` has the keys of gold queries, and `known` the user's own questions with their queries. No table is read
+    once it is `late`. The methods raise DatabaseUnreadable.
+    """
+
+    def __init__(
+        self,
+        tasks: Sequence[SqlTask],
+        pool: ExecutorPool,
+        budget: BudgetConfig,
+        *,
+        seen: Sequence[Key] = (),
+        known: Sequence[KnownQuestion] = (),
+        late: Callable[[], bool] = lambda: False,
+    ) -> None:
+        self._pool, self._budget, self._seen, self._late = pool, budget, seen, late
+        self._asked = Counter(word for task in tasks for word in set(text_key(task.question).split()))
+        # A known question does not say which database it is about.
+        self._known = known if len({task.databases[0] for task in tasks}) == 1 else ()
+        self._tables: dict[str, Tables] = {}
+        self._readers: dict[str, NeedReader] = {}
+
+    @property
+    def left_out(self) -> tuple[str, ...]:
+        """The names of the tables that are not in memory."""
+        return tuple(name for tables in self._tables.values() for name in tables.left_out)
+
+    def tables_of(self, task: SqlTask) -> Tables:
+        if (database := task.databases[0]) not in self._tables:
+            query = Query(database=database, sql="", budget=self._budget, dialect=task.dialect)
+            room = MAX_CELLS - sum(tables.cells for tables in self._tables.values())
+            self._tables[database] = Tables(Probe(query=query, executors=self._pool), room, self._seen, self._late)
+        return self._tables[database]
+
+    def needs_of(self, task: SqlTask, mentions: Mentions | None = None) -> Needs:
+        """What a query for the task must have. `mentions` saves reading the question again."""
+        tables = self.tables_of(task)
+        if (database := task.databases[0]) not in self._readers:
+            self._readers[database] = NeedReader(tables, self._asked, self._known)
+        return self._readers[database].read(mentions or Mentions(task.question, task.evidence, tables))

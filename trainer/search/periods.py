@@ -1,0 +1,71 @@
+"""Columns of dates, and how each engine takes the year, month or day of one. Dates in texts must be ISO 8601."""
+
+import re
+from collections.abc import Sequence
+from datetime import date
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from rewards.carriers import Value
+
+
+class Period(NamedTuple):
+    start: int
+    end: int
+    """Its characters in a date and time of ISO 8601, as of a slice."""
+    strftime: str
+    to_char: str
+
+
+PERIODS = {
+    "year": Period(0, 4, "%Y", "YYYY"),
+    "month": Period(0, 7, "%Y-%m", "YYYY-MM"),
+    "day": Period(0, 10, "%Y-%m-%d", "YYYY-MM-DD"),
+    "moment": Period(0, 19, "%Y-%m-%d %H:%M:%S", "YYYY-MM-DD HH24:MI:SS"),
+    "month of year": Period(5, 7, "%m", "MM"),
+    "day of year": Period(5, 10, "%m-%d", "MM-DD"),
+}
+_OF_DATE = {
+    "sqlite": "strftime('{period.strftime}', {column})",
+    "duckdb": "strftime({column}, '{period.strftime}')",
+    "postgres": "to_char({column}, '{period.to_char}')",
+}
+_ISO = re.compile(r"[0-9]{4}-[01][0-9](?:-[0-3][0-9](?:[ T][0-9]{2}:[0-9]{2}.*)?)?")
+
+
+class Dates:
+    """The different values of a column of dates. `places` has, for each row, the place of its own among them."""
+
+    def __init__(self, cells: Sequence[Value]) -> None:
+        known: dict[Value, int] = {}
+        self.places = np.array([known.setdefault(cell, len(known)) for cell in cells], dtype=np.intp)
+        self._texts = ["" if cell is None else str(cell).replace("T", " ") for cell in known]
+        self.are_texts = any(isinstance(cell, str) for cell in known)
+        self.lengths = {len(text) for text in self._texts if text}
+        self._periods: dict[str, NDArray[np.str_]] = {}
+
+    def periods(self, kind: str) -> NDArray[np.str_]:
+        """The period of each value."""
+        if kind not in self._periods:
+            self._periods[kind] = np.array([text[PERIODS[kind].start : PERIODS[kind].end] for text in self._texts])
+        return self._periods[kind]
+
+
+def read_dates(cells: Sequence[Value]) -> Dates | None:
+    """None unless each cell is NULL, an empty text, a date or a month."""
+    present = [cell for cell in set(cells) if cell not in (None, "")]
+    are_dates = all(isinstance(cell, date) or (isinstance(cell, str) and _ISO.fullmatch(cell)) for cell in present)
+    return Dates(cells) if present and are_dates else None
+
+
+def write_period(column: str, dates: Dates, kind: str, dialect: str) -> str:
+    """The expression that a query compares with a period's text."""
+    period = PERIODS[kind]
+    if period.start == 0 and dates.lengths == {period.end}:
+        return column
+    # Only SQLite reads a text as a date, and only one that has a day.
+    if dates.are_texts and (dialect != "sqlite" or min(dates.lengths) < PERIODS["day"].end):
+        return f"substr({column}, {period.start + 1}, {period.end - period.start})"
+    return _OF_DATE[dialect].format(period=period, column=column)
