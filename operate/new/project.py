@@ -15,7 +15,9 @@ from pathlib import Path
 from conf.errors import QuorumError
 from conf.own_files import HERE, read_command_line
 from conf.paths import absolute, plain_path, split_checkpoint
+from conf.schema.reward import ServerConfig
 from conf.schema.root import TrainConfig
+from conf.schema.stages import PipelineConfig
 from curation.folders import write_lines
 from curation.grow.checks import Grown
 from operate.new.questions import Problem, Usable
@@ -54,11 +56,13 @@ run:
 pipeline:
   # The time limit of the whole training. A run that it ends says how to go on.
   minutes: {minutes}
-sft:
+{budget}sft:
   # The model after SFT, which a later training with the same data uses again.
   cache: {here}/runs/.cache/sft
-{budget}"""
+"""
 _BUDGET = """\
+  # The longest wait of a stage follows the limits below.
+  stall_timeout_s: {stall_timeout_s}
 reward:
   execution:
     # The limits of one query, from --budget {factor}.
@@ -190,7 +194,8 @@ class Project:
         if self.budget == 1:
             return ""
         fit = fit_budget(DEFAULT, str(self.database))
-        limits = dict(fit) | dict(fit.postgres) | dict(fit.duckdb) | dict(fit.sqlite) | {"timeout_s": 6 * fit.wall_s}
+        limits = dict(fit) | dict(fit.postgres) | dict(fit.duckdb) | dict(fit.sqlite)
+        limits |= {"timeout_s": ServerConfig().timeout_s, "stall_timeout_s": PipelineConfig().stall_timeout_s}
         larger = {name: round(self.budget * value) for name, value in limits.items() if isinstance(value, int | float)}
         return _BUDGET.format(factor=self.budget, **larger)
 

@@ -65,6 +65,9 @@ def test_an_answer_keeps_the_months_of_an_interval(dialect, database, pool):
     spans = "age(DATE '2023-03-01', DATE '2020-03-01') AS a, INTERVAL '2 days' AS a, 7 AS b"
     found = run(pool, database, f"SELECT {spans};", answering_budget(DEFAULT, database, dialect, 60), dialect)
     assert (found.columns, found.rows) == (("a", "a", "b"), (("3 years", timedelta(days=2), 7),))
+    ordered = "SELECT n * INTERVAL '1 year' FROM (VALUES (2), (4), (3)) t(n) ORDER BY n DESC -- the longest first"
+    found = run(pool, database, ordered, answering_budget(DEFAULT, database, dialect, 60), dialect)
+    assert found.rows == (("4 years",), ("3 years",), ("2 years",))
     [(scored, *_)] = run(pool, database, f"SELECT {spans}", DEFAULT, dialect).rows
     assert isinstance(scored, timedelta)
 

@@ -304,18 +304,19 @@ def test_the_budget_leaves_out_whole_columns_and_counts_them(database):
     assert whole.dropped_columns == 0
     known_lines = set(whole.text.splitlines())
     sizes = []
-    for budget in range(len(whole.token_ids) - 1, 10, -1):
+    for budget in range(len(whole.token_ids) - 1, 8, -1):
         prompt = PromptRenderer(config.model_copy(update={"max_tokens": budget}), WordTokenizer()).render(
             task(database)
         )
         assert len(prompt.token_ids) <= budget
         assert set(prompt.text.splitlines()) <= known_lines
         assert "What is the total amount?" in prompt.text
+        assert "`order`.amount" in prompt.text
         sizes.append(prompt.dropped_columns)
     assert sizes[0] == 1
     assert sizes == sorted(sizes)
-    with pytest.raises(PromptTooLong, match="with one column left, the budget is prompt.max_tokens=10"):
-        PromptRenderer(config.model_copy(update={"max_tokens": 10}), WordTokenizer()).render(task(database))
+    with pytest.raises(PromptTooLong, match="with one column left, the budget is prompt.max_tokens=8"):
+        PromptRenderer(config.model_copy(update={"max_tokens": 8}), WordTokenizer()).render(task(database))
 
 
 def test_evidence_counts_as_relevant(database):

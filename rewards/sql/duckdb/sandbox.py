@@ -181,12 +181,13 @@ def read_with_months(connection: duckdb.DuckDBPyConnection, select: duckdb.State
         written = dict(zip(places, row[width:], strict=True))
         return tuple(written.get(at) or cell for at, cell in enumerate(row[:width]))
 
-    return tuple(result.columns), map(merge, _rows(result.project(f"*, {', '.join(texts)}")))
+    connection.execute(result.project(f"*, {', '.join(texts)}").sql_query())
+    return tuple(result.columns), map(merge, _rows(connection))
 
 
-def _rows(result: duckdb.DuckDBPyConnection | duckdb.DuckDBPyRelation) -> Iterator[tuple[object, ...]]:
+def _rows(connection: duckdb.DuckDBPyConnection) -> Iterator[tuple[object, ...]]:
     """DuckDB computes a result as it is fetched."""
-    while fetched := result.fetchmany(FETCHED_ROWS):
+    while fetched := connection.fetchmany(FETCHED_ROWS):
         yield from fetched
 
 
