@@ -18,7 +18,8 @@ from rewards.sql.executor import ExecutorPool
 from rollout.tasks import load_tasks
 from trainer.search import tables
 from trainer.search.find import find_queries
-from trainer.search.stage import FILE, can_search, with_found_queries
+from trainer.search.stage import FILE, with_found_queries
+from trainer.searchable import can_search
 
 SCRIPT = """
 CREATE TABLE owner (id INTEGER PRIMARY KEY, name TEXT, town TEXT);

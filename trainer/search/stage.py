@@ -28,6 +28,7 @@ from trainer.search.find import Searcher
 from trainer.search.known import TOGETHER, LookupSearcher
 from trainer.search.labels import Labels
 from trainer.search.turns import Worker, take_turns
+from trainer.searchable import list_open_tasks
 
 logger = logging.getLogger(__name__)
 
@@ -43,16 +44,11 @@ class _Line(BaseModel):
     sql: str
 
 
-def can_search(config: TrainConfig, tasks: TaskSet) -> bool:
-    """Whether a run searches. Agents and conversations do not."""
-    return config.sft.enabled and config.sft.search_minutes > 0 and bool(_open_tasks(config, tasks))
-
-
 def with_found_queries(config: TrainConfig, tasks: TaskSet, run: Path, *, again: bool) -> TaskSet:
     """The tasks with an SFT task and a trace for each query found. `again`: search even if the folder `run` has the
     result of a search. Raises DatabaseUnreadable, RecordsDamaged.
     """
-    asked, file = _open_tasks(config, tasks), run / FILE
+    asked, file = list_open_tasks(config, tasks), run / FILE
     with ExecutorPool(config.reward.server.executors) as pool:
         labels = Labels(config, asked, pool)
         if again or not file.is_file():
@@ -68,15 +64,6 @@ def with_found_queries(config: TrainConfig, tasks: TaskSet, run: Path, *, again:
         f"by chance: {file} lists them"
     )
     return replace(tasks, sft=(*tasks.sft, *found), traces={**tasks.traces, **traces})
-
-
-def _open_tasks(config: TrainConfig, tasks: TaskSet) -> list[SqlTask]:
-    """Every query without rows gives an empty answer, so those are left out."""
-    if config.environment.type != "none":
-        return []
-    shown = {task.id for task in tasks.sft}
-    with_rows = (task for task in tasks.train if task.answer_only and task.answer and task.answer.rows)
-    return [task for task in with_rows if task.needs_query and not task.dialog and task.id not in shown]
 
 
 class _Stage:
