@@ -12,11 +12,12 @@ from dataclasses import dataclass, field
 
 from sqlglot import exp
 
+from rewards.quoting import quote_text
 from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.gold_joins import Equality, Place, conjuncts, join_equalities
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import Catalog, Source, outer_sources, own_columns, owners, sources_of
-from rewards.sql.repair.text import Span, Text, quote_text, span_of
+from rewards.sql.repair.text import Span, Text, span_of
 from rewards.sql.schema import fold
 from rollout.short.added import add_tables
 from rollout.short.expand import BETWEEN_TABLES, result_names

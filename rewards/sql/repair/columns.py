@@ -5,9 +5,10 @@ from dataclasses import dataclass, field, replace
 
 from sqlglot import exp
 
+from rewards.quoting import quote_text
 from rewards.sql.repair.homes import Home, Scope, find_homes, has_unknown_qualifier, named_table
 from rewards.sql.repair.scopes import Source, SourceColumn, Unmendable, owners
-from rewards.sql.repair.text import Edits, Span, quote_text, span_of
+from rewards.sql.repair.text import Edits, Span, span_of
 from rewards.sql.schema import fold
 
 

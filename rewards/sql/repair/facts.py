@@ -4,11 +4,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from rewards.carriers import Execution
+from rewards.quoting import quote_text
 from rewards.sql.inference import SAMPLED_ROWS
 from rewards.sql.keys import Key
 from rewards.sql.probe import Probe
 from rewards.sql.repair.scopes import Catalog
-from rewards.sql.repair.text import quote_text
 from rewards.sql.schema import Table, fold
 
 

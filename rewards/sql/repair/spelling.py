@@ -13,10 +13,11 @@ from dataclasses import dataclass
 
 from sqlglot import exp
 
+from rewards.quoting import quote_text
 from rewards.sql.probe import Probe
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import Catalog, outer_sources, owners, sources_of
-from rewards.sql.repair.text import Draft, Span, Text, apply_edits, function_name, quote_text, span_of
+from rewards.sql.repair.text import Draft, Span, Text, apply_edits, function_name, span_of
 from rewards.sql.schema import fold
 
 MAX_TEXTS = 16

@@ -56,10 +56,6 @@ def apply_edits(sql: str, edits: Edits) -> str:
     return "".join(pieces) + sql[done:]
 
 
-def quote_text(text: str) -> str:
-    return "'" + text.replace("'", "''") + "'"
-
-
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Text:
     """The text from which a syntax tree was parsed."""
