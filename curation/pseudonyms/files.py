@@ -169,6 +169,9 @@ class Copier:
             self._replacer.begin_record([record])
             return self._replacer.value(record, column)
         self._replacer.begin_record(record.values())
+        keys = set(map(fold_key, record))
+        if "db_id" in keys and keys.isdisjoint(_LINKS) and len(self.places) == 1 and not self._replacer.learning:
+            self._replacer.notes.add(f"{file.name} names databases by db_id: to copy them, give a folder with both")
         new: dict[str, Any] = {}
         for key, value in record.items():
             [(name, own)] = self._replacer.value({key: value}, column).items()

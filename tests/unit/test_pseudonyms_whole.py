@@ -82,6 +82,11 @@ def test_every_way_to_name_a_database_names_the_copy(tmp_path, monkeypatch):
     assert copy.with_suffix(".semantic.yaml").read_text() == f"glossary:\n  no: lesson.coach = '{name}' AND Cost > 0\n"
 
 
+def test_a_database_that_only_has_a_name_is_said_to_be_left_out(tmp_path, capsys):
+    run(write(tmp_path / "q.jsonl", {"question": "How many?", "db_id": "club"}))
+    assert "q.jsonl names databases by db_id" in capsys.readouterr().out
+
+
 def test_a_database_on_a_server_is_refused(tmp_path):
     with pytest.raises(QuorumError, match="on a server"):
         run(write(tmp_path / "q.jsonl", {"database": {"engine": "postgres", "name": "club"}}))
