@@ -20,11 +20,12 @@ import asyncio
 import logging
 import sys
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, nullcontext
 from copy import deepcopy
 from functools import partial
 from pathlib import Path
 
+from conf.buckets import key_of
 from conf.errors import QuorumError, Terminated
 from conf.events import Lines, listening, report
 from conf.schema.root import TrainConfig
@@ -39,7 +40,6 @@ from records.sinks.wandb_sink import open_wandb
 from records.summary import Status
 from rollout.cluster import local_ray
 from rollout.tasks import TaskSet
-from trainer.bucket import fetch_run, uploading
 from trainer.data import PreparedData, check_heldout, checked, rendered, restore
 from trainer.ending import has_ended
 from trainer.guard import Recovery, last_checkpoint
@@ -70,10 +70,13 @@ def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
     Raises QuorumError with the cause of an early end, and KeyboardInterrupt when it is stopped.
     """
     path = Path(config.run.dir) / config.run.name
-    fetch_run(config)
+    if in_bucket := key_of(path) is not None:
+        from trainer.bucket import fetch_run, uploading  # only a job in a bucket is sent its code
+
+        fetch_run(config)
     missing = missing_folders(path)
     resume = config.resume == "auto"
-    with RunFolder(path, resume=resume) as folder, uploading(config):
+    with RunFolder(path, resume=resume) as folder, uploading(config) if in_bucket else nullcontext():
         best = partial(best_checkpoint, path) if config.checkpoint.best else None
         checkpoints = CheckpointStore(path / CHECKPOINTS, keep=config.checkpoint.keep, best=best)
         resumed = checkpoints.latest() if resume else None

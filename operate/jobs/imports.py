@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from conf import PACKAGES
+from conf.buckets import key_of
+from conf.paths import runs_bucket
 from conf.schema.root import TrainConfig
 
 _MODULE = rf"(?:{'|'.join(PACKAGES)})\b[\w.]*"
@@ -45,6 +47,16 @@ PARTS = {
         modules=("rollout.tasks.demo",),
         importers=("rollout.tasks.builder", "rollout.tasks.dialogs"),
         is_used=lambda config: config.data.type in ("demo", "demo_dialogs", "mix"),
+    ),
+    "dialogs": Part(
+        modules=("rollout.tasks.dialogs",),
+        importers=("rollout.tasks.builder",),
+        is_used=lambda config: config.data.type in ("dialogs", "demo_dialogs", "sparc", "cosql"),
+    ),
+    "bucket": Part(
+        modules=("trainer.bucket", "records.bucket"),
+        importers=("trainer.command", "trainer.run", "records.trained_run"),
+        is_used=lambda config: (runs_bucket(config) or key_of(Path(config.run.dir))) is not None,
     ),
     "lookup": Part(
         modules=("rollout.lookup", "trainer.weigh"),

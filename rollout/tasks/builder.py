@@ -14,7 +14,6 @@ from conf.schema.data import DataConfig, DemoData, MixData
 from rewards.carriers import SqlTask
 from rollout.tasks.by_database import ByDatabaseStream
 from rollout.tasks.carriers import DataError, TaskSet
-from rollout.tasks.dialogs import load_made, load_own, load_published
 from rollout.tasks.difficulty import DifficultyStream
 from rollout.tasks.jsonl import load_jsonl
 from rollout.tasks.mix import MixedStream, joined
@@ -28,6 +27,13 @@ def _load_demo(config: DemoData) -> TaskSet:
     return load_demo(config)
 
 
+def _load_dialogs(config: Any) -> TaskSet:
+    from rollout.tasks import dialogs  # only a job on conversations is sent their code
+
+    own: dict[str, Callable[[Any], TaskSet]] = {"dialogs": dialogs.load_own, "demo_dialogs": dialogs.load_made}
+    return own[config.type](config) if config.type in own else dialogs.load_published(config)
+
+
 def _load_mix(config: MixData) -> TaskSet:
     return joined({name: load_tasks(source) for name, source in config.sources.items()})
 
@@ -37,10 +43,10 @@ LOADERS: dict[str, Callable[[Any], TaskSet]] = {
     "spider": load_spider,
     "bird": load_bird,
     "jsonl": load_jsonl,
-    "dialogs": load_own,
-    "demo_dialogs": load_made,
-    "sparc": load_published,
-    "cosql": load_published,
+    "dialogs": _load_dialogs,
+    "demo_dialogs": _load_dialogs,
+    "sparc": _load_dialogs,
+    "cosql": _load_dialogs,
     "mix": _load_mix,
 }
 

@@ -96,6 +96,8 @@ def test_the_functions_that_know_a_part_work_in_a_package_without_it(tmp_path):
         (["experiment=quickstart", "evaluation.lookup=true"], ("demo", "lookup")),
         (["experiment=quickstart", "reward.judge.api=http://127.0.0.1:9/v1", "reward.judge.name=m"], ("demo", "judge")),
         (["experiment=one_database", *OWN], ("lookup", "search", "linking")),
+        (["experiment=quickstart", "run.dir=s3://store/runs"], ("demo", "bucket")),
+        (["experiment=quickstart", "data=demo_dialogs"], ("demo", "dialogs")),
         (["experiment=quickstart", "resume=auto"], tuple(PARTS)),
     ],
 )
