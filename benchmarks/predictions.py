@@ -23,6 +23,7 @@ from benchmarks.prediction_tables import holds_table, is_query, read_cell_rows, 
 from conf.errors import DataError
 from conf.notice import warn_once
 from conf.terminal import visible
+from records.project_paths import name_database
 from rewards.sql.completion import unfenced
 from rewards.sql.dialect import dialect_named
 from rewards.sql.query import ParseFailure
@@ -125,10 +126,10 @@ def read_text(file: Path, setting: str) -> str:
 
 
 def candidate_lines(
-    key: str, questions: Sequence[Question], predictions: Sequence[Prediction]
+    key: str, questions: Sequence[Question], predictions: Sequence[Prediction], folder: Path | None = None
 ) -> Iterator[dict[str, Any]]:
     """Predictions with their questions as JSON lines, for `read_predictions` and benchmarks.study. `key` is one of
-    KEYS.
+    KEYS, and `folder` that of the file.
     """
     for question, prediction in zip(questions, predictions, strict=True):
         line: dict[str, Any] = {key: question.key, "candidates": prediction.candidates}
@@ -137,7 +138,7 @@ def candidate_lines(
             "question": question.task.question,
             "evidence": question.task.evidence,
             "gold": question.gold if len(question.task.gold_sqls) == 1 else question.task.gold_sqls,
-            "databases": [str(Path(file).resolve()) for file in question.task.databases],
+            "databases": [name_database(folder, file) for file in question.task.databases],
             "denotation": question.task.denotation,
             "ordered": question.task.ordered,
             "dialect": question.task.dialect,

@@ -34,6 +34,7 @@ from benchmarks.unscored import say_unscored, too_many_unscored
 from conf.load import to_yaml
 from conf.schema.benchmark import BenchmarkConfig
 from conf.terminal import say, visible
+from records.project_paths import make_yaml_relative
 from rewards.sql.schema import DatabaseUnreadable
 from selection.reranker import load_reranker
 
@@ -250,7 +251,7 @@ def _write_details(
         benchmark.write_official(output, questions.questions, [one.verdict["sql"] for one in scored])
     _write_lines(output / "verdicts.jsonl", [one.verdict for one in scored])
     key = next(iter(scored[0].verdict))
-    written = candidate_lines(key, questions.questions, predictions.predictions)
+    written = candidate_lines(key, questions.questions, predictions.predictions, output)
     if rescored:
         written = (line | candidate_repairs(one) for line, one in zip(written, rescored, strict=True))
     _write_lines(output / "candidates.jsonl", written)
@@ -259,7 +260,7 @@ def _write_details(
         names = (key, "question", benchmark.metrics[0])
         lines = ({name: one.verdict[name] for name in names} | one.exhibit["small"] for one in found)
         _write_lines(output / COUNTEREXAMPLES, lines)
-    write_whole(output / "config.yaml", to_yaml(config))
+    write_whole(output / "config.yaml", make_yaml_relative(to_yaml(config), output))
 
 
 def _write_lines(file: Path, lines: Iterable[dict[str, Any]]) -> None:

@@ -10,6 +10,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from omegaconf import OmegaConf
+
 from conf.own_files import HERE
 from rewards.sql.files import on_server
 
@@ -40,6 +42,13 @@ def name_from(folder: Path, path: str | Path) -> str:
     return str(place) if relative.startswith(_FAR) else relative
 
 
+def name_database(folder: Path | None, database: str) -> str:
+    """As `name_from` inside a project, and from the root elsewhere."""
+    if folder is not None and find_project(folder):
+        return name_from(folder, database)
+    return database if on_server(database) else str(Path(database).resolve())
+
+
 def make_relative(values: Any, folder: Path, start: str | None = None) -> Any:
     """JSON values as a file in `folder` holds them. `start` stands for the project, in place of ${here}/.."""
     if (found := find_project(folder)) is None:
@@ -48,6 +57,14 @@ def make_relative(values: Any, folder: Path, start: str | None = None) -> Any:
     start = HERE + "/.." * depth if start is None else start
     # The user may have named the project through a link, or with `..`.
     return _change_texts(values, lambda text: _replace_project(text, project, start))
+
+
+def make_yaml_relative(text: str, folder: Path) -> str:
+    """`make_relative` for the text of a config.yaml."""
+    if find_project(folder) is None:
+        return text
+    values = OmegaConf.to_container(OmegaConf.create(text))
+    return OmegaConf.to_yaml(OmegaConf.create(make_relative(values, folder)))
 
 
 def make_absolute(values: Any, folder: Path) -> Any:

@@ -27,7 +27,7 @@ from records.files import Json, RecordsDamaged, RowWriter, read_rows, rewind, wr
 from records.heldout import SFT_HELDOUT
 from records.identity import Identity
 from records.metrics import Row
-from records.project_paths import find_project, follow_copy, make_absolute, make_relative
+from records.project_paths import find_project, follow_copy, make_absolute, make_yaml_relative
 from records.states import FILE as STATES
 from records.summary import RunSummary
 from rewards.acts import gold_reply
@@ -147,11 +147,8 @@ class RunFolder:
 
     def write_config(self, resolved_yaml: str) -> None:
         """Writes the complete configuration, with a project's files by their place in it. Raises RunFolderError."""
-        if find_project(self.path) is not None:
-            values = OmegaConf.to_container(OmegaConf.create(resolved_yaml))
-            resolved_yaml = OmegaConf.to_yaml(OmegaConf.create(make_relative(values, self.path)))
         with _writing(self.path):
-            write_atomically(self.path / CONFIG, resolved_yaml)
+            write_atomically(self.path / CONFIG, make_yaml_relative(resolved_yaml, self.path))
 
     def write_identity(self, identity: Identity) -> None:
         """Writes the run's identity. A later process must have the same one to continue the run. Raises

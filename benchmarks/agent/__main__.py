@@ -37,6 +37,7 @@ from conf.load import to_yaml
 from conf.schema.agent import AgentBenchmark
 from conf.schema.reward import AtomicReward, ExecutionReward, FormatReward, MemoryReward, RewardConfig
 from conf.terminal import aligned, say, visible
+from records.project_paths import make_yaml_relative
 from records.report.page import interval, share
 from records.statistics.floors import floors
 from rewards.answers.floor import AnswerFloor
@@ -68,7 +69,7 @@ def measure(config: AgentBenchmark) -> int:
         about = {"benchmark": "agent", "data": questions.name, "source": config.model.source}
         found |= {"constrained": config.constrained, "carried": carried}
         title = f"{config.model.source} as an agent{', with constrained calls' if config.constrained else ''}"
-        write_whole(output / "config.yaml", to_yaml(config))
+        write_whole(output / "config.yaml", make_yaml_relative(to_yaml(config), output))
         write_whole(output / "report.html", page(found, scored, records, title=title))
         verdicts = map(make_verdict, scored, records)
         write_whole(output / "verdicts.jsonl", "".join(f"{json.dumps(one)}\n" for one in verdicts))

@@ -13,6 +13,7 @@ from benchmarks.questions import read_published
 from conf.schema.data import BirdData, SpiderData
 from conf.schema.selection import CandidateFile
 from rewards.carriers import SqlTask
+from rewards.sql.files import on_server
 from rollout.tasks.published import list_train_files
 
 
@@ -31,7 +32,7 @@ def read_candidates(config: CandidateFile) -> list[Sampled]:
     pooled: dict[tuple[str, int], Sampled] = {}
     for file in config.files:
         lines = read_lines(Path(file), read_text(Path(file), f"candidates={file}"))
-        answered = _own_questions(lines, config) if questions is None else _of_file(lines, questions)
+        answered = _own_questions(lines, config, Path(file).parent) if questions is None else _of_file(lines, questions)
         for key, where, task, prediction in answered:
             found = Sampled(task=task, candidates=prediction.candidates, logprobs=prediction.logprobs)
             if key in pooled and not _same(task, pooled[key].task):
@@ -55,14 +56,14 @@ def _of_file(lines: Sequence[Line], questions: QuestionSet) -> Answered:
         yield (str(place), 0), questions.name, questions.questions[place].task, prediction
 
 
-def _own_questions(lines: Sequence[Line], config: CandidateFile) -> Answered:
+def _own_questions(lines: Sequence[Line], config: CandidateFile, folder: Path) -> Answered:
     """Candidates with the questions that a benchmark wrote into the same lines. Ids may repeat, places may not."""
     seen: Counter[str] = Counter()
     for line in lines:
         name = str(line.key if line.place is None else line.place)
         if line.place is not None and seen[name]:
             raise BenchmarkError(f"{line.where}: question {name} appears a second time")
-        yield (name, seen[name]), line.where, _own_task(line.entry, line.where, config, name), line.prediction
+        yield (name, seen[name]), line.where, _own_task(line.entry, line.where, config, name, folder), line.prediction
         seen[name] += 1
 
 
@@ -77,10 +78,10 @@ def _together(first: Sampled, second: Sampled) -> Sampled:
     return replace(first, candidates=first.candidates + second.candidates, logprobs=both)
 
 
-def _own_task(entry: Mapping[str, Any], where: str, config: CandidateFile, key: str) -> SqlTask:
+def _own_task(entry: Mapping[str, Any], where: str, config: CandidateFile, key: str, folder: Path) -> SqlTask:
     try:
         task = entry["task"]
-        databases = tuple(task["databases"])
+        databases = tuple(one if on_server(one) else str(folder / one) for one in task["databases"])
         golds = task["gold"] if isinstance(task["gold"], list) else [task["gold"]]
         found = SqlTask(
             id=key,

@@ -12,6 +12,7 @@ from decimal import Decimal
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.lengths import describe_excess
 from conf.terminal import say, visible, write_value
 from operate.ask.answer import NoAnswer, VotedAnswer
 from operate.ask.asker import Question
@@ -47,6 +48,9 @@ def read_question_file(
             say(visible(f"warning: {blank[0].where} has no question, and is left out{more}"))
     if not texts:
         raise QuorumError(f"--questions {file} holds no question")
+    for number, (text, _) in enumerate(texts, start=1):
+        if excess := describe_excess(text.strip(), f"question {number}"):
+            raise QuorumError(f"--questions {file}: {excess}")
     return [Question(text=text.strip(), database=database, evidence=own or evidence) for text, own in texts]
 
 

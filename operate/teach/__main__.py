@@ -33,6 +33,7 @@ from operate.teach.judge import judge_endpoint, judged
 from operate.teach.outputs import row, seed_memory, summary
 from operate.teach.samples import REASONS
 from operate.teach.teacher import ask_teacher, saved_samples, scored
+from records.project_paths import make_yaml_relative
 from records.report.page import share
 from rollout.environments.calls import descriptions
 from rollout.environments.wording import read_wording
@@ -61,7 +62,7 @@ def teach(config: TeachConfig) -> int:
         write_whole(output / ROWS, "".join(lines))
         if config.memory.enabled:
             found["memory_traces"] = seed_memory(config.memory, kept, output / MEMORY)
-        write_whole(output / CONFIG, to_yaml(config))
+        write_whole(output / CONFIG, make_yaml_relative(to_yaml(config), output))
         write_whole(output / SUMMARY, json.dumps(found, indent=1) + "\n")
     _show(found, output)
     lost = found["dropped"].get("lost", 0)

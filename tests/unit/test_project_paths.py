@@ -6,9 +6,13 @@ from pathlib import Path
 
 import pytest
 
+from benchmarks.predictions import Prediction, candidate_lines
+from benchmarks.questions import load_jsonl
+from benchmarks.study.candidates import CandidateFile, read_candidates
 from conf.load import to_yaml
 from conf.own_files import read_command_line
 from conf.paths import absolute
+from conf.schema.benchmark import JsonlQuestions
 from conf.schema.root import TrainConfig
 from operate.ask.verified import read_own_data
 from operate.chat.training_file import TrainingFile
@@ -77,6 +81,18 @@ def test_no_file_of_a_project_names_its_place_and_feedback_is_taken_back_after_a
     assert [file for file, content in read_all(project).items() if bytes(tmp_path) in content] == []
     moved = project.rename(project.with_name("renamed"))
     assert approve(moved, None, "SELECT name FROM dog").startswith("The earlier line was taken out")
+
+
+def test_the_candidates_of_a_benchmark_in_a_project_move_with_it(tmp_path):
+    project = write_project(tmp_path / "old", marked=True)
+    asked = load_jsonl(
+        JsonlQuestions(questions=str(project / "train.jsonl"), database=f"{project}/../dogs.sqlite"), None
+    )
+    [line] = candidate_lines("index", asked.questions, [Prediction(candidates=("SELECT 1",))], project)
+    (project / "candidates.jsonl").write_text(json.dumps(line))
+    moved = (tmp_path / "old").rename(tmp_path / "new")
+    [sampled] = read_candidates(CandidateFile(candidates=str(moved / "kennel/candidates.jsonl"), split="heldout"))
+    assert Path(sampled.task.databases[0]).samefile(moved / "dogs.sqlite")
 
 
 def test_a_run_outside_of_a_project_gives_feedback_to_the_file_that_was_copied_with_it(tmp_path):
