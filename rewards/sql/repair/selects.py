@@ -193,11 +193,11 @@ class _Rewriter:
         changes += [f"added the table {one.table.name}" for one in way.sources if one.node is None and one.table]
         changes += [f"left out the condition {self._scope.text.render(part, {})}" for _, part in self._on.dropped]
         taken = [one.key for one in way.made]
-        for one in way.made:
-            assert one.key is not None
-            others = [describe_key(key) for key in parallel_keys(one.key, self._scope.facts.keys) if key not in taken]
-            notes = " (an inferred key)" * one.key.inferred + "".join(f", not on {other}" for other in others)
-            changes.append(f"joined on {one.sql}{notes}")
+        for made in way.made:
+            assert made.key is not None
+            others = [describe_key(key) for key in parallel_keys(made.key, self._scope.facts.keys) if key not in taken]
+            notes = " (an inferred key)" * made.key.inferred + "".join(f", not on {other}" for other in others)
+            changes.append(f"joined on {made.sql}{notes}")
         return changes
 
 
