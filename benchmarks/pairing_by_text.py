@@ -14,7 +14,7 @@ from unicodedata import normalize
 from benchmarks.carriers import BenchmarkError, Prediction, Question, QuestionSet
 from conf.notice import warn_once
 from conf.terminal import visible
-from rewards.tables.keys import fold_key
+from rewards.tables.records import fold_key
 
 QUOTED = 80
 """Longest quotation of a question, characters."""

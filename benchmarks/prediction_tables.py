@@ -15,11 +15,11 @@ from benchmarks.rated import read_rating
 from conf.errors import DataError
 from conf.notice import warn_once
 from conf.terminal import visible
+from rewards.record_keys import list_keys
 from rewards.sql.completion import begins_query, unfenced
 from rewards.tables.cells import open_cells
-from rewards.tables.keys import fold_key, list_keys
 from rewards.tables.limits import FileUnreadable
-from rewards.tables.records import Record, cell_records
+from rewards.tables.records import Record, cell_records, fold_key
 
 NAMES = ("prediction", "predictions", "predicted", "predicted_sql", "pred", "pred_sql")
 """Names of the column with the queries."""

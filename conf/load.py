@@ -30,8 +30,9 @@ from conf.notice import warn_once
 from conf.options import chosen_groups, groups, preset
 from conf.own_data import load_implied
 from conf.passwords import NO_PASSWORD, with_password, without_passwords, without_secrets
-from conf.paths import inner_types, kinds, refuse_server_address
+from conf.paths import inner_types, kinds
 from conf.schema.base import Section
+from conf.server_address import refuse_server_address
 from conf.terminal import visible
 
 WRITE = "write settings as name=value, and values with special characters in quotes: 'name=\"VALUE\"'"

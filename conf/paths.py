@@ -18,13 +18,13 @@ from pydantic.fields import FieldInfo
 from conf.buckets import bucket_key, working_folder
 from conf.errors import ConfigError
 from conf.schema.base import Kind
+from conf.server_address import refuse_server_address
 
 Config = TypeVar("Config", bound=BaseModel)
 _PATHS = {Kind.PATH, Kind.MODEL}
 _CACHES = "runs/.cache/"
 """Where the defaults keep SFT stages and demo databases."""
 _FILE_URL = re.compile(r"(sqlite3?|duckdb)(\+\w+)?:///(?P<path>[^?]+)(\?.*)?", re.IGNORECASE)
-_SERVER_URL = re.compile(r"(jdbc:)?postgres(ql)?(\+\w+)?:/", re.IGNORECASE)
 SERVER = "postgres:"
 """What stands before the name of a database on the user's PostgreSQL server."""
 
@@ -119,15 +119,6 @@ def _in_bucket(value: str, runs: str | None) -> str | None:
             f"{value}: only the run.dir of a training may be a bucket; `quorum export` fetches the model of such a run"
         )
     return key and str(working_folder(key))
-
-
-def refuse_server_address(text: str) -> None:
-    """Raises ConfigError for the address of a PostgreSQL server, without repeating it: it may hold a password."""
-    if _SERVER_URL.match(text):
-        raise ConfigError(
-            "a database on a PostgreSQL server is not given by its address: write postgres:NAME, and put the address "
-            "in the environment variable QUORUM_POSTGRES"
-        )
 
 
 def _absolute(value: str, marks: set[Kind], base: Path) -> str:

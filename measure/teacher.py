@@ -33,9 +33,9 @@ from rewards.instances.mutants import mutants
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.verdicts import Verdicts
-from rollout.environments.calls import written
 from rollout.tasks import load_tasks
 from rollout.tasks.jsonl import read_split
+from rollout.tool_calls import written
 from trainer.evaluate import evaluation_reward
 from trainer.sft.scripts import script
 

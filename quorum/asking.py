@@ -7,7 +7,7 @@ from typing import Self, TypeAlias
 
 from conf.arguments import LONGEST_TIMEOUT_S
 from conf.errors import ConfigError
-from conf.paths import refuse_server_address
+from conf.server_address import refuse_server_address
 from quorum._child import Holder
 from quorum._settings import plain_value, working_directory
 from quorum.results import Answer, NoAnswer, Run

@@ -13,11 +13,11 @@ from rewards.answers.column import settle_answers
 from rewards.answers.doubts import warn_of_doubt
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import KnownAnswer, SqlTask
+from rewards.record_keys import Keys, parse_cells
 from rewards.sql.completion import THINK
 from rewards.sql.files import SUFFIXES, engine_of, expected_files
 from rewards.tables.cells import CELL_SUFFIXES
-from rewards.tables.keys import Keys, fold_key, parse_cells
-from rewards.tables.records import Record, holds_list, read_lines_text, read_records
+from rewards.tables.records import Record, fold_key, holds_list, read_lines_text, read_records
 from rewards.tables.records import load_json as load_json
 
 KEYS = frozenset(

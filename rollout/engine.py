@@ -24,10 +24,10 @@ from conf.garbage import postpone_full_collections
 from rewards.sql.completion import END_THINK, THINK
 from rollout.carriers import Completion
 from rollout.collector import Collector, Sampled
-from rollout.environments.calls import BEGIN, END
 from rollout.errors import GenerationFailed, RolloutError, WeightUpdateFailed
 from rollout.port import EngineSpec, GenerationRequest, SampledGroup, check_length
 from rollout.preflight import check_context, check_model_folder, stop_tokens
+from rollout.tool_calls import BEGIN, END
 from rollout.vllm_backend import build_engine, prepare_engine, release_memory, weights_changed
 from rollout.weights.handle import NcclHandle, SharedMemoryHandle, SyncReport, WeightHandle
 from rollout.weights.shared_memory import SegmentReader

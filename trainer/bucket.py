@@ -17,9 +17,9 @@ from records.bucket.folders import INPUTS, download_folder, upload_folder
 from records.bucket.lease import read_lease, wait_for_writer
 from records.bucket.store import Bucket, BucketFailed
 from records.bucket.upload import WRITER, Uploads, writer_of
-from records.index.index import RunIndex
 from records.index.register import index_path
 from records.run_folder import CONFIG, LEDGER, METRICS, is_open
+from records.run_index import RunIndex
 from trainer.sft.begun import FILE as BEGUN
 
 _INPUTS = re.compile(rf"/({re.escape(INPUTS)}/[0-9a-f]{{20}})/")

@@ -26,8 +26,9 @@ from records.report.page import share
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import fold
+from rollout.described import Described, DescribedColumn
 from rollout.prompt.cut import least_relevant_first
-from rollout.prompt.schema import Described, DescribedColumn, SchemaReader, Schemas
+from rollout.prompt.schema import SchemaReader, Schemas
 from rollout.tasks.builder import load_tasks
 
 FIRST = (5, 10, 15)

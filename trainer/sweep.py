@@ -19,10 +19,10 @@ from conf.own_files import CommandLine, read_command_line
 from conf.schema.root import TrainConfig
 from conf.sweep import Combination, combinations
 from conf.terminal import say, tell
-from records.index.index import RunIndex
 from records.index.ranking import ranking
 from records.index.register import index_path
 from records.run_folder import has_rows
+from records.run_index import RunIndex
 from trainer.preemption import Preempted
 
 LONGEST_NAME = 120

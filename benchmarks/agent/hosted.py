@@ -29,12 +29,12 @@ from rewards.hosted.endpoint import Choice, ContextExceeded, Endpoint, EndpointE
 from rewards.hosted.spending import LEDGER
 from rollout.carriers import Completion, Trajectory, Turn
 from rollout.environments.builder import open_environment
-from rollout.environments.calls import descriptions, written
 from rollout.environments.protocol import Environment, EpisodeLost, Observation, Text
 from rollout.environments.wording import Wording, read_wording
 from rollout.prompt.chat import described
 from rollout.prompt.messages import TEMPLATES
 from rollout.prompt.whole import MessageWriter
+from rollout.tool_calls import descriptions, written
 
 Chat = Sequence[Mapping[str, Any]]
 T = TypeVar("T")

@@ -24,12 +24,12 @@ from records.model_folder import model_folder
 from rollout.carriers import Group, Prompt
 from rollout.cluster import local_ray
 from rollout.environments.builder import open_multi_turn
-from rollout.environments.calls import call_structure, descriptions
 from rollout.environments.wording import USUAL, read_wording
 from rollout.episodes import Episodes
 from rollout.errors import PromptTooLong, RolloutError
 from rollout.preflight import check_context, check_model_folder
 from rollout.prompt.tokenizer import load_tokenizer
+from rollout.tool_calls import call_structure, descriptions
 
 
 def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) -> tuple[list[Record], float | None]:

@@ -8,11 +8,11 @@ from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rollout.environments import portuguese
-from rollout.environments.calls import descriptions
 from rollout.environments.wording import USUAL, Wording
 from rollout.prompt.chat import Chat, ChatTokenizer
 from rollout.prompt.messages import Message, agent_messages
 from rollout.prompt.renderer import PromptRenderer
+from rollout.tool_calls import descriptions
 
 Messages = Callable[[PromptConfig, SqlTask, str], list[Message]]
 _MORE = re.compile(r" and (\d+) more\Z")

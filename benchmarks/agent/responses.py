@@ -13,9 +13,9 @@ from pydantic import ConfigDict, Field, create_model
 from benchmarks.agent.plain_words import kind_of
 from conf.schema.environment import SqlAgent
 from rewards.carriers import Answer, Outcome, SqlTask
-from rollout.environments.calls import Arguments, ToolCall, read_call
 from rollout.environments.protocol import Environment, Observation, Text
 from rollout.environments.wording import Wording
+from rollout.tool_calls import Arguments, ToolCall, read_call
 
 
 class _Kind(Arguments):

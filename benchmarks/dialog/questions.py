@@ -10,7 +10,7 @@ from benchmarks.questions import first_place
 from conf.schema.data import MadeDialogs
 from conf.schema.question_sets import DialogLines, DialogQuestions, InteractQuestions
 from rewards.carriers import SqlTask
-from rollout.prompt.evidence import Background
+from rollout.evidence import Background
 from rollout.tasks.dialogs import Dialog, made_dialogs, read_own_dialogs, read_published_dialogs
 from rollout.tasks.interact import read_interactions
 from rollout.tasks.records import read_json_list

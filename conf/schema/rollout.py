@@ -122,6 +122,8 @@ class RolloutConfig(Section):
     """How often each worker is replaced after it died, hung or missed new weights."""
 
 
+SPACED = ("spaced", "qualified")
+"""The schema formats in which every name is in lower case and follows a space."""
 Language = Literal["sql", "metric", "short"]
 SELECTED = ("predicted", "names")
 """The values of prompt.linking that need a selector."""

@@ -15,7 +15,7 @@ from rewards.sql.declarations import table_key
 from rewards.sql.dialect import Dialect, dialect_of
 from rewards.sql.schema import fold
 from rewards.words import spoken
-from rollout.prompt.schema import Described
+from rollout.described import Described
 from rollout.semantic.decomposition import aggregates
 
 MEASURES = {exp.Avg: "average", exp.Max: "highest", exp.Min: "lowest", exp.Sum: "total"}

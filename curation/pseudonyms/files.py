@@ -17,9 +17,8 @@ from curation.pseudonyms.tables import copy_cells, copy_semantic_model, copy_set
 from rewards.sql.files import DUCKDB_MARK, SCRIPT_SUFFIX, SERVER, SUFFIXES, TABLE_SUFFIXES, on_server
 from rewards.sql.glossary import SUFFIX as SEMANTIC_SUFFIX
 from rewards.sql.glossary import file_beside
-from rewards.tables.keys import fold_key
 from rewards.tables.limits import settings_file
-from rewards.tables.records import read_json_lines, read_lines_text
+from rewards.tables.records import fold_key, read_json_lines, read_lines_text
 
 _BY_SUFFIX = {
     SCRIPT_SUFFIX: "postgres",

@@ -23,9 +23,9 @@ from conf.schema.measure import RewardBenchmarkConfig
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import SqlTask
 from rollout.environments.builder import Make, open_environment
-from rollout.environments.calls import written
 from rollout.environments.protocol import Observation, Text
 from rollout.tasks.demo import load_demo
+from rollout.tool_calls import written
 
 TASKS, BLOCKS, THREADS = 4000, 6, 8
 """The first block starts the processes, and is not counted."""

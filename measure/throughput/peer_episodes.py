@@ -13,9 +13,9 @@ from typing import Any
 from rewards.carriers import Answer
 from rollout.carriers import Prompt
 from rollout.environments.builder import Make
-from rollout.environments.calls import ToolCall, read_call
 from rollout.environments.protocol import EpisodeLost, Observation, Text
-from rollout.environments.tools import TOOLS, FinalAnswer
+from rollout.tool_calls import ToolCall, read_call
+from rollout.tools import TOOLS, FinalAnswer
 
 
 def message_of(text: str) -> dict[str, Any]:

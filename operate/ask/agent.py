@@ -22,13 +22,13 @@ from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.carriers import Completion, Trajectory
 from rollout.environments.builder import open_environment, open_multi_turn
-from rollout.environments.calls import descriptions
 from rollout.environments.protocol import Observation
-from rollout.environments.tools import TOOLS
 from rollout.episodes import Episodes
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.messages import Message
 from rollout.prompt.tokenizer import load_tokenizer
+from rollout.tool_calls import descriptions
+from rollout.tools import TOOLS
 
 SHOWN_ROWS = 20
 WIDTH = 110

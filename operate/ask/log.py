@@ -20,8 +20,8 @@ from operate.ask.answer import VotedAnswer
 from operate.ask.asker import Question, task_of
 from operate.ask.databases import locate_database
 from operate.ask.model import AskedModel
+from operate.ask.training_file import TrainingFile
 from operate.ask.verified import read_own_data
-from operate.chat.training_file import TrainingFile
 from records.files import Json
 from rewards.sql.dialect import dialect_named
 

@@ -19,7 +19,7 @@ from operate.ask.asker import Question
 from operate.ask.trust import Trust
 from records.files import Json
 from rewards.carriers import Value
-from rewards.tables.keys import parse_cells, read_keyed
+from rewards.record_keys import parse_cells, read_keyed
 from rewards.tables.records import read_lines_text
 from rollout.tasks.jsonl import FIELDS
 

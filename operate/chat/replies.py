@@ -20,8 +20,8 @@ from rewards.acts import act_of
 from rewards.carriers import Answer, Execution, Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Trajectory
-from rollout.environments.calls import written
 from rollout.prompt.dialog import with_outcome
+from rollout.tool_calls import written
 
 MOST_EARLIER = 8
 """Most earlier questions in the prompt of a follow-up."""

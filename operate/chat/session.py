@@ -11,10 +11,10 @@ from conf.schema.data import JsonlData
 from conf.terminal import say
 from operate.ask.asker import Question, task_of
 from operate.ask.model import open_named
+from operate.ask.training_file import TrainingFile
 from operate.ask.verified import read_own_data
 from operate.chat.exchange import Exchange, Result, Verdict
 from operate.chat.replies import Replier
-from operate.chat.training_file import TrainingFile
 from operate.serve import name_databases
 from rewards.carriers import SqlTask
 from rewards.sql.files import on_server

@@ -19,8 +19,8 @@ from records.carried import CARRIED, carried_by_run, read_carried, write_carried
 from records.files import Json, RecordsDamaged
 from records.heldout import read_answers
 from records.index.collect import BEST
-from records.index.index import RunIndex, RunRow
 from records.index.register import index_path
+from records.run_index import RunIndex, RunRow
 from records.run_settings import RunSettings
 from records.statistics.intervals import share_interval
 from records.trained_run import TrainedRun

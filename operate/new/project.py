@@ -22,8 +22,9 @@ from curation.folders import write_lines
 from curation.grow.checks import Grown
 from operate.new.questions import Problem, Usable
 from records.project_paths import SETTINGS, name_from
-from rewards.sql.budgets import DEFAULT, fit_budget
+from rewards.sql.budgets import fit_budget
 from rewards.sql.files import on_server
+from rewards.sql.growth import DEFAULT
 from rollout.models.hub import NAME
 
 TRAIN, HELDOUT, LEFT_OUT = "train.jsonl", "heldout.jsonl", "left_out.txt"

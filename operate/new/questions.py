@@ -21,12 +21,12 @@ from curation.grow.templates import draw_questions
 from operate.ask.databases import is_same_database, locate_database
 from operate.new.progress import Progress
 from rewards.carriers import SqlTask
+from rewards.record_keys import parse_cells, read_keyed
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseSchema, DatabaseUnreadable
-from rewards.tables.keys import parse_cells, read_keyed
 from rewards.tables.records import Record
 from rollout.tasks.carriers import Dropped
 from rollout.tasks.check import check_golds

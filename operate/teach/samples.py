@@ -10,9 +10,9 @@ from typing import Any, Literal
 from rewards.carriers import Answer, SqlTask
 from rewards.hosted.endpoint import FILTERED, Choice
 from rewards.sql.completion import END_THINK, THINK, extract_sql
-from rollout.environments.calls import BEGIN, BadCall, ToolCall, after_thoughts, read_call
-from rollout.environments.tools import FinalAnswer
 from rollout.environments.wording import Wording
+from rollout.tool_calls import BEGIN, BadCall, ToolCall, after_thoughts, read_call
+from rollout.tools import FinalAnswer
 
 Message = Mapping[str, Any]
 Reason = Literal[

@@ -11,8 +11,8 @@ from pydantic import TypeAdapter, ValidationError
 from records.bucket.store import Bucket, BucketFailed, stays_inside
 from records.checkpoint import MANIFEST, STATE, Manifest, read_as
 from records.files import write_atomically
-from records.index.index import RUN_ID, RunRow
 from records.run_folder import CHECKPOINTS
+from records.run_index import RUN_ID, RunRow
 
 ROW = ".index.json"
 """The run's row of the index. SQLite cannot share a file in a bucket."""

@@ -12,8 +12,8 @@ from conf.terminal import say
 from records.bucket.download import download_checkpoint, download_manifests, download_records, read_row
 from records.bucket.lease import RENEW_S, is_running
 from records.bucket.store import Bucket, BucketFailed
-from records.index.index import RunIndex
 from records.run_folder import CONFIG, LOCK
+from records.run_index import RunIndex
 
 
 def copy_run(key: str) -> Path:

@@ -24,8 +24,8 @@ from records.bucket.download import ROW, is_record, records_in, whole_checkpoint
 from records.bucket.lease import LEASE, RENEW_S, Lease, read_lease
 from records.bucket.store import Bucket, BucketFailed
 from records.checkpoint import MANIFEST, STATE, finished_checkpoints
-from records.index.index import RUN_ID, RunIndex
 from records.run_folder import CHECKPOINTS, CONFIG
+from records.run_index import RUN_ID, RunIndex
 
 WRITER = ".writer"
 """The file of a working folder with the name under which it holds the lease."""

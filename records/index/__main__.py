@@ -22,9 +22,9 @@ from conf.terminal import aligned, tell_errors, visible
 from records.bucket.reading import copy_index
 from records.digests import WeightsUnreadable, digest_of, weights_digest
 from records.index.collect import checkpoints, collect, garbage
-from records.index.index import RunIndex, RunRow
 from records.index.ranking import ranking
 from records.run_folder import is_open
+from records.run_index import RunIndex, RunRow
 
 LISTED = ("id", "name", "outcome", "steps", "greedy", "voting", "code", "started")
 

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from records.checkpoint import finished_checkpoints, remove, step_of
 from records.files import read_rows
-from records.index.index import RunIndex, RunRow
 from records.run_folder import CHECKPOINTS, METRICS, is_open
+from records.run_index import RunIndex, RunRow
 
 BEST = "eval/greedy_ex"
 """The metric whose highest value makes a checkpoint the best."""

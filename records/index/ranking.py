@@ -9,8 +9,8 @@ from records.checkpoint import step_of
 from records.files import read_rows
 from records.heldout import Evaluated, read_answers
 from records.index.collect import BEST, best_checkpoint
-from records.index.index import RunRow
 from records.run_folder import METRICS
+from records.run_index import RunRow
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

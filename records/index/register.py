@@ -14,9 +14,9 @@ from conf.options import FOLDER
 from conf.schema.root import TrainConfig
 from records.digests import split_digest
 from records.files import Json, RecordsDamaged, read_rows, write_atomically
-from records.index.index import RunIndex, RunRow, now, run_id
 from records.model_folder import policy_of
 from records.run_folder import CHECKPOINTS, CONFIG, METRICS, SUMMARY, is_open, read_config, read_summary
+from records.run_index import RunIndex, RunRow, now, run_id
 from records.states import FILE as STATES
 from records.summary import RunSummary, summarise
 from rollout.tasks import TaskSet

@@ -4,35 +4,22 @@ The size is that of the stored data, not the work of a query: a join that multip
 database of any size.
 """
 
-import math
-import os
 from datetime import UTC, datetime
 from operator import attrgetter
-from typing import ClassVar, TypeVar
+from typing import ClassVar
 
-from conf.schema.base import Section
 from conf.schema.reward import BudgetConfig
 from rewards.sql.files import on_server
+from rewards.sql.growth import DEFAULT, MIB_PER_S, fit_memory_mib, grow_budget, measure_file_mib
+from rewards.sql.growth import MIB as MIB
 
-Limits = TypeVar("Limits", bound=Section)
-
-MIB = 2**20
-DEFAULT = BudgetConfig()
 LEAST_S = {"sqlite": 1.0}
 """The time limit on an empty database. Most wrong candidates that reach it are joins without a condition."""
 OTHER_LEAST_S = 3.0
 """For engines that need time to plan, and may be behind a network."""
-MIB_PER_S = 8
-"""Each such part of the database adds a second. One GROUP BY over all rows takes about a quarter of that."""
 MOST_S = 600.0
 """The longest limit that a size gives."""
-MEMORY_PER_MIB = 4
-MOST_MEMORY_MIB = 4096
 UNCOUNTED = 2**62
-SMALL_MIB, MIB_PER_SHARE, MOST_SHARES = 10, 4, 100
-"""The default work is enough for a small database. Each further part adds as much, up to the limits of benchmarks."""
-MOST_CPU_S = 30.0
-"""Its second try must end before a reward actor counts as lost (reward.server.timeout_s)."""
 _LIMITS = {
     "VM step": "sqlite.vm_steps",
     "CPU budget": "cpu_s",
@@ -59,21 +46,7 @@ class TimeLimit(BudgetConfig):
 
 def fit_budget(budget: BudgetConfig, database: str) -> BudgetConfig:
     """The budget on one database: see `BudgetConfig.follows_size`. Raises DatabaseUnreadable."""
-    if not budget.follows_size or (size_mib := measure_mib(database)) <= SMALL_MIB:
-        return budget
-    shares = min(MOST_SHARES, 1 + math.ceil((size_mib - SMALL_MIB) / MIB_PER_SHARE))
-    cpu_s, memory = min(MOST_CPU_S, DEFAULT.cpu_s + size_mib // MIB_PER_S), _memory_mib(size_mib)
-    sqlite = _grow(budget.sqlite, DEFAULT.sqlite, vm_steps=shares * DEFAULT.sqlite.vm_steps, heap_mib=memory)
-    duckdb = _grow(budget.duckdb, DEFAULT.duckdb, memory_mib=memory)
-    postgres = _grow(budget.postgres, DEFAULT.postgres, cost=shares * DEFAULT.postgres.cost)
-    grown = _grow(budget, DEFAULT, cpu_s=cpu_s, wall_s=min(2 * MOST_CPU_S, DEFAULT.wall_s * cpu_s / DEFAULT.cpu_s))
-    return grown.model_copy(update={"sqlite": sqlite, "duckdb": duckdb, "postgres": postgres})
-
-
-def _grow(section: Limits, default: Limits, **larger: float) -> Limits:
-    own, usual = dict(section), dict(default)
-    update = {name: max(value, own[name]) for name, value in larger.items() if own[name] == usual[name]}
-    return section.model_copy(update=update)
+    return grow_budget(budget, database, measure_mib)
 
 
 def name_limit(error: str, budget: BudgetConfig, database: str, dialect: str) -> str | None:
@@ -97,7 +70,7 @@ def answering_budget(trained: BudgetConfig, database: str, dialect: str, timeout
     if _is_raised(trained):
         seconds = max(seconds, trained.cpu_s)
     seconds = timeout or seconds
-    memory = _memory_mib(size_mib)
+    memory = fit_memory_mib(size_mib)
     own = {
         "clock": datetime.now(UTC).replace(tzinfo=None).isoformat(" ", "milliseconds"),
         "follows_size": False,
@@ -116,12 +89,10 @@ def answering_budget(trained: BudgetConfig, database: str, dialect: str, timeout
 def measure_mib(database: str) -> float:
     """The size of a database. 0 for a missing file, which its executor reports. Raises DatabaseUnreadable."""
     if on_server(database):
-        from rewards.sql.postgres.databases import stored_bytes  # psycopg is optional
+        from rewards.sql.postgres import databases  # psycopg is optional
 
-        return stored_bytes(database) / MIB
-    # A database that is in use has its newest rows in a log beside it.
-    files = (database, f"{database}-wal", f"{database}.wal")
-    return sum(os.path.getsize(file) for file in files if os.path.isfile(file)) / MIB
+        return databases.measure_mib(database)
+    return measure_file_mib(database)
 
 
 def _is_raised(budget: BudgetConfig) -> bool:
@@ -130,8 +101,3 @@ def _is_raised(budget: BudgetConfig) -> bool:
         or budget.sqlite.vm_steps > DEFAULT.sqlite.vm_steps
         or budget.postgres.cost > DEFAULT.postgres.cost
     )
-
-
-def _memory_mib(size_mib: float) -> int:
-    """A power of two, because a process starts anew for another limit."""
-    return min(MOST_MEMORY_MIB, 1 << math.ceil(math.log2(max(1.0, MEMORY_PER_MIB * size_mib))))

@@ -24,7 +24,7 @@ from rewards.sql.dialect import Dialect, dialect_named
 from rewards.sql.files import on_server
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import DatabaseSchema, fold
-from rewards.tables.keys import fold_key
+from rewards.tables.records import fold_key
 from rewards.tables.text import read_text
 
 SUFFIX = ".semantic.yaml"

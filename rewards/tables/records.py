@@ -1,5 +1,6 @@
 """Reads a file of questions, conversations or predictions as records: JSON lines, a JSON list, CSV, TSV, .xlsx or
-Parquet. Errors name the file and the place in it. Keys stay as they are written; keys.py finds the known ones.
+Parquet. Errors name the file and the place in it. Keys stay as they are written; rewards/record_keys.py finds the
+known ones.
 """
 
 import json
@@ -245,3 +246,12 @@ def _record(where: str, index: int, entry: object, line: int | None = None) -> R
     if not isinstance(entry, dict):
         raise DataError(f"{where}: a JSON object is expected, not a {type(entry).__name__}")
     return Record(where=where, index=index, fields=entry, line=line)
+
+
+def fold_key(name: str) -> str:
+    """A key as it is compared.
+
+    >>> fold_key(" DB ID")
+    'db_id'
+    """
+    return "_".join(name.casefold().replace("-", " ").split())

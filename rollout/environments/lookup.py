@@ -19,10 +19,11 @@ from rewards.sql.query import Query
 from rewards.sql.repair import repair_query
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseUnreadable, Table, fold, name_parts
+from rollout.described import DescribedColumn, by_table, one_table, without_comments
 from rollout.environments.protocol import EpisodeLost
 from rollout.environments.wording import USUAL, Wording
 from rollout.prompt.results import result_text
-from rollout.prompt.schema import SERIALISERS, DescribedColumn, SchemaReader, by_table, one_table, without_comments
+from rollout.prompt.schema import SERIALISERS, SchemaReader
 
 KEPT = 20_000
 """Replies that are remembered."""

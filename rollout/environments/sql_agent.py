@@ -11,10 +11,10 @@ from rewards.carriers import Answer, SqlTask
 from rewards.exploration import wasted_look
 from rewards.outcomes import options_named
 from rollout.carriers import Mistake
-from rollout.environments.calls import Arguments, BadCall, read_call
 from rollout.environments.lookup import Lookup
 from rollout.environments.protocol import Observation, Text
-from rollout.environments.tools import ExecuteSql, FinalAnswer, GetTableSchema
+from rollout.tool_calls import Arguments, BadCall, read_call
+from rollout.tools import ExecuteSql, FinalAnswer, GetTableSchema
 
 
 class AgentEpisode:

@@ -11,7 +11,7 @@ from sqlglot import exp
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.query import ParseFailure
-from rollout.prompt.evidence import add_evidence
+from rollout.evidence import add_evidence
 from rollout.semantic.decomposition import qualified
 from rollout.tasks.notes import Notes, notes_of
 

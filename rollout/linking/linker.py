@@ -9,8 +9,8 @@ from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import fold
-from rollout.prompt.evidence import add_evidence
-from rollout.prompt.schema import NAMES, Described, DescribedColumn, Quoted, lower_case
+from rollout.described import NAMES, Described, DescribedColumn, Quoted, lower_case
+from rollout.evidence import add_evidence
 
 Order = Callable[[Sequence[DescribedColumn]], list[DescribedColumn]]
 """Puts columns into the order in which a long prompt leaves them out. Those that it omits are unrelated to the

@@ -24,6 +24,7 @@ from rewards.sql.examples import literal
 from rewards.sql.keys import stated_keys
 from rewards.sql.schema import fold
 from rewards.words import spoken
+from rollout.described import Described, DescribedColumn, Quoted
 from rollout.linking.alignment import Numbers
 from rollout.linking.features import OUTPUTS, SchemaFeatures
 from rollout.linking.mentions import Mentions
@@ -31,7 +32,6 @@ from rollout.linking.network import read_network
 from rollout.linking.roles import ROLES
 from rollout.linking.tables import LARGE, choose_tables, shortlist_tables
 from rollout.linking.values import DECAY, key_of
-from rollout.prompt.schema import Described, DescribedColumn, Quoted
 
 NEEDED = 0.4
 """Least probability of a hinted table or column. A missing hint costs more than one too many."""

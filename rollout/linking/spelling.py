@@ -8,10 +8,10 @@ A policy copies a value from its prompt. So a text that the question spells as i
 from rewards.carriers import SqlTask
 from rewards.sql.examples import literal
 from rewards.sql.schema import fold
+from rollout.described import Described, Quoted
 from rollout.linking.mentions import Mentions
 from rollout.linking.values import key_of
-from rollout.prompt.cut import words
-from rollout.prompt.schema import Described, Quoted
+from rollout.stems import words
 
 ROWS = 50_000
 """Rows of each table that are read. The first question waits for that."""

@@ -14,9 +14,9 @@ from typing import Any, Protocol
 from jinja2 import TemplateError
 
 from conf.errors import QuorumError, first_line
-from rollout.environments.calls import BEGIN, END, ToolCall, read_call, written
-from rollout.environments.tools import EXAMPLES, TOOLS
 from rollout.prompt.messages import Message, TemplateUnfit, opened_by
+from rollout.tool_calls import BEGIN, END, ToolCall, read_call, written
+from rollout.tools import EXAMPLES, TOOLS
 
 _FAULTS = (TemplateError, TypeError, ValueError, AttributeError, LookupError, ArithmeticError, RecursionError)
 """The errors of rendering: jinja's own, and those of expressions in the template."""

@@ -8,18 +8,17 @@ training and counts as wrong in an evaluation. This is not an error: the user ge
 """
 
 import json
-import re
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
-from functools import lru_cache
 from pathlib import Path
 
 from conf.terminal import visible
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import fold, name_parts
-from rewards.words import split_words
 from rollout.carriers import Prompt
-from rollout.prompt.schema import DescribedColumn, by_table
+from rollout.described import DescribedColumn, by_table
+from rollout.stems import ascii_words as ascii_words
+from rollout.stems import words
 
 CUT = "cut_columns.jsonl"
 _NAMED = 3
@@ -27,23 +26,6 @@ _NAMED = 3
 _NAME_WEIGHT = 4
 _VALUE_WEIGHT = 3
 _TABLE_WEIGHT = 2
-_WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
-_PLURAL = re.compile(r"(?P<y>ies?)$|(?<=ss|ch|sh)es$|(?<=x)es$|(?<=[^s])s$")
-_EVERYDAY = frozenset(
-    "a an and are as at be by do for from has have in is it not of on or that the to was were what which with".split()
-)
-"""Words that are in every question, so they say nothing about a column such as `is_open`."""
-
-
-@lru_cache(maxsize=16384)
-def words(text: str) -> frozenset[str]:
-    """Lower-case words without plural endings. snake_case and camelCase names are split."""
-    return ascii_words(text) if text.isascii() else frozenset(map(_stem, split_words(text))) - _EVERYDAY
-
-
-def ascii_words(text: str) -> frozenset[str]:
-    """`words` that knows only ASCII letters. Trained prompts and stored selectors depend on just these words."""
-    return frozenset(_stem(word.lower()) for word in _WORD.findall(text)) - _EVERYDAY
 
 
 def least_relevant_first(columns: Sequence[DescribedColumn], text: str) -> list[DescribedColumn]:
@@ -119,13 +101,6 @@ def _score(column: DescribedColumn, question_words: frozenset[str]) -> int:
         + _VALUE_WEIGHT * len(values & question_words)
         + _TABLE_WEIGHT * len(words(column.table) & question_words)
     )
-
-
-def _stem(word: str) -> str:
-    """The word without a plural ending. "entries" and "entry" both become "entry"."""
-    if len(word) <= 3:
-        return word
-    return _PLURAL.sub(lambda match: "y" if match["y"] else "", word)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

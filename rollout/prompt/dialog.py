@@ -21,8 +21,8 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rollout.carriers import Prompt
 from rollout.errors import PromptTooLong
+from rollout.evidence import split_evidence
 from rollout.prompt.chat import Chat, ChatTokenizer, Rendered, rendered
-from rollout.prompt.evidence import split_evidence
 from rollout.prompt.glossary import glossary_text
 from rollout.prompt.messages import Message, TemplateUnfit, opened_by
 from rollout.prompt.renderer import PromptRenderer

@@ -16,8 +16,7 @@ from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rollout.carriers import Prompt
-from rollout.environments.calls import descriptions
-from rollout.environments.tools import TOOLS
+from rollout.described import Described, DescribedColumn, by_table, without_comments
 from rollout.errors import PromptTooLong
 from rollout.linking.linker import Order, build_linker
 from rollout.prompt.chat import Chat, ChatTokenizer, Tools, check_calls, shows_tools
@@ -25,17 +24,11 @@ from rollout.prompt.cut import find_named, least_relevant_first, least_relevant_
 from rollout.prompt.messages import TEMPLATES, TemplateUnfit
 from rollout.prompt.parsers import VllmParser
 from rollout.prompt.rows import RowReader
-from rollout.prompt.schema import (
-    SERIALISERS,
-    Described,
-    DescribedColumn,
-    SchemaReader,
-    Schemas,
-    by_table,
-    without_comments,
-)
+from rollout.prompt.schema import SERIALISERS, SchemaReader, Schemas
 from rollout.prompt.tokens import ControlTokenInData, TextEncoder
 from rollout.prompt.wording import apply_marks
+from rollout.tool_calls import descriptions
+from rollout.tools import TOOLS
 
 
 class PromptRenderer:

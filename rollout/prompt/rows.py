@@ -17,8 +17,8 @@ from rewards.sql.examples import MAX_VALUE_CHARS, literal
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
-from rollout.prompt.cut import words
-from rollout.prompt.schema import Described, by_table, lower_case
+from rollout.described import Described, by_table, lower_case
+from rollout.stems import words
 
 SEARCHED_ROWS = 200
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import fold
-from rollout.prompt.evidence import add_evidence
+from rollout.evidence import add_evidence
 from rollout.semantic.decomposition import PARTS
 from rollout.semantic.edited import model_of
 from rollout.semantic.model import Entity, default_label

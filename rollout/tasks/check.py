@@ -7,6 +7,7 @@ infrastructure lost a gold query, its task is dropped as "gold unscorable", neve
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from typing import TypeVar
 
 from conf.schema.reward import BudgetConfig, ExecutionReward, RewardConfig
 from rewards.carriers import SqlTask
@@ -15,7 +16,6 @@ from rewards.sql.budgets import name_limit
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
-from rollout.carriers import Prompt
 from rollout.errors import PromptTooLong
 from rollout.tasks.carriers import DataError, Dropped, DropReason
 
@@ -99,6 +99,10 @@ def check_databases(tasks: Sequence[SqlTask], read: Callable[[SqlTask], object])
         if (detail := faults[primary(task)]) is not None
     )
     return Checked(tasks=readable, dropped=tuple(dropped))
+
+
+Prompt = TypeVar("Prompt")
+"""Whatever is made of a task: tasks know nothing of prompts."""
 
 
 def check_prompts(tasks: Sequence[SqlTask], render: Callable[[SqlTask], Prompt]) -> tuple[list[Prompt], list[Dropped]]:

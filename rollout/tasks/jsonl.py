@@ -16,8 +16,8 @@ from rewards.answers.doubts import warn_of_doubts
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import Expected, KnownAnswer, SqlTask
 from rewards.outcomes import is_bare
+from rewards.record_keys import parse_cells, read_keyed
 from rewards.sql.files import SERVER, SUFFIXES, engine_of, instance_files, on_server
-from rewards.tables.keys import parse_cells, read_keyed
 from rewards.words import split_words
 from rollout.tasks.carriers import DataError, Dropped, TaskSet, Trace
 from rollout.tasks.heldout import hold_out, hold_out_share

@@ -14,8 +14,7 @@ from conf.terminal import visible
 from rewards.carriers import Said, Transcript
 from rewards.chat_messages import REASONING_FIELDS, is_reasoning, read_reasoning, unify_think_tags
 from rewards.sql.completion import END_THINK, THINK, begins_query, unfenced
-from rewards.tables.keys import fold_key
-from rewards.tables.records import Record, load_json
+from rewards.tables.records import Record, fold_key, load_json
 from rollout.tasks.carriers import DataError
 
 Role = Literal["system", "user", "assistant", "tool"]

@@ -19,12 +19,12 @@ from conf.schema.stages import ClusterConfig
 from rewards.carriers import Answer, SqlTask
 from rewards.ray_start import start_private_ray
 from rollout.carriers import Group, Prompt
-from rollout.environments.calls import call_structure
 from rollout.environments.protocol import Observation, Text
-from rollout.environments.tools import TOOLS
 from rollout.episodes import Episodes, MultiTurn, ObservationEncoder
 from rollout.errors import EngineStartFailed, ModelFolderMissing, NotEnoughMemory
 from rollout.pool import RolloutPool
+from rollout.tool_calls import call_structure
+from rollout.tools import TOOLS
 from rollout.weights.handle import SyncReport
 from rollout.weights.shared_memory import SharedMemorySender
 from trainer.learner.policy import gathered_weights

@@ -11,8 +11,9 @@ import pytest
 from conf.schema.reward import BudgetConfig, SqliteBudget
 from conf.terminal import cell
 from operate.ask.many import format_table, json_value
-from rewards.sql.budgets import DEFAULT, MIB, answering_budget, fit_budget
+from rewards.sql.budgets import answering_budget, fit_budget
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.growth import DEFAULT, MIB
 from rewards.sql.query import Query
 from tests.dogs import write_dogs, write_duckdb_dogs
 from tests.postgres import server_or_skip, write_script

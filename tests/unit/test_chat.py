@@ -17,14 +17,14 @@ from conf.schema.environment import SqlAgent
 from conf.schema.rollout import PromptConfig
 from operate.ask.model import AskedModel
 from operate.ask.samplers import as_completion
+from operate.ask.training_file import TrainingFile
 from operate.chat.__main__ import main
 from operate.chat.chart import choose_bars, choose_lines
 from operate.chat.exchange import Result
 from operate.chat.replies import Replier
 from operate.chat.session import Session, open_session
-from operate.chat.training_file import TrainingFile
 from records.carried import Carried, read_carried
-from rollout.environments.calls import written
+from rollout.tool_calls import written
 from tests.shop_chat import BY_CITY, CARRIED, COUNT, LAMPS, carrying, reply, said, write_shop
 from tests.unit.test_after_the_run import run  # noqa: F401 (a fixture)
 from tests.unit.test_think_tags import PLAIN, tokenizer_of

@@ -9,7 +9,7 @@ import pyarrow.parquet
 import pytest
 
 from conf.schema.data import DialogsData, JsonlData
-from operate.chat.training_file import TrainingFile
+from operate.ask.training_file import TrainingFile
 from rewards.carriers import SqlTask
 from rollout.tasks.dialogs import load_own
 from rollout.tasks.jsonl import load_jsonl

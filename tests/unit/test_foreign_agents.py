@@ -18,9 +18,9 @@ from conf.load import load
 from conf.schema.agent import AgentBenchmark
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
-from rollout.environments.calls import descriptions
-from rollout.environments.tools import TOOLS
 from rollout.environments.wording import read_wording
+from rollout.tool_calls import descriptions
+from rollout.tools import TOOLS
 from tests.postgres import server_or_skip
 from tests.unit.chat_server import Reply, Serve
 from tests.unit.test_think_tags import PLAIN, tokenizer_of

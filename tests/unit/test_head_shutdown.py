@@ -12,9 +12,9 @@ from conf.schema.root import TrainConfig
 from operate.jobs.client import FOLDER, JobInfo, JobsClient, JobsUnavailable, JobUnknown
 from operate.jobs.shutdown import CAUSE, end_jobs, record
 from records.index.__main__ import listing
-from records.index.index import RunIndex
 from records.index.register import Registration, record_stopped
 from records.run_folder import RunFolder, read_summary
+from records.run_index import RunIndex
 from records.states import FILE as STATES
 
 

@@ -12,12 +12,12 @@ from conf.load import load
 from conf.schema.data import JsonlData, QuestionColumns
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
-from rollout.environments.calls import descriptions
-from rollout.environments.tools import TOOLS
 from rollout.prompt.dialog import DialogRenderer
 from rollout.tasks import TaskSet, builder
 from rollout.tasks.dialogs import read_own_dialogs
 from rollout.tasks.jsonl import read_split
+from rollout.tool_calls import descriptions
+from rollout.tools import TOOLS
 from tests.dogs import write_dogs
 from tests.unit.test_own_prompt import byte_tokenizer
 from trainer.data import checked

@@ -23,8 +23,8 @@ from records.index.ranking import ranking
 from records.model_folder import model_folder
 from records.report.course import scores_of
 from records.trained_run import trained_run
-from rollout.environments.calls import written
 from rollout.errors import ModelFolderMissing
+from rollout.tool_calls import written
 from tests.dogs import write_dogs
 from tests.unit.test_after_the_run import run  # noqa: F401 (a fixture)
 from tests.unit.test_run_index import ROW

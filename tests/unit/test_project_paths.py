@@ -14,13 +14,13 @@ from conf.own_files import read_command_line
 from conf.paths import absolute
 from conf.schema.benchmark import JsonlQuestions
 from conf.schema.root import TrainConfig
+from operate.ask.training_file import TrainingFile
 from operate.ask.verified import read_own_data
-from operate.chat.training_file import TrainingFile
 from operate.new.project import Project
 from records.identity import Fact, Identity
-from records.index.index import RunIndex
 from records.index.register import Registration
 from records.run_folder import RunFolder, read_config
+from records.run_index import RunIndex
 from rewards.carriers import SqlTask
 from tests.dogs import write_dogs
 from trainer.saved_settings import with_saved_settings

@@ -10,9 +10,11 @@ from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.sqlite.schema import READ_STEPS
 from rewards.sql.sqlite.shown import quoted
+from rollout.described import by_table
 from rollout.prompt import PromptRenderer, PromptTooLong
-from rollout.prompt.cut import least_relevant_first, least_relevant_tables_first, words
-from rollout.prompt.schema import SchemaReader, by_table
+from rollout.prompt.cut import least_relevant_first, least_relevant_tables_first
+from rollout.prompt.schema import SchemaReader
+from rollout.stems import words
 
 
 class WordTokenizer:

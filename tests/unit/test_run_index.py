@@ -15,9 +15,9 @@ from conf.load import load
 from conf.schema.root import TrainConfig
 from records.index.__main__ import comparison, full, listing, main
 from records.index.collect import best_checkpoint, collect, garbage
-from records.index.index import IndexUnusable, RunIndex, RunRow
 from records.index.register import CODE_VERSION, Registration, code_version, data_digests, parent_checkpoint
 from records.run_folder import RunFolder
+from records.run_index import IndexUnusable, RunIndex, RunRow
 from records.summary import summarise
 from rewards.carriers import SqlTask
 from rollout.tasks import TaskSet

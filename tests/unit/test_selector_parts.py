@@ -13,12 +13,13 @@ import pytest
 from measure.linking.joined import join_databases, rename_tables
 from rewards.sql.dialect import dialect_of
 from rewards.sql.sqlite.schema import read_schema
+from rollout.described import DescribedColumn
 from rollout.linking.features import SchemaFeatures
 from rollout.linking.roles import read_query
 from rollout.linking.selector import Selector
 from rollout.linking.tables import choose_tables, shortlist_tables
 from rollout.linking.values import common_substring
-from rollout.prompt.schema import DescribedColumn, SchemaReader
+from rollout.prompt.schema import SchemaReader
 from tests.unit.test_selector import WORLDS, dog_task, write_world
 
 INF = np.inf

@@ -8,7 +8,8 @@ from pathlib import Path
 
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
-from rollout.prompt.schema import SchemaReader, by_table, serialise_ddl
+from rollout.described import by_table
+from rollout.prompt.schema import SchemaReader, serialise_ddl
 from rollout.tasks.carriers import TaskSet
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.corpus import build_corpus

@@ -19,14 +19,14 @@ from operate.ask.agent import response
 from rewards.carriers import Answer, Execution, Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.engine import Detokenizer
-from rollout.environments.calls import ToolCall, read_call, written
 from rollout.environments.lookup import Lookup
 from rollout.environments.protocol import EpisodeLost, Observation, Text
 from rollout.environments.sql_agent import AgentEpisode
-from rollout.environments.tools import TOOLS
 from rollout.prompt import PromptRenderer
 from rollout.prompt.messages import TemplateUnfit
 from rollout.tasks.carriers import TaskSet, WorkedEpisode
+from rollout.tool_calls import ToolCall, read_call, written
+from rollout.tools import TOOLS
 from tests.dogs import write_dogs
 from tests.postgres import server_or_skip
 from tests.unit.test_think_tags import PLAIN, tokenizer_of

@@ -10,8 +10,8 @@ from conf.cli import run_entrypoint
 from conf.errors import ConfigError, QuorumError
 from conf.schema.root import TrainConfig
 from conf.sweep import combinations
-from records.index.index import RunIndex
 from records.index.ranking import ranking
+from records.run_index import RunIndex
 from rollout.tasks import load_tasks
 from tests.unit.test_run_index import ROW, checkpoint
 from trainer.command import TrainingCommand

@@ -21,10 +21,10 @@ from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Prompt
 from rollout.environments.builder import open_environment
-from rollout.environments.calls import written
 from rollout.environments.protocol import Observation, Text
 from rollout.episodes import ObservationEncoder
 from rollout.tasks import DataError, TaskSet, load_tasks
+from rollout.tool_calls import written
 from trainer.data import checked
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.corpus import build_corpus, tokenizer_texts

@@ -12,20 +12,20 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import zip_longest
 
-from conf.schema.rollout import PromptConfig
+from conf.schema.rollout import SPACED, PromptConfig
 from rewards.acts import gold_reply
 from rewards.carriers import SqlTask
 from rewards.sql.completion import END_THINK, THINK
 from rollout.carriers import Prompt
 from rollout.engine import Detokenizer
-from rollout.environments.calls import BEGIN, END
 from rollout.environments.protocol import Observation
 from rollout.episodes import ObservationEncoder
 from rollout.prompt import ChatTokenizer, PromptTooLong
 from rollout.prompt.dialog import DialogRenderer
-from rollout.prompt.schema import SPACED, SchemaReader
+from rollout.prompt.schema import SchemaReader
 from rollout.prompt.tokens import TextEncoder
 from rollout.tasks.carriers import Dropped, DropReason, TaskSet, Trace, WorkedEpisode
+from rollout.tool_calls import BEGIN, END
 from trainer.sft.plain import single_spaced
 from trainer.sft.spellings import LOWER_STYLES, STYLES, Spellings, dealt
 from trainer.sft.transcripts import NotExact, TranscriptWriter, Written, turn_parts

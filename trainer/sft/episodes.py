@@ -7,12 +7,12 @@ will see.
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 
+from conf.schema.rollout import SPACED
 from conf.schema.root import TrainConfig
 from rewards.carriers import Answer, SqlTask
 from rewards.outcomes import is_bare
 from rollout.environments.builder import Make, open_environment
 from rollout.environments.protocol import Text
-from rollout.prompt.schema import SPACED
 from rollout.tasks.carriers import DataError, Dropped, WorkedEpisode
 from trainer.sft.cache import seed_of
 from trainer.sft.scripts import Line, draft_script, misspelt, script

@@ -28,11 +28,12 @@ from sqlglot import exp
 from sqlglot.errors import SqlglotError
 from sqlglot.optimizer.scope import Scope, traverse_scope
 
+from conf.schema.rollout import SPACED
 from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.dialect import Dialect
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import DatabaseSchema, fold
-from rollout.prompt.schema import SPACED, lower_case
+from rollout.described import lower_case
 
 _SPACE = re.compile(r"""("(?:[^"]|"")*"|'(?:[^']|'')*'|`[^`]*`|\[[^\]]*\])|\s+(?=[,;)])|(?<=\()\s+|(\s+)""")
 """Matches text in quotes or brackets, white space that nothing needs, and other white space."""

@@ -16,9 +16,9 @@ from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.dialect import dialect_of
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import fold
-from rollout.environments.calls import written
-from rollout.environments.tools import MOST_TABLES
-from rollout.prompt.schema import lower_case
+from rollout.described import lower_case
+from rollout.tool_calls import written
+from rollout.tools import MOST_TABLES
 
 TRIES = 0.5
 """Share of direct scripts that try their query before they answer."""

@@ -20,7 +20,8 @@ from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import file_beside
 from rewards.sql.schema import WholeKey, fold
-from rollout.prompt.schema import NAMES, Described, DescribedColumn, RenamedColumn, SchemaReader, by_table
+from rollout.described import NAMES, Described, DescribedColumn, RenamedColumn, by_table
+from rollout.prompt.schema import SchemaReader
 
 _WORDS = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
 Style = Callable[[Sequence[str]], str]

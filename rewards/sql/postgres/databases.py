@@ -17,8 +17,9 @@ import psycopg
 from psycopg import conninfo, pq
 from psycopg.sql import SQL, Identifier
 
-from conf.paths import refuse_server_address
+from conf.server_address import refuse_server_address
 from rewards.sql.files import SERVER, Stamp, digest, located, on_server
+from rewards.sql.growth import MIB, measure_file_mib
 from rewards.sql.postgres.loaders import JSON, register_loaders
 from rewards.sql.postgres.messages import first_line
 from rewards.sql.postgres.script import postgis_schema, run_script
@@ -110,6 +111,11 @@ def content_key(database: str) -> str:
 def stored_bytes(database: str) -> int:
     """The size of the tables of a database. Raises DatabaseUnreadable."""
     return _size(database, int(time.monotonic() / SIZE_S))
+
+
+def measure_mib(database: str) -> float:
+    """The size of a database on the user's server, or of the script that makes one. Raises DatabaseUnreadable."""
+    return stored_bytes(database) / MIB if on_server(database) else measure_file_mib(database)
 
 
 @contextmanager

@@ -7,7 +7,7 @@ import psycopg
 
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import Value
-from rewards.sql.postgres.databases import readable
+from rewards.sql.postgres.databases import measure_mib, readable
 from rewards.sql.postgres.sandbox import Request
 from rewards.sql.processes.cells import unpacked
 from rewards.sql.processes.executor import ProcessExecutor
@@ -43,4 +43,4 @@ class PostgresEngine:
 
 def postgres_executor(size: int) -> ProcessExecutor:
     """At most `size` processes, each with connections of its own."""
-    return ProcessExecutor(PostgresEngine(), size)
+    return ProcessExecutor(PostgresEngine(), size, measure_mib)

@@ -18,7 +18,7 @@ from typing import TypeVar
 
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import Execution
-from rewards.sql.budgets import fit_budget
+from rewards.sql.growth import Measure, grow_budget, measure_file_mib
 from rewards.sql.processes.dispatch import Counts, Outcome, Pending, QueryBatch, Slot
 from rewards.sql.processes.engine import Engine
 from rewards.sql.processes.worker import Worker
@@ -36,8 +36,9 @@ class ExecutorsBusy(Exception):
 class ProcessExecutor:
     """`size` executor processes, started when they are needed. See Executor in rewards/sql/dialect.py."""
 
-    def __init__(self, engine: Engine, size: int) -> None:
+    def __init__(self, engine: Engine, size: int, measure: Measure = measure_file_mib) -> None:
         self._engine = engine
+        self._measure = measure
         self.size = size
         self._counts = Counts()
         self._idle: list[Worker | None] = [None] * size
@@ -63,7 +64,7 @@ class ProcessExecutor:
         for index, query in enumerate(queries):
             try:
                 if (key := (id(query.budget), query.database)) not in fitted:
-                    fitted[key] = fit_budget(query.budget, query.database)
+                    fitted[key] = grow_budget(query.budget, query.database, self._measure)
                 if fitted[key] is not query.budget:
                     query = replace(query, budget=fitted[key])
                 request = self._engine.request(query, readable(query.database))

@@ -23,8 +23,8 @@ from curation.single_table.splits import find_near_copies, normalised
 from records.files import Json, RowWriter
 from records.project_paths import find_project, name_from
 from rewards.carriers import SqlTask
+from rewards.record_keys import parse_cells, read_keyed
 from rewards.sql.files import on_server
-from rewards.tables.keys import parse_cells, read_keyed
 from rewards.tables.records import RECORD_SUFFIXES
 from rollout.tasks.carriers import TaskSet
 from rollout.tasks.dialogs import PLACE, load_own

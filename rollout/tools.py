@@ -6,7 +6,7 @@ from typing import Annotated, Any, Self
 from pydantic import Field, model_validator
 
 from rewards.carriers import Outcome
-from rollout.environments.calls import Arguments
+from rollout.tool_calls import Arguments
 
 MOST_TABLES = 8
 """Tables that one call can describe."""

@@ -16,7 +16,7 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 
 from conf.errors import first_line
 from rewards.sql.completion import END_THINK, THINK
-from rollout.environments.arguments import read_arguments
+from rollout.tool_arguments import read_arguments
 
 BEGIN, END = "<tool_call>", "</tool_call>"
 Malformed = Literal["no_call", "bad_json", "unknown_tool", "bad_arguments", "trailing_text"]

@@ -16,7 +16,7 @@ from conf.notice import warn_once
 from conf.terminal import visible
 from rewards.answers.column import NO_VALUES, check_no_queries, check_number, settle_answers
 from rewards.sql.pasted import mend_pasted
-from rewards.tables.records import Record, load_json, read_records
+from rewards.tables.records import Record, fold_key, load_json, read_records
 
 NEAR = 0.82
 """Least similarity of a near miss: `order` is one of `ordered`, and `expected_sql` none of `expected`."""
@@ -32,15 +32,6 @@ _WORDS = frozenset(("answered", "answerer", "questioner", "sources", "schemas"))
 _GAPS = NO_VALUES | {"null", "n/a", "-"}
 _MAY_LACK = frozenset(("sql", "gold_sqls", "evidence", "ordered", "trace", "expected"))
 """Keys whose cell is left out if it only marks a gap."""
-
-
-def fold_key(name: str) -> str:
-    """A key as it is compared.
-
-    >>> fold_key(" DB ID")
-    'db_id'
-    """
-    return "_".join(name.casefold().replace("-", " ").split())
 
 
 class Keys:
