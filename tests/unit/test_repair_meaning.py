@@ -95,6 +95,7 @@ REFUSED = {
     "an absent table in a join": "SELECT count(*) FROM stay JOIN invoice ON invoice.stay_id = stay.id",
     "an absent table in a subquery": "SELECT name FROM patient WHERE id IN (SELECT patient_id FROM invoice)",
     "an absent table as a qualifier": "SELECT invoice.fee FROM stay",
+    "a qualifier of another table": "SELECT sum(drug.fee) FROM stay",
     "a text that cannot be looked up": "SELECT id FROM patient WHERE name = 'dot' AND trim(town) <> 'rye'",
 }
 

@@ -82,7 +82,8 @@ def find_homes(scope: Scope, column: exp.Column, sources: Sequence[Source]) -> l
         named = [scope.facts.catalog.source(table, sources)]
         if found := _having(column, named) or _forms(column, named):
             return found
-    elif column.table and not meant:
+        raise Unmendable  # payment.total is not the total of the orders that FROM has
+    if column.table and not meant:
         return _homes_of_unknown(scope, column, sources)
     if found := _having(column, meant):
         return found
