@@ -129,6 +129,20 @@ def test_a_python_program_imports_nothing_slow_and_of_our_packages_only_conf() -
     assert set(imported) & {*PACKAGES, *SLOW, "hydra", "omegaconf", "pydantic"} == {"conf", "quorum"}
 
 
+def test_every_module_of_rollout_can_be_the_first_import() -> None:
+    """Its `__init__` files import modules, and the check of the layers does not see Python run them."""
+    program = """
+import importlib, sys
+for module in sys.argv[1:]:
+    for name in [name for name in sys.modules if name.startswith("rollout.")]:
+        del sys.modules[name]
+    importlib.import_module(module)
+"""
+    command = [sys.executable, "-c", program, *(name for name in modules() if name.startswith("rollout."))]
+    answer = subprocess.run(command, capture_output=True, text=True, timeout=300, cwd=ROOT)
+    assert answer.returncode == 0, answer.stderr
+
+
 def test_every_folder_of_modules_is_a_package() -> None:
     """The check of the layers sees no others."""
     folders = {file.parent for package in PACKAGES for file in (ROOT / package).rglob("*.py")}
