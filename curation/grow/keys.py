@@ -12,7 +12,6 @@ from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rewards.sql.reader import Reader
 from rewards.sql.schema import fold
-from rewards.words import name_stem
 
 _ENDING = re.compile(r" ?\b(id|code|name|key|number|no)$")
 
@@ -84,20 +83,11 @@ def _leads_to_one_row(link: Link) -> bool:
     key, table = link.key, link.parent.table
     if not key.unique or (link.inferred and link.field is link.child.label):
         return False
-    if link.inferred and _numbers_own_rows(link):
-        return False
     if [column for column in table.columns if column.primary_key] == [key.column]:
         return True
     if any(fold(one.column) == fold(key.column.name) for one in table.foreign_keys):
         return False
     return not link.inferred or key.role == "key" or key is link.parent.label
-
-
-def _numbers_own_rows(link: Link) -> bool:
-    """Whether both tables number their rows in a column of one name, which is that of neither table."""
-    name, table = name_stem(link.field.column.name), name_stem(link.parent.table.name)
-    same = name == name_stem(link.key.column.name) and table not in name
-    return same and link.field.unique and all(isinstance(value, int) for value in link.field.values)
 
 
 def _choose_links(found: Sequence[Link]) -> Sequence[Link]:

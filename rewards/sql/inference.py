@@ -1,9 +1,11 @@
 """Infers keys that a database does not declare, from the names and the contents of its columns.
 
 A column refers to another if the other's values are unique and include nearly all of its own. Small numbers are found
-in any column of ids, so numbers also need names that fit. Texts need none.
+in any column of ids, so numbers also need names that fit. Texts need none. Two tables that each number
+their own rows have no key in these numbers, though the columns have one name.
 """
 
+import re
 import threading
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -13,7 +15,7 @@ from rewards.carriers import Execution
 from rewards.sql.probe import Probe
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import Column, DatabaseSchema, Table, fold
-from rewards.words import NO_IDS, name_stem
+from rewards.words import NO_IDS, name_stem, spoken
 
 SAMPLED_ROWS = 1000
 """Rows of a table that suggest keys, and of a child that are looked up in the parent."""
@@ -24,6 +26,13 @@ MIN_TEXTS = 3
 MAX_CHECKS = 300
 """Most pairs of columns that are checked in one database."""
 _ID_ENDINGS = ("id", "code", "key", "no", "num", "number")
+_ENDING = re.compile(f"({'|'.join(_ID_ENDINGS)})$")
+_WHOLE = re.compile(r"(\d{1,20})(\.0+)?")
+"""A whole number, also where an import has made a text or a float of it."""
+_ANY_ROW = frozenset("row rec record entry line seq sequence serial index idx object auto pk o u".split())
+"""What stands before the ending in names that fit the rows of any table: row_id, SeqNo, oid."""
+DENSE = 0.8
+"""Least share of the numbers between its first and its last that a running number has. Some rows are deleted."""
 
 Reference = tuple[tuple[str, str], tuple[str, str]]
 """A folded table name with a column, and the same of what it refers to."""
@@ -39,6 +48,10 @@ class _Sampled:
     texts: frozenset[str]
     unique: bool
     """Whether no value repeats in the sample."""
+    numbered: bool
+    """Whether each value of the sample is another whole number."""
+    running: bool
+    """Whether these numbers also have hardly a gap."""
 
 
 def find_references(schema: DatabaseSchema, probe: Probe) -> tuple[Reference, ...]:
@@ -77,7 +90,16 @@ def _sample(table: Table, probe: Probe) -> Iterator[_Sampled]:
     for index, column in enumerate(table.columns):
         values = [row[index] for row in sample.rows if row[index] is not None]
         texts = frozenset(value for value in values if isinstance(value, str) and not value.isdigit())
-        yield _Sampled(table=table, column=column, texts=texts, unique=len(set(values)) == len(values))
+        numbers = {int(found[1]) for value in values if (found := _WHOLE.fullmatch(str(value)))}
+        numbered = len(numbers) == len(values)
+        yield _Sampled(
+            table=table,
+            column=column,
+            texts=texts,
+            unique=len(set(values)) == len(values),
+            numbered=numbered,
+            running=numbered and bool(numbers) and len(numbers) >= DENSE * (max(numbers) - min(numbers) + 1),
+        )
 
 
 def _suggest(tables: Sequence[Sequence[_Sampled]]) -> Iterator[tuple[_Sampled, _Sampled]]:
@@ -94,7 +116,8 @@ def _suggest(tables: Sequence[Sequence[_Sampled]]) -> Iterator[tuple[_Sampled, _
 
 def _name_fit(child: _Sampled, parent: _Sampled) -> int:
     """2: the child's name points to the parent's table, as owner_id does to owners.id. 1: it points to the end of
-    that table's name, or both have the same name, which is that of an identifier. 0: neither.
+    that table's name, or both have the same name, which is that of an identifier and not of the child's own
+    row number. 0: neither.
     """
     own, other, table = name_stem(child.column.name), name_stem(parent.column.name), name_stem(parent.table.name)
     identifies = parent.column.primary_key or (other.endswith(_ID_ENDINGS) and other not in NO_IDS)
@@ -104,7 +127,19 @@ def _name_fit(child: _Sampled, parent: _Sampled) -> int:
         return 2
     if other in _ID_ENDINGS and own != other and own.endswith(other) and table.endswith(own.removesuffix(other)):
         return 1
-    return int(own == other and identifies and own not in (*_ID_ENDINGS, "name"))
+    same = own == other and identifies and own not in (*_ID_ENDINGS, "name")
+    return int(same and not _numbers_own_rows(child, parent.table))
+
+
+def _numbers_own_rows(child: _Sampled, parent: Table) -> bool:
+    """Whether a column only numbers the rows of its table. A table that extends another one row by row has such numbers
+    too, but under a name that shortens the other's: emp_no for employees.
+    """
+    subject = _ENDING.sub("", name_stem(child.column.name))
+    if subject in _ANY_ROW:
+        return child.numbered
+    shortened = re.compile(r"\b" + ".*?".join(map(re.escape, subject)))
+    return child.running and not shortened.search(spoken(parent.name))
 
 
 def _check(child: _Sampled, parent: _Sampled, probe: Probe) -> str:

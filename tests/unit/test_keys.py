@@ -93,6 +93,31 @@ def test_keys_are_inferred_on_request_and_not_twice(tmp_path, pool):
     assert read_keys(database, SQLITE, seen=[seen], infer=probe) == (seen,)
 
 
+@pytest.mark.parametrize(
+    ("column", "parent", "child", "is_key"),
+    [
+        ("row_id INTEGER PRIMARY KEY", range(9), range(6), False),
+        ("ROW_ID INT", range(30), (2, 11, 29), False),
+        ("SeqNo TEXT", range(9), range(6), False),
+        ("record_number REAL", range(9), range(6), False),
+        ("lfd_nr INTEGER PRIMARY KEY", range(1, 9), (1, 2, 3, 5, 6), False),
+        ("import_id INT", range(1, 9), range(1, 9), False),
+        ("emp_no INTEGER PRIMARY KEY", range(1, 9), range(1, 7), True),
+        ("person_id INT", range(1, 30), (2, 11, 29), True),
+        ("record_id INT", range(1, 9), (1, 1, 2, 3), True),
+    ],
+)
+def test_the_numbers_of_a_tables_own_rows_are_no_key(tmp_path, pool, column, parent, child, is_key):
+    script = "".join(
+        f"CREATE TABLE {table} ({column}); INSERT INTO {table} VALUES {', '.join(f'({one})' for one in numbers)};"
+        for table, numbers in (("employees", parent), ("badges", child))
+    )
+    database, name = make(tmp_path, script), column.split()[0]
+    key = Key(child="badges", parent="employees", columns=((name, name),), inferred=True)
+    found = read_keys(database, SQLITE, infer=Probe(query=query(database), executors=pool))
+    assert found == ((key,) if is_key else ())
+
+
 @pytest.mark.parametrize(("stated", "seen"), [("", []), (STATED, []), ("", [ORIGIN]), ("", [REVERSED])])
 def test_stated_and_seen_keys_reach_the_repair_the_search_and_grow(tmp_path, pool, stated, seen):
     database, known = make(tmp_path, SHOP, stated), bool(stated or seen)
