@@ -35,7 +35,10 @@ def share_bytecode(packages):
         if compiled.is_file() and twin.is_file() and filecmp.cmp(twin, source):
             target = Path(cache_from_source(source))
             target.parent.mkdir(exist_ok=True)
-            shutil.copyfile(compiled, target)
+            try:
+                os.link(compiled, target)  # Python replaces such a file, and never writes into it
+            except OSError:  # on another file system
+                shutil.copyfile(compiled, target)
 
 
 @pytest.fixture(scope="session")
