@@ -15,6 +15,7 @@ from rollout.models.starter import read_about
 from rollout.prompt.cut import cut_prompts
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import load_tokenizer
+from rollout.tasks.carriers import Dropped
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 
@@ -38,7 +39,8 @@ def open_renderer(config: TrainConfig, policy: Path) -> DialogRenderer:
 def render_sample(found: Questions, renderer: DialogRenderer, config: TrainConfig) -> tuple[Questions, list[Prompt]]:
     """The questions without those whose prompts are too long, and the prompts that were rendered."""
     waiting = sorted((one.task for one in found.usable), key=_count_bytes, reverse=True)
-    prompts, too_long = [], []
+    prompts: list[Prompt] = []
+    too_long: list[Dropped] = []
     while waiting:
         fitting, dropped = check_prompts(waiting[:LONGEST], renderer.render)
         prompts, too_long, waiting = prompts + fitting, too_long + dropped, waiting[LONGEST:]
