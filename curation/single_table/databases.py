@@ -74,6 +74,11 @@ class DatabaseWriter:
             rows = (dict(zip(columns, row, strict=True)) for row in zip(*columns.values(), strict=True))
             file.write_text("".join(f"{json.dumps(row, ensure_ascii=False)}\n" for row in rows), encoding="utf-8")
             return
+        if file.suffix == ".csv":  # DuckDB would write a list without quotes, which no reader of questions takes
+            columns = {
+                name: [json.dumps(cell, ensure_ascii=False) if isinstance(cell, list) else cell for cell in column]
+                for name, column in columns.items()
+            }
         cells = ", ".join(f"unnest(?) AS {identifier(name)}" for name in columns)
         found = self._connection.sql(f"SELECT {cells}", params=[*map(list, columns.values())])
         (found.write_csv if file.suffix == ".csv" else found.write_parquet)(str(file))

@@ -157,9 +157,10 @@ def test_the_output_has_the_same_questions_in_every_format(tmp_path: Path) -> No
             load(BuildConfig, "data_build", ["task=single_table", f"output={tmp_path / form}", f"format={form}", *made])
         )
         found[form] = tmp_path / form / f"train.{form}"
-    read = [load_tasks(JsonlData(train=str(found[form]))).train for form in ("parquet", "jsonl")]
+    read = [load_tasks(JsonlData(train=str(found[form]))).train for form in found]
     golds = [(task.question, *task.gold_sqls) for task in read[0]]
     assert len(golds) == 12
-    assert [(task.question, *task.gold_sqls) for task in read[1]] == golds
+    assert [[(task.question, *task.gold_sqls) for task in tasks] for tasks in read[1:]] == [golds, golds]
+    assert all(Path(file).is_file() for task in read[2] for file in task.databases)
     with found["csv"].open(newline="", encoding="utf-8") as lines:
         assert [(row["question"], row["sql"]) for row in csv.DictReader(lines)] == golds
