@@ -186,7 +186,7 @@ def test_what_settings_need_exists() -> None:
     assert checked > 50
 
 
-EXTENDED = {"reward=tidy", "data=sheet", "environment=look"}
+EXTENDED = {"reward=tidy", "data=saved", "environment=look"}
 """What the tutorial adds to the project: test_tutorial.py reads its commands."""
 
 

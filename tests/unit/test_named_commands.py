@@ -16,8 +16,8 @@ TEXTS = (".md", ".py", ".yaml", ".j2", ".js", "Makefile", "Dockerfile")
 INVENTED = {
     "rewards/components/star.py",
     "conf/reward/tidy.yaml",
-    "rollout/tasks/sheet.py",
-    "conf/data/sheet.yaml",
+    "rollout/tasks/saved.py",
+    "conf/data/saved.yaml",
     "rollout/environments/look.py",
     "conf/environment/look.yaml",
     "conf/dump.py",

@@ -132,22 +132,26 @@ def test_the_new_reward_deducts_what_the_page_says_and_is_logged_and_drawn(proje
     assert run(project, "-c", READ, str(ROOT / "docs/tutorial-2-reward.md")).split() == ["score", "train"]
 
 
-SHEET = r"""
+SAVED = r"""
 from conf.load import load
 from conf.schema.root import TrainConfig
 from rollout.tasks import load_tasks
 
-config = load(TrainConfig, "train", ["data=sheet", "data.file=questions.csv", "data.database=shop.sqlite"])
+config = load(TrainConfig, "train", ["data=saved", "data.folder=queries", "data.database=shop.sqlite"])
 tasks = load_tasks(config.data)
-print(len(tasks.train), len(tasks.heldout), tasks.heldout[0].question)
+print(len(tasks.train), len(tasks.heldout), tasks.train[0].question, *tasks.train[0].gold_sqls, sep="\n")
 """
 
 
-def test_the_new_source_reads_a_spreadsheet(project: Path) -> None:
+def test_the_new_source_reads_saved_queries(project: Path) -> None:
     follow("tutorial-3-source.md", project)
-    rows = [f'"How many, {number}?",SELECT {number}' for number in range(1, 21)]
-    (project / "questions.csv").write_text("\n".join(["question,sql", *rows]))
-    assert run(project, "-c", SHEET).strip() == "18 2 How many, 10?"
+    run(project, "save.py")
+    assert run(project, "-c", SAVED).splitlines() == [
+        "342",
+        "38",
+        "What does the cheapest chair in Accra cost?",
+        "SELECT min(price) FROM product WHERE kind = 'chair' AND city = 'Accra'",
+    ]
     assert run(project, "-c", READ, str(ROOT / "docs/tutorial-3-source.md")).split() == ["train"]
 
 
