@@ -2,6 +2,10 @@
 
 The prompt of a row ends with the last message of the user that comes before any tool call. A row that ends with a turn
 of the assistant, or has a `target`, is also a transcript for supervised fine-tuning.
+
+Roles and keys may have any letter case, and other keys of a message are named and ignored. Each text part begins a
+line, and an empty system message is left out. A null in `tools` or in a call counts as absent, except a `default` whose
+type allows null. Names of control tokens are text, except <think>, <tool_call> and their ends in the system message.
 """
 
 import json
