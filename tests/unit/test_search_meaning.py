@@ -130,6 +130,19 @@ def test_no_query_is_better_than_one_without_a_named_value(tmp_path, pool, endin
     assert search(ask(database, f"What is the highest profit {ending}?", 980.5), pool) is None
 
 
+@pytest.mark.parametrize(
+    ("question", "answer", "sql"),
+    [
+        ("Which ships are from Cork?", "Coral and Delfin", "SELECT trip.ship FROM trip WHERE trip.port = 'Cork'"),
+        ("The total tonnes of fuel in 2022", "1.4K", "SELECT sum(fuel.tonnes) FROM fuel WHERE fuel.year = 2022"),
+        ("The total crew of all 7 ships", 94, "SELECT sum(trip.crew) FROM trip"),
+        ("The average crew from Cork", 21, None),
+    ],
+)
+def test_copied_answers_and_words_that_ask_for_a_computation(tmp_path, pool, question, answer, sql):
+    assert search(ask(make(tmp_path), question, answer), pool) == sql
+
+
 def test_a_value_that_the_evidence_states_is_used(tmp_path, pool):
     task = ask(make(tmp_path), "What is the highest irish profit?", 980.5, "irish refers to port = 'Cork'")
     assert search(task, pool) == "SELECT max(trip.profit) FROM trip WHERE trip.port = 'Cork'"

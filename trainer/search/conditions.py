@@ -45,10 +45,11 @@ class Condition(NamedTuple):
 
 
 def fit_column(reading: Reading, role: str, field: Field) -> Fit:
-    """The fit of a column in a role. Of many columns of numbers, one often sorts or filters rightly by chance. So such
-    a column needs a word, and an id needs one to sort by.
+    """The fit of a column in a role. Of many columns of numbers, one often fits by chance. So such a column
+    needs a word, and an id needs one to sort by.
     """
-    if role in ("order", "compare") and (field.sheet.is_wide or (role == "order" and field.identifies)):
+    is_measure = role in ("order", "compare") or (role == "show" and field.numeric and not field.identifies)
+    if (is_measure and field.sheet.is_wide) or (role == "order" and field.identifies):
         stems = field.stems if role == "compare" else field.stems - field.sheet.stems or field.stems
         return reading.of(Part(f"{role} {field.sql}", stems, needs_word=True))
     label = role == "show" and field.stems - field.sheet.stems <= _LABELS
@@ -122,6 +123,8 @@ class Conditions:
             is_named = quantity.kind == "year" or not field.stems.isdisjoint(self._reading.stems)
             is_named |= field.key == quantity.column
             for sign, fit in self._signs(quantity, self._where_named(field, quantity.places)):
+                if field.identifies and sign not in ("=", "!=") and "id" not in self._reading.stems:
+                    continue
                 mask = COMPARE[sign](field.order, float(number)) & (field.codes != NULL)
                 # Almost any column can take up a number in a comparison that holds for all its rows.
                 if (is_named and (quantity.sign or sign == "=")) or not mask[field.codes != NULL].all():

@@ -11,6 +11,7 @@ from random import Random
 
 from conf.schema.reward import BudgetConfig
 from rewards.answers.equality import Number, plain_rows
+from rewards.answers.lists import find_readings
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key
@@ -63,24 +64,26 @@ class _Question:
     def search(self, lexicon: Lexicon, late: Callable[[], bool]) -> None:
         """Keeps the earlier queries if it gets `late`, since the best one may be among those not tried."""
         # Most SELECTs lack a value, and this is quicker to see than that they do not give the answer.
-        mentions, limit = self._mentions, str(len(self._answer.rows))
+        mentions, readings = self._mentions, find_readings(self._answer)
+        limits = {str(len(one.rows)) for one in readings}
         said = {need.said for need in self._needs.all if need.words == {need.said} and need.said in self._words}
-        said |= {self._words[at] for one in mentions.quantities if self._is_needed(one, limit) for at in one.places}
+        said |= {self._words[at] for one in mentions.quantities if self._is_needed(one, limits) for at in one.places}
         said -= self._tables.names | self._tables.keys
         if not said <= {self._words[at] for one in (*mentions.texts, *mentions.quantities) for at in one.places}:
             return
         selects = Selects(self._tables, self._reading(lexicon), mentions, late)
-        outputs, found = Outputs(self._tables, selects, self._answer, ordered=self.task.ordered), list[Found]()
+        outputs = [Outputs(self._tables, selects, one, ordered=self.task.ordered) for one in readings]
+        found: list[Found] = []
         for select in selects:
             if said <= {self._words[at] for at in select.used} and not late():
-                found += outputs.complete(select)
+                found += (query for one in outputs for query in one.complete(select))
         if not late():
             found.sort(key=lambda one: -one.fit.score)
             self._keep(list(islice((one for one in found if not self._needs.missing(one.sql)), KEPT)))
 
-    def _is_needed(self, quantity: Quantity, limit: str) -> bool:
+    def _is_needed(self, quantity: Quantity, limits: set[str]) -> bool:
         """Whether a condition must have it. The number of the answer's rows may stand in a LIMIT."""
-        return quantity.value != limit and need_of(quantity, self._mentions) in self._needs.all
+        return quantity.value not in limits and need_of(quantity, self._mentions) in self._needs.all
 
     def rank(self, lexicon: Lexicon) -> None:
         reading = self._reading(lexicon)

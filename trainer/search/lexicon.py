@@ -22,6 +22,8 @@ IMPLIED = 0.2
 """The same for a table, and for the column by which people call its rows."""
 DOUBT = 3.0
 """Added to the number of questions in every share, so that a few of them prove little."""
+CALLS = 0.45
+"""A word calls for a part if this share of its questions have it. A long question always has a word with a low one."""
 VALUE_GAIN = 6.0
 """For each word of a value that the query uses, nats."""
 PART_COST = 0.5
@@ -64,7 +66,7 @@ OPERATIONS = {
         _operation("group", "each per most least fewest common often"),
         Part("distinct", frozenset(), cues=frozenset(("different", "distinct", "unique"))),
         _operation("same", "same also both"),
-        _operation("not", "not no never without except other beside t"),
+        _operation("not", "not no never without except excluding other beside t"),
         _operation(">", "more over above after next exceed exceeding greater higher larger longer older bigger later"),
         _operation("<", "less fewer under below before previous lower smaller shorter younger cheaper earlier"),
         _operation(">=", "least since"),
@@ -143,11 +145,14 @@ class Reading:
     def _fit(self, part: Part) -> Fit:
         lexicon, own = self._lexicon, self._own.get(part.name, 0.0)
         pairs, others = lexicon.pairs.get(part.name, {}), lexicon.parts.get(part.name, 0.0) - own
-        likely, gains = part.prior, []
+        if part.name == "not":  # it can remove any row that is in the way, so like questions would confirm each other
+            pairs = {}
+        likely, called, gains = part.prior, part.prior, []
         for whole, word, counted, usual in zip(self._words, self.stems, self._counted, self._usual, strict=True):
             named = NAMED * (word in part.stems or whole in part.cues)
             together = 0.0 if counted is None else max(0.0, pairs.get(word, 0.0) - own)
-            likely = max(likely, named, together / (lexicon.words[word] - bool(self._own) + DOUBT))
+            learned = together / (lexicon.words[word] - bool(self._own) + DOUBT)
+            likely, called = max(likely, named, learned), max(called, named, learned * (learned >= CALLS))
             gains.append(log(max(usual, named, together / (others + DOUBT)) / usual))
         cost = PART_COST - log(likely)
-        return Fit(sum(gains) - cost, cost, tuple(gains), (part,), likely if part.needs_word else 1.0)
+        return Fit(sum(gains) - cost, cost, tuple(gains), (part,), called if part.needs_word else 1.0)

@@ -4,6 +4,7 @@ The look-up's reader finds numbers and dates. The words for comparisons and mont
 """
 
 import re
+from collections import Counter
 from collections.abc import Iterator
 from itertools import pairwise
 from typing import NamedTuple
@@ -14,13 +15,13 @@ from trainer.search.tables import MAX_VALUE_WORDS, Field, Tables
 
 FUNCTION_WORDS = frozenset(
     text_key(
-        "a all also am among an and any are as at be been but by can did do does each for from give had has have he "
+        "a all also am among an and any are as at be been but by can did do does e each for from give had has have he "
         "her his how i if in is it its list many me much my not of on one or our out please s she show so t tell than "
         "that the their them there these they this those to up us was we were what when where which who whose will "
         "with you"
     ).split()
 )
-_MONTHS = "january february march april may june july august september october november december".split()
+MONTHS = "january february march april may june july august september october november december".split()
 _QUOTED = re.compile(r"""(?<!\w)(?:"[^"\n]+"|'[^'\n]+'|“[^”\n]+”|\u2018[^\u2019\n]+\u2019)(?!\w)""")
 _SENTENCE = re.compile(r"(?:^|[.?!;:]\s|\n)\W*\w")
 _STATED = re.compile(r"""([<>!] ?=|<>|[<>=]) ?['"]?-?\w""")
@@ -98,13 +99,19 @@ class Mentions:
                     continue
                 if self.is_marked(start) or (start < self.asked and not FUNCTION_WORDS.issuperset(run)):
                     seen.add(run)
-                    yield from (StoredText(range(start, end), *stored) for stored in tables.by_words[run])
+                    for field, code in tables.by_words[run]:
+                        # Without its marks, the path /1/ would be the number 1.
+                        if not "".join(run).isdigit() or str(tables.values[code]).strip() in self.wording.text:
+                            yield StoredText(range(start, end), field, code)
 
     def _find_quantities(self) -> Iterator[Quantity]:
         found = [one for one in self.wording.quantities(day_first=False) if self._is_quantity(one)]
         found = sorted((*found, *self._find_months(found)), key=lambda one: one.start)
         asked = [one for one in found if one.start < self.asked]
         hinted = {one.value: one for one in found if one.start >= self.asked and one.start in self.stated}
+        equal = Counter(self._columns[one.start] for one in hinted.values() if self.stated[one.start] == "=")
+        # Evidence with several values of one column is a legend of its codes.
+        hinted = {value: one for value, one in hinted.items() if equal[self._columns[one.start]] < 2}
         signs = {one: self._read_sign(one) for one in asked}
         for low, high in pairwise(asked):
             opening = next((word for word in self.words[: low.start][::-1] if word not in ("the", "year")), "")
@@ -120,17 +127,19 @@ class Mentions:
                 yield from self._quantities(one, self.stated[one.start], one)
 
     def _is_quantity(self, mention: Mention) -> bool:
-        """Neither "one" nor the 1 of "top 1" is a value."""
-        is_first = mention.value == "1" and self.words[mention.start - 1] == "top"
-        return not is_first and mention.written.lower() != "one"
+        """These are no values: "one", the 1 of "top 1", and the 12 of "all 12 shops"."""
+        before = self.words[: mention.start][-1:]
+        if before == ["all"] and mention.value.isdigit() and len(mention.value) <= 2 and mention.end < self.asked:
+            return not self.wording.written(mention.end, mention.end + 1).endswith("s")
+        return mention.written.lower() != "one" and (before, mention.value) != (["top"], "1")
 
     def _find_months(self, found: list[Mention]) -> Iterator[Mention]:
         """The months without a year. "May" and "march" are other words too, unless a preposition precedes them."""
         taken = {at for one in found for at in range(one.start, one.end)}
         for at, word in enumerate(self.words[: self.asked]):
-            if word in _MONTHS and at not in taken:
+            if word in MONTHS and at not in taken:
                 if word not in ("may", "march") or at in self.capitals or self.words[at - 1] in _OF_TIME:
-                    value = f"{_MONTHS.index(word) + 1:02}"
+                    value = f"{MONTHS.index(word) + 1:02}"
                     yield Mention(start=at, end=at + 1, kind="month of year", value=value, written=word)
 
     def _quantities(self, mention: Mention, sign: str, hint: Mention) -> Iterator[Quantity]:

@@ -14,13 +14,15 @@ from rewards.sql.dialect import Dialect
 from rewards.words import name_stem, spoken
 from rollout.lookup import KnownQuestion
 from rollout.lookup.mentions import text_key
-from trainer.search.mentions import FUNCTION_WORDS, Mentions, Quantity, StoredText
+from trainer.search.lexicon import OPERATIONS
+from trainer.search.mentions import FUNCTION_WORDS, MONTHS, Mentions, Quantity, StoredText
 from trainer.search.tables import Tables
 
 MANY_TEXTS = 100
 """Among this many names in a column, some are ordinary words, such as Long and Price."""
 USUAL = 3
 """A word with a capital that is not stored is a name, unless this many questions have it."""
+_CUES = frozenset(cue for operation in OPERATIONS.values() for cue in operation.cues)
 _UNIT = "day|week|month|quarter|year|decade"
 _SPAN = re.compile(
     rf"\b(?:(?:this|last|next|past|previous|current) (?:\w+ )?(?P<near>{_UNIT})s?|(?P<ago>hour|{_UNIT})s? ago"
@@ -34,6 +36,7 @@ _COMPUTED = {
         (r"\baverage\b", "avg / average mean"),
         (r"(?<![0-9] )\b(?:percent|percentage|ratio|proportion|divide)\b", "/ avg percent percentage pct ratio rate"),
         (r"\b(?:difference|subtract)\b", "- difference diff"),
+        (r"\blike ['\"]%", "like ilike"),
     )
 }
 """Words that ask for a value which must be computed, unless a column holds it."""
@@ -115,7 +118,8 @@ class NeedReader:
         if len(text.places) > 1 or mentions.is_marked(start):
             return True
         has_case = mentions.wording.text[:1].isupper() and str(self._tables.values[text.code])[:1].isupper()
-        return mentions.words[start] != "no" and not (has_case and field.distinct > MANY_TEXTS)
+        is_wording = mentions.words[start] in _CUES or mentions.words[:start][-1:] == ["how"]  # "how long"
+        return not is_wording and not (has_case and field.distinct > MANY_TEXTS)
 
     def _find_names(self, mentions: Mentions) -> Iterator[int]:
         """The words that are written like values. No row may hold them, or only as a part of a longer text."""
@@ -129,18 +133,14 @@ class NeedReader:
 
 
 def need_of(quantity: Quantity, mentions: Mentions) -> Need:
-    """A date needs each of its numbers, wherever they stand, or the name of its month."""
+    """A date needs each of its numbers, wherever they stand."""
     words = mentions.words[quantity.places.start : quantity.places.stop]
-    if quantity.kind in ("number", "year"):
-        # Whether a number is a value shows in the word after it.
-        said = " ".join((*words, *mentions.words[quantity.places.stop :][:1]))
-        return Need(
-            said, frozenset(words) if words[0].isalpha() else frozenset(), frozenset((Decimal(quantity.value),))
-        )
-    parts = frozenset(map(Decimal, _DIGITS.findall(quantity.value.removesuffix(":00").removesuffix(" 00:00"))))
-    return Need(
-        " ".join(words), frozenset(word for word in words if word.isalpha() and word not in FUNCTION_WORDS), parts
-    )
+    if quantity.kind not in ("number", "year"):
+        parts = _DIGITS.findall(quantity.value.removesuffix(":00").removesuffix(" 00:00"))
+        return Need(" ".join(words), numbers=frozenset(map(Decimal, parts)))
+    # Whether a number is a value shows in the word after it. A number in words may be a part of a stored text.
+    said = " ".join((*words, *mentions.words[quantity.places.stop :][:1]))
+    return Need(said, frozenset(words if words[0].isalpha() else ()), frozenset((Decimal(quantity.value),)))
 
 
 def _find_spans(mentions: Mentions) -> Iterator[Need]:
@@ -167,4 +167,5 @@ def _read_query(sql: str, dialect: Dialect) -> _Written:
             numbers |= own | {-one for one in own if before == "-" or text[1:2] == "-"}
             numbers |= {100 * one for one in own if one < 1}  # a share, for a percentage
         before = text
+    numbers |= {Decimal(number) for number, month in enumerate(MONTHS, 1) if month in words or month[:3] in words}
     return _Written(frozenset(words), frozenset(numbers))

@@ -8,6 +8,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from rewards.answers.amounts import PERCENT
 from rewards.answers.equality import Number, Plain, is_answer, plain_rows
 from rewards.carriers import KnownAnswer, Value
 from trainer.search.lexicon import Fit
@@ -55,7 +56,7 @@ class Outputs:
             layouts.append([self._codes_of(row) for row in rows])
         self._lists = {sheet: [one for own in layouts for one in _lists(sheet, own)] for sheet in tables.sheets}
         alone = rows[0][0] if len(rows) == len(rows[0]) == 1 else None
-        self._number = float(alone.value) if isinstance(alone, Number) else None
+        self._sizes = _sizes(alone)
         self._known: dict[Sheet, list[_Aggregate]] = {}
         self._verdicts: dict[tuple[tuple[Field, ...], bytes], bool | None] = {}
 
@@ -69,8 +70,11 @@ class Outputs:
 
     def _codes_of(self, cells: Sequence[Plain]) -> NDArray[np.bool_]:
         """The stored values that may be one of the cells."""
-        near = [floor(float(cell.value) + half) for cell in cells if isinstance(cell, Number) for half in (-0.5, 0.5)]
+        sizes = [size for cell in cells for size in _sizes(cell)]
+        near = [floor(size + half) for size, _ in sizes for half in (-0.5, 0.5)]
         wanted = np.isin(np.floor(self._tables.numbers), np.array(near, dtype=np.float64))
+        for size, slack in (one for one in sizes if one[1] > 0.5):
+            wanted |= np.abs(self._tables.numbers - size) <= slack
         for cell in cells:
             if not isinstance(cell, Number):
                 wanted[self._tables.by_text.get(cell, [])] = True
@@ -79,6 +83,8 @@ class Outputs:
     def _shown(self, fit: Fit, fields: tuple[Field, ...], rows: Rows) -> tuple[Fit, str] | None:
         """The fit and the list of columns, if these rows of them are the answer."""
         if len(rows) < len(self._answer.rows) and len(fields) == len(self._wanted):
+            return None
+        if any(map(self._selects.is_unasked_id, fields)):
             return None
         key = fields, rows.tobytes()
         if key not in self._verdicts:
@@ -145,11 +151,13 @@ class Outputs:
                 yield fit, f"count(DISTINCT {field.sql})", _counter(field)
 
     def _aggregate(self, select: Select) -> Iterator[Found]:
-        if self._number is None:
+        if not self._sizes:
             return
         for fit, sql, compute in self._aggregates(select.sheet):
             value = compute(select.rows) if len(select.rows) > 1 or compute is len else None
-            if value is not None and abs(value - self._number) <= 0.5 and self._is_answer([(value,)]):
+            if value is None or not any(abs(value - size) <= slack for size, slack in self._sizes):
+                continue
+            if self._is_answer([(value,)]):
                 yield Found(select.fit | fit, select.sql(sql), select.used)
 
     def _groups(self, select: Select) -> Iterator[Found]:
@@ -169,6 +177,16 @@ class Outputs:
                 if self._is_answer([(value, compute(rows))[::step] for value, rows in groups]):
                     shown = ", ".join((field.sql, sql)[::step])
                     yield Found(own | fit, f"{select.sql(shown)} GROUP BY {field.sql}", select.used)
+
+
+def _sizes(cell: Plain) -> list[tuple[float, float]]:
+    """The numbers that a cell of an answer may stand for, each with its rounding: 57% is also 0.57, and 1.2M is
+    anything within 50,000.
+    """
+    if not isinstance(cell, Number):
+        return []
+    size, slack = float(cell.value), 0.5 * 10.0 ** min(100, max(0, int(cell.value.as_tuple().exponent)))
+    return [(size, slack), (size / 100, slack)] if cell.unit == PERCENT else [(size, slack)]
 
 
 def _is_foregone(select: Select, fields: Sequence[Field]) -> bool:

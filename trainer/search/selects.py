@@ -88,6 +88,11 @@ class Selects:
     def column(self, role: str, field: Field) -> Fit:
         return fit_column(self._reading, role, field)
 
+    def is_unasked_id(self, field: Field) -> bool:
+        """Whether a column is the id of something that the question does not speak of."""
+        own = field.stems - field.sheet.stems - {"id"}
+        return field.identifies and "id" in field.stems and bool(own) and own.isdisjoint(self._reading.stems)
+
     def sorts_null_first(self, direction: str) -> bool:
         return NULLS_FIRST.get(self._tables.dialect.name) == direction
 

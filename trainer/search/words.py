@@ -26,4 +26,5 @@ def stems_of_name(name: str) -> frozenset[str]:
     >>> sorted(stems_of_name("unitPrices"))
     ['price', 'unit']
     """
-    return frozenset(map(stem, split_words(name)))
+    words = split_words(name)
+    return frozenset(map(stem, [word for word in words if word not in ("to", "of", "on", "in", "at", "by")] or words))
