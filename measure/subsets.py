@@ -1,0 +1,80 @@
+"""python -m measure.subsets KIND SOURCE OUTPUT: writes a part of a data set on which docs/results.md has a figure.
+
+KIND is one of:
+  databases   the questions of a Spider file about the ten databases that experiment=smollm2_spider holds out
+  dialogs     four training conversations about each small database; SOURCE is CoSQL's folder
+  triples     134 evenly spaced triples of a file of `quorum data twins`
+  sample      30 random lines of a file, always the same ones
+"""
+
+import json
+import random
+import sys
+from collections.abc import Callable, Sequence
+from hashlib import sha256
+from pathlib import Path
+
+from conf.errors import QuorumError, first_line
+from conf.output import new_file, replace_text
+from conf.terminal import tell_errors
+
+DATABASES, TRIPLES, LINES = 10, 134, 30
+DIALOGS, MOST_COLUMNS = 4, 20
+
+
+def select_databases(file: Path) -> str:
+    rows = json.loads(file.read_bytes())
+    apart = sorted({row["db_id"] for row in rows}, key=lambda name: sha256(name.encode()).digest())[:DATABASES]
+    return json.dumps([row for row in rows if row["db_id"] in apart])
+
+
+def select_dialogs(root: Path) -> str:
+    schemas = json.loads((root / "tables.json").read_bytes())
+    dialogs = json.loads((root / "sql_state_tracking/cosql_train.json").read_bytes())
+    small = sorted(schema["db_id"] for schema in schemas if len(schema["column_names"]) <= MOST_COLUMNS)
+    about = ([dialog for dialog in dialogs if dialog["database_id"] == name] for name in small)
+    return json.dumps([dialog for found in about for dialog in found[:DIALOGS]])
+
+
+def select_triples(file: Path) -> str:
+    lines = _read_lines(file, least=3 * TRIPLES)
+    starts = (3 * (number * (len(lines) // 3) // TRIPLES) for number in range(TRIPLES))
+    return "".join(line for start in starts for line in lines[start : start + 3])
+
+
+def select_sample(file: Path) -> str:
+    return "".join(random.Random(0).sample(_read_lines(file, least=LINES), LINES))
+
+
+def _read_lines(file: Path, *, least: int) -> list[str]:
+    lines = [f"{line.decode()}\n" for line in file.read_bytes().splitlines()]
+    if len(lines) < least:
+        raise QuorumError(f"{file} has {len(lines)} lines, and this subset needs {least}")
+    return lines
+
+
+KINDS: dict[str, Callable[[Path], str]] = {
+    "databases": select_databases,
+    "dialogs": select_dialogs,
+    "triples": select_triples,
+    "sample": select_sample,
+}
+
+
+@tell_errors
+def main(arguments: Sequence[str]) -> int:
+    if len(arguments) != 3 or arguments[0] not in KINDS:
+        sys.stderr.write(__doc__ or "")
+        return 2
+    kind, source, output = arguments
+    try:
+        replace_text(new_file("OUTPUT", Path(output)), KINDS[kind](Path(source)))
+    except OSError as error:
+        raise QuorumError(f"{error.filename}: {error.strerror}") from error
+    except (ValueError, KeyError, TypeError) as error:
+        raise QuorumError(f"{source} is no source for {kind}: {first_line(error, otherwise='')}") from error
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

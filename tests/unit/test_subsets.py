@@ -1,0 +1,55 @@
+"""measure.subsets writes the parts of data sets that docs/results.md names."""
+
+import json
+from collections import Counter
+
+import pytest
+
+from measure.subsets import main
+
+
+def select(kind, source):
+    output = source.parent / "subset"
+    assert main([kind, str(source), str(output)]) == 0
+    return output.read_text()
+
+
+def write_numbers(file, count):
+    file.write_text("\n".join(map(str, range(count))))
+    return file
+
+
+def test_ten_databases_are_taken_with_all_their_questions(tmp_path):
+    (tmp_path / "train.json").write_text(json.dumps([{"db_id": f"db{number % 25}"} for number in range(75)]))
+    rows = json.loads(select("databases", tmp_path / "train.json"))
+    assert list(Counter(row["db_id"] for row in rows).values()) == [3] * 10
+
+
+def test_the_first_four_dialogs_of_each_small_database_are_taken(tmp_path):
+    (root := tmp_path / "cosql").joinpath("sql_state_tracking").mkdir(parents=True)
+    schemas = [{"db_id": name, "column_names": [0] * size} for name, size in (("wide", 21), ("narrow", 20))]
+    (root / "tables.json").write_text(json.dumps(schemas))
+    dialogs = [{"database_id": name, "number": number} for number in range(6) for name in ("wide", "narrow")]
+    (root / "sql_state_tracking/cosql_train.json").write_text(json.dumps(dialogs))
+    assert json.loads(select("dialogs", root)) == [{"database_id": "narrow", "number": number} for number in range(4)]
+
+
+def test_triples_stay_whole_and_are_evenly_spaced(tmp_path):
+    lines = select("triples", write_numbers(tmp_path / "twins.jsonl", 6 * 134)).split()
+    assert lines == [str(number) for number in range(6 * 134) if number % 6 < 3]
+
+
+def test_the_sample_is_always_the_same(tmp_path):
+    lines = select("sample", write_numbers(tmp_path / "train.jsonl", 526)).split()
+    assert (len(set(lines)), lines[:3]) == (30, ["394", "430", "41"])
+
+
+@pytest.mark.parametrize(
+    ("kind", "name", "said"),
+    [("sample", "short", "has 5 lines"), ("databases", "short", "is no source"), ("sample", "gone", "No such file")],
+)
+def test_a_wrong_source_is_refused_and_nothing_is_written(kind, name, said, tmp_path, capsys):
+    write_numbers(tmp_path / "short", 5)
+    assert main([kind, str(tmp_path / name), str(tmp_path / "subset")]) == 1
+    assert said in capsys.readouterr().err
+    assert not (tmp_path / "subset").exists()
