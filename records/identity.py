@@ -1,7 +1,7 @@
 """The identity of a run: the facts that give its token ids, task positions, adapters and rows their meaning.
 
 identity.json in the run folder holds them from before the first step, and each checkpoint has a copy. A run can only be
-continued if they are the same. Every other setting may change (docs/operations.md lists both). Contents are compared,
+continued if they are the same (docs/operations.md lists them). Every other setting may change. Contents are compared,
 not paths, so a model or database may be moved.
 """
 
