@@ -21,6 +21,7 @@ INVENTED = {
     "rollout/environments/look.py",
     "conf/environment/look.yaml",
     "conf/dump.py",
+    "trainer/dump.yaml",
     "conf/mine.yaml",
     "conf/config.yaml",
 }
