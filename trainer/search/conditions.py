@@ -160,5 +160,5 @@ def _can_hold(field: Field, kind: str) -> bool:
     """Whether a column of numbers may be one of years, or one of months."""
     assert field.order is not None
     if kind == "year":
-        return "year" in field.stems or 1000 <= np.nanmin(field.order) <= np.nanmax(field.order) < 2200
+        return "year" in field.stems or bool(1000 <= np.nanmin(field.order) <= np.nanmax(field.order) < 2200)
     return kind == "number" or "month" in field.stems

@@ -69,7 +69,8 @@ class _Question:
         said = {need.said for need in self._needs.all if need.words == {need.said} and need.said in self._words}
         said |= {self._words[at] for one in mentions.quantities if self._is_needed(one, limits) for at in one.places}
         said -= self._tables.names | self._tables.keys
-        if not said <= {self._words[at] for one in (*mentions.texts, *mentions.quantities) for at in one.places}:
+        runs = [one.places for one in mentions.texts] + [one.places for one in mentions.quantities]
+        if not said <= {self._words[at] for run in runs for at in run}:
             return
         selects = Selects(self._tables, self._reading(lexicon), mentions, late)
         outputs = [Outputs(self._tables, selects, one, ordered=self.task.ordered) for one in readings]

@@ -106,7 +106,7 @@ class Tables:
         self._codes: dict[Value, int] = {None: NULL}
         self._named: dict[tuple[str, str], Field] = {}
         schema = probe.dialect.schema(probe.query.database)
-        names = (one.name for table in schema.tables for one in (table, *table.columns))
+        names = (name for table in schema.tables for name in (table.name, *(one.name for one in table.columns)))
         self.names = frozenset(word for name in names for word in text_key(f"{name} {spoken(name)}").split())
         """The words in the names of all tables and columns."""
         for table in schema.tables:
