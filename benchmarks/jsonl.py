@@ -223,7 +223,7 @@ def _analyse(
     config: JsonlBenchmark, questions: QuestionSet, lookup: Lookup | None, scored: Sequence[ScoredQuestion]
 ) -> tuple[dict[str, Any], list[Table]]:
     dialect = questions.questions[0].task.dialect
-    shapes = lookup and {query_shape(one.sql, dialect) for one in lookup.known}
+    shapes = {query_shape(one.sql, dialect) for one in lookup.known} if lookup else None
     floors, rated = _floors(config, questions, lookup), rated_figures(questions.questions, scored, shapes)
     return floors[0] | rated[0], floors[1] + rated[1]
 

@@ -8,7 +8,7 @@ from rewards.carriers import Execution, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key
 from rewards.sql.query import Query
-from rewards.sql.repair import Repair, Repaired, repair_query
+from rewards.sql.repair import Repaired, repair_query
 from rewards.sql.schema import DatabaseUnreadable
 from selection.candidate import Candidate, executed_candidates
 
@@ -35,7 +35,7 @@ class Entry:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Ballot:
-    """An executed query. An entry has several if it has several repairs.
+    """An executed query: that of its entry, or its repair.
 
     >>> ballot.candidate.sql, ballot.execution.rows  # doctest: +SKIP
     ('SELECT 1', ((1,),))
@@ -74,14 +74,12 @@ def cast_ballots(
         for query in queries
         if repair and query.sql in written
     }
-    # The vote decides between equally good repairs. A single candidate has no vote, and takes the likeliest.
-    most = 1 if len(entries) == 1 else None
 
-    def versions(entry: Entry) -> tuple[Repair, ...]:
-        repairs = repaired[entry.sql].repairs if entry.known is None and entry.sql in repaired else ()
-        return repairs[:most] or (Repair(sql=entry.sql, execution=executions[entry.sql], changes=()),)
+    def mended(entry: Entry) -> Repaired:
+        untouched = Repaired(original=entry.sql, before=executions[entry.sql])
+        return repaired.get(entry.sql, untouched) if entry.known is None else untouched
 
-    cast = [(place, one) for place, entry in enumerate(entries) if entry.sql for one in versions(entry)]
+    cast = [(place, mended(entry)) for place, entry in enumerate(entries) if entry.sql]
     candidates = executed_candidates(
         [one.sql for _, one in cast],
         {one.sql: one.execution for _, one in cast},

@@ -68,16 +68,16 @@ def choose_crosswise(questions: Sequence[Judged], prior: Weights = SIGNALS) -> l
     return [best_place(one.signals, weights[at % FOLDS]) if one.signals else None for at, one in enumerate(questions)]
 
 
-def fit_confidence(signs: Sequence[Signs], rights: Sequence[bool]) -> dict[str, float]:
+def fit_confidence(signs: Sequence[Signs], rights: Sequence[bool], prior: Signs = SIGNS) -> dict[str, float]:
     """A logistic regression: the choice between an answer's signs and none."""
     pairs = zip(signs, rights, strict=True)
     questions = [Judged(signals=(dict(one), {}), right=(right, not right)) for one, right in pairs]
-    return fit_weights(questions, SIGNS, SIGN_DEVIATION)
+    return fit_weights(questions, prior, SIGN_DEVIATION)
 
 
-def estimate_crosswise(signs: Sequence[Signs], rights: Sequence[bool]) -> list[float]:
+def estimate_crosswise(signs: Sequence[Signs], rights: Sequence[bool], prior: Signs = SIGNS) -> list[float]:
     """The chance of each answer, by weights that were fitted without it."""
-    weights = [fit_confidence(_without(signs, fold), _without(rights, fold)) for fold in range(FOLDS)]
+    weights = [fit_confidence(_without(signs, fold), _without(rights, fold), prior) for fold in range(FOLDS)]
     return [estimate_chance(one, weights[at % FOLDS]) for at, one in enumerate(signs)]
 
 

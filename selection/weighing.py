@@ -80,7 +80,9 @@ def count_candidates(tokens: float) -> int:
 
 
 def list_options(ballots: Sequence[Ballot], task: SqlTask, *, lookup_leads: bool = False) -> list[Option]:
-    """The different results of the ballots that ran. With `lookup_leads`, ALONE does not apply."""
+    """The different results of the ballots that ran. With `lookup_leads`, a query of the look-up counts however
+    unlikely it is.
+    """
     ran = [one for one in ballots if not one.candidate.failed]
     if not lookup_leads and all(one.entry.known is not None for one in ran):
         ran = [one for one in ran if one.entry.probability >= ALONE]
@@ -93,7 +95,7 @@ def list_options(ballots: Sequence[Ballot], task: SqlTask, *, lookup_leads: bool
     groups = {
         digest: group
         for digest, group in groups.items()
-        if any(one.entry.known is None or one.entry.probability >= LEAST_LOOKUP for one in group)
+        if lookup_leads or any(one.entry.known is None or one.entry.probability >= LEAST_LOOKUP for one in group)
     }
     said = split_words(f"{task.question} {task.evidence}")
     parts = [_read_parts(group[0].candidate.sql, task) for group in groups.values()]
@@ -132,10 +134,9 @@ def best_place(options: Sequence[Mapping[str, float]], weights: Weights) -> int:
 
 
 def _chances(ballots: Sequence[Ballot]) -> list[float]:
-    """The probability of each ballot. A completion that was sampled again counts once, and its repairs share it.
+    """The probability of each ballot. A completion that was sampled again counts once.
     Without log-probabilities it is the share of the samples.
     """
-    versions = Counter(one.place for one in ballots)
     written = {one.place: one.entry for one in ballots if one.entry.known is None}
     repeats = Counter(entry.sql for entry in written.values())
 
@@ -143,8 +144,7 @@ def _chances(ballots: Sequence[Ballot]) -> list[float]:
         if one.entry.known is not None:
             return one.entry.probability
         # An endpoint's completions have no tokens, and so the log-probability 0.
-        whole = math.exp(one.entry.logprob) / repeats[one.entry.sql] if one.entry.logprob else 1 / len(written)
-        return whole / versions[one.place]
+        return math.exp(one.entry.logprob) / repeats[one.entry.sql] if one.entry.logprob else 1 / len(written)
 
     return [chance(one) for one in ballots]
 

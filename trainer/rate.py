@@ -10,7 +10,7 @@ from records.weighed import Verdict, Weighed
 from rewards.carriers import SqlTask
 from rollout.doubts import Doubts
 from rollout.lookup import Lookup, query_shape
-from selection.confidence import EXCHANGED, Signs, set_threshold
+from selection.confidence import EXCHANGED, LED_SIGNS, SIGNS, Signs, set_threshold
 from selection.fitting import Judged, choose_crosswise, estimate_crosswise, fit_confidence, fit_weights
 from selection.weighing import SIGNALS, start_weights
 
@@ -48,8 +48,9 @@ def rate_answers(
         for at, place in chosen.items()
     ]
     rights = [questions[at].right[place] for at, place in chosen.items()]
-    rated = dict(zip(chosen, zip(estimate_crosswise(signs, rights), rights, strict=True), strict=True))
-    confidence = set_threshold(fit_confidence(signs, rights), list(rated.values()), target)
+    prior = LED_SIGNS if lookup_leads else SIGNS
+    rated = dict(zip(chosen, zip(estimate_crosswise(signs, rights, prior), rights, strict=True), strict=True))
+    confidence = set_threshold(fit_confidence(signs, rights, prior), list(rated.values()), target)
     shapes = {query_shape(one.sql, answered[0].task.dialect) for one in lookup.known}
 
     def judge(at: int, one: Answered) -> Verdict:

@@ -130,14 +130,16 @@ class RunRecord:
 
     def _conclusion(self, steps: int) -> str | None:
         """What GRPO added, for the checkpoint that the run's folder stands for. With a look-up, first how many answers
-        are right. Raises RecordsDamaged.
+        are right; how many of them are sure is logged before. Raises RecordsDamaged.
         """
         best = best_checkpoint(self._folder.path) if self._config.checkpoint.best else None
         if best is None:
             return None
         added = HeldoutHistory(self._folder.path).conclusion(step_of(best), self._databases, steps)
         weighed = read_weighed(self._folder.path).get(step_of(best))
-        return added if weighed is None else " ".join(filter(None, (weighed.sentence, added, weighed.sureness)))
+        if weighed is not None and weighed.sureness:
+            logger.info(weighed.sureness)
+        return added if weighed is None else " ".join(filter(None, (weighed.sentence, added)))
 
 
 def missing_folders(path: Path) -> list[Path]:

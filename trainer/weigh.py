@@ -142,7 +142,7 @@ def _judge(
         queries=tuple((one.ballot.candidate.sql, list_signs(one, both)) for one in both),
         model=judged(model),
         lookup=any(one.sql in right for one in proposals[:1]),
-        verified=verified and verified.sql in right,
+        verified=verified.sql in right if verified else None,
     )
 
 

@@ -155,7 +155,7 @@ class Asker:
         if ran.status != "ok":
             return (visible(f"your own query for {verified.known.question!r} fails here: {ran.error}"),)
         answer = VotedAnswer(sql=verified.sql, execution=ran, agreeing=0, ran=0, candidates=0, dialect=task.dialect)
-        return replace(answer, trust=rate_verified(verified))
+        return replace(answer, trust=rate_verified(verified), notes=tuple(self._remarks(task)))
 
     def _answer_each(
         self, tasks: Sequence[SqlTask], n: int | None, *, repair: bool
@@ -209,7 +209,7 @@ class Asker:
                 budget=self._model.budget(task),
             )
         except NoAnswer as error:
-            error.trust = Trust(confidence=confidence and 0.0, basis=error.sentence)
+            error.trust = Trust(confidence=0.0 if confidence else None, basis=error.sentence)
             return _add_notes(error, notes)
         doubts = find_doubts(task, lookup, self._probe(task, answer.sql))
         trust = rate_answer(answer, doubts, confidence, declined=lookup.is_unanswerable(task))

@@ -23,8 +23,10 @@ from rewards.record_keys import parse_cells, read_keyed
 from rewards.tables.records import read_lines_text
 from rollout.tasks.jsonl import FIELDS
 
-COLUMNS = ("question", "answer", "sql", "repaired", "written_sql", "agreeing", "ran", "candidates", "error")
-COLUMNS += ("certainty", "confidence", "author")
+COLUMNS = (
+    *("question", "answer", "sql", "repaired", "written_sql", "agreeing", "ran", "candidates", "error"),
+    *("certainty", "confidence", "author"),
+)
 _FORMULA = re.compile(r"""(^|[;\t\r\n])(?=[\s"]{0,64}[=+\-@＝＋－＠]|[\s"]{65})""")
 """Where a formula could begin. A spreadsheet that expects another separator also begins cells inside ours."""
 

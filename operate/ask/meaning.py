@@ -86,17 +86,19 @@ class _Teller:
             return f"{self.tell(node.this)} {verb} {self.tell(node.expression)}{self._order(node)}"
         if type(node) in self._by_kind:
             return self._by_kind[type(node)](node)
-        return self._call(node) if isinstance(node, exp.Func) else node.sql(self._dialect)
+        return self._call(node) if isinstance(node, exp.Func) else node.sql(self._dialect, comments=False)
 
     def _select(self, select: exp.Select) -> str:
-        outputs = [self.tell(one) for one in select.expressions]
+        if not (outputs := [self.tell(one) for one in select.expressions]):  # PostgreSQL allows that
+            return select.sql(self._dialect, comments=False)
         rows = self._rows(select)
         if outputs == ["number of rows"] and rows:
             said = f"the number of {rows}"
         else:
             article = "the different " if select.args.get("distinct") else "the "
             asks = all(isinstance(one.unalias(), exp.Predicate) for one in select.expressions)
-            article = "whether the " if asks else "" if outputs[0].startswith(("all ", "(")) else article
+            bare = isinstance(select.expressions[0].unalias(), exp.Literal) or outputs[0].startswith(("all ", "("))
+            article = "whether the " if asks else "" if bare else article
             said = f"{article}{_list(outputs)}" + (f"{', for' if asks else ' of'} the {rows}" if rows else "")
         if select.parent_select is not None and _depth_of(select) > self._depth:
             return f"{said} ..."
@@ -115,7 +117,7 @@ class _Teller:
     def _rows(self, select: exp.Select) -> str:
         """What FROM reads. Equal columns of a join go without saying, and any other condition is told."""
         first = select.args.get("from_")
-        joined, combined = [], []
+        joined, combined = list[str](), list[str]()
         for join in select.args.get("joins") or ():
             on = join.args.get("on")
             parts = (on.flatten() if isinstance(on, exp.And) else [on]) if on and on != exp.true() else []
@@ -190,7 +192,7 @@ class _Teller:
             return f"{_AGGREGATES[name]} {self.tell(given[0])}"
         if name == "strftime" and len(given) == 2 and given[0].name in _PERIODS:
             return f"{_PERIODS[given[0].name]} of {self.tell(given[1])}"
-        return f"{name}({', '.join(map(self.tell, given))})" if anonymous else call.sql(self._dialect)
+        return f"{name}({', '.join(map(self.tell, given))})" if anonymous else call.sql(self._dialect, comments=False)
 
 
 def _joins_columns(condition: exp.Expr) -> bool:

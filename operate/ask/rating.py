@@ -28,7 +28,7 @@ def rate_answer(answer: VotedAnswer, doubts: Doubts, confidence: Confidence | No
     rated = replace(answer.trust, confidence=chance)
     if confidence.is_sure(chance):
         return replace(rated, certainty="sure", basis=confidence.meaning)
-    if confidence.threshold is None and chance >= confidence.least:
+    if confidence.threshold is None and chance >= confidence.target:
         return replace(rated, basis=confidence.meaning, reasons=reasons)
     return replace(rated, basis="this is only a best guess", reasons=reasons or (_describe_sources(answer),))
 

@@ -93,8 +93,9 @@ class _File:
         file = next(filter(os.path.isfile, (source.with_name(f"{source.stem}.chat.jsonl"), source)), None)
         with self._reading:
             try:
-                status = file and file.stat()
-                if (stamp := status and (status.st_ino, status.st_size, status.st_mtime_ns)) != self._lines.stamp:
+                status = file.stat() if file else None
+                stamp = (status.st_ino, status.st_size, status.st_mtime_ns) if status else None
+                if stamp != self._lines.stamp:
                     self._lines = _Lines(stamp=stamp)  # a file that cannot be read is told once
                     self._lines = self._load(file, stamp) if file else self._lines
             except (OSError, QuorumError) as error:

@@ -64,12 +64,15 @@ def history(body):
 
 
 def test_an_answer_shows_query_rows_chart_and_repair_and_all_stays_text(chat, endpoint):
-    shown = chat(endpoint, "Revenue by city?", "unknown", "Who bought in 2011?", "Notes?", "Why?", "Colours?")
-    assert f"{BY_CITY}\n\ncity | revenue\n" in shown.out
+    asked = ("Revenue by city?", "unknown", "Who bought in 2011?", "Notes?", "Why?", "/details", "Colours?")
+    shown = chat(endpoint, *asked)
+    assert "\nFROM sale\nGROUP BY city\nORDER BY revenue DESC\n\ncity | revenue\n" in shown.out
+    assert "Unsure: this model has no measured confidence\n\nIt returns the city and total price of" in shown.out
     assert f"revenue by city\nPune  {'█' * 40}  260\nOslo  {'█' * 34:40}  220\n" in shown.out
     assert "3 of 3 candidates agree" in shown.out
     assert "this query was repaired (added the table customer" in shown.out
-    assert "no answer: none of 3 candidates ran" in shown.out
+    assert "no answer: the model wrote no query that runs (" in shown.out
+    assert "> /details\nnone of 3 candidates ran" in shown.out
     assert "The database does not contain this: colour" in shown.out
     assert (r"alert(1)>\x1b[2J" in shown.out, "\x1b" in shown.out + shown.err) == (True, False)
     assert shown.err.count("error: ") == 1
@@ -240,3 +243,12 @@ def test_an_mcp_client_asks_follows_up_and_corrects(endpoint, shop, tmp_path):
 
     asyncio.run(talk())
     assert saved("t.jsonl") == [("Revenue by city?", COUNT)]
+
+
+def test_a_confirmed_query_is_verified_at_once_and_in_the_next_chat(chat, endpoint):
+    given = "/sql SELECT count(*) FROM sale WHERE city = 'Oslo'"
+    first = chat(endpoint, "Revenue by city?", "/new", "Notes?", given, "/new", "notes")
+    assert first.out.count("Verified: your own query for this question\n") == 1
+    assert (
+        "Verified: your own query for this question\n\nIt returns the number of sales" in chat(endpoint, "Notes?").out
+    )

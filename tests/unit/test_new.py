@@ -129,6 +129,14 @@ def test_a_project_can_train_a_model_that_writes_plain_sql(new):
     assert (config.prompt.language, config.prompt.schema_format, config.model.starter) == ("sql", "qualified", None)
 
 
+def test_an_unanswerable_line_is_kept_for_the_confidence(new):
+    Path("asked.csv").write_text("\n".join(["Prompt,SQL,expected", *GOOD, "Which breeds?,,unanswerable"]))
+    code, said = new("shop", *ASKED)
+    assert (code, "19 questions; 19 can be used: 18 with SQL, 1 unanswerable" in said) == (0, True), said
+    last = json.loads(Path("shop/train.jsonl").read_text().splitlines()[-1])
+    assert (last["question"], last["expected"]) == ("Which breeds?", "unanswerable")
+
+
 def test_without_questions_some_are_made(new):
     code, said = new("shop")
     assert code == 0, said

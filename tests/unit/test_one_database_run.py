@@ -22,6 +22,7 @@ from conf.schema.root import TrainConfig
 from operate.ask.asker import Asker, Question
 from operate.ask.model import open_model
 from operate.ask.samplers import Sampled, as_completion
+from operate.ask.verified import VerifiedQuestions
 from operate.export.folder import export
 from records.files import read_rows
 from records.model_folder import model_folder, policy_of
@@ -30,11 +31,12 @@ from records.weighed import read_weighed
 from rewards.carriers import SqlTask
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.lookup import LOOKUP, read_lookup
-from rollout.tasks import TaskSet
+from rollout.tasks import TaskSet, load_tasks
 from tests.dogs import write_dogs
 from tests.unit.test_own_data_run import COUNT, Scripted, train  # noqa: F401 (a fixture)
 from trainer.ending import Ending
 from trainer.pace import advise_sft, with_sft_minutes
+from trainer.sft.episodes import check_responses
 
 RUN = Path("runs/one_database")
 NAMES = ["Rex", "Ida", "Ace", "Bob", "Cleo", "Duke"]
@@ -128,7 +130,7 @@ def test_the_model_is_sampled_once_where_the_look_up_is_sure(run):
         return [Sampled(completions=(as_completion(COUNT, "stop", [-6.0]),) * n) for _ in tasks]
 
     questions = [Question(text=text, database=Path("pack.sqlite")) for text in ("How many?", "How old is Duke?")]
-    with closing(Asker(open_model(str(RUN)), SimpleNamespace(sample=sample))) as asker:
+    with closing(Asker(open_model(str(RUN)), SimpleNamespace(sample=sample), VerifiedQuestions(None, None))) as asker:
         assert [one.execution.rows for one in asker.ask_each(questions)] == [((6,),), ((16,),)]
         assert asked == {"How many?": (16, 0.8), "How old is Duke?": (1, 0.0)}
         assert [one.candidates for one in asker.ask_each(questions, n=3)] == [3, 3]
@@ -162,6 +164,31 @@ def test_a_lost_question_is_in_no_score_and_many_end_the_run(run, monkeypatch, c
     assert "Right on 3 of 3 held-out" in capsys.readouterr().out
     with pytest.raises(QuorumError, match="1 of 4 held-out tasks could not be answered .* the executor is gone"):
         run("run.name=strict", "reward.max_unscorable_share=0.2")
+
+
+def test_unanswerable_lines_count_in_the_confidence_and_in_no_accuracy(run, capsys):
+    for name, question in (("known", "What colour is Rex?"), ("asked", "Who is the vet?")):
+        with open(name, "a") as file:
+            file.write(json.dumps({"question": question, "expected": "unanswerable", "database": "pack.sqlite"}) + "\n")
+    run("pipeline.steps=1")
+    (*_, sure, _, last), weighed = capsys.readouterr().out.splitlines(), read_weighed(RUN)[1]
+    assert (last.startswith("Right on 3 of 4"), sure.startswith("Nothing is called sure: that takes 22")) == (
+        True,
+        True,
+    )
+    assert [one.certainty for one in weighed.verdicts] == ["verified", "verified", "unsure", "unsure"]
+    assert [(one.answerable, one.right) for one in weighed.rated[4:]] == [(False, False)] * 2
+    assert open_model(str(RUN)).carried.confidence == weighed.confidence
+    assert "How sure the answers are" in (RUN / "report.html").read_text()
+    assert answer(RUN, "What colour is Rex?").trust.confidence == 0
+    # The search has found the query for Ace, and the user has not verified it.
+    assert [one.found for one in read_lookup(policy_of(RUN)).known] == [False, False, True]
+    with pytest.raises(QuorumError, match="or experiment=one_database, whose confidence is fitted on it"):
+        run("evaluation.lookup=false", "run.name=plain")
+    # An agent that is trained on it would be paid for a bare claim.
+    agent = load(TrainConfig, "train", ["data=jsonl", "data.train=known", "environment=sql_agent", "prompt=agent"])
+    with pytest.raises(QuorumError, match="jsonl-train-3: 'expected' with outcome unanswerable needs 'missing'"):
+        check_responses(load_tasks(agent.data).train, agent)
 
 
 def test_a_look_up_needs_one_database(run):

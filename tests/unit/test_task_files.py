@@ -150,7 +150,7 @@ def test_jsonl_fields(tmp_path):
         ({"question": "q", "slq": "x", "database": "pets.sqlite"}, "line 2: unknown key 'slq'"),
         ({"question": "q", "sql": "x", "database": "pets.sqlite", "id": "one"}, "line 2: id 'one' is used twice"),
         ({"expected": {"outcome": "clarify", "options": ["x"]}}, "needs at least two 'options'"),
-        ({"expected": {"outcome": "unanswerable"}}, "line 2: 'expected' with outcome unanswerable needs 'missing'"),
+        ({"expected": {"outcome": "unanswerable", "missing": " "}}, "line 2: .* unanswerable needs 'missing'"),
         ({"expected": {"outcome": "clarify", "option": ["x"]}}, "line 2 expected: unknown key 'option'"),
         ({"question": "q", "sql": "x", "database": "pets.sqlite", "trace": "<think>x"}, "'trace' must be <think>"),
     ],

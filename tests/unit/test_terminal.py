@@ -68,6 +68,9 @@ def test_a_result_is_shown_as_it_is() -> None:
     rows: tuple[tuple[Value, ...], ...] = (("[red]x[/red]", None), ("NULL", 12), ("[/nope]", -1), ("日本", None))
     lines = asked(("[b]a", "a"), rows, sql="SELECT '[red]:smile:\t[/nope]'")
     assert lines == [
+        "Unsure: this model has no measured confidence",
+        "",
+        "It returns '[red]:smile:\\t[/nope]':",
         "SELECT '[red]:smile:\t[/nope]'",
         "",
         "[b]a         |    a",
@@ -79,7 +82,7 @@ def test_a_result_is_shown_as_it_is() -> None:
         "",
         "1 of 3 candidates agree on this result; 2 ran",
     ]
-    assert {cell_len(line) for line in lines[2:8]} == {19}
+    assert {cell_len(line) for line in lines[5:11]} == {19}
 
 
 def test_nothing_of_a_wide_result_is_lost() -> None:
@@ -88,21 +91,21 @@ def test_nothing_of_a_wide_result_is_lost() -> None:
     lines = asked(columns, (values, values))
     assert (lines.count("row 1"), lines.count("row 2")) == (1, 1)
     assert [line.split("  ")[-1].strip() for line in lines if line.startswith("  ")] == [*values, *values]
-    assert lines[3] == "  column 0   value 0"
+    assert lines[6] == "  column 0   value 0"
     long = "x" * 5000
     assert f"  a  {long}" in asked(("a",), ((long,),))
 
 
 def test_empty_and_long_results_say_so() -> None:
-    assert asked(("a", "b"), ())[2:5] == ["a | b", "-----", "no rows"]
+    assert asked(("a", "b"), ())[5:8] == ["a | b", "-----", "no rows"]
     assert "... 5 more rows" in asked(("a",), tuple((i,) for i in range(25)))
     assert table(("a", "b"), (), width=1) == ["a", "b"]
 
 
 def test_what_a_database_says_does_not_act_on_the_terminal() -> None:
-    lines = asked((ATTACK,), ((ATTACK,), (None,)), sql=f"SELECT 1 -- {ATTACK}", width=300)
-    assert lines[0] == f"SELECT 1 -- {SPELLED}"
-    assert lines[2:5] == [f'"{SPELLED}"', "-" * (len(SPELLED) + 2), f'"{SPELLED}"']
+    lines = asked((ATTACK,), ((ATTACK,), (None,)), sql=f"SELECT '{ATTACK}' -- {ATTACK}", width=300)
+    assert lines[2:4] == [f"It returns '{SPELLED}':", f"SELECT '{SPELLED}'"]
+    assert lines[5:8] == [f'"{SPELLED}"', "-" * (len(SPELLED) + 2), f'"{SPELLED}"']
 
 
 @pytest.mark.parametrize("error", [QuorumError(ATTACK), ConfigError(ATTACK)])

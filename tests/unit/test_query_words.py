@@ -1,0 +1,69 @@
+"""A query as a person reads it: laid out, and in one sentence."""
+
+import pytest
+
+from operate.ask.formatting import format_query
+from operate.ask.meaning import MAX_CHARS, describe_query
+
+
+def test_a_long_query_gets_a_line_for_each_clause_and_keeps_its_texts():
+    sql = (
+        "select dog . name , count( * ) from dog left outer join owner on dog . owner_id = owner . id where age "
+        "between 1 and 3 and note = 'a . b from c' and id in ( select dog_id from skill ) group by 1"
+    )
+    assert format_query(sql, "sqlite").split("\n") == [
+        "select dog.name, count(*)",
+        "from dog",
+        "left outer join owner on dog.owner_id = owner.id",
+        "where age between 1 and 3",
+        "  and note = 'a . b from c'",
+        "  and id in (",
+        "    select dog_id from skill)",
+        "group by 1",
+    ]
+
+
+@pytest.mark.parametrize("sql", ["SELECT 1 . 5", "SELECT 'open", ""])
+def test_a_text_that_would_change_its_meaning_stays(sql):
+    assert format_query(sql, "sqlite") == sql
+
+
+@pytest.mark.parametrize("dialect", ["sqlite", "duckdb", "postgres"])
+@pytest.mark.parametrize(
+    ("sql", "said"),
+    [
+        ("SELECT count(*) FROM orders WHERE status = 'open'", "the number of orders whose status is 'open'"),
+        (
+            "SELECT DISTINCT first_name FROM person WHERE age NOT BETWEEN 1 AND 3 OR city IS NOT NULL",
+            "the different first name of the people whose age is not between 1 and 3 or city is not missing",
+        ),
+        (
+            "SELECT name FROM dog WHERE name NOT LIKE 'R%' AND id NOT IN (SELECT dog_id FROM skill)",
+            "the name of the dogs whose name is not like 'R%' and id is not among (the dog id of the skills)",
+        ),
+        (
+            "SELECT o.city, avg(d.age) FROM dog d JOIN owner o ON d.owner_id = o.id GROUP BY 1 HAVING count(*) > 2",
+            "the owner city and average dog age of the dogs joined to owners, for each owner city, if the number of "
+            "rows is above 2",
+        ),
+        (
+            "SELECT name FROM dog ORDER BY age DESC LIMIT 1",
+            "the name of the dogs, only the one with the highest age",
+        ),
+        ("SELECT count(*) FROM dog, vet", "the number of dogs combined with vets"),
+        (
+            "SELECT name FROM dog EXCEPT SELECT name FROM owner",
+            "the name of the dogs without the name of the owners",
+        ),
+    ],
+)
+def test_the_sentence_tells_every_condition(sql, said, dialect):
+    assert describe_query(sql, dialect) == said
+
+
+def test_deep_subqueries_are_left_out_with_a_mark_and_what_is_no_query_has_no_sentence():
+    sql = "SELECT id FROM dog"
+    for _ in range(12):
+        sql = f"SELECT id FROM dog WHERE id IN ({sql})"
+    said = describe_query(sql, "sqlite")
+    assert ("..." in said, len(said) <= MAX_CHARS, describe_query("SELECT FROM", "sqlite")) == (True, True, "")
