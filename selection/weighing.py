@@ -6,7 +6,7 @@ run fits the weights on its held-out questions (selection/fitting.py).
 
 import math
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from rewards.carriers import SqlTask
@@ -46,6 +46,8 @@ ALONE = 0.25
 LEADING = 2.0
 """The look-up leads if it expects to be right for half of the held-out questions, and so many times as often as the
 model's greedy answers are. Samples of such a model cost much and add nothing."""
+UNAIDED = 0.5
+"""From this probability of a leading look-up's first query on, the model is not asked."""
 MOST_COUNTED = 3
 _Words = tuple[str, ...]
 
@@ -70,6 +72,16 @@ def start_weights(lookup_leads: bool) -> Weights:
     return {**SIGNALS, **LED} if lookup_leads else SIGNALS
 
 
+def count_replies(probabilities: Iterable[float], candidates: int, *, lookup_leads: bool) -> int:
+    """How many replies the model adds to queries of the look-up with these probabilities. One is the greedy answer.
+
+    >>> [count_replies([chance], 8, lookup_leads=leads) for chance, leads in ((0.6, False), (0.95, False), (0.6, True))]
+    [8, 1, 0]
+    """
+    likeliest = max(probabilities, default=0.0)
+    return 0 if lookup_leads and likeliest >= UNAIDED else 1 if likeliest >= SURE else candidates
+
+
 def count_candidates(tokens: float) -> int:
     """The samples of a model whose answers have so many tokens on average, so that long queries take no longer.
 
@@ -88,7 +100,7 @@ def list_options(ballots: Sequence[Ballot], task: SqlTask, *, lookup_leads: bool
         ran = [one for one in ran if one.entry.probability >= ALONE]
     if verified := [one for one in ran if one.entry.probability >= 1]:  # the user's own query for this very question
         ran = verified
-    chances = _chances(ballots)
+    chances = dict(zip((one.candidate.index for one in ballots), _chances(ballots), strict=True))
     groups: dict[str | None, list[Ballot]] = {}
     for one in sorted(ran, key=lambda one: (-chances[one.candidate.index], one.candidate.sql)):
         groups.setdefault(one.candidate.digest, []).append(one)

@@ -50,7 +50,9 @@ def rate_answers(
     rights = [questions[at].right[place] for at, place in chosen.items()]
     prior = LED_SIGNS if lookup_leads else SIGNS
     rated = dict(zip(chosen, zip(estimate_crosswise(signs, rights, prior), rights, strict=True), strict=True))
-    confidence = set_threshold(fit_confidence(signs, rights, prior), list(rated.values()), target)
+    # Verified answers are never called sure, and would flatter those that are.
+    unverified = [one for at, one in rated.items() if answered[at].verified is None]
+    confidence = set_threshold(fit_confidence(signs, rights, prior), unverified, target)
     shapes = {query_shape(one.sql, answered[0].task.dialect) for one in lookup.known}
 
     def judge(at: int, one: Answered) -> Verdict:

@@ -26,7 +26,7 @@ from rollout.tasks.records import evenly_spaced
 from selection.ballots import Entry, cast_ballots
 from selection.confidence import list_signs
 from selection.fitting import Judged
-from selection.weighing import LEADING, PROPOSALS, SURE, Option, count_candidates, list_options
+from selection.weighing import LEADING, PROPOSALS, Option, count_candidates, count_replies, list_options
 from trainer.evaluate import CONCURRENT_TASKS, GreedyAnswer, evaluation_reward
 from trainer.pipeline.loop import TooManyUnscorable
 from trainer.rate import Answered, rate_answers
@@ -62,9 +62,9 @@ async def weigh(
     judge = partial(_judge, lookup=lookup, carried=carried, leads=leads, verdicts=verdicts, pool=pool)
 
     async def answer(number: int, prompt: Prompt, greedy: GreedyAnswer | None) -> Answered | DatabaseUnreadable:
-        count = 1 if any(one.probability >= SURE for one in proposed[number]) else n
-        if greedy is not None and count == 1:
-            written = [Entry(sql=greedy.text, logprob=greedy.logprob)]
+        count = count_replies((one.probability for one in proposed[number]), n, lookup_leads=leads)
+        if count == 0 or (greedy is not None and count == 1):
+            written = [Entry(sql=greedy.text, logprob=greedy.logprob)] if greedy else []
         else:
             sampling = carried.sampling.model_copy(update={"temperature": 0.0} if count == 1 else {})
             async with slots:
@@ -75,7 +75,7 @@ async def weigh(
             ]
         async with judging:  # the caches of `verdicts` are for one thread
             try:
-                return await asyncio.to_thread(judge, prompt.task, written, proposed[number])
+                return await asyncio.to_thread(judge, prompt.task, written, proposed[number], aided=count > 0)
             except DatabaseUnreadable as error:
                 return error
 
@@ -111,13 +111,14 @@ def _judge(
     written: Sequence[Entry],
     proposals: Sequence[Proposal],
     *,
+    aided: bool,
     lookup: Lookup,
     carried: Carried,
     leads: bool,
     verdicts: Verdicts,
     pool: ExecutorPool,
 ) -> Answered:
-    """Raises DatabaseUnreadable."""
+    """Unless `aided`, what the model has `written` counts only for its own score. Raises DatabaseUnreadable."""
     entries = [
         *written,
         *(
@@ -127,7 +128,7 @@ def _judge(
     ]
     seen, verified = seen_joins(carried.prompt.database), None if task.earlier else lookup.verify(task)
     ballots = cast_ballots(entries, task=task, budget=carried.budget, executors=pool, repair=carried.repair, seen=seen)
-    both = list_options(ballots, task, lookup_leads=leads)
+    both = list_options([one for one in ballots if aided or one.entry.known is not None], task, lookup_leads=leads)
     model = list_options([one for one in ballots if one.entry.known is None], task)
     sqls = {*(one.ballot.candidate.sql for one in (*both, *model)), *(one.sql for one in proposals[:1])}
     right = _find_right(task, sqls | ({verified.sql} if verified else set()), verdicts) if task.needs_query else set()

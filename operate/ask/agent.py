@@ -15,6 +15,7 @@ from conf.terminal import table, visible
 from operate.ask.engine import LocalEngine
 from operate.ask.model import AskedModel
 from operate.ask.samplers import ChatSampler, UntilMigration
+from operate.ask.trust import Trust
 from rewards.carriers import Answer, Execution, SqlTask
 from rewards.hosted.endpoint import Choice
 from rewards.sql.executor import ExecutorPool
@@ -46,7 +47,7 @@ def show_episode(model: AskedModel, task: SqlTask, *, seed: int) -> int:
     if trajectory.ended != "answered":
         sys.stdout.write(f"\nno response: {trajectory.error or trajectory.ended}\n")
         return 1
-    sys.stdout.write(f"\n{visible(response(trajectory.answer), lines=True)}\n")
+    sys.stdout.write(f"\n{Trust().headline}\n\n{visible(response(trajectory.answer), lines=True)}\n")
     if trajectory.answer.outcome != "sql":
         return 0
     with ExecutorPool(1) as pool:

@@ -128,6 +128,8 @@ def choose(
     ballots = cast_ballots(entries, task=task, budget=budget, executors=executors, repair=repair, seen=seen)
     own = [one for one in ballots if one.entry.known is None]
     winner, signs = (_vote(own, task, voter), {}) if weights is None else _weigh(ballots, task, weights, lookup_leads)
+    if winner is None and not completions:
+        raise NoAnswer(f"no query of the look-up runs ({ballots[0].execution.error}); --n 1 asks the model")
     if winner is None and not own:
         told = f"none of {len(sqls)} candidates holds a query; the first said: {completions[0].text[:200]!r}"
         raise NoAnswer(told, "the model wrote no query")

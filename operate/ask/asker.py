@@ -21,7 +21,7 @@ from operate.ask.databases import locate_database
 from operate.ask.engine import LocalEngine
 from operate.ask.fallback import Fallback
 from operate.ask.model import AskedModel
-from operate.ask.rating import DECLINED, rate_answer, rate_verified
+from operate.ask.rating import DECLINED, REJECTED, rate_answer, rate_verified
 from operate.ask.samplers import ChatSampler, LateSampler, Sampled, Sampler, TokenSampler
 from operate.ask.served import RemoteEngine
 from operate.ask.trust import SIMILAR, Trust
@@ -34,8 +34,8 @@ from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rollout.doubts import find_doubts
 from rollout.lookup import LOOKUP, Proposal
-from rollout.short.learned import describe_difference
-from selection.weighing import PROPOSALS, SURE
+from rollout.short.learned import describe_difference, lacks_tables
+from selection.weighing import PROPOSALS, count_replies
 
 QUESTIONS_AT_ONCE = 8
 """Questions that are sampled together. Their answers arrive together too."""
@@ -149,7 +149,7 @@ class Asker:
 
     def _run_verified(self, task: SqlTask) -> VotedAnswer | tuple[str, ...]:
         """The user's own query with its result, or else the notes on why there is none."""
-        if (verified := self._verified.verify(task)) is None:
+        if (verified := self._verified.verify(task)) is None or self._is_elsewhere(task):
             return ()
         [ran] = self._probe(task, verified.sql).run([verified.sql])
         if ran.status != "ok":
@@ -160,35 +160,38 @@ class Asker:
     def _answer_each(
         self, tasks: Sequence[SqlTask], n: int | None, *, repair: bool
     ) -> Iterator[VotedAnswer | NoAnswer]:
-        lookup = self._lookup or NO_LOOKUP
-        proposed = [[] if task.earlier else lookup.propose(task, PROPOSALS) for task in tasks]
+        proposed = [self._propose(task) for task in tasks]
         written = self._sample(tasks, [self._count(proposals, n) for proposals in proposed])
         for task, sampled, proposals in zip(tasks, written, proposed, strict=True):
             yield self._answer(task, sampled, proposals, repair=repair)
 
+    def _propose(self, task: SqlTask) -> list[Proposal]:
+        found = self._lookup.propose(task, PROPOSALS) if self._lookup and not task.earlier else []
+        return [one for one in found if not self._verified.is_withdrawn(task, one.sql, one.known)]
+
     def _count(self, proposals: Sequence[Proposal], n: int | None) -> int:
         """The candidates for one question, if the user has asked for `n`."""
-        if not self._model.carried.sampling.temperature:
-            return 1  # all candidates would be the same, which vLLM refuses
-        if n is not None:
-            return n
-        return 1 if any(one.probability >= SURE for one in proposals) else self._model.candidates
+        carried, chances = self._model.carried, (one.probability for one in proposals)
+        count = n or count_replies(chances, self._model.candidates, lookup_leads=carried.lookup_leads)
+        # Without a temperature all candidates would be the same, which vLLM refuses.
+        return count if carried.sampling.temperature else min(count, 1)
 
     def _sample(self, tasks: Sequence[SqlTask], counts: Sequence[int]) -> list[Sampled]:
         sampling, found = self._model.carried.sampling, dict[int, Sampled]()
         greedy = SamplingConfig(temperature=0.0, max_tokens=sampling.max_tokens)
-        for n in dict.fromkeys(counts):
+        for n in filter(None, dict.fromkeys(counts)):
             places = [place for place, count in enumerate(counts) if count == n]
             written = self._sampler.sample([tasks[at] for at in places], n=n, sampling=greedy if n == 1 else sampling)
             found |= zip(places, written, strict=True)
-        return [found[place] for place in range(len(tasks))]
+        return [found.get(place, Sampled()) for place in range(len(tasks))]
 
     def _answer(
         self, task: SqlTask, sampled: Sampled, proposals: Sequence[Proposal], *, repair: bool
     ) -> VotedAnswer | NoAnswer:
         carried, lookup = self._model.carried, self._lookup or NO_LOOKUP
-        # It was fitted on single questions, with the look-up beside the model.
-        confidence = carried.confidence if self._lookup and not task.earlier else None
+        # It was fitted on single questions about one database, with the look-up beside the model.
+        measured = self._lookup and not task.earlier and not self._is_elsewhere(task)
+        confidence = carried.confidence if measured else None
         notes = () if sampled.refusal else (*sampled.notes, *self._remarks(task))
         try:
             if sampled.refusal:
@@ -212,9 +215,13 @@ class Asker:
             error.trust = Trust(confidence=0.0 if confidence else None, basis=error.sentence)
             return _add_notes(error, notes)
         doubts = find_doubts(task, lookup, self._probe(task, answer.sql))
-        trust = rate_answer(answer, doubts, confidence, declined=lookup.is_unanswerable(task))
-        if carried.confidence and task.earlier:
-            trust = replace(trust, basis="the confidence of a follow-up is not measured")
+        objection = DECLINED * self._verified.is_unanswerable(task) or REJECTED * self._verified.is_withdrawn(
+            task, answer.sql
+        )
+        hasty = answer.candidates < self._count(proposals, None)
+        trust = rate_answer(answer, doubts, confidence, objection=objection, hasty=hasty)
+        if carried.confidence and self._lookup and not measured:
+            trust = replace(trust, basis="no confidence is measured for a follow-up, or for another database")
         return _add_notes(replace(answer, trust=trust), notes)
 
     def _pass_on(self, task: SqlTask, answer: VotedAnswer | NoAnswer) -> VotedAnswer | NoAnswer:
@@ -229,12 +236,17 @@ class Asker:
             trust = other
         if isinstance(answer, VotedAnswer):
             return replace(answer, trust=trust)
+        answer.args = ("; ".join((str(answer), *trust.reasons[len(answer.trust.reasons) :])),)
         answer.trust = trust
         return answer
 
     def _probe(self, task: SqlTask, sql: str) -> Probe:
         query = Query(database=task.databases[0], sql=sql, budget=self._model.budget(task), dialect=task.dialect)
         return Probe(query=query, executors=self._executors)
+
+    def _is_elsewhere(self, task: SqlTask) -> bool:
+        learned = self._model.carried.prompt.database
+        return learned is not None and lacks_tables(read_learned(learned), dialect_of(task).schema(task.databases[0]))
 
     def _remarks(self, task: SqlTask) -> Iterator[str]:
         carried = self._model.carried

@@ -14,6 +14,7 @@ from conf.passwords import without_passwords
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.reward import BudgetConfig, FormatReward
 from conf.schema.rollout import PromptConfig, SamplingConfig
+from conf.terminal import say, visible
 from operate.ask.answer import VotedAnswer
 from operate.ask.endpoint import find_only_model
 from operate.ask.samplers import UntilMigration
@@ -21,11 +22,13 @@ from operate.ask.trust import Trust
 from rewards.acts import act_of
 from rewards.carriers import SqlTask
 from rewards.components.format import extract
+from rewards.hosted.endpoint import SpendLimitReached
 from rewards.hosted.spending import cost_usd
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rollout.lookup import KnownQuestion
+from rollout.prompt.dialog import OUTCOME
 from rollout.prompt.messages import Message
 from rollout.prompt.whole import MessageWriter
 
@@ -53,7 +56,12 @@ class Fallback:
         try:
             text, cost = self._write(task, unsure.similar)
         except QuorumError as error:
-            return _add_reason(unsure, f"the fallback failed: {without_passwords(str(error))}")
+            # The details name the operator's server, key and spending, which are not for whoever asks.
+            say(visible(f"the fallback failed: {without_passwords(str(error))}"))
+            spent = isinstance(error, SpendLimitReached)
+            return _add_reason(
+                unsure, f"the fallback {'has reached its spending limit' if spent else 'gave no answer'}"
+            )
         unsure, sql = replace(unsure, cost_usd=cost), extract(text, FormatReward(thinking=False)).sql
         if not sql or act_of(sql) != "sql":
             return _add_reason(unsure, f"the fallback wrote no query: {text[:200]!r}")
@@ -77,8 +85,9 @@ class Fallback:
     def _write(self, task: SqlTask, similar: Sequence[KnownQuestion]) -> tuple[str, float]:
         """The reply and its cost. Raises QuorumError, also if the request could pass the spending limit."""
         shown = [(one.question, one.sql) for one in reversed(similar)]
+        shown += [(question, reply.partition(OUTCOME)[0]) for question, reply in task.earlier]  # without their rows
         with self._preparing:
-            messages = self._writer.current(task).write(task, [*shown, *task.earlier])
+            messages = self._writer.current(task).write(task, shown)
             if self._config.name is None:
                 self._config = self._config.model_copy(update={"name": find_only_model(self._config)})
         return asyncio.run_coroutine_threadsafe(self._complete(messages), self._loop).result()

@@ -25,7 +25,7 @@ from rollout.tasks.jsonl import FIELDS
 
 COLUMNS = (
     *("question", "answer", "sql", "repaired", "written_sql", "agreeing", "ran", "candidates", "error"),
-    *("certainty", "confidence", "author"),
+    *("certainty", "confidence", "reasons", "author", "cost_usd"),
 )
 _FORMULA = re.compile(r"""(^|[;\t\r\n])(?=[\s"]{0,64}[=+\-@＝＋－＠]|[\s"]{65})""")
 """Where a formula could begin. A spreadsheet that expects another separator also begins cells inside ours."""

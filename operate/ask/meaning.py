@@ -16,6 +16,18 @@ MAX_CHARS = 400
 """A longer sentence says less of its subqueries, the innermost first."""
 _AGGREGATES = {"sum": "total", "total": "total", "avg": "average", "min": "lowest", "max": "highest"}
 _PERIODS = {"%Y": "year", "%m": "month", "%d": "day", "%Y-%m": "month", "%Y-%m-%d": "day", "%H": "hour"}
+_PARTS: dict[type[exp.Expr], str] = {
+    exp.Select: "expressions distinct from_ joins where group having qualify order limit offset with_",
+    exp.SetOperation: "this expression distinct order limit offset",
+    exp.Subquery: "this alias",
+    exp.Table: "this db catalog alias",
+    exp.Distinct: "expressions",
+    exp.Group: "expressions",
+    exp.Limit: "expression",
+    exp.Fetch: "",
+    exp.Star: "",
+}
+"""The parts of each kind of node that the sentence tells."""
 _BETWEEN: dict[type[exp.Expr], str] = {
     exp.EQ: "is",
     exp.Is: "is",
@@ -39,17 +51,29 @@ _BETWEEN: dict[type[exp.Expr], str] = {
 
 
 def describe_query(sql: str, dialect: str) -> str:
-    """'' for a query that cannot be parsed.
+    """'' for a query that cannot be parsed, or that has a clause for which there are no words.
 
     >>> describe_query("SELECT count(*) FROM orders WHERE status = 'open'", "sqlite")
     "the number of orders whose status is 'open'"
     """
     try:
         tree = dialect_named(dialect).parse(sql)
+        if not all(map(_is_told, tree.walk())):
+            return ""
         told = (_Teller(dialect, depth).tell(tree) for depth in (4, 3, 2, 1))
         return next((one for one in told if len(one) <= MAX_CHARS), None) or _Teller(dialect, 1).tell(tree)
     except (ParseFailure, RecursionError):
         return ""
+
+
+def _is_told(node: exp.Expr) -> bool:
+    """Whether the sentence would say all that this node does. None is better than one that says something else."""
+    if isinstance(node, exp.Join) and (
+        node.side not in ("", "LEFT") or node.kind not in ("", "INNER", "OUTER", "CROSS")
+    ):
+        return False
+    known = next((parts for kind, parts in _PARTS.items() if isinstance(node, kind)), None)
+    return known is None or {name for name, value in node.args.items() if value} <= set(known.split())
 
 
 def _list(parts: Sequence[str]) -> str:
@@ -123,7 +147,7 @@ class _Teller:
             parts = (on.flatten() if isinstance(on, exp.And) else [on]) if on and on != exp.true() else []
             more = [self.tell(one) for one in parts if not _joins_columns(one)]
             told = self._source(join.this) + " (if any)" * bool(join.side) + (f" where {_list(more)}" if more else "")
-            is_joined = parts or join.args.get("using") or join.method
+            is_joined = any(map(_joins_columns, parts)) or join.args.get("using") or join.method
             (joined if is_joined else combined).append(told)
         said = self._source(first.this) if first else ""
         return (
@@ -139,7 +163,7 @@ class _Teller:
 
     def _order(self, query: exp.Expr) -> str:
         order, limit, offset = (query.args.get(name) for name in ("order", "limit", "offset"))
-        count = limit and (limit.expression or limit.args.get("count"))
+        count = limit and limit.expression
         keys = [(self._key(one.this, query), one.args.get("desc")) for one in (order.expressions if order else ())]
         ends = _list([f"the {'highest' if falling else 'lowest'} {key}" for key, falling in keys])
         skipped = f", after skipping {self.tell(offset.expression)}" if offset else ""
@@ -196,7 +220,10 @@ class _Teller:
 
 
 def _joins_columns(condition: exp.Expr) -> bool:
-    return isinstance(condition, exp.EQ) and all(isinstance(one, exp.Column) for one in condition.iter_expressions())
+    left, right = condition.args.get("this"), condition.args.get("expression")
+    if not (isinstance(condition, exp.EQ) and isinstance(left, exp.Column) and isinstance(right, exp.Column)):
+        return False
+    return not left.table or left.table != right.table
 
 
 def _depth_of(select: exp.Expr | None) -> int:

@@ -9,6 +9,7 @@ from rollout.lookup import Verified
 from selection.confidence import EXCHANGED, Confidence
 
 DECLINED = "you have marked this question as one that the database cannot answer"
+REJECTED = "you have called this query wrong"
 
 
 def rate_verified(verified: Verified) -> Trust:
@@ -19,13 +20,19 @@ def rate_verified(verified: Verified) -> Trust:
     return Trust(certainty="verified", confidence=EXCHANGED if verified.exchanged else 1.0, basis=basis, author="user")
 
 
-def rate_answer(answer: VotedAnswer, doubts: Doubts, confidence: Confidence | None, *, declined: bool) -> Trust:
-    """`confidence` is None if it does not hold for this question. `declined`: the user has called it unanswerable."""
-    reasons = (*[DECLINED] * declined, *doubts.sentences, *_describe_result(answer))
+def rate_answer(
+    answer: VotedAnswer, doubts: Doubts, confidence: Confidence | None, *, objection: str = "", hasty: bool = False
+) -> Trust:
+    """`confidence` is None if it does not hold for this question. `objection`: DECLINED or REJECTED, if the user has
+    said so. `hasty`: there were fewer candidates than for the held-out questions.
+    """
+    reasons = (*[objection] * bool(objection), *doubts.sentences, *_describe_result(answer))
     if confidence is None:
         return replace(answer.trust, reasons=reasons)
-    chance = 0.0 if declined else confidence.estimate({**answer.signs, **doubts.signs})
+    chance = 0.0 if objection else confidence.estimate({**answer.signs, **doubts.signs})
     rated = replace(answer.trust, confidence=chance)
+    if confidence.is_sure(chance) and hasty:
+        return replace(rated, basis="a sure answer needs the usual number of candidates", reasons=reasons)
     if confidence.is_sure(chance):
         return replace(rated, certainty="sure", basis=confidence.meaning)
     if confidence.threshold is None and chance >= confidence.target:
@@ -39,7 +46,7 @@ def _describe_result(answer: VotedAnswer) -> list[str]:
 
 
 def _describe_sources(answer: VotedAnswer) -> str:
-    if answer.trust.author == "lookup" and not answer.agreeing:
+    if answer.trust.author == "lookup" and answer.ran and not answer.agreeing:
         return "the query was adapted from a known question, and the model writes another"
     if answer.agreeing < answer.ran:
         return "the model's candidates give different results"

@@ -19,6 +19,8 @@ from records.project_paths import follow_copy
 from records.run_settings import read_settings
 from rewards.carriers import SqlTask
 from rollout.lookup import KnownQuestion, Lookup, Verified
+from rollout.lookup.lookup import fold_question
+from rollout.tasks.carriers import TaskSet
 from rollout.tasks.jsonl import load_jsonl
 
 CONFIRMED = "chat-"
@@ -28,13 +30,14 @@ NO_LOOKUP = Lookup(())
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Lines:
-    """One state of the training file."""
+    """One state of a training file."""
 
     stamp: tuple[int, int, int] | None = None
     pairs: frozenset[tuple[str, str]] | None = None
     """Each question with each of its queries; None without a file."""
     added: dict[str, Lookup] = field(default_factory=dict)
     """The lines that the model's look-up lacks, by database."""
+    unanswerable: Lookup = NO_LOOKUP
 
 
 class VerifiedQuestions:
@@ -43,7 +46,7 @@ class VerifiedQuestions:
     def __init__(self, lookup: Lookup | None, data: JsonlData | DialogsData | None) -> None:
         self._lookup = lookup
         self._data = data if isinstance(data, JsonlData) else None
-        self._files = [_File(self._data, lookup)] if self._data else []
+        self._files = _open_files(self._data, lookup) if self._data else []
         self._confirmed: dict[str, Lookup] = {}
         self._rejected: set[tuple[str, str]] = set()
 
@@ -52,29 +55,51 @@ class VerifiedQuestions:
         if task.earlier:
             return None
         found = [one.verify(task) for one in self._list_added(task)]
-        if self._lookup and (own := self._lookup.verify(task)):
-            trained = self._files[0].read().pairs if self._files else None
-            found += [own] * (trained is None or (own.known.question, own.known.sql) in trained)
-        usable = (one for one in found if one and (task.question, one.sql) not in self._rejected)
-        return min(usable, key=lambda one: one.exchanged, default=None)
+        if self._lookup and (own := self._lookup.verify(task)) and self._is_kept(own.known):
+            found.append(own)
+        usable = (one for one in found if one and not self._is_rejected(task.question, one.sql))
+        best = min(usable, key=lambda one: one.exchanged, default=None)
+        return None if best and best.exchanged and self.is_unanswerable(task) else best
+
+    def is_unanswerable(self, task: SqlTask) -> bool:
+        """Whether the user has said so of this very question."""
+        sources = (self._lookup or NO_LOOKUP, *(file.read().unanswerable for file in self._files))
+        return any(one.is_unanswerable(task) for one in sources)
+
+    def is_withdrawn(self, task: SqlTask, sql: str, known: KnownQuestion | None = None) -> bool:
+        """Whether the user has called this query wrong for the question, or taken back the line that it comes from."""
+        return self._is_rejected(task.question, sql) or (known is not None and not self._is_kept(known))
 
     def find_similar(self, task: SqlTask, count: int) -> tuple[KnownQuestion, ...]:
-        """The nearest ones. Raises DatabaseUnreadable."""
-        sources = [self._lookup] if self._lookup else self._list_added(task)
-        return tuple(dict.fromkeys(known for one in sources for known in one.find_similar(task, count)))[:count]
+        """The nearest ones: one of those added since the training, and those of the look-up. Raises
+        DatabaseUnreadable.
+        """
+        added = [known for one in self._list_added(task) for known in one.find_similar(task, count)]
+        learned = [one for one in (self._lookup or NO_LOOKUP).find_similar(task, count) if self._is_kept(one)]
+        found = dict.fromkeys((*added[:1], *learned, *added))
+        return tuple(one for one in found if not self._is_rejected(one.question, one.sql))[:count]
 
     def add_file(self, file: Path) -> None:
         """A further file that a chat extends."""
         if self._data is not None:
-            whole = dict.fromkeys(("heldout_share", "heldout_databases")) | {"train": str(file)}
-            self._files.append(_File(self._data.model_copy(update=whole), self._lookup))
+            whole = dict.fromkeys(("heldout_share", "heldout_databases", "sft")) | {"train": str(file)}
+            self._files += _open_files(self._data.model_copy(update=whole), self._lookup)
 
     def judge(self, task: SqlTask, *, right: str | None, wrong: str | None) -> None:
         """Takes a verdict for as long as this process runs, also one that the training file does not take."""
-        place = _place(task)
-        known = [one for one in self._confirmed.get(place, NO_LOOKUP).known if one.question != task.question]
-        self._confirmed[place] = Lookup([KnownQuestion(task.question, right), *known] if right else known)
-        self._rejected = (self._rejected | {(task.question, wrong or "")}) - {(task.question, right or "")}
+        place, words = _place(task), fold_question(task.question)
+        known = [one for one in self._confirmed.get(place, NO_LOOKUP).known if fold_question(one.question) != words]
+        self._confirmed[place] = Lookup([*known, KnownQuestion(task.question, right)] if right else known)
+        self._rejected = (self._rejected | {(words, wrong or "")}) - {(words, right or "")}
+
+    def _is_rejected(self, question: str, sql: str) -> bool:
+        return (fold_question(question), sql) in self._rejected
+
+    def _is_kept(self, known: KnownQuestion) -> bool:
+        """Whether a question of the model's look-up still holds."""
+        trained = self._files[0].read().pairs if self._files else None
+        in_file = known.found or trained is None or (known.question, known.sql) in trained
+        return in_file and not self._is_rejected(known.question, known.sql)
 
     def _list_added(self, task: SqlTask) -> list[Lookup]:
         """What is known about the task's database beside the model's look-up, the newest first."""
@@ -84,37 +109,46 @@ class VerifiedQuestions:
 
 class _File:
     def __init__(self, data: JsonlData, lookup: Lookup | None) -> None:
-        self._data, self._lookup = data, lookup
-        self._reading, self._lines = threading.Lock(), _Lines()
+        self._data = data.model_copy(update=dict.fromkeys(("heldout", "grown", "train_size", "heldout_size")))
+        self._lookup, self._reading, self._lines = lookup, threading.Lock(), _Lines()
 
     def read(self) -> _Lines:
-        source = Path(self._data.train)
-        # A chat extends a copy of a file that is no JSON lines.
-        file = next(filter(os.path.isfile, (source.with_name(f"{source.stem}.chat.jsonl"), source)), None)
+        """The last state that could be read. One that cannot is told once."""
+        file = Path(self._data.train)
         with self._reading:
             try:
-                status = file.stat() if file else None
+                status = file.stat() if file.is_file() else None
                 stamp = (status.st_ino, status.st_size, status.st_mtime_ns) if status else None
                 if stamp != self._lines.stamp:
-                    self._lines = _Lines(stamp=stamp)  # a file that cannot be read is told once
-                    self._lines = self._load(file, stamp) if file else self._lines
+                    self._lines = replace(self._lines, stamp=stamp)
+                    self._lines = self._load(stamp) if stamp else _Lines()
             except (OSError, QuorumError) as error:
-                say(visible(f"warning: what {file} has gained since the training is not verified: {error}"))
+                say(visible(f"warning: the latest changes of {file} do not count for verified answers: {error}"))
             return self._lines
 
-    def _load(self, file: Path, stamp: tuple[int, int, int] | None) -> _Lines:
-        alone = dict.fromkeys(("heldout", "sft", "grown", "train_size", "heldout_size")) | {"train": str(file)}
-        loaded = load_jsonl(self._data.model_copy(update=alone)).train if file.stat().st_size else ()
-        tasks = [one for one in loaded if one.has_gold and (self._lookup or one.id.startswith(CONFIRMED))]
+    def _load(self, stamp: tuple[int, int, int]) -> _Lines:
+        loaded = load_jsonl(self._data) if stamp[1] else TaskSet(sft=(), train=(), heldout=())
+        lines = {task.id: task for task in (*loaded.sft, *loaded.train) if task.databases}.values()
+        tasks = [one for one in lines if one.has_gold and (self._lookup or one.id.startswith(CONFIRMED))]
         learned = {(one.question, one.sql) for one in (self._lookup or NO_LOOKUP).known if not one.found}
         added: dict[str, list[KnownQuestion]] = {}
-        for task in reversed(tasks):
+        for task in tasks:
             if not any((task.question, sql) in learned for sql in task.gold_sqls):
-                added.setdefault(_place(task), []).append(
-                    KnownQuestion(task.question, task.gold_sqls[0], task.evidence)
-                )
-        pairs = frozenset((task.question, sql) for task in tasks for sql in task.gold_sqls)
-        return _Lines(stamp=stamp, pairs=pairs, added={place: Lookup(known) for place, known in added.items()})
+                known = KnownQuestion(task.question, task.gold_sqls[0], task.evidence)
+                added.setdefault(_place(task), []).append(known)
+        return _Lines(
+            stamp=stamp,
+            pairs=frozenset((task.question, sql) for task in tasks for sql in task.gold_sqls),
+            added={place: Lookup(known) for place, known in added.items()},
+            unanswerable=Lookup((), unanswerable=[one.question for one in lines if one.is_unanswerable]),
+        )
+
+
+def _open_files(data: JsonlData, lookup: Lookup | None) -> list[_File]:
+    """The training file, and the copy that a chat extends if that file is no JSON lines."""
+    source = Path(data.train)
+    copy = data.model_copy(update={"train": str(source.with_name(f"{source.stem}.chat.jsonl"))})
+    return [_File(data, lookup), _File(copy, lookup)]
 
 
 def _place(task: SqlTask) -> str:

@@ -68,7 +68,7 @@ def build_server(session: Session, main: MainThread) -> MCPServer:
         """Lists the databases that can be asked, with their tables and columns."""
         return await call(lambda: {name: _describe(str(place)) for name, place in session.databases.items()})
 
-    @server.tool(annotations=READS)
+    @server.tool(annotations=READS.model_copy(update={"open_world_hint": session.replier.model.fallback is not None}))
     async def ask(
         question: str,
         db: Annotated[str, Field(description="The name of a database, if there are several.")] = "",

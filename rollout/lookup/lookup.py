@@ -41,14 +41,14 @@ class Lookup:
         self, known: Sequence[KnownQuestion], *, pool: ExecutorPool | None = None, unanswerable: Sequence[str] = ()
     ) -> None:
         self.known, self.unanswerable = tuple(known), tuple(unanswerable)
-        self._declined = frozenset(map(_plain, unanswerable))
+        self._declined = frozenset(map(fold_question, unanswerable))
         self.vocabulary = lru_cache(KEPT_DATABASES)(self._learn_words)
         self._pool = pool
         self._learning = threading.Lock()
         self._learned: BoundedCache[tuple[str, str], Learned] = BoundedCache(KEPT_DATABASES)
         self._by_words: dict[str, list[KnownQuestion]] = {}
         for one in self.known:
-            self._by_words.setdefault(_plain(one.question), []).append(one)
+            self._by_words.setdefault(fold_question(one.question), []).append(one)
 
     def propose(self, task: SqlTask, count: int) -> list[Proposal]:
         """At most `count` different queries for the task's question and evidence, the likeliest first.
@@ -75,11 +75,11 @@ class Lookup:
         if all(one.found for one in self.known) or max(len(task.question), len(task.evidence)) > MAX_CHARS:
             return None
         like = [one for one in self._learn(task).exchange_values(task.question, task.evidence) if not one.known.found]
-        return like[0] if len({query_shape(one.sql, task.dialect) for one in like}) == 1 else None
+        return like[-1] if len({query_shape(one.sql, task.dialect) for one in like}) == 1 else None
 
     def is_unanswerable(self, task: SqlTask) -> bool:
         """Whether the user has said so of this very question."""
-        return _plain(task.question) in self._declined
+        return fold_question(task.question) in self._declined
 
     def find_similar(self, task: SqlTask, count: int) -> list[KnownQuestion]:
         """The likest questions with the user's own query, the likest first. Raises DatabaseUnreadable."""
@@ -102,7 +102,7 @@ class Lookup:
 
     def _find_same(self, task: SqlTask) -> list[KnownQuestion]:
         same = sorted(
-            self._by_words.get(_plain(task.question), ()),
+            reversed(self._by_words.get(fold_question(task.question), [])),  # a later line corrects an earlier one
             key=lambda one: (one.evidence != task.evidence, one.question != task.question),
         )
         return [one for one in same if task.evidence in ("", one.evidence)]  # other evidence may name other values
@@ -129,5 +129,6 @@ class Lookup:
         return learned
 
 
-def _plain(question: str) -> str:
+def fold_question(question: str) -> str:
+    """The form in which two questions are the same, word for word."""
     return " ".join(question.casefold().split()).rstrip("?.! ")

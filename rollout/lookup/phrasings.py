@@ -1,20 +1,22 @@
 """Finds the known questions that have the same words as a new one, apart from their values.
 
 It is strict, because such an answer is called verified: signs and plurals count, a text must be stored in the very
-column of its slot, and a number stays fixed if another literal of the query may depend on it.
+column of its slot, and a number stays fixed if the query computes with it, or another literal may depend on it.
 """
 
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
+from rewards.words import split_words
 from rollout.lookup.literals import Literal
 from rollout.lookup.mentions import Mention, Wording
 from rollout.lookup.reading import kind_word
 from rollout.lookup.slots import Link, Pair, Variable
 
 _TOLD = re.compile(r"\w+|[^\w\s.,;:?!'\"“”‘’`]|!=")
-_NUMBER = re.compile(r"[0-9]+")
+_NUMBER, _DIGIT = re.compile(r"[0-9]+"), re.compile("[0-9]")
+_LAST_DAY = re.compile(r"-(2[89]|3[01])")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -24,14 +26,15 @@ class _Place:
     known: Mention
     variables: frozenset[Variable]
     fixed: bool
+    copied: bool
+    """The query has the value as a text in the question's own form, so another must have the same form."""
 
-    def takes(self, mention: Mention) -> bool:
-        if kind_word(mention) != kind_word(self.known):
+    def takes(self, mention: Mention, wording: Wording) -> bool:
+        if kind_word(mention) != kind_word(self.known) or (self.fixed and mention.value != self.known.value):
             return False
-        if mention.value == self.known.value and mention.kind != "text":
-            return True
-        stored = all(one.role in mention.stored for one in self.variables if one.kind == "text")
-        return stored and (not self.fixed or mention.value == self.known.value)
+        if self.known.kind == "text":
+            return all(_is_typed(mention.stored.get(one.role), mention, wording) for one in self.variables)
+        return not self.copied or _DIGIT.sub("0", mention.written) == _DIGIT.sub("0", self.known.written)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -81,12 +84,20 @@ def _align(
         return
     for one in mentions:
         follows = last is None or last.end <= one.start
-        if follows and phrasing.places[at].takes(one) and _gap(wording, last, one) == phrasing.gaps[at]:
+        if follows and phrasing.places[at].takes(one, wording) and _gap(wording, last, one) == phrasing.gaps[at]:
             yield from _align(phrasing, wording, mentions, (*chosen, one))
 
 
 def _gap(wording: Wording, before: Mention | None, after: Mention | None) -> str:
-    return plain_words(wording.between(before, after))
+    gap = wording.between(before, after)
+    return plain_words(gap) + "." * (after is not None and gap.endswith((".", ",")))  # .5 is not 5
+
+
+def _is_typed(stored: str | None, mention: Mention, wording: Wording) -> bool:
+    """Whether the question has the stored text letter for letter: Williams is not William, and B+ is not B-."""
+    if stored is None or stored.casefold() not in wording.text.casefold():
+        return False
+    return split_words(stored, names=False) == split_words(mention.written, names=False)
 
 
 def _find_places(pair: Pair, links: Sequence[Link]) -> tuple[_Place, ...]:
@@ -95,9 +106,22 @@ def _find_places(pair: Pair, links: Sequence[Link]) -> tuple[_Place, ...]:
     places = []
     for mention in sorted({link.mention for link in links}, key=lambda one: one.start):
         own = [link for link in links if link.mention is mention]
-        fixed = any(_may_follow(other, link) for other in others for link in own)
-        places.append(_Place(known=mention, variables=frozenset(link.slot.variable for link in own), fixed=fixed))
+        fixed = any(_is_bound(link, pair) or any(_may_follow(other, link) for other in others) for link in own)
+        copied = any(
+            link.slot.form == "written" or (link.slot.form == "padded" and link.literal.text[0] != "0") for link in own
+        )
+        variables = frozenset(link.slot.variable for link in own)
+        places.append(_Place(known=mention, variables=variables, fixed=fixed, copied=copied))
     return tuple(places)
+
+
+def _is_bound(link: Link, pair: Pair) -> bool:
+    """Whether a literal is a factor, as the 100 of a percentage is, or ends a month on its last day."""
+    at = link.literal.at
+    if link.mention.kind == "month":
+        return bool(_LAST_DAY.match(link.slot.after))
+    beside = (token.text for token in (*pair.tokens[at - 1 : at], *pair.tokens[at + 1 : at + 2]))
+    return link.mention.kind == "number" and not {"*", "/"}.isdisjoint(beside)
 
 
 def _may_follow(other: Literal, link: Link) -> bool:

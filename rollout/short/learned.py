@@ -51,6 +51,11 @@ def describe_difference(learned: LearnedDatabase, schema: DatabaseSchema) -> str
     return visible(f"{start}: {'; '.join(parts)}; train it again") if parts else ""
 
 
+def lacks_tables(learned: LearnedDatabase, schema: DatabaseSchema) -> bool:
+    """Whether a learned table is missing, so that this is another database, and not the same with more in it."""
+    return not set(map(fold, learned.tables)) <= {fold(str(table.name)) for table in schema.tables}
+
+
 def _only_in(tables: dict[str, tuple[str, ...]], others: dict[str, tuple[str, ...]]) -> list[str]:
     known = {fold(table): set(map(fold, columns)) for table, columns in others.items()}
     whole = [table for table in tables if fold(table) not in known]

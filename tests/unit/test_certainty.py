@@ -19,10 +19,11 @@ from conf.load import load
 from conf.schema.benchmark import JsonlBenchmark
 from measure.scripted_model import listener
 from operate.ask.answer import NoAnswer
-from operate.ask.asker import Asker, Question
+from operate.ask.asker import Asker, Question, task_of
 from operate.ask.http import build_app
 from operate.ask.model import PLAIN, open_model
 from operate.ask.samplers import Sampled, as_completion
+from operate.ask.verified import VerifiedQuestions
 from records.carried import write_carried
 from rollout.lookup import KnownQuestion, Lookup, write_lookup
 from selection.confidence import SIGNS, Confidence
@@ -112,6 +113,32 @@ def test_a_verified_query_that_no_longer_runs_is_told_and_the_model_answers(mode
     assert answer.notes == ("your own query for 'How many dogs?' fails here: no such table: hound",)
 
 
+def test_a_query_that_the_user_called_wrong_is_never_sure_again():
+    opened, question = open_model("model"), Question(text="How many dogs are there?", database=DB)
+    verified = VerifiedQuestions(opened.read_lookup(), None)
+    verified.judge(task_of(opened, question), right=None, wrong=DOGS)
+    insisting = SimpleNamespace(sample=lambda *_, **__: [Sampled(completions=(as_completion(DOGS, "stop", [-0.01]),))])
+    with closing(Asker(opened, insisting, verified)) as asker:
+        trust = asker.ask(question).trust
+    assert (trust.confidence, trust.reasons[0]) == (0, "you have called this query wrong")
+    assert DOGS not in [one.sql for one in trust.similar]
+
+
+def test_nothing_is_sure_with_fewer_candidates_or_on_another_database_than_was_measured(model):
+    tables = json.dumps({"tables": {"dog": [], "cat": []}, "joins": []})
+    fitted = {"weights": SIGNALS, "confidence": SURE, "candidates": 4}
+    write_carried(model, PLAIN.model_copy(update=fitted))
+    write_lookup(model, Lookup(KNOWN[:1]))
+    with open_asker() as asker:
+        rated = [asker.ask(Question(text="How many dogs?", database=DB), n=n).trust for n in (None, 1)]
+    assert [one.certainty for one in rated] == ["sure", "unsure"]
+    write_carried(
+        model, PLAIN.model_copy(update=fitted | {"prompt": PLAIN.prompt.model_copy(update={"database": tables})})
+    )
+    with open_asker() as asker:
+        assert [ask(asker, text).trust.certainty for text in ("How many dogs?", "How old is Rex?")] == ["unsure"] * 2
+
+
 def test_the_terminal_says_how_sure_an_answer_is_before_it_shows_it(run_ask):
     _, out, _ = run_ask("How many dogs?")
     assert out.splitlines()[0].endswith("%): such answers were right in 46 of 50 held-out questions")
@@ -165,21 +192,22 @@ def test_only_unsure_questions_leave_the_machine_and_no_stored_value_does(larger
             assert ask(asker, text).trust.author != "fallback"
         assert larger.prompts == []
         parrots, song = ask(asker, "How many parrots are there?"), ask(asker, "Sing!")
+        asker.ask(Question(text="Sing!", database=DB, earlier=(("Vets?", "SELECT * FROM vet\n-- Dora"),)))
     assert (parrots.sql, parrots.trust.author, parrots.trust.confidence) == ("SELECT 0", "fallback", None)
     assert parrots.trust.headline == "Unsure: the small model was unsure, so the fallback large wrote this query"
     assert song.execution.rows == (("sit",), ("roll",))
-    sent = json.dumps(larger.prompts[0])
+    sent = json.dumps(larger.prompts)
     assert ("CREATE TABLE trick" in sent, DOGS in sent, "Dora" in sent) == (True, True, False)
 
 
 @pytest.mark.parametrize(
     ("reply", "more", "reason"),
     [
-        (None, {}, "the fallback failed: "),
+        (None, {}, "the fallback gave no answer"),
         ("UNANSWERABLE: parrots", {}, "the fallback wrote no query: 'UNANSWERABLE: parrots'"),
         ("DELETE FROM dog", {}, "the fallback"),
         ("SELECT 1 FROM parrot", {}, "the fallback's query failed: no such table: parrot"),
-        ("SELECT 0", {"limit_usd": 0.001, "completion_usd": 10}, "the fallback failed: the next request could pass"),
+        ("SELECT 0", {"limit_usd": 0.001, "completion_usd": 10}, "the fallback has reached its spending limit"),
     ],
 )
 def test_if_the_fallback_fails_the_user_gets_the_unsure_answer_and_the_reason(reply, more, reason, larger):
@@ -190,6 +218,7 @@ def test_if_the_fallback_fails_the_user_gets_the_unsure_answer_and_the_reason(re
             ask(asker, "Sing!")
     assert (answer.execution.rows, answer.trust.certainty) == (((3,),), "unsure")
     assert [one.trust.reasons[-1].startswith(reason) for one in (answer, failure.value)] == [True, True]
+    assert (reason in str(failure.value), "127.0.0.1" in str(answer.trust)) == (True, False)
     assert len(larger.prompts) == (0 if more else 2)
 
 

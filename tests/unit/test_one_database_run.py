@@ -136,6 +136,17 @@ def test_the_model_is_sampled_once_where_the_look_up_is_sure(run):
         assert [one.candidates for one in asker.ask_each(questions, n=3)] == [3, 3]
 
 
+def test_a_look_up_that_is_far_better_than_the_model_answers_alone_where_it_can(run):
+    Path("asked").write_text("".join(json.dumps(age_of(name, database="pack.sqlite")) + "\n" for name in NAMES[3:5]))
+    run("pipeline.steps=1")
+    model = open_model(str(RUN))
+    assert (model.carried.lookup_leads, model.candidates, read_weighed(RUN)[1].right["both"]) == (True, 1, 2)
+    with closing(Asker(model, SimpleNamespace(), VerifiedQuestions(None, None))) as asker:
+        alone = asker.ask(Question(text="How old is Duke?", database=Path("pack.sqlite")))
+    assert (alone.execution.rows, alone.candidates, alone.trust.author) == (((16,),), 0, "lookup")
+    assert answer(RUN, "Count them all.").candidates == 1
+
+
 def test_a_benchmark_gives_the_look_up_as_the_floor(run):
     run("pipeline.steps=1")
     config = load(JsonlBenchmark, "benchmark_jsonl", ["data.questions=asked", f"model.path={RUN}", "output=out"])

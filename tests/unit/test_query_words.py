@@ -61,6 +61,23 @@ def test_the_sentence_tells_every_condition(sql, said, dialect):
     assert describe_query(sql, dialect) == said
 
 
+@pytest.mark.parametrize(
+    "sql",
+    [
+        "SELECT a FROM t ANTI JOIN u ON t.a = u.a",
+        "SELECT a FROM t RIGHT JOIN u ON t.a = u.a",
+        "SELECT a FROM t FETCH FIRST ROW ONLY",
+        "SELECT DISTINCT ON (a) a, b FROM t",
+        "SELECT * EXCLUDE (a) FROM t",
+        "SELECT a FROM t USING SAMPLE 5",
+        "SELECT a FROM t LIMIT 10%",
+        "(SELECT a FROM t) ORDER BY a LIMIT 1",
+    ],
+)
+def test_a_query_has_no_sentence_rather_than_a_false_one(sql):
+    assert describe_query(sql, "duckdb") == ""
+
+
 def test_deep_subqueries_are_left_out_with_a_mark_and_what_is_no_query_has_no_sentence():
     sql = "SELECT id FROM dog"
     for _ in range(12):

@@ -12,7 +12,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rollout.doubts import find_doubts
-from rollout.lookup import KnownQuestion, Lookup, read_lookup, write_lookup
+from rollout.lookup import KnownQuestion, Lookup, Verified, read_lookup, write_lookup
 from tests.kennel import write_kennel
 
 AGE = "SELECT age FROM dog WHERE name = '{}'"
@@ -80,6 +80,30 @@ def test_anything_else_is_not_verified(question, lookup, asking):
     assert lookup.verify(asking(question)) is None
 
 
+@pytest.mark.parametrize(
+    ("known", "sql", "question"),
+    [
+        (
+            "Litters of June 2021?",
+            "SELECT 1 FROM litter WHERE born BETWEEN '2021-06-01' AND '2021-06-30'",
+            "Litters of July 2021?",
+        ),
+        ("Litters of pen 12?", "SELECT 1 FROM litter WHERE born = '12'", "Litters of pen 5?"),
+        ("Percent over 100?", "SELECT 100.0 * avg(age > 100) FROM dog", "Percent over 30?"),
+        ("Dogs over 30?", "SELECT name FROM dog WHERE age > 30", "Dogs over .5?"),
+        ("How old is Rex?", AGE.format("Rex"), "How old is Aces?"),
+        ("Litters on 03/06/2021?", "SELECT 1 FROM litter WHERE born = '03/06/2021'", "Litters on 4/6/2021?"),
+    ],
+)
+def test_a_value_is_not_exchanged_where_the_query_would_mean_something_else(known, sql, question, asking, pool):
+    assert Lookup([KnownQuestion(known, sql)], pool=pool).verify(asking(question)) is None
+
+
+def test_an_unanswerable_question_is_not_verified_by_one_with_other_values(asking, pool):
+    lookup = Lookup(KNOWN, pool=pool, unanswerable=["How old is Bo?"])
+    assert VerifiedQuestions(lookup, None).verify(asking("How old is Bo?")) is None
+
+
 def test_the_file_keeps_what_was_found_and_what_cannot_be_answered(lookup, asking, tmp_path):
     write_lookup(tmp_path, lookup)
     read = read_lookup(tmp_path)
@@ -115,14 +139,16 @@ def test_a_model_without_a_look_up_takes_only_what_a_chat_has_added(asking, tmp_
     assert verified.verify(replace(asking("Dogs?"), databases=(str(tmp_path / "other.sqlite"),))) is None
 
     file.write_text("{")
-    assert [verified.verify(asking("Dogs?")) for _ in range(2)] == [None, None]
-    assert capsys.readouterr().err.count("is not verified") == 1
+    assert [verified.verify(asking("Dogs?")) for _ in range(2)] == [
+        Verified("SELECT 2", KnownQuestion("Dogs?", "SELECT 2"))
+    ] * 2
+    assert capsys.readouterr().err.count("do not count for verified answers") == 1
 
 
 def test_a_verdict_counts_at_once_and_can_be_taken_back(lookup, asking):
     verified, task = VerifiedQuestions(lookup, None), asking("How old is Rex?")
     verified.judge(task, right=None, wrong=AGE.format("Rex"))
-    assert verified.verify(task) is None
+    assert (verified.verify(task), verified.verify(asking("how old is rex"))) == (None, None)
     verified.judge(task, right="SELECT 7", wrong=None)
     assert verified.verify(task).sql == "SELECT 7"
 

@@ -32,8 +32,8 @@ def share_bytecode(packages):
     for source in list(packages.rglob("*.py")):
         twin = ours / source.relative_to(packages)
         compiled = Path(cache_from_source(twin))
-        if compiled.is_file() and twin.is_file() and filecmp.cmp(twin, source):
-            target = Path(cache_from_source(source))
+        target = Path(cache_from_source(source))  # some wheels bring their own
+        if compiled.is_file() and not target.exists() and twin.is_file() and filecmp.cmp(twin, source):
             target.parent.mkdir(exist_ok=True)
             try:
                 os.link(compiled, target)  # Python replaces such a file, and never writes into it
