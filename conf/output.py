@@ -88,7 +88,7 @@ def replace_file(file: Path, *, sync: bool = False, mode_of: Path | None = None)
     `sync` waits for the disk, so that the same holds after a power cut. The file gets the permissions of `mode_of`
     before it has content, and its owner may write it.
     """
-    partial = file.with_name(f".{secrets.token_hex(8)}.part")
+    partial = file.with_name(f".{file.name[:40]}.{secrets.token_hex(8)}.part")
     try:
         with partial.open("xb") as stream:
             if mode_of is not None:
