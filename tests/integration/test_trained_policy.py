@@ -84,7 +84,7 @@ def test_a_question_is_answered_or_refused_in_one_sentence(run, tmp_path):
     done = _asked(run, "--db", str(tmp_path / "shop.sqlite"))
     # Random weights write no query that runs: that is said, and nothing else goes wrong.
     assert done.returncode == 1, done.stdout + done.stderr
-    assert "error: none of 4 candidates" in done.stderr
+    assert "error: the model wrote no query" in done.stderr
     assert "NUMA" not in done.stderr
     assert (tmp_path / "shop.sqlite").read_bytes() == before
 
@@ -113,7 +113,7 @@ def test_vllms_server_completes_a_chat_and_answers_a_question_about_a_table(run,
     assert _ask(server.port, "models")["data"][0]["max_model_len"] == 256
     (tmp_path / "items.csv").write_text("name,price\na,1\n")
     done = _asked(run, "--table", str(tmp_path / "items.csv"), "--server", f"http://127.0.0.1:{server.port}/v1")
-    assert "error: none of 4 candidates" in done.stderr, done.stderr
+    assert "error: the model wrote no query" in done.stderr, done.stderr
     seeded = {"model": "tiny", "prompt": [5, 6, 7] * 20, "n": 30, "seed": 1, "max_tokens": 4}
     first, second = ([one["text"] for one in _ask(server.port, "completions", seeded)["choices"]] for _ in range(2))
     assert first == second

@@ -47,7 +47,7 @@ MORE = {
     "quorum bench": ("workers=1", "sampling.n=2", "sampling.max_tokens=8"),
 }
 """More settings by the beginning of a command."""
-NO_ANSWER = re.compile(r"error: none of \d+ candidates")
+NO_ANSWER = re.compile("error: the model wrote no query")
 """A model that has hardly been trained may write no query that runs."""
 
 
