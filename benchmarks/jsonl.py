@@ -191,7 +191,7 @@ def scorer(config: JsonlBenchmark, questions: QuestionSet) -> Iterator[JsonlScor
 
 def load(config: JsonlBenchmark) -> QuestionSet:
     """The questions; for an audit, those with a gold query. Raises BenchmarkError and DataError."""
-    found = load_jsonl(config.data, config.limit, budget=config.execution.budget)
+    found = load_jsonl(config.data, config.limit, unanswerable=True, budget=config.execution.budget)
     if config.audit != "gold":
         return found
     audited = tuple(question for question in found.questions if question.task.has_gold)

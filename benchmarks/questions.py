@@ -75,11 +75,17 @@ def load_bird(data: BirdQuestions, limit: int | None) -> QuestionSet:
 
 
 def load_jsonl(
-    data: JsonlQuestions, limit: int | None, *, agents: bool = False, budget: BudgetConfig | None = None
+    data: JsonlQuestions,
+    limit: int | None,
+    *,
+    agents: bool = False,
+    unanswerable: bool = False,
+    budget: BudgetConfig | None = None,
 ) -> QuestionSet:
     """Your own questions (docs/data.md, jsonl). Their names are their ids if any has one, otherwise their positions.
-    Only for `agents` may the right response be something else than a query. Gold queries that stand beside an answer
-    are executed within `budget`, and must find it. Raises BenchmarkError, DataError.
+    Only for `agents` may the right response be something else than a query, or with `unanswerable` that there is none.
+    Gold queries that stand beside an answer are executed within `budget`, and must find it. Raises BenchmarkError,
+    DataError.
     """
     file = Path(data.questions)
     source = JsonlData(
@@ -94,7 +100,8 @@ def load_jsonl(
         raise BenchmarkError(f"{len(loaded.dropped)} databases are missing, the first: {loaded.dropped[0].detail}")
     if not loaded.tasks:
         raise BenchmarkError(f"{file}: at least one question is expected")
-    other = next((task.id for task in loaded.tasks if not task.needs_query and not task.is_unanswerable), None)
+    others = (task for task in loaded.tasks if not task.needs_query and not (unanswerable and task.is_unanswerable))
+    other = next((task.id for task in others), None)
     if other is not None and not agents:
         raise BenchmarkError(f"{file}: question {other} has no gold query: measure it with `quorum bench agent`")
     _check_databases(loaded.tasks, file)

@@ -28,6 +28,7 @@ MODULES = {
     "records.index.index": "records.run_index",
     "rewards.components.penalties": "rewards.components.earlier_penalties",
     "rewards.instances.__main__": "curation.instances",
+    "rewards.sql.repair.probe": "rewards.sql.probe",
     "rewards.tables.keys": "rewards.record_keys",
     "rollout.benchmark": "measure.engine",
     "rollout.environments.arguments": "rollout.tool_arguments",
@@ -62,6 +63,10 @@ NAMES: dict[str, dict[str, tuple[str, ...]]] = {
         "rewards.sql.completion": ("Extraction", "extract_sql"),
         "rewards.sql.query": ("ParseFailure", "SqlSyntaxError", "SqlTooComplex", "Token"),
         "rewards.sql.sqlite.parse": ("canonical", "has_top_level_order_by", "lex", "parse_query"),
+    },
+    "rewards.sql.repair.inference": {
+        "rewards.sql.inference": ("CONTAINED", "MAX_CHECKS", "MIN_TEXTS", "SAMPLED_ROWS"),
+        "rewards.sql.keys": ("infer_keys",),
     },
     "trainer.carriers": {"rollout.carriers": ("ScoredGroup",), "trainer.batch.sequences": ("TrainingSequence",)},
 }

@@ -8,6 +8,7 @@ still refuse a setting or take its effect away. One line says which experiment w
 """
 
 import json
+import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
@@ -15,6 +16,7 @@ from typing import Any, TypeVar
 from conf.errors import ConfigError
 from conf.notice import note_once
 from conf.options import groups, option_values, settings_of
+from conf.paths import split_checkpoint
 
 OWN_DATA, USUAL = "own_data", "quickstart"
 HELDOUT_SHARE = 0.15
@@ -81,10 +83,13 @@ def _give_way(typed: Mapping[str, str]) -> Iterator[str]:
 
 
 def _count_layers(path: str) -> int:
-    """Of a model or a run in a folder; 0 if that does not tell. Who loads the model reports what is wrong with it."""
-    folder = Path(path).expanduser()
+    """Of a model's folder, a run, RUN@STEP or a checkpoint; 0 if that does not tell. Who loads the model reports what
+    is wrong with it.
+    """
+    places = ("config.json", "policy/config.json", "checkpoints/*/policy/config.json")
     try:
-        files = [*folder.glob("config.json"), *folder.glob("checkpoints/*/policy/config.json")] if path else []
+        folder, _ = split_checkpoint(Path(os.path.expanduser(path)))
+        files = [file for place in places for file in folder.glob(place)] if path else []
         return int(json.loads(files[0].read_bytes())["num_hidden_layers"]) if files else 0
     except (OSError, ValueError, LookupError, TypeError):
         return 0

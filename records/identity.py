@@ -7,7 +7,7 @@ not paths, so a model or database may be moved.
 
 import json
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 from conf.schema.data import Taught
@@ -26,6 +26,9 @@ SFT_REMEDY = "give back the folder of sft.cache that the run began with, or the 
 SFT_TOKENIZER = "the tokenizer of the fine-tuned policy"
 SFT_WEIGHTS = "the weights of the fine-tuned policy"
 SFT_FACTS = (SFT_TOKENIZER, SFT_WEIGHTS)
+TRACES = "the traces to imitate"
+READERS = 1
+"""Raise it when the same question file gives other tasks than before (trainer/earlier_readers.py)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,11 +55,15 @@ class Identity:
     """All facts of a run."""
 
     facts: dict[str, Fact]
+    readers: int = 0
+    """READERS when the file was written; 0 for releases that did not record it."""
+    reread: dict[str, str] = field(default_factory=dict)
+    """By fact, the value that an earlier release got from the same files. It is not written."""
 
     def write(self, folder: Path) -> None:
         """Writes identity.json by rename. It shows the files of a project by their place in it."""
         facts = {name: replace(one, shown=make_relative(one.shown, folder, ".")) for name, one in self.facts.items()}
-        values = asdict(Identity(facts=facts))
+        values = {"facts": {name: asdict(one) for name, one in facts.items()}, "readers": READERS}
         write_atomically(folder / FILE, json.dumps(values, indent=1) + "\n")
 
 
@@ -72,7 +79,7 @@ def identity_of(config: TrainConfig, tasks: TaskSet, model: Path | None) -> Iden
         if tasks.sft != tasks.train:
             facts |= _split_facts("SFT", split_digest(tasks.sft))
         traces = [[name, trace.reasoning, trace.sql] for name, trace in sorted(tasks.traces.items())]
-        facts["the traces to imitate"] = _digest_fact(digest_of(traces), f"{len(traces)} traces", DATA_REMEDY)
+        facts[TRACES] = _digest_fact(digest_of(traces), f"{len(traces)} traces", DATA_REMEDY)
     return Identity(facts=facts)
 
 
@@ -134,7 +141,8 @@ def differences(saved: Facts, now: Facts) -> list[str]:
     """
     changed = [name for name in saved.keys() & now.keys() if saved[name].value != now[name].value]
     # Other tasks have other contents and databases too: once is enough.
-    implied = {name for split in _SPLITS if _ids(split) in changed for name in (_contents(split), _databases(split))}
+    others = [split for split in _SPLITS if name_ids(split) in changed]
+    implied = {name for split in others for name in (name_contents(split), _databases(split))}
     return [
         f"{name} was {saved[name].shown} when the run began, and is {now[name].shown}: {saved[name].remedy}"
         for name in sorted(changed)
@@ -166,11 +174,11 @@ def _tokenizer_digest(folder: Path) -> str:
 _SPLITS = ("training", "held-out", "SFT")
 
 
-def _ids(split: str) -> str:
+def name_ids(split: str) -> str:
     return f"the list of {split} tasks"
 
 
-def _contents(split: str) -> str:
+def name_contents(split: str) -> str:
     return f"what the {split} tasks ask and take for right"
 
 
@@ -180,8 +188,8 @@ def _databases(split: str) -> str:
 
 def _split_facts(split: str, found: SplitDigest) -> dict[str, Fact]:
     return {
-        _ids(split): _digest_fact(found.ids, f"{found.tasks} tasks", DATA_REMEDY),
-        _contents(split): _digest_fact(found.contents, "", DATA_REMEDY),
+        name_ids(split): _digest_fact(found.ids, f"{found.tasks} tasks", DATA_REMEDY),
+        name_contents(split): _digest_fact(found.contents, "", DATA_REMEDY),
         _databases(split): _digest_fact(found.databases, "", DATA_REMEDY),
     }
 

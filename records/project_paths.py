@@ -2,7 +2,7 @@
 
 A project is a folder with quorum.yaml. In what is written below it, a path that begins with the project's own begins
 with ${here} instead: the folder of the file, as in quorum.yaml. Outside of a project, paths stay absolute, so a run can
-be moved away from its data.
+be moved away from its data. So do those of a folder that the project only links to.
 """
 
 import os
@@ -31,6 +31,12 @@ def find_project(folder: Path) -> tuple[Path, int] | None:
     return None
 
 
+def _find_enclosing(folder: Path) -> tuple[Path, int] | None:
+    """`find_project`, but not through a link to another disk: opened there, the folder would not find its way back."""
+    found = find_project(folder)
+    return found if found and folder.resolve().is_relative_to(found[0].resolve()) else None
+
+
 def name_from(folder: Path, path: str | Path) -> str:
     """A database or model as a file in `folder` names it: from there if it is nearby, and otherwise from the root. A
     file keeps its name.
@@ -44,14 +50,14 @@ def name_from(folder: Path, path: str | Path) -> str:
 
 def name_database(folder: Path | None, database: str) -> str:
     """As `name_from` inside a project, and from the root elsewhere."""
-    if folder is not None and find_project(folder):
+    if folder is not None and _find_enclosing(folder):
         return name_from(folder, database)
     return database if on_server(database) else str(Path(database).resolve())
 
 
 def make_relative(values: Any, folder: Path, start: str | None = None) -> Any:
     """JSON values as a file in `folder` holds them. `start` stands for the project, in place of ${here}/.."""
-    if (found := find_project(folder)) is None:
+    if (found := _find_enclosing(folder)) is None:
         return values
     project, depth = found
     start = HERE + "/.." * depth if start is None else start
@@ -61,7 +67,7 @@ def make_relative(values: Any, folder: Path, start: str | None = None) -> Any:
 
 def make_yaml_relative(text: str, folder: Path) -> str:
     """`make_relative` for the text of a config.yaml."""
-    if find_project(folder) is None:
+    if _find_enclosing(folder) is None:
         return text
     values = OmegaConf.to_container(OmegaConf.create(text))
     return OmegaConf.to_yaml(OmegaConf.create(make_relative(values, folder)))

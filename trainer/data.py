@@ -4,7 +4,7 @@ questions become a stream.
 """
 
 import logging
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby
 from pathlib import Path
@@ -14,6 +14,7 @@ from conf.schema.reward import RewardConfig
 from conf.schema.root import TrainConfig
 from conf.schema.stages import EvaluationConfig
 from records.checkpoint import Checkpoint, damaged
+from records.identity import Identity
 from records.statistics.floors import Floors, floors
 from rewards.carriers import SqlTask
 from rewards.combine import RIGHT
@@ -30,6 +31,7 @@ from rollout.tasks import DataError, Dropped, Stream, StreamDamaged, TaskSet, bu
 from rollout.tasks.carriers import Trace
 from rollout.tasks.check import Checked, check_databases, check_golds, check_prompts
 from rollout.tasks.records import evenly_spaced
+from trainer.earlier_readers import TRAINING_FACTS, adapt_stream
 from trainer.evaluate import evaluation_reward
 from trainer.sft.arms import taught
 from trainer.sft.corpus import build_corpus
@@ -200,13 +202,17 @@ def _can_show(task: SqlTask, tasks: TaskSet) -> bool:
     return task.has_gold or (task.answer_only and task.id in tasks.traces)
 
 
-def restore(stream: Stream, checkpoint: Checkpoint) -> None:
+def restore(
+    stream: Stream, checkpoint: Checkpoint, identity: Identity | None = None, ids: Collection[str] = ()
+) -> None:
     """Continues the stream from a checkpoint. Raises StreamMismatch for a stream of other tasks, and CheckpointInvalid
-    for a damaged one.
+    for a damaged one. If `identity` says that the training tasks are read differently now, it goes on over `ids`.
     """
     state = checkpoint.stream_state()
     if state is None:
         return
+    if identity is not None and not identity.reread.keys().isdisjoint(TRAINING_FACTS):
+        state = adapt_stream(state, stream.state_dict(), ids)
     try:
         stream.load_state_dict(state)
     except StreamDamaged as error:

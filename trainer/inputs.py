@@ -66,12 +66,12 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     if config.rollout.lengths is not None:
         read_lengths(Path(config.rollout.lengths))
     policy = model_folder(config.model) if config.model.type == "pretrained" else None
+    tasks = set_unanswerable_aside(config, tasks)  # first, since `with_sft` makes the saved identity without them
     identity = identity_of(config, tasks, policy)
     if before is not None:
-        before.check(identity.facts, config.learner)
+        identity = before.check_inputs(identity, tasks, config)
         if not before.whole:
             report("identity_unchecked", str(before.where), UNCHECKED.format(where=before.where))
-    tasks = set_unanswerable_aside(config, tasks)
     return Inputs(tasks=tasks, policy=policy and _for_workers(config, policy), identity=identity)
 
 
@@ -150,7 +150,7 @@ def with_selector(config: TrainConfig, inputs: Inputs, console: RunConsole) -> t
             weights = fit_selector(teachable(list(tasks.values())), SchemaReader(0), steps=STEPS, seed=seed_of(config))
     config = config.model_copy(update={"prompt": config.prompt.model_copy(update={"selector": weights})})
     fact = {"prompt.selector": setting_facts(config)["prompt.selector"]}
-    return config, replace(inputs, identity=Identity(facts=inputs.identity.facts | fact))
+    return config, replace(inputs, identity=replace(inputs.identity, facts=inputs.identity.facts | fact))
 
 
 def located(config: TrainConfig, inputs: Inputs) -> TrainConfig:
@@ -165,7 +165,7 @@ def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: S
     """The identity of a run with the SFT stage's policy, from its files as they are now. `policy` is the folder from
     which GRPO starts. If it is gone (None), the run keeps what `before` knows of it.
     """
-    found = identity_of(config, inputs.tasks, inputs.policy)
+    found = replace(identity_of(config, inputs.tasks, inputs.policy), reread=inputs.identity.reread)
     if not config.sft.enabled:
         return found
     if policy is not None:

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from conf.errors import DataError
 from conf.schema.root import TrainConfig
-from records.identity import Identity, setting_facts
+from records.identity import setting_facts
 from rewards.sql.dialect import dialect_of
 from rollout.short.learned import learn_database
 from rollout.tasks.jsonl import GROWN
@@ -33,4 +33,4 @@ def with_database(config: TrainConfig, inputs: Inputs) -> tuple[TrainConfig, Inp
     learned = learn_database(schemas.pop(), dialect_of(tasks[0]), own, grown).model_dump_json()
     config = config.model_copy(update={"prompt": prompt.model_copy(update={"database": learned})})
     fact = {"prompt.database": setting_facts(config)["prompt.database"]}
-    return config, replace(inputs, identity=Identity(facts=inputs.identity.facts | fact))
+    return config, replace(inputs, identity=replace(inputs.identity, facts=inputs.identity.facts | fact))

@@ -7,7 +7,7 @@ checked: `Saved.whole` is False.
 """
 
 import logging
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
@@ -18,8 +18,10 @@ from conf.schema.learner import LearnerConfig
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint, damaged, read_as
 from records.files import RecordsDamaged
-from records.identity import FILE, SFT_WEIGHTS, Fact, Facts, Identity, differences, setting_fact
+from records.identity import FILE, READERS, SFT_WEIGHTS, Fact, Facts, Identity, differences, setting_fact
 from records.run_folder import has_rows
+from rollout.tasks import TaskSet
+from trainer.earlier_readers import find_newer_file, find_reread
 from trainer.learner.spec import LEARNER, META, read_saved
 
 logger = logging.getLogger(__name__)
@@ -37,6 +39,34 @@ class Saved:
     facts: dict[str, Fact]
     whole: bool
     """Whether an identity was saved."""
+    read_earlier: tuple[Path, float] | None = None
+    """If earlier readers made its tasks: the run's folder, and the time at which its identity was written."""
+
+    def check_inputs(self, now: Identity, tasks: TaskSet, config: TrainConfig) -> Identity:
+        """Like `check`, but unchanged files that an earlier release read differently are only reported. Returns `now`
+        with those facts in `reread`. Raises ResumeRefused, RecordsDamaged.
+        """
+        if self.read_earlier is not None:
+            run, since = self.read_earlier
+            now = replace(now, reread=find_reread(self.facts, now.facts, tasks, config.data, run))
+            if newer := find_newer_file(config.data, now.reread, since):
+                raise ResumeRefused(
+                    f"{newer} was written after the run began, and its tasks differ: give back the file that the run "
+                    "began with, with its time of modification (cp -p, touch -d), or start another run under another "
+                    "run.name"
+                )
+        self.check(self._omit_reread(now), config.learner)
+        if now.reread:
+            why = (
+                f"an earlier release began {self.where}, and its data is now read differently (docs/upgrading.md): the "
+                f"run goes on with today's reading of {', and of '.join(now.reread)}"
+            )
+            report("identity_unchecked", str(self.where), why)
+        return now
+
+    def _omit_reread(self, now: Identity) -> dict[str, Fact]:
+        same = {name for name, fact in self.facts.items() if now.reread.get(name) == fact.value}
+        return {name: fact for name, fact in now.facts.items() if name not in same}
 
     def check(self, now: Facts, learner: LearnerConfig) -> None:
         """Raises ResumeRefused when a fact that both have differs."""
@@ -50,7 +80,7 @@ class Saved:
         """Like `check`, after the SFT stage may have run again. If its weights differ, this is only reported when the
         checkpoint has all trained weights. Raises ResumeRefused.
         """
-        facts = dict(now.facts)
+        facts = self._omit_reread(now)
         warm, was = facts.get(SFT_WEIGHTS), self.facts.get(SFT_WEIGHTS)
         if not config.learner.lora.rank and warm and was and warm.value != was.value:
             del facts[SFT_WEIGHTS]
@@ -90,12 +120,25 @@ def saved(run: Path, checkpoint: Checkpoint | None) -> Saved | None:
     if checkpoint is None:
         if not has_rows(run):
             return None
-        kept = _recorded_facts(run)
-        return Saved(where=run, facts=kept or {}, whole=kept is not None)
+        kept = _recorded_identity(run)
+        if kept is None:
+            return Saved(where=run, facts={}, whole=False)
+        return Saved(where=run, facts=kept.facts, whole=True, read_earlier=_date_reading(kept, run, run / FILE))
     file = checkpoint.folder / FILE
-    whole = file.is_file()
-    facts = read_as(Identity, file, checkpoint.folder).facts if whole else _without_identity(checkpoint)
-    return Saved(where=checkpoint.folder, facts=facts | _learner_of(checkpoint), whole=whole)
+    kept = read_as(Identity, file, checkpoint.folder) if file.is_file() else None
+    return Saved(
+        where=checkpoint.folder,
+        facts=(kept.facts if kept else _without_identity(checkpoint)) | _learner_of(checkpoint),
+        whole=kept is not None,
+        read_earlier=_date_reading(kept, run, file) if kept else None,
+    )
+
+
+def _date_reading(kept: Identity, run: Path, file: Path) -> tuple[Path, float] | None:
+    """The run's own identity is older than a checkpoint's, until the run is resumed."""
+    if kept.readers >= READERS:
+        return None
+    return run, min(one.stat().st_mtime for one in (file, run / FILE) if one.is_file())
 
 
 def _learner_of(checkpoint: Checkpoint) -> dict[str, Fact]:
@@ -112,12 +155,12 @@ def _learner_facts(zero_stage: int, ranks: int, lora_rank: int) -> dict[str, Fac
     return {name: setting_fact(name, value) for name, value in facts.items()}
 
 
-def _recorded_facts(run: Path) -> dict[str, Fact] | None:
+def _recorded_identity(run: Path) -> Identity | None:
     file = run / FILE
     if not file.is_file():
         return None
     try:
-        return TypeAdapter(Identity).validate_json(file.read_bytes(), strict=True).facts
+        return TypeAdapter(Identity).validate_json(file.read_bytes(), strict=True)
     except (OSError, ValidationError) as error:
         reason = first_line(error, otherwise="it cannot be read")
         raise RecordsDamaged(f"{file} is damaged ({reason}): remove it to go on unchecked") from error

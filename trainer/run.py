@@ -324,4 +324,5 @@ class _Session:
             self._before.check_policy(identity, self._config)
         if self._resumed:
             report("resumed", f"run {self._config.run.name}", f"resuming after step {self._resumed.state.step}")
-            restore(deepcopy(data.stream), self._resumed)  # on a copy: each training restores its own
+            # On a copy: each training restores its own.
+            restore(deepcopy(data.stream), self._resumed, identity, data.prompts)

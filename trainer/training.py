@@ -75,7 +75,7 @@ class Training:
 
     def __post_init__(self) -> None:
         if self.resumed:
-            restore(self.data.stream, self.resumed)
+            restore(self.data.stream, self.resumed, self.identity, self.data.prompts)
         state = self.resumed.state if self.resumed else None
         self.skipped_steps = SkippedSteps(self.config, self.folder.path, self.services.learner)
         self.done = self.saved = state.step if state else 0

@@ -111,6 +111,10 @@ class BudgetConfig(Section):
         """The error of a query that has used up `cpu_s` for the last time."""
         return f"out of the CPU budget of {self.cpu_s:g} s, twice"
 
+    def describe_excess(self, error: str, dialect: str) -> str:
+        """The error of a query that is `too_large`, from the executor's message."""
+        return error
+
     @property
     def clock_ms(self) -> int:
         """`clock` in milliseconds since 1970."""

@@ -32,7 +32,9 @@ _LINKS = ("database", "databases")
 _OTHER_LINK = re.compile(r"(^|_)(db|database|banco)(_|$)")
 """A key that `data.columns.database` may name. It counts if its value is a database file."""
 _YAML_LINK = re.compile(
-    r"""^(?P<key>[ \t-]*database:[ \t]+["']?)(?P<path>[^"'#\s{\[$][^"'#\n]*?)(?=["']|[ \t]*(#|$))""", re.MULTILINE
+    r"""^[ \t-]*database:[ \t]+(?P<quote>["'])?(?P<here>\$\{here\}/)?
+    (?P<path>(?(quote)(?:(?!(?P=quote)).)+|[^"'\#\s{\[$].*?))(?=(?(quote)(?P=quote)|([ \t]+\#|[ \t\r]*$)))""",
+    re.MULTILINE | re.VERBOSE,
 )
 
 
@@ -143,8 +145,10 @@ class Copier:
         text, column = read_lines_text(file), self._replacer.column(file.name)
         parts, end = [], 0
         for link in _YAML_LINK.finditer(text) if file.suffix.lower() in (".yaml", ".yml") else ():
-            if on_server(link["path"]) or os.path.isfile(file.parent / plain_path(link["path"])):
-                parts += [self._replacer.text(text[end : link.start("path")], column), self._link(file, link["path"])]
+            path = f"./{link['path']}" if link["here"] else link["path"]
+            if link["here"] or on_server(path) or os.path.isfile(file.parent / plain_path(path)):
+                start = link.start("here" if link["here"] else "path")
+                parts += [self._replacer.text(text[end:start], column), link["here"] or "", self._link(file, path)]
                 end = link.end("path")
         return "".join(parts) + self._replacer.text(text[end:], column)
 

@@ -16,6 +16,9 @@ Examples:
 
 import sys
 from argparse import Namespace
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING
 
 from conf.arguments import parser
 from conf.events import Lines, listening
@@ -23,15 +26,25 @@ from conf.garbage import postpone_full_collections
 from conf.terminal import say, tell_errors, visible
 from operate.new.progress import Progress
 
+if TYPE_CHECKING:
+    from operate.new.project import Project
+
+
+def start_project(project: "Project", questions: Path | None, columns: Mapping[str, str]) -> list[str]:
+    """That of operate/new/start.py, without lines of progress. Raises QuorumError."""
+    from operate.new import start
+
+    return start.start_project(project, questions, columns, Progress(say))
+
 
 @postpone_full_collections()
 def _start(arguments: Namespace, progress: Progress) -> list[str]:
     # These take seconds to import, which count towards the first line of progress.
+    from operate.new import start
     from operate.new.project import Project
-    from operate.new.start import start_project
 
     project = Project(folder=arguments.folder, database=arguments.db, model=arguments.model, budget=arguments.budget)
-    return start_project(project, arguments.questions, dict(arguments.column), progress)
+    return start.start_project(project, arguments.questions, dict(arguments.column), progress)
 
 
 @tell_errors

@@ -43,6 +43,13 @@ class TimeLimit(BudgetConfig):
             f"over the time limit of {self.cpu_s:g} s: raise it with --timeout SECONDS (in Python: load(timeout=...))"
         )
 
+    def describe_excess(self, error: str, dialect: str) -> str:
+        name = _find_limit(error, dialect)
+        if name not in ("rows", "bytes", "sql_chars", _MEMORY.get(dialect, "rows")):
+            return error
+        # Not in a checkpoint, which an edited file would damage.
+        return f"{error}: to allow more, ask a folder from `quorum export` and raise budget.{name} in its quorum.json"
+
 
 def fit_budget(budget: BudgetConfig, database: str) -> BudgetConfig:
     """The budget on one database: see `BudgetConfig.follows_size`. Raises DatabaseUnreadable."""
@@ -55,8 +62,7 @@ def name_limit(error: str, budget: BudgetConfig, database: str, dialect: str) ->
     >>> name_limit("out of the VM step budget", DEFAULT, "dogs.sqlite", "sqlite")
     'sqlite.vm_steps=20000000'
     """
-    names = _LIMITS | ({"memory budget": _MEMORY[dialect]} if dialect in _MEMORY else {})
-    name = next((name for words, name in names.items() if words in error), None)
+    name = _find_limit(error, dialect)
     return name and f"{name}={attrgetter(name)(fit_budget(budget, database))}"
 
 
@@ -93,6 +99,11 @@ def measure_mib(database: str) -> float:
 
         return databases.measure_mib(database)
     return measure_file_mib(database)
+
+
+def _find_limit(error: str, dialect: str) -> str | None:
+    names = _LIMITS | ({"memory budget": _MEMORY[dialect]} if dialect in _MEMORY else {})
+    return next((name for words, name in names.items() if words in error), None)
 
 
 def _is_raised(budget: BudgetConfig) -> bool:

@@ -46,4 +46,6 @@ class Query:
         if len(self.sql) <= self.budget.sql_chars:
             return None
         message = f"the query has {len(self.sql)} characters, more than {self.budget.sql_chars}"
-        return Execution(status="error", error_kind="too_large", error=message)
+        return Execution(
+            status="error", error_kind="too_large", error=self.budget.describe_excess(message, self.dialect)
+        )

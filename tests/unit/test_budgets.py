@@ -1,5 +1,6 @@
 """The limits and the clock of a question, and limits that follow the size of the database."""
 
+import json
 import sqlite3
 import time
 from contextlib import closing
@@ -11,6 +12,8 @@ import pytest
 from conf.schema.reward import BudgetConfig, SqliteBudget
 from conf.terminal import cell
 from operate.ask.many import format_table, json_value
+from operate.ask.model import open_model
+from rewards.carriers import SqlTask
 from rewards.sql.budgets import answering_budget, fit_budget
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.growth import DEFAULT, MIB
@@ -113,3 +116,18 @@ def test_the_default_budget_groups_a_large_table(pool, tmp_path):
     found = run(pool, str(file), sql, DEFAULT)
     assert found.rows == tuple((lane, 600_000, "car") for lane in range(3))
     assert found.vm_steps > DEFAULT.sqlite.vm_steps
+
+
+@pytest.mark.parametrize("name", ["rows", "bytes", "sql_chars"])
+def test_a_question_over_another_limit_is_told_a_way_that_works(pool, tmp_path, name):
+    database, sql = write_dogs(tmp_path / "dogs.sqlite", [("rex", 3), ("max", 4)]), "SELECT name FROM dog"
+    task = SqlTask(id="", db_id="", question="", gold_sqls=(), databases=(database,))
+    (tmp_path / "config.json").write_text("{}")
+
+    def ask(limit):
+        (tmp_path / "quorum.json").write_text(json.dumps({"budget": {name: limit}}))
+        return run(pool, database, sql, open_model(str(tmp_path)).budget(task))
+
+    assert ask(1).error.endswith(f"`quorum export` and raise budget.{name} in its quorum.json")
+    assert ask(10_000).rows == (("rex",), ("max",))
+    assert "quorum.json" not in run(pool, database, sql, BudgetConfig(**{name: 1})).error

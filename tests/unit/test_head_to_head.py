@@ -298,3 +298,11 @@ def test_hosted_models_have_their_own_keys_prices_and_violations(
     assert [one["usd"] for one in found["models"].values()] == pytest.approx([0.012, 0.0006])
     counts = [row[1:] for row in found["tables"]["Answers that are not one line of SQL"][1:]]
     assert counts == [["0", "0", "0"], ["1", "1", "12"]]
+
+
+def test_a_question_without_a_right_query_is_refused_before_anything_is_written(questions: Path) -> None:
+    with questions.open("a") as file:
+        file.write(json.dumps({"question": "Any cat?", "database": "dogs.sqlite", "expected": "unanswerable"}))
+    with pytest.raises(BenchmarkError, match="has no gold query"):
+        run(questions, f"models=[{questions.parent}/same.txt,{questions.parent}/wrong.txt]")
+    assert not questions.with_name("out").exists()

@@ -79,3 +79,11 @@ def test_finer_reads_both_training_files_of_spider(tmp_path: Path, capsys: pytes
     with pytest.raises(QuorumError, match="more.json"):
         load_tasks(loaded(*recipe, "data.train_file=[train_spider.json,more.json]").data)
     assert loaded("experiment=finer_3b_spider", "data=jsonl", "data.train=t").data.type == "jsonl"
+
+
+@pytest.mark.parametrize("ending", ["", "@2", "@best", "/checkpoints/step-000002", "/checkpoints/step-000002/policy"])
+def test_a_shallow_model_has_no_frozen_layers_however_it_is_named(tmp_path: Path, ending: str) -> None:
+    (policy := tmp_path / "run/checkpoints/step-000002/policy").mkdir(parents=True)
+    (policy / "config.json").write_text('{"num_hidden_layers": 4}')
+    config = loaded(*OWN, f"model.path={tmp_path}/run{ending}")
+    assert (config.run.name, config.learner.frozen_layers, config.sft.frozen_layers) == ("own_data", 0, 0)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from conf import front, moved
-from conf.errors import ConfigError
+from conf.errors import ConfigError, QuorumError
 from conf.explain import dotted_keys
 from conf.front import SETTINGS, VERBS, schema_of
 from conf.load import load
@@ -95,7 +95,10 @@ def test_a_divided_module_holds_the_present_objects(old):
         assert all(vars(module)[name] is vars(import_module(place))[name] for name in names)
 
 
-@pytest.mark.parametrize(("old", "name"), [("trainer.jobs.settings", "KINDS"), ("measure.runs", "PlannedRun")])
+@pytest.mark.parametrize(
+    ("old", "name"),
+    [("trainer.jobs.settings", "KINDS"), ("measure.runs", "PlannedRun"), ("rewards.sql.repair.probe", "Probe")],
+)
 def test_a_moved_module_holds_the_present_objects(old, name):
     module, said = imported(old)
     assert said == [f"{old} is now {moved.MODULES[old]}"]
@@ -262,3 +265,26 @@ def test_the_page_lists_the_table_and_no_other_name():
 
 def test_the_schema_of_a_module_is_found_under_its_earlier_name():
     assert schema_of("measure.contest") == schema_of("operate.contest")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "names"),
+    [
+        ("conf.schema.root", "conf.schema.conflicts", "TOKEN_LOSSES ORACLE"),
+        ("trainer.search.stage", "trainer.searchable", "can_search"),
+        ("trainer.search.find", "trainer.search.databases", "MAX_CELLS"),
+        ("rewards.sql.repair.text", "rewards.quoting", "quote_text"),
+        ("rewards.sql.repair.keys", "rewards.sql.keys", "Key declared_keys stated_keys"),
+        ("benchmarks.prediction_tables", "benchmarks.pairing_by_text", "QUOTED"),
+    ],
+)
+def test_a_name_that_left_its_module_is_still_found_there(old, new, names):
+    assert all(vars(import_module(old))[name] is vars(import_module(new))[name] for name in names.split())
+
+
+def test_a_project_is_still_started_with_three_arguments(tmp_path):
+    from operate.new.__main__ import start_project
+    from operate.new.project import Project
+
+    with pytest.raises(QuorumError, match="--column names a column of --questions"):
+        start_project(Project(folder=tmp_path / "new", database=tmp_path / "a.sqlite"), None, {"sql": "Query"})

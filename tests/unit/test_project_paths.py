@@ -101,3 +101,17 @@ def test_a_run_outside_of_a_project_gives_feedback_to_the_file_that_was_copied_w
     assert read_own_data(tmp_path / "new/kennel/runs/kennel").train == f"{tmp_path}/new/kennel/train.jsonl"
     shutil.move(tmp_path / "new/kennel/runs/kennel", tmp_path / "alone")
     assert read_own_data(tmp_path / "alone").train == f"{tmp_path}/old/kennel/train.jsonl"
+
+
+def test_runs_on_another_disk_name_the_same_files_from_both_sides_of_the_link(tmp_path):
+    project = write_project(tmp_path / "home", marked=True)
+    shutil.rmtree(project / "runs")
+    (disk := tmp_path / "disk" / "runs").mkdir(parents=True)
+    (project / "runs").symlink_to(disk)
+    config = configure(project)
+    with RunFolder(project / "runs" / "kennel") as folder:
+        Registration(config, folder.path)
+        folder.write_config(to_yaml(config))
+    for runs in (project / "runs", disk):
+        [row] = RunIndex(runs / "index.db").rows()
+        assert read_config(runs / "kennel")["data"]["train"] == row.config["data"]["train"] == f"{project}/train.jsonl"

@@ -6,6 +6,7 @@ import shutil
 from pathlib import Path
 
 import pytest
+import yaml
 
 from conf.errors import QuorumError
 from conf.schema.data import JsonlData
@@ -139,3 +140,22 @@ def test_what_looks_like_a_phone_and_stays_is_listed(tmp_path, capsys):
     (notes := tmp_path / "notes.txt").write_text("+1 415 555 0199, ramal 2543-1098, 2019-2020, (21) 97654-3210\n")
     run(notes)
     assert "notes.txt: 2 numbers that look like a phone" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("club.sqlite", '"${here}/../club.sqlite"'),
+        ("club.sqlite", "${here}/../club.sqlite  # shared"),
+        ("it's #1.sqlite", '"${here}/../it\'s #1.sqlite"'),
+    ],
+)
+def test_the_settings_of_a_project_name_the_copy_of_its_database(tmp_path, name, value):
+    make(tmp_path / name, CLUB)
+    (project := tmp_path / "project").mkdir()
+    (project / "quorum.yaml").write_text(f"data:\n  train: ${{here}}/train.jsonl\n  database: {value}\n")
+    output = run(project, name=("nome",))
+    [copy] = output.rglob("*.sqlite")
+    data = yaml.safe_load((output / "quorum.yaml").read_text())["data"]
+    assert data == {"train": "${here}/train.jsonl", "database": f"${{here}}/{copy.relative_to(output)}"}
+    assert ("NADIR",) not in rows_of(copy, "SELECT nome FROM coach")

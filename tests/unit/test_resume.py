@@ -4,10 +4,12 @@ started, everything else may change."""
 import asyncio
 import contextlib
 import json
+import os
 import re
 import shutil
 import sqlite3
 from collections.abc import AsyncIterator, Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -26,9 +28,11 @@ from records.files import RecordsDamaged
 from records.identity import FILE, _tokenizer_digest
 from records.run_folder import LedgerRow, read_summary
 from rollout.errors import WeightUpdateFailed
-from rollout.tasks import Dropped, TaskSet
+from rollout.tasks import Dropped, TaskSet, load_tasks
 from tests.tiny_qwen2 import tiny_qwen2
 from trainer.data import PreparedData
+from trainer.earlier_readers import adapt_stream
+from trainer.inputs import load_inputs, with_sft
 from trainer.resume import ResumeRefused
 from trainer.run import run
 from trainer.sft.base_model import train_tokenizer
@@ -540,3 +544,68 @@ def test_a_damaged_identity_is_one_sentence(place):
     (place.run / FILE).write_text("{")
     with pytest.raises(QuorumError, match=r"identity.json is damaged \(Invalid JSON.*remove it to go on unchecked"):
         place.start("resume=auto", ADAPTERS)
+
+
+SHEET = f"id,question,evidence,database,sql\n1.0,which dog,n/a,dogs.sqlite,{GOLD}\n2.0,any dog,,dogs.sqlite,{GOLD}\n"
+
+
+def begin_as_earlier_release(place: Place, monkeypatch: pytest.MonkeyPatch, *more: str) -> tuple[str, ...]:
+    """A run on a sheet, whose readers kept ids such as 1.0 and n/a, and could not use the third gold. Its settings."""
+    shutil.rmtree(place.root / "runs")
+    (place.root / "train.csv").write_text(f"{SHEET}3.0,one dog,,dogs.sqlite,{GOLD} WHERE name = \u2018Rex\u2019\n")
+    settings = (f"data.train={place.root}/train.csv", *more)
+
+    def load_earlier(config: Any, **keywords: Any) -> TaskSet:
+        tasks = load_tasks(config, **keywords)
+        first, second, third = (replace(task, id=f"{task.id}.0") for task in tasks.train)
+        train = (replace(first, evidence="n/a"), second, replace(third, gold_sqls=("SELECT unknown FROM dog",)))
+        return replace(tasks, train=train, sft=train)
+
+    with monkeypatch.context() as earlier:
+        earlier.setattr("trainer.inputs.load_tasks", load_earlier)
+        earlier.setattr("records.identity.READERS", 0)
+        begin(place, *settings)
+    return settings
+
+
+@pytest.mark.parametrize("setting", ["algo.sampler.type=difficulty", "sft.enabled=true"])
+def test_a_run_of_an_earlier_release_goes_on_from_a_file_that_is_read_differently(place, monkeypatch, setting):
+    settings = begin_as_earlier_release(place, monkeypatch, setting)
+    (place.root / "heldout.jsonl").touch()  # its tasks are the same
+    for _ in range(2):  # the first time writes a new identity into the run's folder
+        with pytest.raises(TrainingReached):
+            place.start("resume=auto", *settings)
+    assert "its data is now read differently" in (place.run / "events.jsonl").read_text()
+
+
+def test_a_run_of_an_earlier_release_is_refused_if_its_file_was_changed(place, monkeypatch):
+    settings, file = begin_as_earlier_release(place, monkeypatch), place.root / "train.csv"
+    (place.run / "samples.jsonl").write_text(json.dumps({"step": 1, "task_id": "1.0", "question": "which dog"}) + "\n")
+    text, time = file.read_text(), file.stat().st_mtime
+    for changed in (SHEET, text.replace("2.0", "7.0"), text.replace("which dog", "which cat")):
+        file.write_text(changed)
+        os.utime(file, (time, time))
+        assert "give back the data that the run began with" in place.refused(*settings)
+    file.write_text(text.replace("n/a", "a hint"))
+    assert "train.csv was written after the run began" in place.refused(*settings)
+
+
+def test_a_run_of_this_release_is_refused_although_its_changed_file_is_old(place):
+    other_evidence(place)
+    os.utime(place.root / "train.jsonl", (0, 0))
+    assert "what the training tasks ask and take for right was" in place.refused(ADAPTERS)
+
+
+def test_what_a_sampler_learned_follows_the_ids_as_they_are_spelled_now():
+    saved = {"fingerprint": "a", "tasks": 2, "seed": 0, "open": [[4, "jsonl/1.0"]], "tried": {"jsonl/1.0": 7, "x": 8}}
+    fresh = {"fingerprint": "b", "tasks": 3, "seed": 5, "open": [], "tried": {}}
+    adapted = adapt_stream({"sources": {"jsonl": saved}}, {"sources": {"jsonl": fresh}}, ["jsonl/1"])
+    assert adapted["sources"]["jsonl"] == fresh | {"seed": 0, "open": [[4, "jsonl/1"]], "tried": {"jsonl/1": 7}}
+
+
+def test_unanswerable_questions_that_are_set_aside_do_not_change_the_identity(place):
+    place.write_tasks(question(1), question(2), question(3, sql=None, expected="unanswerable"))
+    config = place.settings("evaluation.lookup=true")
+    inputs = load_inputs(config, None)
+    assert [task.id for task in inputs.tasks.unanswerable] == ["q3"]
+    assert with_sft(config, inputs, None) == inputs.identity

@@ -28,6 +28,7 @@ from trainer.search.find import Searcher
 from trainer.search.known import TOGETHER, LookupSearcher
 from trainer.search.labels import Labels
 from trainer.search.turns import Worker, take_turns
+from trainer.searchable import can_search as can_search
 from trainer.searchable import list_open_tasks
 
 logger = logging.getLogger(__name__)

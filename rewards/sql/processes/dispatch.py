@@ -190,6 +190,8 @@ class QueryBatch:
         for answer in answers:
             pending = slot.sent.popleft()
             made = _execution(answer, self._engine) if pending.blamed is None else _own_doing(pending.blamed, answer)
+            if made.error_kind == "too_large" and made.error:
+                made = replace(made, error=pending.query.budget.describe_excess(made.error, pending.query.dialect))
             self._outcome.put(pending.index, made)
         self._counts.events += len(answers)
         if slot.worker.ready:
