@@ -16,9 +16,10 @@ MOST_COUNTED = 3
 _LETTERS = re.compile(r"[^\W\d_]{3,}")
 _FILLERS = frozenset(
     text_key(
-        "about all also and any are been but can could did display does each find for from get give had has have how "
-        "indicate into its know let like list many much name need out please provide show state tell than that the "
-        "their them there these they this those want was were what when where which who whom whose will with would you"
+        "about all also and any are been but called can could did display does each find for from get give had has "
+        "have how indicate into its know let like list many much name named need out please provide show "
+        "state tell than that the their them there these they this those want was were what when where which "
+        "who whom whose will with would you"
     ).split()
 )
 """English words that say nothing about the subject. A small set of questions may lack any of them."""
