@@ -39,8 +39,10 @@ def build_lookup(config: TrainConfig, tasks: TaskSet) -> "Lookup | None":
 
 def set_unanswerable_aside(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     """With evaluation.lookup, such questions teach nothing: they only count in the fit of the confidence."""
+    if not config.evaluation.lookup:
+        return tasks
     aside = [task for task in (*tasks.heldout, *tasks.train) if task.is_unanswerable and not task.dialog]
-    if not config.evaluation.lookup or not aside:
+    if not aside:
         return tasks
     sft, train, heldout = (
         tuple(task for task in part if not task.is_unanswerable or task.dialog)
