@@ -84,9 +84,10 @@ class Confidence(Section):
         if self.threshold is not None:
             return f"such answers were right in {self.right} of {self.of} held-out questions"
         needed, percent = self.needed, f"{100 * self.target:g} %"
+        had = f"{self.of}, of which {self.right} were right" if self.of else "none"
         return (
             f"nothing is called sure: that takes {needed} held-out answers of high confidence, {percent} of them "
-            f"right, and the run had {self.of}, of which {self.right} were right"
+            f"right, and the run had {had}"
         )
 
 
