@@ -10,6 +10,8 @@ from records.run_folder import read_config, read_summary
 
 LEAST_S = 45.0
 """The shortest GRPO stage that is worth beginning, seconds."""
+STEP_EVALUATIONS = 2
+"""Before the first step, it is taken to cost so many evaluations: both mostly wait for the policy's replies."""
 LESSON_STEPS, TEACHING_SHARE = 4, 0.15
 """GRPO goes on while this share of the groups of so many steps is trained on."""
 
@@ -34,7 +36,8 @@ class Ending:
 
     def no_time_to_begin(self, elapsed_s: float) -> str | None:
         """With pipeline.paced: whether so few steps would fit that their evaluation costs more than they teach."""
-        return self.out_of_time(elapsed_s, LEAST_S) if self.pipeline.paced else None
+        step_s = max(LEAST_S, STEP_EVALUATIONS * self.evaluation_s)
+        return self.out_of_time(elapsed_s, step_s) if self.pipeline.paced else None
 
     def out_of_lessons(self, taught: int, groups: int) -> str | None:
         """With pipeline.paced: whether the latest steps taught too little. `taught` of this step's `groups` did."""

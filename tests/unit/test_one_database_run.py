@@ -223,6 +223,11 @@ def test_grpo_ends_when_its_groups_no_longer_teach():
     assert [unpaced.out_of_lessons(0, 16) for _ in range(5)] == [None] * 5
 
 
+def test_grpo_does_not_begin_a_step_that_slow_replies_would_carry_past_the_limit():
+    quick, slow = (Ending(settings().pipeline, None, evaluation_s=seconds) for seconds in (30, 110))
+    assert (quick.no_time_to_begin(630), bool(slow.no_time_to_begin(630))) == (None, True)
+
+
 def test_sft_gets_the_time_that_the_start_and_the_end_leave():
     def minutes(elapsed_s, heldout, *more, gold=COUNT):
         task = SqlTask(id="a", db_id="", question="", gold_sqls=(gold,), databases=())
