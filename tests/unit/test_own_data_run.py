@@ -154,7 +154,7 @@ def test_sft_is_evaluated_on_questions_that_have_only_an_answer(train, monkeypat
     before, after = read_evaluations(RUN / SFT_HELDOUT)
     assert (len(before.wrong), len(after.right), before.right, after.wrong) == (19, 19, (), ())
     assert (before.shown[0].text, after.shown[0].text) == ("SELECT name FROM dog", COUNT)
-    assert (after.shown[0].question, after.shown[0].gold[-3:]) == ("how many 1?", "[2]")
+    assert (after.shown[0].question, after.shown[0].gold[-3:]) == ("how many?", "[2]")
 
 
 @pytest.mark.parametrize("end", [KeyboardInterrupt, trainer.sft.task.SftLost])
