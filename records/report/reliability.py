@@ -3,10 +3,12 @@
 from collections.abc import Mapping
 from typing import Any
 
-from records.report.chart import MAX_POINTS, Chart, Drawn, Series, draw
+from records.report.chart import Chart, Drawn, Series, draw
 
 Figures = Mapping[str, Mapping[str, Any]]
 """What `summarise_rated` returns."""
+POINTS = 39
+"""Most points of a curve. A chart smooths longer series."""
 TITLE = "How sure the answers are"
 NAMES = {"all": "all", "answerable": "answerable", "unseen_shape": "unseen shape", "unanswerable": "unanswerable"}
 
@@ -46,5 +48,5 @@ def reliability_chart(figures: Figures) -> Drawn | None:
 
 
 def _thin(curve: list[tuple[float, float]]) -> list[tuple[float, float]]:
-    """Few enough points that the chart does not smooth them. The last stays."""
-    return curve[:: -(len(curve) // MAX_POINTS + 1)][::-1]
+    """At most POINTS points. The last stays."""
+    return curve[:: -(len(curve) // POINTS + 1)][::-1]
