@@ -7,7 +7,7 @@ from conf.errors import QuorumError
 from conf.schema.reward import BudgetConfig, RewardConfig
 from conf.schema.rollout import Language
 from conf.terminal import visible
-from operate.ask.formatting import format_query
+from operate.ask.formatting import ShownQuery
 from operate.ask.trust import Trust
 from rewards.acts import act_of
 from rewards.carriers import Execution, SqlTask
@@ -46,7 +46,7 @@ class ReplyWithoutQuery(NoAnswer):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class VotedAnswer:
+class VotedAnswer(ShownQuery):
     """The query that won the vote.
 
     >>> ran = Execution(status="ok", rows=((1,),))
@@ -71,17 +71,6 @@ class VotedAnswer:
     trust: Trust = field(default_factory=Trust)
     signs: Signs = field(default_factory=dict)
     """What the choice among the candidates shows of its chance to be right; empty after a vote."""
-
-    @property
-    def formatted_sql(self) -> str:
-        return format_query(self.sql, self.dialect)
-
-    @property
-    def meaning(self) -> str:
-        """What the query returns, as one plain sentence; '' if it cannot be parsed."""
-        from operate.ask.meaning import describe_query  # sqlglot is slow to import
-
-        return describe_query(self.sql, self.dialect)
 
     @property
     def repaired(self) -> bool:

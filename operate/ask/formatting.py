@@ -12,6 +12,25 @@ _CLAUSES = frozenset("select from where group having order limit window union in
 _BEFORE_JOIN = frozenset("natural left right full inner cross outer".split())
 
 
+class ShownQuery:
+    """The forms in which a person reads the query of an answer."""
+
+    __slots__ = ()
+    sql: str
+    dialect: str
+
+    @property
+    def formatted_sql(self) -> str:
+        return format_query(self.sql, self.dialect)
+
+    @property
+    def meaning(self) -> str:
+        """What the query returns, as one plain sentence; '' if it cannot be parsed."""
+        from operate.ask.meaning import describe_query  # sqlglot is slow to import
+
+        return describe_query(self.sql, self.dialect)
+
+
 def format_query(sql: str, dialect: str) -> str:
     """The query with one clause on each line, and without spaces around dots. A text that is no query stays as it is.
 

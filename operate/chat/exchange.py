@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Literal
 
-from operate.ask.formatting import format_query
+from operate.ask.formatting import ShownQuery
 from operate.ask.trust import Trust
 from rewards.carriers import Execution, Value
 
@@ -13,7 +13,7 @@ Verdict = Literal["right", "wrong"]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Result:
+class Result(ShownQuery):
     """A query that ran, with its first rows."""
 
     sql: str
@@ -27,17 +27,6 @@ class Result:
     def of(cls, sql: str, execution: Execution, dialect: str = "sqlite") -> "Result":
         rows = execution.rows
         return cls(sql=sql, columns=execution.columns, rows=rows[:KEPT_ROWS], count=len(rows), dialect=dialect)
-
-    @property
-    def formatted_sql(self) -> str:
-        return format_query(self.sql, self.dialect)
-
-    @property
-    def meaning(self) -> str:
-        """What the query returns, as one plain sentence; '' if it cannot be parsed."""
-        from operate.ask.meaning import describe_query  # sqlglot is slow to import
-
-        return describe_query(self.sql, self.dialect)
 
     def describe_size(self, shown: int = KEPT_ROWS) -> str:
         if self.count > shown:
