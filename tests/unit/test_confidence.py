@@ -7,8 +7,12 @@ import pytest
 from records.statistics.calibration import calibration
 from records.statistics.reliability import Rated, summarise_rated
 from records.weighed import Verdict, Weighed
+from rewards.carriers import SqlTask
+from rollout.doubts import Doubts
+from rollout.lookup import Lookup
 from selection.confidence import SIGNS, estimate_chance, set_threshold
-from selection.fitting import estimate_crosswise, fit_confidence
+from selection.fitting import Judged, estimate_crosswise, fit_confidence
+from trainer.rate import Answered, rate_answers
 
 
 def falling(*rights, top=0.99, step=0.001):
@@ -37,6 +41,18 @@ def test_too_few_questions_make_nothing_sure_and_the_run_says_how_many_it_takes(
         "Nothing is called sure: that takes 22 held-out answers of high confidence, 90 % of them right, and the run "
         "had 11, of which 11 were right. At this rate, about 40 held-out questions are needed."
     )
+
+
+def test_verified_answers_do_not_count_for_what_sure_means():
+    task = SqlTask(id="a", db_id="", question="", gold_sqls=("SELECT 1",), databases=())
+
+    def answered(right, verified):
+        judged, queries = Judged(signals=({},), right=(right,)), (("SELECT 1", {"constant": 1.0, "model": 15.0}),)
+        return Answered(task=task, both=judged, queries=queries, model=judged, lookup=right, verified=verified)
+
+    answers = [answered(True, True)] * 40 + [answered(False, None)] * 3
+    rated = rate_answers(0, answers, Lookup(()), lambda *_: Doubts(), candidates=1, lookup_leads=False, target=0.9)
+    assert (rated.confidence.threshold, rated.confidence.right, rated.confidence.of) == (None, 0, 3)
 
 
 def test_many_questions_correct_the_starting_weights_and_few_hardly_move_them():
