@@ -7,7 +7,7 @@ reward statistic.
 
 import math
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from statistics import fmean, pstdev
 
 from records.metrics_keys import ERROR_KINDS, MISTAKES, PASS_AT, RESPONSES
@@ -64,12 +64,57 @@ def reward_metrics(groups: Sequence[ScoredGroup]) -> dict[str, float]:
         for kind in ERROR_KINDS:
             metrics[f"reward/error/{kind}"] = fmean(r.error_kind == kind for r in scored)
     shares = {f"reward/response/{kind}": share for kind, share in response_shares(groups).items()}
-    return metrics | shares | _conversations(groups) | _mistakes(groups) | _accuracy(groups) | _variance(groups)
+    metrics |= shares | _conversations(groups) | _mistakes(groups)
+    return metrics | _accuracy(groups) | _variance(groups) | _variety(groups)
+
+
+def wrong_metrics(
+    groups: Sequence[ScoredGroup], split_reward: Callable[[RewardResult], Mapping[str, float]]
+) -> dict[str, float]:
+    """What wrong completions earn, and from which component. `split_reward` is `Combiner.parts`. Empty for agents."""
+    wrong = [result for group in groups for result in _scored(group) if not result.correct]
+    if not wrong or _has_agents(groups):
+        return {}
+    parts = [split_reward(result) for result in wrong]
+    metrics = {f"reward/wrong/{name}": fmean(one[name] for one in parts) for name in parts[0]}
+    return {"reward/wrong/total": fmean(_totals(wrong))} | metrics
+
+
+def _has_agents(groups: Sequence[ScoredGroup]) -> bool:
+    return any(group.group.prompt.task.expected for group in groups)
+
+
+def _variety(groups: Sequence[ScoredGroup]) -> dict[str, float]:
+    compared = [scored for scored in map(_scored, groups) if len(scored) > 1]
+    if not compared or _has_agents(groups):
+        return {}
+    metrics = {
+        "reward/distinct_queries": fmean(len(_count_queries(scored)) for scored in compared),
+        "reward/distinct_results": fmean(len(_count_results(scored)) for scored in compared),
+    }
+    unsolved = [scored for scored in compared if not any(result.correct for result in scored)]
+    if unsolved:
+        metrics["reward/unsolved_same_query"] = fmean(_equal_pairs(_count_queries(one), len(one)) for one in unsolved)
+        metrics["reward/unsolved_same_result"] = fmean(_equal_pairs(_count_results(one), len(one)) for one in unsolved)
+    return metrics
+
+
+def _count_queries(results: Iterable[RewardResult]) -> Counter[str]:
+    return Counter(" ".join(result.sql.split()) for result in results if result.sql is not None)
+
+
+def _count_results(results: Iterable[RewardResult]) -> Counter[str]:
+    return Counter(result.result_digest for result in results if result.result_digest is not None)
+
+
+def _equal_pairs(counts: Counter[str], size: int) -> float:
+    """The share of equal pairs in a group of `size`. Unlike a count of distinct ones, it does not grow with `size`."""
+    return sum(math.comb(count, 2) for count in counts.values()) / math.comb(size, 2)
 
 
 def response_shares(groups: Sequence[ScoredGroup]) -> dict[Outcome, float]:
     """For agents: the share of episodes that end with each kind of response. Empty for other tasks."""
-    if not any(group.group.prompt.task.expected for group in groups):
+    if not _has_agents(groups):
         return {}
     episodes = [one for group in groups for one in group.group.trajectories if one.ended != "lost"]
     given = Counter(one.answer.outcome for one in episodes if one.ended == "answered")

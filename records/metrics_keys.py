@@ -167,6 +167,11 @@ _REWARD = _keys(
         ),
         ("all_right_share", "share", "mean", "Groups of zero variance in which every completion is right."),
         ("all_wrong_share", "share", "mean", "Groups without a right completion, whatever their rewards are."),
+        ("distinct_queries", "count", "mean", "Different queries in a group, white space aside."),
+        ("distinct_results", "count", "mean", "Different results in a group; a query that fails has none."),
+        ("unsolved_same_query", "share", "mean", "In groups without a right completion: pairs with the same query."),
+        ("unsolved_same_result", "share", "mean", "In those groups: pairs with the same result."),
+        ("wrong/total", "reward", "mean", "Mean combined reward of wrong completions."),
         ("recovery", "share", "mean", "For conversations: right turns directly after a wrong one."),
         ("interaction", "share", "mean", "For conversations: follow-ups that are right, with all turns before them."),
         ("unscorable", "count", "sum", "Completions the infrastructure could not score; masked out of the loss."),
@@ -214,6 +219,12 @@ _REWARD += [
         COMPONENTS,
     )
 ]
+_REWARD += _family(
+    "reward",
+    ("wrong/NAME", "reward", "mean", "Weighted part of NAME in wrong/total; format bears what its gate takes."),
+    "NAME",
+    COMPONENTS,
+)
 _ERROR_MEANINGS = {
     "syntax": "do not parse",
     "not_a_query": "are statements of another kind, not queries",

@@ -112,18 +112,38 @@ class Combiner:
         """The term f(s) for a similarity s in [0, 1]."""
         return self._config.atomic.shaping.apply(similarity)
 
+    def parts(self, result: RewardResult) -> dict[str, float]:
+        """What each component adds to the total of a scored result. A penalty is negative, and the sum is the total.
+
+        What the format gate takes away counts against the format. Any other cut is shared in proportion.
+        """
+        answer = AnswerValues(level=result.level, values=result.components)
+        parts = dict.fromkeys((part.name for part in self._earned), 0.0) | self._terms(answer)
+        parts |= {part.name: -part.weight * (answer.values.get(part.name) or 0.0) for part in self._deducted}
+        uncut = sum(parts.values())
+        if self.gated(answer):
+            return parts | {"format": -uncut}
+        kept = (result.total or 0.0) / uncut if uncut else 0.0
+        return {name: kept * value for name, value in parts.items()}
+
     def _sum(self, answer: AnswerValues) -> float:
+        total = 0.0
+        for term in self._terms(answer).values():  # not `sum`, whose rounding depends on Python's version
+            total += term
+        return total
+
+    def _terms(self, answer: AnswerValues) -> dict[str, float]:
         # Without the execution term a right answer must not fall behind a near miss: its overlap counts too.
         atomic, execution = self._config.atomic, self._config.execution
         graded = (not atomic.needs_execution, True, not execution.enabled)[answer.level]
         executed = (0.0, execution.wrong_result, float(RIGHT))[answer.level]
-        total = 0.0
+        terms = {}
         for part in self._earned:
             value = executed if part.name == "execution" else answer.values.get(part.name)
             if value is None or (part.role == "graded" and not graded):
                 continue
-            total += part.weight * (self.shaped(value) if part.role == "graded" else value)
-        return total
+            terms[part.name] = part.weight * (self.shaped(value) if part.role == "graded" else value)
+        return terms
 
     def _wrong_scale(self) -> float:
         best = {part.name: 1.0 for part in self._earned}

@@ -18,12 +18,14 @@ from conf.schema.root import TrainConfig
 from conf.schema.stages import CheckpointConfig
 from records.checkpoint import STREAM, Checkpoint, CheckpointFailed, CheckpointStore, RunState
 from records.files import write_atomically
+from records.group_metrics import wrong_metrics
 from records.heldout import HeldoutHistory
 from records.identity import Identity
 from records.metrics import Sinks, StepMetrics
 from records.run_folder import RunFolder
 from records.sinks.console import RunConsole
 from records.states import shown
+from rewards.combine import Combiner
 from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
 from trainer.answering import Answering
@@ -84,6 +86,7 @@ class Training:
         self._evaluator = Evaluator(
             config=self.config, data=self.data, run=self.folder.path, heldout=self.heldout, lookup=self.lookup
         )
+        self._combiner = Combiner(self.config.reward)
         self._begun = False
         self._start: Path | None = None
         """The folder of the policy, as long as no learner has it."""
@@ -226,7 +229,7 @@ class Training:
         return metrics
 
     def _record(self, outcome: StepOutcome, step_s: float) -> None:
-        metrics = outcome_metrics(outcome)
+        metrics = outcome_metrics(outcome) | wrong_metrics(outcome.groups, self._combiner.parts)
         if self.data.floors is not None:
             metrics |= self.data.floors.metrics([one.group.prompt.task for one in outcome.groups])
         if self.services.audit is not None:

@@ -9,11 +9,20 @@ from pathlib import Path
 
 import pytest
 
-from records.group_metrics import length_metrics, pass_at_k, prompt_metrics, reward_metrics, staleness_metrics
+from conf.schema.reward import RewardConfig
+from records.group_metrics import (
+    length_metrics,
+    pass_at_k,
+    prompt_metrics,
+    reward_metrics,
+    staleness_metrics,
+    wrong_metrics,
+)
 from records.metrics import Row, Sinks, StepMetrics, UnknownMetric
 from records.metrics_keys import GROUPS, KEYS
 from records.metrics_page import TableMissing, update_tables
 from rewards.carriers import Cause, ErrorKind, RewardResult, SqlTask
+from rewards.combine import AnswerValues, Combiner
 from rollout.carriers import Completion, Group, Prompt, ScoredGroup
 
 DOCS = Path(__file__).parents[2] / "docs" / "metrics.md"
@@ -88,6 +97,55 @@ def test_pass_at_k_matches_counting_all_draws() -> None:
     assert pass_at_k(5, 4, 2) == 1.0
     with pytest.raises(ValueError, match="pass@3"):
         pass_at_k(2, 1, 3)
+
+
+def earning(combiner: Combiner, level: int, **values: float) -> RewardResult:
+    total = combiner.total(AnswerValues(level=level, values=values))
+    kind: ErrorKind | None = None if level else "runtime"
+    return RewardResult(status="scored", total=total, components=dict(values), correct=level == 2, error_kind=kind)
+
+
+def test_the_reward_of_wrong_completions_is_split_by_component() -> None:
+    settings = {"atomic": {"weight": 2.0, "shaping": {"type": "linear", "scale": 1.0}}, "penalties": {"length": 0.5}}
+    combiner = Combiner(RewardConfig.model_validate(settings))
+    right = earning(combiner, 2, format=1, execution=2, atomic=1, memory=1)
+    runs = earning(combiner, 1, format=1, execution=1, atomic=0.3, memory=0.4, length=0.6)
+    fails = earning(combiner, 0, format=1, execution=0, atomic=0.9, memory=0.2)
+    gated = earning(combiner, 1, format=0, execution=1, atomic=0, memory=0)
+    assert wrong_metrics([group([right, runs, fails, gated, UNSCORABLE])], combiner.parts) == pytest.approx(
+        {
+            "reward/wrong/total": (2.7 + 1.2 + 0) / 3,
+            "reward/wrong/format": (1 + 1 - 1) / 3,
+            "reward/wrong/execution": (1 + 0 + 1) / 3,
+            "reward/wrong/atomic": 0.6 / 3,
+            "reward/wrong/memory": 0.6 / 3,
+            "reward/wrong/length": -0.3 / 3,
+        }
+    )
+    assert wrong_metrics([group([right])], combiner.parts) == {}
+
+
+def test_the_parts_of_a_reward_that_is_scaled_down_add_up_to_it() -> None:
+    combiner = Combiner(RewardConfig.model_validate({"rank_correct_first": True, "atomic": {"weight": 3.0}}))
+    wrong = earning(combiner, 1, format=1, execution=1, atomic=0.5, memory=0.5)
+    parts = combiner.parts(wrong)
+    assert sum(parts.values()) == pytest.approx(wrong.total)
+    assert parts["execution"] == pytest.approx(2 * parts["memory"])
+    assert parts["execution"] < 1
+
+
+def test_variety_counts_equal_pairs_only_where_no_completion_is_right() -> None:
+    def answer(sql: str | None, digest: str | None, correct: bool = False) -> RewardResult:
+        return replace(scored(1.0, sql=sql, correct=correct), result_digest=digest)
+
+    unsolved = group([answer("SELECT 1", "a"), answer("SELECT  1", "a"), answer("SELECT 2-1", "a"), answer(None, None)])
+    solved = group([answer("SELECT 2", "b", correct=True)] * 4)
+    metrics = reward_metrics([unsolved, solved])
+    assert metrics["reward/distinct_queries"] == 1.5
+    assert metrics["reward/distinct_results"] == 1
+    assert metrics["reward/unsolved_same_query"] == pytest.approx(1 / 6)
+    assert metrics["reward/unsolved_same_result"] == pytest.approx(3 / 6)
+    assert "reward/unsolved_same_query" not in reward_metrics([solved])
 
 
 def test_reward_metrics_of_a_known_batch() -> None:
