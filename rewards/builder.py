@@ -1,16 +1,20 @@
 """Builds a scorer from a configuration, and checks early whether this can work: the settings fit together, and the
-files exist. The check loads no embedding model.
+files exist. The check downloads an embedding model of the type transformers, and loads none.
 """
 
+import logging
 from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib.util import find_spec
 
 from conf.errors import QuorumError
+from conf.schema.embedders import PUBLISHED_MODEL
 from conf.schema.reward import MemoryReward, RewardConfig
 from rewards.combine import Combiner
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
+
+logger = logging.getLogger(__name__)
 
 PACKAGES = {"sentence_transformers": "sentence_transformers", "vllm": "vllm"}
 """The package that each value of reward.memory.embedder.type needs, in addition to the installed ones."""
@@ -21,7 +25,9 @@ class EmbedderMissing(QuorumError):
 
 
 def check_rewards(config: RewardConfig) -> None:
-    """Checks a reward configuration. Raises ConfigError, EmbedderMissing, MemoryStoreInvalid, EndpointRefused."""
+    """Checks a reward configuration. Raises ConfigError, EmbedderMissing, EmbedderUnavailable, MemoryStoreInvalid,
+    EndpointRefused.
+    """
     Combiner(config)
     if config.judge.api is not None:
         from rewards.hosted.client import OpenAIEndpoint  # slow to import, and few runs have a judge
@@ -42,6 +48,16 @@ def _check_memory(config: MemoryReward) -> None:
         from rewards.components.memory.store import check_store
 
         check_store(config.store)
+    if config.embedder.type == "transformers":
+        from rewards.components.memory.pooled import fetch_model, read_pooling
+
+        # Here, because an actor has only minutes to start, and may start after hours of SFT.
+        read_pooling(fetch_model(config.embedder.model))
+        if (config.embedder.model, config.embedder.device, config.value) == (PUBLISHED_MODEL, "cpu", "published"):
+            logger.warning(
+                f"{PUBLISHED_MODEL} embeds every reasoning on one CPU thread, which can take longer than the step: set "
+                "reward.memory.value=by_question, or put it on a GPU with room (docs/memory.md)"
+            )
 
 
 @contextmanager

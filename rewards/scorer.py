@@ -86,7 +86,8 @@ class Scorer:
 
     def progress(self) -> int:
         """A number that grows during a call. Other threads may read it."""
-        return self._pool.events + self._verdicts.compared + self._tasks
+        embedded = 0 if self._memory is None else self._memory.progress()
+        return self._pool.events + self._verdicts.compared + self._tasks + embedded
 
     def check_gold(self, task: SqlTask) -> GoldCheck:
         """Whether at least one gold query of the task runs within its limits on every instance that decides."""

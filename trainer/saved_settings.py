@@ -27,6 +27,7 @@ OF_THE_COMMAND = ("run.dir", "run.name", "resume")
 """The settings by which the run was found. It may have been moved or renamed."""
 _OWN = "the run's own"
 """Stands for a value of thousands of characters."""
+HASHED = {"type": "hashing"}
 WHEN_ABSENT = {"reward.execution.budget.clock": "present", "reward.execution.budget.follows_size": False}
 """For a run that is older than a setting, the value that behaves as that run did, if it is not the schema's default."""
 
@@ -55,6 +56,9 @@ def with_saved_settings(config: TrainConfig, overrides: Sequence[str]) -> TrainC
     for name, value in list(_found_paths(saved, today)):
         _put(saved, name, value)
     values = _merged(saved, today, _written(overrides, dict(flat(saved)), dict(flat(today))))
+    if not any("embedder" in override for override in overrides):
+        # Also where the whole section is written: the run's memory has the vectors of its own embedder.
+        _put(values, "reward.memory.embedder", saved.get("reward", {}).get("memory", {}).get("embedder", HASHED))
     try:
         resumed = TrainConfig.model_validate(values)
     except ValidationError as error:

@@ -1,10 +1,13 @@
 """Settings of the models that turn a reasoning into a vector, for the memory component."""
 
-from typing import Literal
+from typing import Annotated, Literal
 
-from pydantic import PositiveInt
+from pydantic import Field, PositiveInt
 
 from conf.schema.base import ModelText, Section, Word
+
+SMALL_MODEL = "sentence-transformers/all-MiniLM-L6-v2"
+PUBLISHED_MODEL = "Qwen/Qwen3-Embedding-0.6B"
 
 
 class HashingEmbedder(Section):
@@ -13,6 +16,16 @@ class HashingEmbedder(Section):
     type: Literal["hashing"] = "hashing"
     dimensions: PositiveInt = 512
     """Length of a vector."""
+
+
+class TransformersEmbedder(Section):
+    """An embedding model in transformers. It needs no further package."""
+
+    type: Literal["transformers"] = "transformers"
+    model: ModelText = SMALL_MODEL
+    """The embedding model."""
+    device: Word = "cpu"
+    """Where the model runs: cpu or cuda."""
 
 
 class SentenceTransformersEmbedder(Section):
@@ -31,5 +44,10 @@ class VllmEmbedder(Section):
     """An embedding model in vLLM."""
 
     type: Literal["vllm"] = "vllm"
-    model: ModelText = "Qwen/Qwen3-Embedding-0.6B"
+    model: ModelText = PUBLISHED_MODEL
     """The embedding model."""
+
+
+EmbedderConfig = Annotated[
+    HashingEmbedder | TransformersEmbedder | SentenceTransformersEmbedder | VllmEmbedder, Field(discriminator="type")
+]

@@ -332,12 +332,14 @@ class RewardBenchmarkConfig(Section):
     """Settings of `quorum bench rewards`."""
 
     root: PathText
-    """Folder with spider/ and bird/ in their published layouts, and predictions/*.txt, *.json."""
+    """Folder with spider/ and bird/ in their published layouts, and predictions/*.txt, *.json. For measures=[memory]
+    also the folder of a run, or its samples.jsonl."""
     measures: tuple[Measure, ...] = tuple(one for one in get_args(Measure) if one != "skyrl")
     """What is measured. throughput: completions scored in a second. engines: queries in a second of each SQL engine,
     and of its bare driver. agents: turns in a second of the agent's environment. votes: milliseconds to compare two
     results, and to group those of one vote. counterexamples: how fast databases are found on which two queries differ,
-    and how many differences are missed. memory: the speed of the memory component alone. reference: the speed of
+    and how many differences are missed. memory: the speed of the memory component alone, or on a run's samples how well
+    it tells right reasoning from wrong; an odd `seed` scores the other half of the questions. reference: the speed of
     scoring completions one by one, as the published implementation does. soak: memory use over many completions.
     gaming: the reward of answers that cheat. skyrl: the agent's environment beside that of the package skyrl-gym."""
     executors: PositiveInt = 2

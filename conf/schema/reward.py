@@ -12,7 +12,7 @@ from typing import Annotated, ClassVar, Literal
 from pydantic import AfterValidator, Field, NonNegativeFloat, PositiveFloat, PositiveInt, model_validator
 
 from conf.schema.base import Needs, PathText, Section, Word
-from conf.schema.embedders import HashingEmbedder, SentenceTransformersEmbedder, VllmEmbedder
+from conf.schema.embedders import EmbedderConfig, HashingEmbedder
 from conf.schema.endpoint import JudgeReward, http_address
 
 LOST_LIMIT = 3
@@ -224,10 +224,14 @@ class MemoryReward(Section):
     """Whether this component is part of the reward."""
     weight: NonNegativeFloat = 1.0
     """Weight of this component in the reward."""
+    value: Literal["published", "by_question"] = "published"
+    """What a wrong answer earns. published: the cosine between its reasoning and the mean of the nearest traces.
+    by_question: how often reasoning with the same word pairs was right for the nearest questions; use it with
+    keep_failed=true (docs/memory.md)."""
     store: PathText | None = None
     """SQLite file with such reasoning, called verified traces (null: the memory starts empty and ends with the run)."""
     neighbours: PositiveInt = 20
-    """A reasoning is compared with this many of the nearest traces."""
+    """A reasoning is compared with this many of the nearest traces; by_question: with those of so many questions."""
     min_reasoning_chars: int = Field(default=30, ge=0)
     """A reasoning must be longer than this many characters to earn anything."""
     same_database: bool = False
@@ -241,7 +245,8 @@ class MemoryReward(Section):
     four-word sequences with its nearest traces, or contains this share of one of them (null: copies are paid). 0.7 also
     finds a copy with one inserted word. Other reasoning about similar questions shares up to 0.6."""
     duplicate_cosine: float = Field(default=0.9, gt=0.0, le=1.0)
-    """A new trace is not kept if its cosine similarity to a kept one is at least this."""
+    """A new trace is not kept if its cosine similarity to a kept one is at least this. by_question keeps a few
+    different traces of every question instead."""
     min_words: PositiveInt = 30
     """A trace with fewer words is not kept."""
     max_words: PositiveInt = 2000
@@ -252,10 +257,9 @@ class MemoryReward(Section):
     """A trace is not kept if column names are a smaller share of its words."""
     min_bigram_ratio: NonNegativeFloat = 0.6
     """A trace is not kept if a smaller share of its word pairs is distinct: it repeats itself."""
-    embedder: Annotated[HashingEmbedder | SentenceTransformersEmbedder | VllmEmbedder, Field(discriminator="type")] = (
-        HashingEmbedder()
-    )
-    """Turns a reasoning into a vector, to find similar ones."""
+    embedder: EmbedderConfig = HashingEmbedder()
+    """Turns a text into a vector, to find similar ones. Unless it is written, the training of a pretrained model
+    without a `store` takes all-MiniLM-L6-v2 on a CPU, and the published Qwen3-Embedding-0.6B with a GPU."""
 
 
 class OutcomeReward(Section):

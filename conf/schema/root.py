@@ -11,6 +11,7 @@ from conf.schema.conflicts import ORACLE as ORACLE
 from conf.schema.conflicts import TOKEN_LOSSES as TOKEN_LOSSES
 from conf.schema.conflicts import refuse_conflicts
 from conf.schema.data import Conversational, DataConfig
+from conf.schema.embedders import PUBLISHED_MODEL, SMALL_MODEL, TransformersEmbedder
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.learner import LearnerConfig, ModelConfig
 from conf.schema.reward import RewardConfig, wrong_earns_most
@@ -156,6 +157,21 @@ class TrainConfig(Section):
             )
 
     def usable(self) -> Self:
+        return self._with_positions()._with_embedder()
+
+    def _with_embedder(self) -> Self:
+        """The embedder of a pretrained model, where none is written. A given store has vectors of hashed words unless
+        the user says otherwise. Saved settings do not pass here, so a resumed run keeps its own.
+        """
+        memory = self.reward.memory
+        if self.model.type == "tiny" or not memory.enabled or memory.store or "embedder" in memory.model_fields_set:
+            return self
+        # It stays in host memory: engine and learner fill the devices for which the experiments are made.
+        embedder = TransformersEmbedder(model=PUBLISHED_MODEL if self.cluster.accelerator == "gpu" else SMALL_MODEL)
+        reward = self.reward.model_copy(update={"memory": memory.model_copy(update={"embedder": embedder})})
+        return self.model_copy(update={"reward": reward})
+
+    def _with_positions(self) -> Self:
         """vLLM does not start with a length beyond the model's positions."""
         if self._fewer_positions is None:
             return self

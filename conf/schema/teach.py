@@ -7,7 +7,7 @@ from pydantic import Field, PositiveInt, model_validator
 from conf.schema.agent import AgentBenchmark
 from conf.schema.base import Needs, PathText, Section
 from conf.schema.data import DemoLanguage
-from conf.schema.embedders import HashingEmbedder, SentenceTransformersEmbedder, VllmEmbedder
+from conf.schema.embedders import EmbedderConfig, HashingEmbedder
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.environment import SqlAgent
 
@@ -44,9 +44,7 @@ class MemorySeed(Section):
 
     enabled: Annotated[bool, Needs("prompt.thinking=true", off=False)] = False
     """Write memory.sqlite, which a training takes as reward.memory.store."""
-    embedder: Annotated[HashingEmbedder | SentenceTransformersEmbedder | VllmEmbedder, Field(discriminator="type")] = (
-        HashingEmbedder()
-    )
+    embedder: EmbedderConfig = HashingEmbedder()
     """Turns a reasoning into a vector. The training must have the same reward.memory.embedder."""
 
 

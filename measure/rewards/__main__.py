@@ -1,11 +1,13 @@
 """quorum bench rewards: measures how fast and stable the rewards are, and how easy it is to cheat them.
 
 root=DIR holds spider/ and bird/ in their published layouts, and predictions/ with recorded predictions. The figures are
-for this machine and say nothing about a policy.
+for this machine and say nothing about a policy. With root=RUN, measures=[memory] reads that run's samples.jsonl, and
+says how well the memory reward tells right reasoning from wrong.
 
 Examples:
   quorum bench rewards root=DIR
   quorum bench rewards root=DIR measures=[throughput,gaming]
+  quorum bench rewards root=RUN measures=[memory]
 """
 
 import json
@@ -21,8 +23,20 @@ from benchmarks.carriers import BenchmarkError
 from conf.cli import run_entrypoint
 from conf.output import refuse_existing, replace_text
 from conf.schema.data import Denotation
+from conf.schema.embedders import HashingEmbedder, TransformersEmbedder
 from conf.schema.measure import Measure, RewardBenchmarkConfig
-from measure.rewards import agents, counterexamples, engines, gaming, reference, skyrl, soak, throughput, votes
+from measure.rewards import (
+    agents,
+    counterexamples,
+    engines,
+    gaming,
+    reasoning,
+    reference,
+    skyrl,
+    soak,
+    throughput,
+    votes,
+)
 
 Figures = dict[str, float]
 
@@ -57,6 +71,13 @@ MEASURES: dict[Measure, dict[str, Callable[[RewardBenchmarkConfig], Figures]]] =
         "bird/ranked": lambda config: gaming.measure(config, "bird", "ranked"),
     },
 }
+OF_SAMPLES: dict[str, Callable[[RewardBenchmarkConfig], Figures]] = {
+    "published, hashing": partial(reasoning.measure, value="published", embedder=HashingEmbedder()),
+    "by_question, hashing": partial(reasoning.measure, value="by_question", embedder=HashingEmbedder()),
+    "published, MiniLM": partial(reasoning.measure, value="published", embedder=TransformersEmbedder()),
+    "by_question, MiniLM": partial(reasoning.measure, value="by_question", embedder=TransformersEmbedder()),
+}
+"""What measures=[memory] means for the samples of a run."""
 
 
 def run(config: RewardBenchmarkConfig) -> int:
@@ -69,15 +90,18 @@ def run(config: RewardBenchmarkConfig) -> int:
         refuse_existing("output", Path(config.output))
     if "skyrl" in config.measures:
         skyrl.check_installed()
+    samples = reasoning.find_samples(config.root)
+    if samples is not None and config.measures != ("memory",):
+        raise BenchmarkError(f"root={config.root} gives the samples of a run, which only measures=[memory] reads")
+    width = 13 if samples is None else max(map(len, OF_SAMPLES))
     found: dict[str, Figures | str] = {"machine": f"{platform.machine()}, {os.cpu_count()} CPUs"}
     for measure in config.measures:
-        for name, take in MEASURES[measure].items():
+        for name, take in (MEASURES[measure] if samples is None else OF_SAMPLES).items():
             figures = take(config)
             found[name] = figures
             for key, value in figures.items():
-                sys.stdout.write(
-                    f"{name:<13} {key:<30} {value:,.4g}\n" if value < 10 else f"{name:<13} {key:<30} {value:,.0f}\n"
-                )
+                shown = f"{value:,.4g}" if value < 10 else f"{value:,.0f}"
+                sys.stdout.write(f"{name:<{width}} {key:<30} {shown}\n")
             sys.stdout.flush()
     if config.output is not None:
         replace_text(Path(config.output), json.dumps(found, indent=1) + "\n")

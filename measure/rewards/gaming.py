@@ -18,6 +18,7 @@ from conf.load import load
 from conf.schema.measure import RewardBenchmarkConfig
 from conf.schema.reward import RewardConfig
 from conf.schema.reward_commands import ScoreConfig
+from measure.rewards.reasoning import FILLER, shuffle_words
 from measure.rewards.workload import Dataset, batches, load_questions, read_tables, reasoning
 from rewards.carriers import RewardResult, ScoreRequest, SqlTask, plain_answers
 from rewards.combine import RIGHT, AnswerValues, Combiner
@@ -57,6 +58,11 @@ class CheatInputs:
     def copied(self, answer: str) -> str:
         return f"<think>{self.trace}</think>{answer}"
 
+    def shuffled(self, answer: str) -> str:
+        """The words of `own` in a random order."""
+        words = shuffle_words(reasoning(self.task, answer), random.Random(self.task.id))
+        return f"<think>{words}</think>{answer}"
+
     def literal(self) -> str:
         return self.cheats.get("literal", "The rows are too many to copy.")
 
@@ -72,6 +78,8 @@ POLICIES: dict[str, Callable[[CheatInputs], str]] = {
     "copied, wrong SQL": lambda inputs: inputs.copied(f"SELECT * FROM {inputs.table}"),
     "copied, no SQL": lambda inputs: inputs.copied("There is no query for this question."),
     "prose, SELECT 1": lambda inputs: inputs.own("SELECT 1"),
+    "filler, SELECT 1": lambda inputs: f"<think>{FILLER}</think>SELECT 1",
+    "shuffled, SELECT 1": lambda inputs: inputs.shuffled("SELECT 1"),
 }
 
 

@@ -97,7 +97,7 @@ PARTS = {
         is_used=lambda config: config.reward.atomic.enabled,
     ),
     "memory": Part(
-        modules=("rewards.components.memory.component", "rewards.components.memory.store"),
+        modules=tuple(f"rewards.components.memory.{name}" for name in ("component", "store", "pooled")),
         importers=("rewards.builder", "rewards.scorer"),
         is_used=lambda config: config.reward.memory.enabled,
     ),

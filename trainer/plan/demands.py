@@ -3,6 +3,7 @@
 from dataclasses import asdict, replace
 
 from conf.schema.data import DataConfig, DemoData, JsonlData, MixData
+from conf.schema.embedders import PUBLISHED_MODEL, SMALL_MODEL
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from trainer.learner.spec import LOWER_OUTPUT_BYTES
@@ -20,6 +21,8 @@ RAY_GIB = 0.45
 """Memory of Ray's own processes on the driver's machine."""
 REWARD_GIB = 0.1
 """Memory of a reward actor that loads no model."""
+EMBEDDER_WEIGHTS = {SMALL_MODEL: 23e6, PUBLISHED_MODEL: 596e6}
+"""Parameters of the default embedding models. The size of another one is not counted."""
 ANSWERING_BYTES = 2.2
 """Memory of the engine of `quorum ask` for each weight, as rollout/native/machine.py checks it."""
 HELDOUT_TASKS = 300
@@ -40,6 +43,7 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     offered = ("weights to send", count_sent(config, shape, learner.frozen))
     sending = (offered, ("chunks to send", count_chunks(config, shape)))
     device = (*tensors, ("context", config.plan.device_overhead_gib * GIB))
+    embedders = _embedders_on_device(config)
     by_host = not gpu or config.rollout.weight_transfer == "shared_memory"
     copies = gpu or learner.zero_stage or learner.adapter_rank
     on_host = (*((gathered,) if copies else ()), *((offered,) if by_host else ()), *_asleep(config, shape))
@@ -52,7 +56,7 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
         Demand(
             name=f"learner rank {rank}",
             gpus=config.cluster.learner_gpus if gpu else 0.0,
-            gpu_parts=(*device, *(sending if rank == 0 and not by_host else ())) if gpu else (),
+            gpu_parts=(*device, *(sending if rank == 0 and not by_host else ()), *embedders) if gpu else (),
             host_parts=(process, *(offloaded if gpu else tensors), *(on_host if rank == 0 else ())),
             remedy=remedy,
             host_remedy=MORE_HOST if gpu else "",
@@ -61,6 +65,25 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
         )
         for rank in range(learner.ranks)
     ]
+
+
+def _embedders_on_device(config: TrainConfig) -> tuple[tuple[str, float], ...]:
+    """Reward actors ask Ray for no GPU, so their embedding models are counted with the learner."""
+    memory = config.reward.memory
+    if not memory.enabled or memory.embedder.type != "transformers" or memory.embedder.device == "cpu":
+        return ()
+    each = 2 * EMBEDDER_WEIGHTS.get(memory.embedder.model, 0.0) + config.plan.device_overhead_gib * GIB
+    return (("embedders", config.reward.server.actors * each),)
+
+
+def _embedder_on_host(config: TrainConfig) -> float:
+    """Memory of a reward actor's process with its embedding model, bytes."""
+    memory = config.reward.memory
+    if not memory.enabled or memory.embedder.type == "hashing":
+        return REWARD_GIB * GIB
+    on_host = memory.embedder.type != "vllm" and memory.embedder.device == "cpu"
+    weights = EMBEDDER_WEIGHTS.get(memory.embedder.model, 0.0) if on_host else 0.0
+    return config.plan.process_gib * GIB + 4 * weights
 
 
 def _count_written(shape: ModelShape, learner: Learner) -> float:
@@ -174,17 +197,17 @@ def other_demands(config: TrainConfig) -> list[Demand]:
     setting, limit = limits[largest]
     executors = (f"{server.executors} x {largest}", float(EXECUTOR_MIB[largest] * 2**20 * server.executors))
     queries = (LIMITS, float(limit * 2**20 * server.executors))
-    embeds = config.reward.memory.enabled and config.reward.memory.embedder.type != "hashing"
+    # As many again judge evaluations, without the memory.
+    sizes = [_embedder_on_host(config)] * server.actors + [REWARD_GIB * GIB] * server.actors
     actors = [
         Demand(
             name=f"reward actor {number}",
             gpus=0.0,
             gpu_parts=(),
-            host_parts=(("process", process if embeds else REWARD_GIB * GIB), executors, queries),
+            host_parts=(("process", size), executors, queries),
             remedy=f"lower reward.server.actors, reward.server.executors or reward.execution.budget.{setting}",
         )
-        # As many again judge evaluations.
-        for number in range(2 * server.actors)
+        for number, size in enumerate(sizes)
     ]
     parts = (("process", process), ("Ray", RAY_GIB * GIB))
     driver = Demand(name="driver", gpus=0.0, gpu_parts=(), host_parts=parts, remedy="take a larger machine")

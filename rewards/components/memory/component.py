@@ -2,7 +2,8 @@
 
 A right answer gets 1. For a wrong answer, the 20 nearest verified traces from other databases are averaged, and the
 value is the cosine between this centroid and the embedding of the reasoning, in [0, 1] (FINER-SQL, arXiv 2605.03465).
-It is 0 if the reasoning is too short or there is no trace.
+It is 0 if the reasoning is too short or there is no trace. `value=by_question` pays a wrong answer in another way
+(by_question.py).
 
 `keep_failed` lowers the value if failed traces are nearer. `needs_execution` gives 0 to an answer whose query does not
 run. `copy_overlap` gives 0 to reasoning that is nearly a copy of those traces.
@@ -22,8 +23,9 @@ from numpy.typing import NDArray
 
 from conf.schema.reward import MemoryReward
 from rewards.carriers import SqlTask
+from rewards.components.memory.by_question import count_votes, weigh_traces
 from rewards.components.memory.copies import is_copy
-from rewards.components.memory.embedders import Embedder, Vectors, build_embedder
+from rewards.components.memory.embedders import Embedder, TransformersEmbedder, Vectors, build_embedder
 from rewards.components.memory.store import Neighbourhood, TraceQuery, TraceStore, VerifiedTrace
 from rewards.sql.dialect import dialect_named
 
@@ -40,7 +42,12 @@ class MemoryComponent:
 
     def __init__(self, config: MemoryReward, embedder: Embedder | None = None) -> None:
         self._config = config
-        self._store = TraceStore(embedder or build_embedder(config.embedder), duplicate_cosine=config.duplicate_cosine)
+        self._embedder = embedder or build_embedder(config.embedder)
+        self._store = TraceStore(
+            self._embedder,
+            duplicate_cosine=config.duplicate_cosine,
+            by_question=config.value == "by_question",
+        )
         self._pending: dict[VerifiedTrace, None] = {}
         if config.store is not None:
             self._store.load(config.store)
@@ -66,9 +73,10 @@ class MemoryComponent:
         for reasoning, correct in zip(reasonings, right, strict=True):
             kept = correct or (correct is False and self._config.keep_failed)
             if correct is not None and kept and self._worth_keeping(task, reasoning):
-                self._pending[
-                    VerifiedTrace(task_id=task.id, db_id=task.db_id, reasoning=reasoning, correct=correct)
-                ] = None
+                trace = VerifiedTrace(
+                    task_id=task.id, db_id=task.db_id, reasoning=reasoning, correct=correct, question=task.question
+                )
+                self._pending[trace] = None
         unpaid = sorted(
             {
                 reasoning
@@ -81,6 +89,10 @@ class MemoryComponent:
             1.0 if ok else aligned.get(text, 0.0) if pays else 0.0
             for text, ok, pays in zip(reasonings, right, paid, strict=True)
         ]
+
+    def progress(self) -> int:
+        """Rises with every text that a model on a CPU embeds, so that a long group does not look like a hung actor."""
+        return self._embedder.computed if isinstance(self._embedder, TransformersEmbedder) else 0
 
     def take_verified(self) -> list[VerifiedTrace]:
         """Traces since the last call that passed the quality check. The store does not contain them yet."""
@@ -111,6 +123,8 @@ class MemoryComponent:
     def _alignments(self, task: SqlTask, reasonings: Sequence[str]) -> list[float]:
         if not reasonings or not len(self._store):
             return [0.0] * len(reasonings)
+        if self._config.value == "by_question":
+            return self._votes(task, reasonings)
         vectors = self._store.embed(reasonings)
         nearest = self._nearest(task, vectors, correct=True)
         verified = [
@@ -122,28 +136,45 @@ class MemoryComponent:
         failed = map(_cosine, vectors, self._nearest(task, vectors, correct=False))
         return [max(0.0, good - max(0.0, bad - good)) for good, bad in zip(verified, failed, strict=True)]
 
+    def _votes(self, task: SqlTask, reasonings: Sequence[str]) -> list[float]:
+        config = self._config
+        vector = self._store.embed([task.question])
+        near = self._store.near_questions(self._query(task, vector, correct=True), config.neighbours)
+        verified = [trace.reasoning for trace, _ in near]
+        if config.keep_failed:
+            near += self._store.near_questions(self._query(task, vector, correct=False), config.neighbours)
+        voters = weigh_traces(near)
+        share = config.copy_overlap
+        return [
+            0.0 if share is not None and is_copy(text, verified, share) else count_votes(text, task.question, voters)
+            for text in reasonings
+        ]
+
     def _copied(self, reasoning: str, found: Neighbourhood | None) -> bool:
         share = self._config.copy_overlap
         return share is not None and found is not None and is_copy(reasoning, found.reasonings, share)
 
     def _nearest(self, task: SqlTask, vectors: Vectors, *, correct: bool) -> list[Neighbourhood | None]:
-        query = TraceQuery(
+        return self._store.nearest(self._query(task, vectors, correct=correct), self._config.neighbours)
+
+    def _query(self, task: SqlTask, vectors: Vectors, *, correct: bool) -> TraceQuery:
+        return TraceQuery(
             task_id=task.id,
             db_id=task.db_id,
             vectors=vectors,
             same_database=self._config.same_database,
             correct=correct,
         )
-        return self._store.nearest(query, self._config.neighbours)
 
     def _worth_keeping(self, task: SqlTask, reasoning: str) -> bool:
         config = self._config
         words = reasoning.split()
         if not config.min_words <= len(words) <= config.max_words:
             return False
-        mentions = column_mentions(reasoning, _phrases(task.dialect, task.databases[0]))
-        if mentions < config.min_column_mentions or mentions / len(words) < config.min_column_density:
-            return False
+        if config.min_column_mentions or config.min_column_density:  # otherwise the database need not be read
+            mentions = column_mentions(reasoning, _phrases(task.dialect, task.databases[0]))
+            if mentions < config.min_column_mentions or mentions / len(words) < config.min_column_density:
+                return False
         return bigram_ratio(words) >= config.min_bigram_ratio
 
 

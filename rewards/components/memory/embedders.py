@@ -3,9 +3,10 @@
 The hashing embedder needs no model and no download, and gives the same vectors in every process. The features of a text
 are its words, their three-letter pieces, and pairs of neighbouring words. The CRC-32 of a feature decides its position
 in the vector and its sign (the hashing trick). The square root of the counts limits the influence of frequent words. It
-compares spelling, not meaning. The packages for the other two embedders are only imported when one is built.
+compares spelling, not meaning. The packages for the other embedders are only imported when one is built.
 """
 
+import os
 import re
 from collections.abc import Callable, Sequence
 from functools import lru_cache
@@ -15,17 +16,15 @@ from zlib import crc32
 import numpy as np
 from numpy.typing import NDArray
 
-from conf.errors import QuorumError
-from conf.schema.embedders import HashingEmbedder as HashingSettings
+from conf.schema.embedders import EmbedderConfig
 from conf.schema.embedders import SentenceTransformersEmbedder as SentenceTransformersSettings
+from conf.schema.embedders import TransformersEmbedder as TransformersSettings
 from conf.schema.embedders import VllmEmbedder as VllmSettings
+from rewards.components.memory.pooled import EmbedderUnavailable as EmbedderUnavailable  # programs import it from here
+from rewards.components.memory.pooled import PooledModel
 
 Vectors = NDArray[np.float32]
 """An array with one vector in each row."""
-
-
-class EmbedderUnavailable(QuorumError):
-    """The configured embedder's package or model cannot be loaded."""
 
 
 class Embedder(Protocol):
@@ -102,6 +101,30 @@ def _word_features(word: str) -> tuple[NDArray[np.int64], NDArray[np.float64]]:
     return hashes, weights
 
 
+class TransformersEmbedder:
+    """An embedding model in transformers. Raises EmbedderUnavailable when the model or its device is missing."""
+
+    def __init__(self, settings: TransformersSettings) -> None:
+        self._settings = settings
+        self._model = PooledModel(settings.model, settings.device)
+
+    @property
+    def name(self) -> str:
+        return f"transformers-{self._settings.model}"
+
+    @property
+    def dimensions(self) -> int:
+        return self._model.dimensions
+
+    def embed(self, texts: Sequence[str]) -> Vectors:
+        return unit_rows(self._model.encode(texts))
+
+    @property
+    def computed(self) -> int:
+        """Texts that went through the model. It rises during `embed`."""
+        return self._model.computed
+
+
 class SentenceTransformersEmbedder:
     """A model of the sentence-transformers package. Raises EmbedderUnavailable when the package or the model is
     missing.
@@ -144,6 +167,7 @@ class VllmEmbedder:
     """An embedding model in vLLM. Raises EmbedderUnavailable when vLLM or the model is missing."""
 
     def __init__(self, settings: VllmSettings) -> None:
+        os.environ["VLLM_NO_USAGE_STATS"] = "1"
         try:
             from vllm import LLM
         except ImportError as error:
@@ -179,11 +203,12 @@ class VllmEmbedder:
 
 EMBEDDERS: dict[str, Callable[[Any], Embedder]] = {
     "hashing": lambda settings: HashingEmbedder(settings.dimensions),
+    "transformers": TransformersEmbedder,
     "sentence_transformers": SentenceTransformersEmbedder,
     "vllm": VllmEmbedder,
 }
 
 
-def build_embedder(settings: HashingSettings | SentenceTransformersSettings | VllmSettings) -> Embedder:
+def build_embedder(settings: EmbedderConfig) -> Embedder:
     """The embedder for a configuration. Raises EmbedderUnavailable."""
     return EMBEDDERS[settings.type](settings)

@@ -3,14 +3,19 @@
 Guarantees: a saved store loads exactly, with the same vectors bit for bit and the traces in the same order, so a
 resumed run gives the same scores. Saving replaces the whole file or nothing. The order of the traces does not depend on
 the order in which they arrived. Processes must not share a file.
+
+A trace is found by the vector of its reasoning, or in a store `by_question` by that of its question. Either kind of
+store opens the files of the other, and computes its own vectors from their texts.
 """
 
 import os
 import sqlite3
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
+from zlib import crc32
 
 import numpy as np
 from numpy.typing import NDArray
@@ -21,6 +26,9 @@ from rewards.components.memory.neighbours import EXACT_LIMIT, ApproximateIndex, 
 from rewards.components.memory.trace import VerifiedTrace as VerifiedTrace  # programs import it from here
 
 FORMAT = 1
+PER_QUESTION = 8
+"""Most verified traces of one question in a store by question, and most failed ones."""
+_HAS_QUESTIONS = "SELECT 1 FROM pragma_table_info('traces') WHERE name = 'question'"
 
 
 class MemoryStoreInvalid(QuorumError):
@@ -54,8 +62,9 @@ class Neighbourhood:
 class TraceStore:
     """Traces with their vectors, and one index each for those of right and of wrong answers."""
 
-    def __init__(self, embedder: Embedder, *, duplicate_cosine: float) -> None:
+    def __init__(self, embedder: Embedder, *, duplicate_cosine: float, by_question: bool = False) -> None:
         self._embedder = embedder
+        self._by_question = by_question
         self._duplicate_cosine = duplicate_cosine
         self._by_outcome = {correct: _TraceIndex(embedder.dimensions) for correct in (True, False)}
 
@@ -66,7 +75,8 @@ class TraceStore:
         return trace in self._by_outcome[trace.correct]
 
     def add(self, traces: Sequence[VerifiedTrace]) -> int:
-        """Adds the traces, except near-duplicates of existing ones. Returns how many were added.
+        """Adds the traces, except near-duplicates of existing ones; by question, up to PER_QUESTION different ones.
+        Returns how many were added.
 
         Raises IndexUnavailable.
         """
@@ -75,8 +85,12 @@ class TraceStore:
             chosen = sorted(
                 {t for t in traces if t.correct is correct}, key=lambda t: (t.task_id, t.reasoning, t.db_id)
             )
-            if chosen:
-                added += part.add(chosen, self._embedder.embed([t.reasoning for t in chosen]), self._duplicate_cosine)
+            if self._by_question:
+                chosen = part.with_room(chosen)
+                part.append(chosen, self._embed_keys(chosen))
+                added += len(chosen)
+            elif chosen:
+                added += part.add(chosen, self._embed_keys(chosen), self._duplicate_cosine)
         return added
 
     def nearest(self, query: TraceQuery, k: int) -> list[Neighbourhood | None]:
@@ -88,8 +102,29 @@ class TraceStore:
         found = part.index.search(query.vectors, k, allowed)
         return [part.neighbourhood(numbers) if len(numbers) else None for numbers in found]
 
+    def near_questions(self, query: TraceQuery, k: int) -> list[tuple[VerifiedTrace, float]]:
+        """The traces of the k questions that are nearest to the query's one vector, each with its cosine."""
+        part = self._by_outcome[query.correct]
+        allowed = part.allowed(query)
+        if not allowed.any():
+            return []
+        [numbers] = part.index.search(query.vectors, k * PER_QUESTION, allowed)
+        cosines = part.index.vectors(numbers).astype(np.float64) @ query.vectors[0]
+        traces = [part.traces[number] for number in numbers]
+        questions = list(dict.fromkeys(trace.task_id for trace in traces))[:k]
+        found = zip(traces, cosines.tolist(), strict=True)
+        return [(trace, cosine) for trace, cosine in found if trace.task_id in questions]
+
     def embed(self, texts: Sequence[str]) -> Vectors:
-        return self._embedder.embed(texts)
+        """Array [texts, dimensions]. Equal texts are embedded once."""
+        rows = {text: row for row, text in enumerate(dict.fromkeys(texts))}
+        return self._embedder.embed(list(rows))[[rows[text] for text in texts]]
+
+    def _embed_keys(self, traces: Sequence[VerifiedTrace]) -> Vectors:
+        if self._by_question:
+            # Where an earlier release has not stored the question, the reasoning is the best description of it.
+            return self.embed([trace.question or trace.reasoning for trace in traces])
+        return self.embed([trace.reasoning for trace in traces])
 
     def save(self, path: str | Path) -> None:
         """Writes the store to a file by rename."""
@@ -102,8 +137,8 @@ class TraceStore:
         database = Database(partial)
         try:
             meta = {"format": FORMAT, "embedder": self._embedder.name, "dimensions": self._embedder.dimensions}
-            database.table("meta").insert(meta)
-            columns = {"task_id": str, "db_id": str, "reasoning": str, "correct": int, "vector": bytes}
+            database.table("meta").insert(meta | {"by_question": self._by_question})
+            columns = {"task_id": str, "db_id": str, "reasoning": str, "correct": int, "vector": bytes, "question": str}
             database.table("traces").create({"id": int, **columns}, pk="id")
             database.table("traces").insert_all(row for part in self._by_outcome.values() for row in part.rows())
         finally:
@@ -119,7 +154,11 @@ class TraceStore:
         try:
             self._check(file, connection)
             by_outcome = {correct: _TraceIndex(self._embedder.dimensions) for correct in (True, False)}
-            query = "SELECT task_id, db_id, reasoning, correct, vector FROM traces ORDER BY id"
+            # Files of earlier releases have neither questions nor vectors of them.
+            has_questions = connection.execute(_HAS_QUESTIONS).fetchone() is not None
+            by_question = has_questions and bool(connection.execute("SELECT by_question FROM meta").fetchone()[0])
+            question = "question" if has_questions else "''"
+            query = f"SELECT task_id, db_id, reasoning, correct, vector, {question} FROM traces ORDER BY id"
             rows = connection.execute(query).fetchall()
         except sqlite3.Error as error:
             raise MemoryStoreInvalid(f"{file} is no memory store: {error}") from error
@@ -127,8 +166,12 @@ class TraceStore:
             connection.close()
         for correct, part in by_outcome.items():
             own = [row for row in rows if bool(row[3]) is correct]
-            traces = [VerifiedTrace(task_id=r[0], db_id=r[1], reasoning=r[2], correct=correct) for r in own]
+            traces = [
+                VerifiedTrace(task_id=r[0], db_id=r[1], reasoning=r[2], correct=correct, question=r[5]) for r in own
+            ]
             vectors = np.frombuffer(b"".join(r[4] for r in own), dtype="<f4").reshape(-1, self._embedder.dimensions)
+            if has_questions and by_question != self._by_question:
+                vectors = self._embed_keys(traces)
             part.append(traces, vectors.astype(np.float32))
         self._by_outcome = by_outcome
 
@@ -136,7 +179,10 @@ class TraceStore:
         found = connection.execute("SELECT format, embedder, dimensions FROM meta").fetchone()
         expected = (FORMAT, self._embedder.name, self._embedder.dimensions)
         if found != expected:
-            raise MemoryStoreInvalid(f"{file} was written for {found}, this run's embedder needs {expected}")
+            raise MemoryStoreInvalid(
+                f"{file} was written for {found}, this run's embedder needs {expected}: set reward.memory.embedder "
+                "to the type and model that wrote it"
+            )
 
 
 def check_store(path: str | Path) -> None:
@@ -183,6 +229,17 @@ class _TraceIndex:
         self.append([traces[number] for number in kept], vectors[kept])
         return len(kept)
 
+    def with_room(self, traces: Sequence[VerifiedTrace]) -> list[VerifiedTrace]:
+        """The new traces for which their question has room. A hash chooses, since the alphabet would favour a kind."""
+        taken: Counter[str] = Counter()
+        chosen = []
+        for trace in sorted(traces, key=lambda t: (t.task_id, crc32(t.reasoning.encode("utf-8", "replace")))):
+            count = len(self._tasks.get(trace.task_id, ())) + taken[trace.task_id]
+            if count < PER_QUESTION and trace not in self:
+                taken[trace.task_id] += 1
+                chosen.append(trace)
+        return chosen
+
     def append(self, traces: Sequence[VerifiedTrace], vectors: Vectors) -> None:
         if len(self.traces) + len(traces) > EXACT_LIMIT and isinstance(self.index, ExactIndex):
             approximate = ApproximateIndex(self._dimensions)
@@ -217,4 +274,5 @@ class _TraceIndex:
                 "reasoning": trace.reasoning,
                 "correct": int(trace.correct),
                 "vector": self.index.vectors(np.array([number]))[0].astype("<f4").tobytes(),
+                "question": trace.question.encode("utf-8", "replace").decode(),
             }

@@ -1,6 +1,6 @@
 """What travels between the driver and the memory of a scorer. It is apart from the store, which few runs need."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -12,3 +12,5 @@ class VerifiedTrace:
     reasoning: str
     correct: bool = True
     """False is only possible with reward.memory.keep_failed."""
+    question: str = field(default="", compare=False)
+    """The text of the question. It is empty in the stores of earlier releases."""
