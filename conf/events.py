@@ -1,7 +1,7 @@
 """Logging of a run: lines for people, and events that are also written to events.jsonl.
 
 Every module logs with `logging.getLogger(__name__)`. `report` logs an event: something was lost, replaced, skipped or
-left out. An event is a log record with structured fields.
+left out, or the run learns the wrong thing. An event is a log record with structured fields.
 
 Nothing is shown or written until a command installs its handlers with `listening`, so the packages are silent when they
 are used as a library. Loggers of other libraries are never changed.
@@ -19,6 +19,7 @@ from typing import Literal
 from conf import PACKAGES
 
 EventKind = Literal[
+    "candidates_collapsed",
     "checkpoint_failed",
     "data_left_out",
     "evaluation_unscored",
@@ -39,6 +40,7 @@ EventKind = Literal[
     "training_back",
     "update_skipped",
     "upload_failed",
+    "wrong_answers_paid",
 ]
 """Every kind of event; docs/operations.md explains them."""
 

@@ -46,6 +46,7 @@ DROPPED = "dropped.jsonl"
 SUMMARY = "summary.json"
 CONFIG = "config.yaml"
 REPORT = "report.html"
+CURVE = "curve.svg"
 CHECKPOINTS = "checkpoints"
 LOCK = ".lock"
 LOCK_WAIT_S = 0.5

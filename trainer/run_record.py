@@ -21,7 +21,7 @@ from records.index.collect import best_checkpoint
 from records.index.register import Registration
 from records.project_paths import find_project
 from records.questions import write_questions
-from records.report.run_page import write_report
+from records.report.run_page import write_curve, write_report
 from records.run_folder import DROPPED, SFT_METRICS, RunFolder
 from records.summary import Status, engine_versions, summarise
 from records.weighed import read_weighed
@@ -103,8 +103,8 @@ class RunRecord:
         self._folder.write_identity(identity)
 
     def end(self, status: Status, cause: str | None, *, wall_s: float, pending: dict[str, float]) -> bool:
-        """Writes summary and report. Returns whether the run has rows. `pending`: seconds by stage that are in no row
-        yet.
+        """Writes summary, report and curve. Returns whether the run has rows. `pending`: seconds by stage that are in
+        no row yet.
         """
         if self._entry is None:  # the run did not begin, and the folder may hold an earlier one
             return False
@@ -135,6 +135,8 @@ class RunRecord:
                     logger.info(advice)
             self._folder.finish(summary)
             logger.info(f"report: {write_report(self._folder.path)}")
+            if curve := write_curve(self._folder.path):
+                logger.info(f"learning curve: {curve}")
             self._entry.end(summary)
         except (OSError, QuorumError) as error:
             # On a full disk what ended the run is the error to raise, and a finished run stays finished.

@@ -35,6 +35,7 @@ from trainer.ending import NO_LESSONS, Ending
 from trainer.evaluate import nothing_scored
 from trainer.evaluator import Evaluator
 from trainer.model_folder import copy_model
+from trainer.notice_watch import NoticeWatch
 from trainer.pace import NATIVE_SHARE, QUESTION_S, advise_grpo, evaluates_natively
 from trainer.pipeline.buffer import GroupBuffer
 from trainer.pipeline.loop import StepOutcome
@@ -87,6 +88,7 @@ class Training:
             config=self.config, data=self.data, run=self.folder.path, heldout=self.heldout, lookup=self.lookup
         )
         self._combiner = Combiner(self.config.reward)
+        self._notices = NoticeWatch(self.config, self.folder)
         self._begun = False
         self._start: Path | None = None
         """The folder of the policy, as long as no learner has it."""
@@ -197,6 +199,7 @@ class Training:
         if last and evaluation.after or evaluation.every and step % evaluation.every == 0:
             await self._evaluate(step)
             why = why or self.ending.out_of_patience(self.heldout.without_gain)
+        self._notices.close_step()
         if why is not None and step < self.config.pipeline.steps:
             logger.info(f"step {step} is the last: {why}")
             short = self.ending.advice(self.buffer.consumed, len(self.data.stream), self.heldout.without_gain)
@@ -262,7 +265,9 @@ class Training:
         metrics.update({f"perf/{stage}_s": seconds for stage, seconds in self.clock.take_step().items()})
         metrics.add("perf/elapsed_s", time.monotonic() - self.started)
         metrics.add("perf/rss_gib", self.memory.peak_gib)
-        self.sinks.write(metrics.row())
+        row = metrics.row()
+        self.sinks.write(row)
+        self._notices.add(row)
 
     async def _checkpoint(self, step: int) -> None:
         async def write(folder: Path) -> None:

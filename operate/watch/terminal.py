@@ -76,6 +76,7 @@ def dashboard(run: RunView, rows: Sequence[Json]) -> RenderableType:
         parts.append(Padding(_models(run), (1, 0)))
     if run.error:
         parts.append(Text(visible(run.error, lines=True), style="red"))
+    parts += [Text(visible(notice), style="yellow") for notice in run.notices]
     if run.stages:
         parts.append(Text("   ".join(f"{s.stage} {s.seconds} ({s.percent:.0f} %)" for s in run.stages), style="dim"))
     if run.states:
@@ -120,7 +121,7 @@ def _sft_line(row: Json) -> str:
 def _follow_in_lines(live: LiveRun, console: Console) -> None:
     run = live.refresh()
     lines: PlainConsole | None = None
-    shown = of_sft = 0
+    shown = of_sft = noticed = 0
     while True:
         for row in run.sft_rows[of_sft:]:
             if line := _sft_line(row):
@@ -131,6 +132,9 @@ def _follow_in_lines(live: LiveRun, console: Console) -> None:
             for row in live.rows[shown:]:
                 lines.write(row)
             shown = len(live.rows)
+            for notice in run.notices[noticed:]:
+                lines.note(visible(notice))
+            noticed = len(run.notices)
         if run.status != "running":
             break
         time.sleep(POLL_S)

@@ -1,4 +1,4 @@
-"""quorum report: updates a run's report.html, also during the run.
+"""quorum report: updates a run's report.html and curve.svg, also during the run.
 
 Examples:
   quorum report runs/quickstart
@@ -9,13 +9,14 @@ import sys
 
 from conf.arguments import parser
 from conf.terminal import tell_errors
-from records.report import write_picture, write_report
+from records.report import write_curve, write_picture, write_report
 
 
 @tell_errors
 def main() -> int:
     arguments = parser("records.report").parse_args()
     path = write_report(arguments.run)
+    write_curve(arguments.run)
     if arguments.picture is not None:
         write_picture(arguments.run, arguments.picture)
     sys.stdout.write(f"{path}\n")

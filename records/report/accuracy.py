@@ -90,7 +90,8 @@ def model_cards(course: Course) -> tuple[ModelCard, ...]:
     return tuple(card for card in cards if card is not None)
 
 
-def _series(label: str, scores: Sequence[Score], places: Sequence[float]) -> Series:
+def greedy_series(label: str, scores: Sequence[Score], places: Sequence[float]) -> Series:
+    """The accuracies at these places of the axis, with their intervals if all have one."""
     known = [interval for one in scores if (interval := one.interval) is not None]
     whole = len(known) == len(scores) <= MAX_POINTS
     return Series(
@@ -110,7 +111,7 @@ def _side_by_side(chart: Chart, course: Course) -> tuple[Chart, list[float]]:
     for scores, start, end in parts:
         last = scores[-1].step
         unit = (end - start) / max(1, last)
-        series.append(_series(scores[0].stage, scores, [start + unit * one.step for one in scores]))
+        series.append(greedy_series(scores[0].stage, scores, [start + unit * one.step for one in scores]))
         places += [place for place, _ in series[-1].points]
         between = [step for step in ticks(0, last, count=3) if step == int(step) and GAP < unit * step]
         steps = sorted({0, last, *(step for step in between if unit * (last - step) > GAP)})
@@ -125,7 +126,7 @@ def accuracy_chart(course: Course) -> Drawn | None:
     if not scores:
         return None
     places = [float(one.step) for one in scores]
-    chart = Chart(title=TITLE, unit="share", series=(_series("greedy", scores, places),))
+    chart = Chart(title=TITLE, unit="share", series=(greedy_series("greedy", scores, places),))
     if course.sft and course.grpo:
         chart, places = _side_by_side(chart, course)
     marked = (course.base, course.sft_kept, course.grpo_kept)

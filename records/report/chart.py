@@ -36,6 +36,8 @@ class Series:
     muted: bool = False
     """Drawn in grey, for a series that the others are compared with. Muted series must come first, so that they are
     drawn behind the others."""
+    window: int = 1
+    """The line is a moving mean of at least so many points; an odd number."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -204,7 +206,7 @@ def _path(points: Sequence[tuple[float, float]], x: _Scale, y: _Scale) -> str:
 
 def _line(series: Series, x: _Scale, y: _Scale) -> DrawnSeries:
     # Where the spread is known, the line is a mean already.
-    window = 1 if series.intervals else len(series.points) // 20 | 1
+    window = 1 if series.intervals else max(series.window, len(series.points) // 20 | 1)
     values = smooth([value for _, value in series.points], window)
     smoothed = [(step, value) for (step, _), value in zip(series.points, values, strict=True)]
     few = len(series.points) <= FEW_POINTS

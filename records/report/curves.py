@@ -63,6 +63,11 @@ _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
                 keys=(("reward/all_right_share", "all right"), ("reward/all_wrong_share", "all wrong")),
                 kind="stack",
             ),
+            MetricChart(
+                title="Equal candidates",
+                note="Pairs in groups without a right completion",
+                keys=(("reward/unsolved_same_query", "same query"), ("reward/unsolved_same_result", "same result")),
+            ),
         ),
     ),
     ("Supervised fine-tuning", (_SFT_LOSS,)),
@@ -76,6 +81,11 @@ _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
                 title="Reward by component",
                 note="Raw values, before weights",
                 keys=tuple((f"reward/{name}/mean", name) for name in COMPONENTS),
+            ),
+            MetricChart(
+                title="What wrong answers earn",
+                note="Weighted part of each component",
+                keys=tuple((f"reward/wrong/{name}", name) for name in COMPONENTS),
             ),
             MetricChart(
                 title="Responses of an agent",
@@ -205,13 +215,14 @@ def merged(rows: Rows) -> list[dict[str, Any]]:
     return [by_step[step] for step in sorted(by_step)]
 
 
-def _series(rows: Rows, key: str, label: str) -> Series:
+def metric_series(rows: Rows, key: str, label: str) -> Series:
+    """The values of one metric. `rows` has one row for each step."""
     points = tuple((row["step"], row[key]) for row in rows if row.get(key) is not None)
     return Series(label=label, points=points)
 
 
 def _drawn(rows: Rows, chart: MetricChart) -> Drawn | None:
-    found = [series for key, label in chart.keys if (series := _series(rows, key, label)).points]
+    found = [series for key, label in chart.keys if (series := metric_series(rows, key, label)).points]
     if chart.kind == "stack":
         # Parts that are zero throughout would only lengthen the legend.
         found = [one for one in found if any(value for _, value in one.points)]

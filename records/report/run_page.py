@@ -11,18 +11,21 @@ from records.events import EVENTS
 from records.files import Json, read_rows, write_atomically
 from records.heldout import HELDOUT, SFT_HELDOUT, read_evaluations
 from records.index.collect import best_checkpoint
+from records.notices import KINDS, describe_later_gain
 from records.report.accuracy import ModelCard, accuracy_chart, model_cards
 from records.report.answers import QuestionView, answers_over_time
 from records.report.chart import Drawn
 from records.report.course import Course, kept_in_sft, scores_of
 from records.report.curves import Section, merged, sections, sft_section
 from records.report.headline import StageShare, costs, results, stage_shares, with_lookup
+from records.report.learning_curve import learning_charts
 from records.report.page import Tile, picture, render
 from records.report.reliability import reliability_chart, reliability_table
 from records.report.samples import FIRST_GROUPS, MAX_GROUPS, SampleBrowser, browser, first_and_last, visible
 from records.run_folder import (
     CHECKPOINTS,
     CONFIG,
+    CURVE,
     METRICS,
     REPORT,
     SAMPLES,
@@ -56,6 +59,8 @@ class RunView:
     error: str
     conclusion: str = ""
     """What GRPO added, if the run has said so."""
+    notices: tuple[str, ...] = ()
+    """The events that say that the run learns the wrong thing. They are not among `events`."""
     in_sft: bool
     """Whether `step` and `steps` are those of the SFT stage: GRPO has not begun, or the run has none."""
     sft_rows: list[Json]
@@ -162,11 +167,14 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
     step = max((row["step"] for row in rows), default=0) if in_sft else reached["steps"]
     weighed = read_weighed(path).get(course.grpo_kept.step) if course.grpo_kept else None
     figures = summarise_rated(weighed.rated) if weighed and weighed.rated else {}
+    notices = [row for row in events if row["kind"] in KINDS]
+    events = [row for row in events if row["kind"] not in KINDS]
     return RunView(
         name=path.resolve().name,
         status=status,
         error=visible(reached["error"] or "", 4_000),
         conclusion=reached.get("conclusion") or "",
+        notices=tuple(_describe_notice(row, grpo_rows) for row in notices),
         in_sft=in_sft,
         sft_rows=sft_rows,
         step=step,
@@ -242,6 +250,10 @@ def _event(row: Json) -> tuple[str, str, str, str]:
     return visible(row["why"], 4_000), str(row["step"]), row["time"][:19].replace("T", " "), took
 
 
+def _describe_notice(event: Json, rows: list[Json]) -> str:
+    return f"{visible(event['why'], 4_000)} {describe_later_gain(rows, event['step'])}".rstrip()
+
+
 def _so_far(rows: list[Json], config: dict[str, Any]) -> dict[str, Any]:
     """The summary that the run would have if it ended now."""
     evaluation = {"n": 0, "selection": VALUE_AWARE} | config.get("evaluation", {})
@@ -268,6 +280,26 @@ def write_report(run_dir: Path) -> Path:
     return path
 
 
+def write_curve(run_dir: Path) -> Path | None:
+    """Writes curve.svg into a run folder and returns its path. None: the run has no step of GRPO, or no evaluation.
+    Raises RunFolderError, RecordsDamaged.
+    """
+    require_run(run_dir)
+    path, rows = run_dir / CURVE, list(read_rows(run_dir / METRICS))
+    charts = learning_charts(rows, scores_of("GRPO", rows, read_evaluations(run_dir / HELDOUT)))
+    if not charts:
+        path.unlink(missing_ok=True)  # a run that began again has lost the steps that it shows
+        return None
+    title = f"{run_dir.resolve().name}: {rows[-1]['step']} steps of GRPO"
+    facts = _join_facts(_facts(_config(run_dir)[0], sft_alone=False))
+    write_atomically(path, picture(charts, title=title, note=facts, columns=len(charts)))
+    return path
+
+
+def _join_facts(facts: tuple[tuple[str, str], ...]) -> str:
+    return ", ".join(f"{label.lower()}: {value}" for label, value in facts)
+
+
 def write_picture(run_dir: Path, file: Path) -> None:
     """Writes a run's main charts as an SVG file. Raises RunFolderError, RecordsDamaged."""
     run = view(run_dir)
@@ -275,7 +307,7 @@ def write_picture(run_dir: Path, file: Path) -> None:
     charts = [chart for chart in (run.accuracy, *map(drawn.get, IN_PICTURE)) if chart is not None][:PICTURE_CHARTS]
     if not charts:
         raise RunFolderError(f"{run_dir} has neither an accuracy nor a reward yet: there is nothing to draw")
-    facts = ", ".join(f"{label.lower()}: {value}" for label, value in run.facts)
+    facts = _join_facts(run.facts)
     both = run.sft_rows and not run.in_sft
     steps = f"{run.sft_rows[-1]['step']} steps of SFT, then {run.step} of GRPO" if both else f"{run.step} steps"
     write_atomically(file, picture(charts, title=f"{run.name}: {steps}", note=facts, columns=len(charts)))

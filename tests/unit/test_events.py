@@ -13,6 +13,7 @@ from conf import PACKAGES
 from conf.events import EventKind, Lines, listening, report
 from records.events import EVENTS
 from records.files import read_rows
+from records.notices import KINDS
 from records.run_folder import LedgerRow, RunFolder
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -89,4 +90,5 @@ def test_every_kind_of_event_is_explained_and_reported():
     table = re.findall(r"^\| `(\w+)` \|", section, re.MULTILINE)
     assert table == sorted(get_args(EventKind))
     source = "".join(file.read_text() for package in PACKAGES for file in (ROOT / package).rglob("*.py"))
-    assert {kind for kind in get_args(EventKind) if not re.search(rf'report\(\s*"{kind}"', source)} == set()
+    unnamed = {kind for kind in get_args(EventKind) if not re.search(rf'report\(\s*"{kind}"', source)}
+    assert unnamed == set(KINDS)  # trainer/notice_watch.py reports the kind that a notice has

@@ -120,7 +120,10 @@ RUN = Path("runs/own_data")
 
 def test_patience_ends_a_run_that_keeps_its_best_checkpoint_and_says_what_it_added(train, capsys):
     policy = train({"sql": OLDEST})
-    assert capsys.readouterr().out.splitlines()[-1].startswith("GRPO added 100.0 points (95 % interval")
+    *_, curve, added = capsys.readouterr().out.splitlines()
+    assert added.startswith("GRPO added 100.0 points (95 % interval")
+    assert curve.startswith("learning curve: ")
+    assert "own_data: 5 steps of GRPO" in Path(curve.removeprefix("learning curve: ")).read_text()
     assert sorted(folder.name for folder in (RUN / "checkpoints").iterdir()) == ["step-000003", "step-000005"]
     assert policy_of(RUN).parent.name == "step-000003"
     assert "the best of 6 evaluations" in (RUN / "report.html").read_text()

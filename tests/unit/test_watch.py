@@ -100,6 +100,16 @@ def test_the_terminal_shows_the_newest_events(tmp_path: Path, make_run) -> None:
     assert "after step 7: no finite gradient" in console.export_text()
 
 
+def test_a_notice_is_shown_whole_on_a_terminal_and_in_lines(tmp_path: Path, make_run) -> None:
+    path = make_run(tmp_path / "r", steps=12)
+    event = {"time": "2026-12-01T09:00:00.000+00:00", "step": 12, "kind": "wrong_answers_paid", "seconds": None}
+    (path / "events.jsonl").write_text(json.dumps(event | {"why": f"{'long ' * 40}advice"}) + "\n")
+    for terminal in (True, False):
+        screen = io.StringIO()
+        follow(LiveRun(path), Console(file=screen, width=120, force_terminal=terminal))
+        assert "advice" in screen.getvalue()
+
+
 def test_what_each_part_is_doing_is_shown_while_a_job_runs(tmp_path: Path, make_run) -> None:
     path = make_run(tmp_path / "r", steps=3, asked=20, finished=False)
     (path / FILE).write_text('{"learner": "left by a driver that was killed"}')

@@ -1,0 +1,44 @@
+"""What to try after a notice (records/notices.py). It never advises a setting that the run has already."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+Settings = Mapping[str, Any]
+"""A run's settings by their dotted names."""
+KL_COEFFICIENT = 0.04
+"""That of GRPO's paper (arXiv 2402.03300)."""
+
+
+def advise_reward(component: str, settings: Settings) -> str:
+    """For a run whose wrong answers earn more, most of it from `component`."""
+    pays_for_running = settings.get("reward.execution.enabled") and settings.get("reward.execution.wrong_result")
+    penalty = f"reward.penalties.{component}"
+    if component == "format":
+        remedy = "more SFT" if settings.get("sft.enabled") else "sft.enabled=true"
+        remedy += ", which teaches the form sooner"
+    elif component in ("execution", "atomic") and pays_for_running:
+        remedy = "reward=dense, which has no point for a query that merely runs"
+    elif penalty in settings:
+        remedy = f"a lower {penalty}"
+    else:
+        remedy = f"a lower reward.{component}.weight"
+    return _join([remedy, *_advise_golds(settings)])
+
+
+def advise_collapse(settings: Settings) -> str:
+    """For a run whose candidates are one wrong query."""
+    remedies = []
+    if settings.get("rollout.sampling.temperature", 1.0) < 1.0:
+        remedies.append("rollout.sampling.temperature=1")
+    remedies.append("a lower learner.learning_rate")
+    if not settings.get("algo.kl.coefficient"):
+        remedies.append(f"algo.kl.coefficient={KL_COEFFICIENT}")
+    return _join([*remedies, *_advise_golds(settings)])
+
+
+def _advise_golds(settings: Settings) -> list[str]:
+    return [] if settings.get("algo.unsolved") == "gold" else ["algo.unsolved=gold, if the questions have gold queries"]
+
+
+def _join(remedies: Sequence[str]) -> str:
+    return f"Try {'; or '.join(remedies)}."
