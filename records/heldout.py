@@ -6,7 +6,7 @@ stage, whose steps are its own, are in sft_heldout.jsonl.
 
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -38,6 +38,24 @@ class ShownAnswer:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class SampledVerdicts:
+    """What came of the sampled candidates for one question. Each text has one digit for each candidate, 1 for right.
+
+    >>> SampledVerdicts(right="011", majority="001", value_aware="011", voted=True).right.count("1")
+    2
+    """
+
+    right: str
+    """The candidates themselves, in a random order."""
+    majority: str
+    """The choices of majority voting among the first 1, 2, ... of that order."""
+    value_aware: str
+    """The same for value-aware voting."""
+    voted: bool
+    """Whether the choice of evaluation.selection among all is right."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Evaluated:
     """The greedy answers of one evaluation, as task ids.
 
@@ -51,6 +69,8 @@ class Evaluated:
     databases: tuple[str, ...] = ()
     """The database of each of `right` and then of `wrong`; empty if all have the same."""
     shown: tuple[ShownAnswer, ...] = ()
+    sampled: dict[str, SampledVerdicts] = field(default_factory=dict)
+    """By task id. Empty with evaluation.n=0, for agents, and in runs of earlier releases."""
 
     @property
     def accuracy(self) -> float:

@@ -7,8 +7,9 @@ policy's fault: it counts as wrong.
 """
 
 import asyncio
+import random
 from collections import Counter, defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from statistics import fmean
 from typing import Literal
@@ -18,16 +19,16 @@ from conf.schema.endpoint import JudgeReward
 from conf.schema.reward import RemoteReward, RewardConfig
 from conf.schema.rollout import SamplingConfig
 from conf.schema.stages import EvaluationConfig
-from records.heldout import Evaluated, ShownAnswer
+from records.heldout import Evaluated, SampledVerdicts, ShownAnswer
 from rewards.acts import gold_reply
-from rewards.carriers import Cause, SqlTask
+from rewards.carriers import Cause, RewardResult, SqlTask
 from rewards.combine import RIGHT
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
 from rollout.carriers import Prompt
 from rollout.episodes import Episodes
 from rollout.tasks.records import evenly_spaced
-from selection.candidate import scored_candidates
+from selection.candidate import Voter, scored_candidates
 from selection.voters import VOTERS
 from trainer.pipeline.loop import TooManyUnscorable
 from trainer.pipeline.producer import Scoring, score
@@ -49,6 +50,8 @@ class GreedyAnswer:
     """None: the question was not scored."""
     logprob: float | None = None
     """Of the completion."""
+    sampled: SampledVerdicts | None = None
+    """Of the candidates beside it; None without a vote."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -57,7 +60,7 @@ class _Outcome:
     text: str
     logprob: float | None
     right: int
-    voted: bool
+    sampled: SampledVerdicts | None
     causes: Counter[Cause]
     """Candidates without a reward, by cause."""
     tokens: int
@@ -128,16 +131,16 @@ async def evaluate(
         async with slots:
             groups = [episodes.find_queries(group) for group in await asyncio.gather(*asked)]
             results = await score(scoring, prompt.task, [one for group in groups for one in group.trajectories])
-        sampled, voted = results[1:], False
+        sampled, verdicts = results[1:], None
         if sampled:
             logprobs = [completion.logprob for completion in groups[1].completions]
-            voted = sampled[VOTERS[config.selection](scored_candidates(sampled, logprobs))].correct
+            verdicts = judge_candidates(sampled, logprobs, VOTERS[config.selection], seed=prompt.task.id)
         return _Outcome(
             greedy=results[0].correct,
             text=results[0].sql or groups[0].trajectories[0].text,
             logprob=groups[0].completions[0].logprob if groups[0].trajectories[0].turns else None,
             right=sum(result.correct for result in sampled),
-            voted=voted,
+            sampled=verdicts,
             causes=Counter(result.cause or "infrastructure" for result in results if result.status == "unscorable"),
             tokens=groups[-1].sampled_tokens,
             reason=next((result.error for result in results if result.lost), None),
@@ -152,6 +155,7 @@ async def evaluate(
                 text=outcome.text,
                 right=outcome.greedy if outcome.scored else None,
                 logprob=outcome.logprob,
+                sampled=outcome.sampled if outcome.scored and prompt.task.expected is None else None,
             )
             for prompt, outcome in zip(prompts, outcomes, strict=True)
         )
@@ -160,6 +164,28 @@ async def evaluate(
         # Whether responses agree is judged otherwise where a query is right, so the vote would know what is right.
         found.pop("eval/vote_ex", None)
     return found
+
+
+def judge_candidates(
+    results: Sequence[RewardResult], logprobs: Sequence[float | None], voter: Voter, *, seed: str
+) -> SampledVerdicts:
+    """The verdicts on the candidates of one question, and on the votes among the first 1, 2, ... of them.
+
+    `seed` decides their order. It is random, because an engine may return similar candidates next to each other.
+    """
+    candidates = scored_candidates(results, logprobs)
+    order = random.Random(seed).sample(candidates, len(candidates))
+    firsts = [order[:count] for count in range(1, len(order) + 1)]
+
+    def write_digits(chosen: Iterable[int]) -> str:
+        return "".join("1" if results[index].correct else "0" for index in chosen)
+
+    return SampledVerdicts(
+        right=write_digits(candidate.index for candidate in order),
+        majority=write_digits(map(VOTERS["majority"], firsts)),
+        value_aware=write_digits(map(VOTERS["value_aware"], firsts)),
+        voted=results[voter(candidates)].correct,
+    )
 
 
 def record_answers(step: int, answers: Sequence[GreedyAnswer]) -> Evaluated:
@@ -178,6 +204,7 @@ def record_answers(step: int, answers: Sequence[GreedyAnswer]) -> Evaluated:
             for one in evenly_spaced(answers, SHOWN_ANSWERS)
             if one.right is not None
         ),
+        sampled={one.task.id: one.sampled for one in answers if one.sampled is not None},
     )
 
 
@@ -256,5 +283,5 @@ def _summarise(outcomes: Sequence[_Outcome], n: int) -> dict[str, float]:
     return counts | {
         "eval/mean_at_n": fmean(outcome.right / n for outcome in scored),
         "eval/recall_at_n": fmean(outcome.right > 0 for outcome in scored),
-        "eval/vote_ex": fmean(outcome.voted for outcome in scored),
+        "eval/vote_ex": fmean(outcome.sampled is not None and outcome.sampled.voted for outcome in scored),
     }

@@ -22,6 +22,8 @@ RESOURCES = re.compile(
     r"|learner\.(micro_batch|logprob_chunk)_tokens|rollout\.engine\.(kv_cache_gib|gpu_memory_utilization|max_num_\w+)"
 )
 """Names of the settings that say where a run trains, and with what resources."""
+LEARNED = ("prompt.selector", "prompt.database")
+"""Settings that a run fills in from its data where they are null."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,6 +50,8 @@ def check_earlier_runs(plans: Iterable[PlannedRun]) -> None:
         saved = dict(flat(read_config(plan.folder)))
         config = absolute(load(TrainConfig, "train", plan.arguments), Path.cwd())
         for name, value in flat(config.model_dump(mode="json")):
+            if name in LEARNED and value is None:
+                continue
             if saved.get(name, value) != value and not RESOURCES.fullmatch(name):
                 raise ConfigError(
                     f"{plan.folder} holds a run with {name}={saved[name]}, not {value}: choose another output, or "

@@ -2,6 +2,7 @@
 rewards.
 """
 
+import shlex
 from collections.abc import Iterator
 from typing import Annotated, Literal, get_args
 
@@ -279,17 +280,41 @@ class SimulationConfig(Section):
 
 
 Ablated = Literal["ranked", "near_miss", "without_execution", "without_atomic", "without_memory", "without_format"]
-"""The rewards that are compared with `finer`. `finer` always runs."""
+"""The rewards that are compared with `finer`, which runs first if there are no other variants."""
+Claimed = Literal["execution_only", "with_atomic", "with_memory", "published", "dense", "without_reasoning"]
+"""The arms that test the claims of FINER-SQL."""
+NAMED_VARIANTS = ("finer", *get_args(Ablated), *get_args(Claimed))
+
+
+def split_variant(variant: str) -> tuple[str | None, list[str]]:
+    """The name with which a variant begins, if any, and its overrides. Raises ValueError.
+
+    >>> split_variant("dense algo.unsolved=gold")
+    ('dense', ['algo.unsolved=gold'])
+    """
+    words = shlex.split(variant)
+    name = words.pop(0) if words and words[0] in NAMED_VARIANTS else None
+    for word in words:
+        if "=" not in word:
+            raise ValueError(
+                f"{word} is no override: a variant is one of {', '.join(NAMED_VARIANTS)}, or overrides as name=value, "
+                "or such a name and then overrides"
+            )
+    return name, words
 
 
 class AblationConfig(Section):
     """Settings of `quorum bench ablation`."""
 
     output: PathText
-    """Folder for ablation.json, ablation.md, ablation.svg, and a run folder and a log for each variant and seed.
-    Finished runs in it are not repeated."""
-    variants: tuple[Ablated, ...] = ()
-    """The rewards to compare with the published one (none given: all)."""
+    """Folder for ablation.md, claims.json, ablation.json, ablation.svg, and a run folder and a log for each variant and
+    seed. Finished runs in it are not repeated."""
+    variants: tuple[Ablated | Claimed | Word, ...] = ()
+    """The arms; each is compared with the first. execution_only: 1 or 0. with_atomic, with_memory: the published format
+    and execution with that component. published, dense: all of reward=finer, of reward=dense. without_reasoning: the
+    reward of `settings`, without reasoning. An arm of your own is overrides in quotes, which may follow such a name:
+    "dense algo.unsolved=gold". If there are only ranked, near_miss and without_COMPONENT, `finer` runs first (none
+    given: all of these)."""
     seeds: tuple[NonNegativeInt, ...] = (0, 1, 2)
     """Each variant does one run for every seed."""
     steps: PositiveInt = 20
@@ -298,12 +323,19 @@ class AblationConfig(Section):
     """Optimizer steps between evaluations."""
     tasks: PositiveInt = 320
     """Held-out questions in each evaluation."""
-    n: PositiveInt = 8
-    """Sampled candidates for each question."""
+    n: NonNegativeInt = 8
+    """Sampled candidates for each question (0: only greedy answers)."""
     settings: tuple[Word, ...] = ()
     """More settings of the trainer, name=value, for every run. experiment=NAME replaces quickstart_reasoning."""
     run_timeout_s: PositiveFloat = 7200.0
     """Longest time for one run, seconds."""
+
+    @field_validator("variants")
+    @classmethod
+    def _can_be_read(cls, variants: tuple[str, ...]) -> tuple[str, ...]:
+        for variant in variants:
+            split_variant(variant)
+        return variants
 
 
 class DataSizesConfig(Section):

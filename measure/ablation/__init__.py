@@ -1,1 +1,1 @@
-"""Measures what each reward component contributes: the quickstart is trained without it, over several seeds."""
+"""Measures what each reward component contributes: paired trainings with and without it, over several seeds."""

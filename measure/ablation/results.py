@@ -22,6 +22,12 @@ LABELS = {
     "ranked": "ranked",
     "near_miss": "near miss",
     **{f"without_{name}": f"finer without {name}" for name in PUBLISHED},
+    "execution_only": "execution alone",
+    "with_atomic": "format + execution + atomic",
+    "with_memory": "format + execution + memory",
+    "published": "the published total",
+    "dense": "dense",
+    "without_reasoning": "without reasoning",
 }
 
 Curve = Mapping[int, Mapping[str, float]]
@@ -68,15 +74,30 @@ class Comparison:
     outcomes: tuple[Outcome, ...]
 
 
-def read_run(folder: Path, *, variant: str, seed: int) -> Outcome:
-    """The evaluations of a finished run. Raises OSError, ValueError or KeyError for a folder without one."""
+def label_variant(variant: str) -> str:
+    """The name of an arm in tables."""
+    return LABELS.get(variant, variant)
+
+
+def read_run(folder: Path, *, variant: str, seed: int, start: Path | None = None) -> Outcome:
+    """The evaluations of a finished run. `start`: the run that evaluated the same policy before training.
+
+    Raises OSError, ValueError or KeyError for a folder without a run.
+    """
     summary = json.loads((folder / "summary.json").read_text(encoding="utf-8"))
+    curve = _read_curve(folder)
+    if start is not None:
+        curve = {0: _read_curve(start)[0], **curve}
+    return Outcome(variant=variant, seed=seed, curve=curve, minutes=summary["wall_s"] / 60)
+
+
+def _read_curve(folder: Path) -> dict[int, dict[str, float]]:
     curve: dict[int, dict[str, float]] = {}
     for row in read_rows(folder / "metrics.jsonl"):
         found = {name: row[key] for name, key in METRICS.items() if row.get(key) is not None}
         if found:
             curve[row["step"]] = found
-    return Outcome(variant=variant, seed=seed, curve=curve, minutes=summary["wall_s"] / 60)
+    return curve
 
 
 def compare(outcomes: Sequence[Outcome], *, reference: str) -> Comparison:
@@ -92,19 +113,18 @@ def compare(outcomes: Sequence[Outcome], *, reference: str) -> Comparison:
 
 
 def _variant(outcomes: Sequence[Outcome], reference: Mapping[int, Outcome], is_reference: bool) -> VariantResult:
-    # All runs of a seed start from one policy, which the reference's run evaluated.
+    # A run without an evaluation of step 0 starts from the reference's policy.
     curves = [{0: reference[outcome.seed].curve[0], **outcome.curve} for outcome in outcomes]
     steps = sorted(set.intersection(*(set(curve) for curve in curves)))
-    bases = [
-        curve[0] if is_reference else reference[outcome.seed].curve[steps[-1]]
-        for outcome, curve in zip(outcomes, curves, strict=True)
-    ]
+    ends = {seed: outcome.curve[max(outcome.curve)] for seed, outcome in reference.items()}
+    bases = [curve[0] if is_reference else ends[outcome.seed] for outcome, curve in zip(outcomes, curves, strict=True)]
+    measured = [name for name in METRICS if all(name in row for row in (*bases, curves[0][steps[-1]]))]
     return VariantResult(
         seeds=tuple(outcome.seed for outcome in outcomes),
-        curve={step: {name: spread([c[step][name] for c in curves]) for name in METRICS} for step in steps},
+        curve={step: {name: spread([c[step][name] for c in curves]) for name in measured} for step in steps},
         gain={
             name: spread([c[steps[-1]][name] - base[name] for c, base in zip(curves, bases, strict=True)])
-            for name in METRICS
+            for name in measured
         },
         minutes=fmean(outcome.minutes for outcome in outcomes),
     )
@@ -141,7 +161,7 @@ def markdown(comparison: Comparison, *, n: int) -> str:
         last = result.curve[max(result.curve)]
         difference = "" if name == comparison.reference else _points(result.gain["mean"])
         cells = [_percent(last[metric]) for metric in METRICS]
-        lines.append(_row((LABELS[name], *cells, difference, f"{result.minutes:.1f}")))
+        lines.append(_row((label_variant(name), *cells, difference, f"{result.minutes:.1f}")))
     return "\n".join(lines) + "\n"
 
 
@@ -188,29 +208,32 @@ def plot(comparison: Comparison, *, n: int) -> str:
     behind it.
     """
     shown = [name for name in comparison.variants if name != comparison.reference] or [comparison.reference]
-    spreads = [row["mean"] for result in comparison.variants.values() for row in result.curve.values()]
+    sampled = all("mean" in result.gain for result in comparison.variants.values())
+    metric, what = ("mean", f"mean of {n} candidates") if sampled else ("greedy", "greedy")
+    spreads = [row[metric] for result in comparison.variants.values() for row in result.curve.values()]
     # One scale for all, so that they can be read against each other.
     values = max(0.0, min(s.low for s in spreads) - 0.02), min(1.0, max(s.high for s in spreads) + 0.02)
     charts = []
     for name in shown:
-        series = [_series(name, comparison.variants[name].curve)]
+        series = [_series(name, comparison.variants[name].curve, metric)]
         if name != comparison.reference:
-            series.insert(0, _series(comparison.reference, comparison.variants[comparison.reference].curve, muted=True))
-        charts.append(draw(Chart(title=LABELS[name], unit="share", values=values, series=tuple(series))))
+            behind = comparison.variants[comparison.reference].curve
+            series.insert(0, _series(comparison.reference, behind, metric, muted=True))
+        charts.append(draw(Chart(title=label_variant(name), unit="share", values=values, series=tuple(series))))
     return picture(
         charts,
-        title=f"Held-out accuracy, mean of {n} candidates, against optimizer steps",
-        note=f"line: mean over seeds; band: lowest to highest seed; grey: {LABELS[comparison.reference]}",
+        title=f"Held-out accuracy, {what}, against optimizer steps",
+        note=f"line: mean over seeds; band: lowest to highest seed; grey: {label_variant(comparison.reference)}",
         columns=3,
         named=False,
     )
 
 
-def _series(name: str, curve: Mapping[int, Mapping[str, Spread]], *, muted: bool = False) -> Series:
+def _series(name: str, curve: Mapping[int, Mapping[str, Spread]], metric: str, *, muted: bool = False) -> Series:
     steps = sorted(curve)
     return Series(
-        label=LABELS[name],
-        points=tuple((step, curve[step]["mean"].mean) for step in steps),
-        intervals=tuple((curve[step]["mean"].low, curve[step]["mean"].high) for step in steps),
+        label=label_variant(name),
+        points=tuple((step, curve[step][metric].mean) for step in steps),
+        intervals=tuple((curve[step][metric].low, curve[step][metric].high) for step in steps),
         muted=muted,
     )

@@ -2,7 +2,6 @@
 
 import json
 from pathlib import Path
-from typing import get_args
 from xml.etree import ElementTree
 
 import pytest
@@ -11,11 +10,13 @@ from conf.errors import ConfigError
 from conf.load import load, to_yaml
 from conf.logged_process import RunFailed
 from conf.paths import absolute
-from conf.schema.measure import Ablated, AblationConfig
+from conf.schema.measure import NAMED_VARIANTS, AblationConfig
 from conf.schema.root import TrainConfig
 from measure.ablation.__main__ import run
+from measure.ablation.arms import NO_REASONING, REFERENCE, SETTINGS, WHOLE
 from measure.ablation.results import LABELS, as_json, compare, markdown, plot, read_run
-from measure.ablation.runs import REFERENCE, SETTINGS, planned
+from measure.ablation.runs import planned
+from records.summary import summarise
 from trainer.planned_runs import PlannedRun, finished, train
 
 SMALL = AblationConfig(output="out", seeds=(0, 1), steps=2, evaluate_every=2, n=4, variants=("without_atomic",))
@@ -29,7 +30,8 @@ def write_run(folder: Path, means: dict[int, float], *, steps: int = 2, status: 
         others = dict.fromkeys(("eval/greedy_ex", "eval/vote_ex", "eval/recall_at_n"), mean + 0.1)
         rows.append({"step": step, "eval/mean_at_n": mean, **others})
     (folder / "metrics.jsonl").write_text("".join(json.dumps(row) + "\n" for row in rows))
-    (folder / "summary.json").write_text(json.dumps({"status": status, "steps": steps, "wall_s": 120.0}))
+    summary = summarise(rows, status=status, wall_s=120.0, n=4, selection="value_aware", seed=0, versions={})
+    (folder / "summary.json").write_text(json.dumps(summary.as_json()))
 
 
 def write_all(output: Path) -> None:
@@ -122,7 +124,7 @@ def test_a_run_that_fails_names_its_log(tmp_path):
 
 
 def test_schema_settings_and_labels_name_the_same_variants():
-    assert {REFERENCE, *get_args(Ablated)} == set(SETTINGS) == set(LABELS)
+    assert set(NAMED_VARIANTS) == {REFERENCE, *SETTINGS, *WHOLE, NO_REASONING} == set(LABELS)
 
 
 def test_every_variant_differs_from_the_reference_in_its_component_alone():
@@ -135,8 +137,7 @@ def test_every_variant_differs_from_the_reference_in_its_component_alone():
         other = loaded[f"without_{component}"]
         assert differing(finer.reward.model_dump(), other.reward.model_dump()) == {f"{component}.enabled"}
     for other in loaded.values():
-        assert other.evaluation.before == (other is finer)
-        same = {"run", "reward", "evaluation"}
+        same = {"run", "reward"}
         assert other.model_dump(exclude=same) == finer.model_dump(exclude=same)
 
 
