@@ -29,7 +29,8 @@ class PeerConfig(Section):
     """TRL's GRPOTrainer, the trainer that Quorum is compared with."""
 
     micro_batch: PositiveInt | None = None
-    """Completions in one forward pass (null: the fastest number found for the workload)."""
+    """Completions in one forward pass (null: the fastest number, found by timing a pass of each size; fixed numbers for
+    workload=sft, workload=agent and `learning`)."""
     generation: Literal["transformers", "continuous_batching", "vllm"] = "transformers"
     """How it generates. transformers: the fastest method that works on a CPU. vllm: in the same process, needs a
     GPU."""
@@ -78,18 +79,24 @@ class ThroughputConfig(Section):
     against: Literal["trl"] | None = None
     """The trainer to compare with; null: measure this trainer alone."""
     workload: Annotated[
-        Literal["short", "long", "both", "spider", "sft", "agent", "one_database"], Needs(".weights=trained")
+        Literal["short", "long", "both", "spider", "sft", "agent", "one_database", "finer_small"],
+        Needs(".weights=trained"),
     ] = "both"
     """The questions and sizes. short: the demo's questions, 32 prompts x 16 completions. long: prompts of 600 tokens,
     completions of 100 tokens, 32 completions a prompt. spider: the step of experiment=smollm2_spider, with the
     questions of `data_root`. sft: supervised fine-tuning on the same questions, compared with TRL's SFTTrainer.
     agent: 2 prompts x 8 episodes, compared with TRL's tool loop. The model's chat template must know tools.
-    one_database: the step of experiment=one_database, with the policy and the questions of `data_root`."""
+    one_database: the step of experiment=one_database, with the policy and the questions of `data_root`.
+    finer_small: the step of experiment=finer_small with every completion trained, from the SFT stage and with the
+    questions of the run in `data_root`."""
     data_root: Annotated[
-        PathText | None, Needs(".workload=spider", ".workload=sft", ".workload=agent", ".workload=one_database")
+        PathText | None,
+        Needs(
+            ".workload=spider", ".workload=sft", ".workload=agent", ".workload=one_database", ".workload=finer_small"
+        ),
     ] = None
     """Folder of Spider in its published layout. For workload=agent, a folder of `quorum data twins`. For
-    workload=one_database, a trained project or its run."""
+    workload=one_database, a trained project or its run. For workload=finer_small, a run of that experiment."""
     steps: PositiveInt = 8
     """Measured optimizer steps in each block."""
     rounds: PositiveInt = 2
@@ -134,6 +141,8 @@ class ThroughputConfig(Section):
             raise ValueError("trl.generation=vllm needs device=gpu: its weight updates do not work on the CPU")
         if self.workload == "one_database" and self.data_root is None:
             raise ValueError("workload=one_database needs a trained project or its run: give data_root=DIR")
+        if self.workload == "finer_small" and self.data_root is None:
+            raise ValueError("workload=finer_small needs a run of experiment=finer_small: give data_root=RUN")
         if self.workload in ("spider", "sft", "agent"):
             if self.data_root is None:
                 asked = "the questions of `quorum data twins`" if self.workload == "agent" else "Spider's questions"

@@ -7,7 +7,10 @@ of samples.
 
 workload=spider does so with a pretrained model on real questions, and workload=sft compares supervised fine-tuning
 with TRL's SFTTrainer. workload=agent compares an agent's episodes with TRL's tool loop. workload=one_database takes
-the step of the recipe for one database, with the policy and the questions of a trained project.
+the step of the recipe for one database, with the policy and the questions of a trained project. workload=finer_small
+takes the step of that experiment, with its KL term and four rewards, from the SFT stage of one of its runs.
+
+Unless trl.micro_batch is given, a forward and backward pass of each size is timed first, and TRL gets the fastest.
 
 weights=random uses random weights of any published shape, without a download, and the sizes in measure.*. Without
 against=trl only this trainer is measured.
@@ -16,6 +19,7 @@ Examples:
   quorum bench throughput against=trl workload=short
   quorum bench throughput against=trl workload=spider data_root=DIR model=smollm2_135m
   quorum bench throughput against=trl workload=one_database data_root=PROJECT
+  quorum bench throughput against=trl workload=finer_small data_root=runs/finer_small
   quorum bench throughput weights=random model=qwen2_5_coder_3b device=gpu
 """
 

@@ -2,7 +2,7 @@
 
 import json
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
@@ -198,36 +198,42 @@ def peer_block(
 ) -> Block:
     """Runs `steps` optimizer steps of TRL's trainer. Raises RunFailed."""
     output = folder / f"{name}.jsonl"
-    spec = folder / f"{name}.json"
-    spec.write_text(
-        json.dumps(
-            {
-                "settings": [*workload.settings, f"seed={seed}"],
-                "policy": str(workload.policy),
-                "steps": steps,
-                "threads": config.cores,
-                "micro_batch": workload.micro_batch,
-                "generation": config.trl.generation,
-                "output": str(output),
-            }
-        ),
-        encoding="utf-8",
-    )
-    log = folder / f"{name}.log"
+    spec = {"settings": [*workload.settings, f"seed={seed}"], "steps": steps, "generation": config.trl.generation}
+    _run_peer("measure.throughput.peer", spec, workload, config, output)
+    steps_done = peer_steps(output)
+    return Block(steps=steps_done, tasks=[set(step.row["tasks"]) for step in steps_done])
+
+
+def time_micro_batches(
+    workload: Workload, config: ThroughputConfig, folder: Path, groups: Sequence[GroupLengths]
+) -> dict[int, float]:
+    """TRL's seconds for training one completion, by the size of its micro-batch, for a step with these groups. Raises
+    RunFailed.
+    """
+    output = folder / f"{workload.name}-trl-micro-batch.jsonl"
+    lengths = [(group.prompt, completion) for group in groups for completion in group.completions]
+    spec = {"settings": workload.settings, "steps": 1, "generation": "transformers", "lengths": lengths}
+    _run_peer("measure.throughput.peer_micro_batch", spec, workload, config, output)
+    return {row["micro_batch"]: row["completion_s"] for row in read_rows(output)}
+
+
+def _run_peer(module: str, spec: Mapping[str, Any], workload: Workload, config: ThroughputConfig, output: Path) -> None:
+    """Runs a process with TRL that writes `output`. Its SPEC and its log lie beside that file."""
+    name, file, log = output.stem, output.with_suffix(".json"), output.with_suffix(".log")
+    common = {
+        "policy": str(workload.policy),
+        "threads": config.cores,
+        "micro_batch": workload.micro_batch,
+        "output": str(output),
+    }
+    file.write_text(json.dumps({**spec, **common}), encoding="utf-8")
     environment = os.environ | {"OMP_NUM_THREADS": str(config.cores), "TOKENIZERS_PARALLELISM": "false"}
     if config.device == "cpu":
         environment |= cpu_environment(local=True)
-    code = run_process(
-        module_command("measure.throughput.peer", str(spec)),
-        name=name,
-        log=log,
-        timeout_s=config.block_timeout_s,
-        environment=environment,
-    )
+    command = module_command(module, str(file))
+    code = run_process(command, name=name, log=log, timeout_s=config.block_timeout_s, environment=environment)
     if code:
         raise RunFailed(f"{name} ended with exit code {code}: see {log}")
-    steps_done = peer_steps(output)
-    return Block(steps=steps_done, tasks=[set(step.row["tasks"]) for step in steps_done])
 
 
 def check_same_data(ours: Block, theirs: Block) -> None:

@@ -2,7 +2,7 @@
 
 import json
 import sys
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +20,7 @@ from measure.throughput.blocks import (
     our_block,
     peer_block,
     recorded_lengths,
+    time_micro_batches,
 )
 from measure.throughput.device import measured_peak, summary
 from measure.throughput.workloads import Workload
@@ -30,7 +31,7 @@ def compare(workload: Workload, config: ThroughputConfig, folder: Path) -> dict[
     """The results for the workload, as output=FILE gets them. Raises RunFailed."""
     blocks: dict[str, list[Block]] = {name: [] for name in (*workload.variants, "trl")}
     peaks: list[float] = []
-    last = folder
+    last, timed = folder, dict[int, float]()
     learner = load(TrainConfig, "train", workload.settings).learner
     for number in range(config.rounds):
         for variant in workload.variants:
@@ -47,6 +48,8 @@ def compare(workload: Workload, config: ThroughputConfig, folder: Path) -> dict[
             blocks[variant].append(block)
             _tell_rate(block, config)
             last = run if variant == "synchronous" else last
+        if workload.tunes_micro_batch and not timed:
+            workload, timed = _tune_micro_batch(workload, config, folder, last)
         _tell(f"{workload.name}: round {number + 1}, trl")
         steps = config.warmup_steps + config.steps
         theirs = peer_block(
@@ -62,18 +65,25 @@ def compare(workload: Workload, config: ThroughputConfig, folder: Path) -> dict[
     }
     shape = from_config(json.loads((workload.policy / "config.json").read_text(encoding="utf-8")))
     floor = _floor(shape, last, step=config.warmup_steps + config.steps + TAIL, peak=max(peaks), found=found)
-    result = _result(workload, found, floor)
+    result = _result(workload, found, floor) | {"trl_completion_s_by_micro_batch": timed}
     ours = [step for block in blocks["synchronous"] for step in block.measured(config.warmup_steps, config.steps)]
     seconds = {stage: sum(step.seconds[stage] for step in ours) for stage in STAGES}
     tokens = sum(step.tokens_forwarded for step in ours)
     result["share_of_peak"] = peak_shares(shape, learner.kept, tokens=tokens, seconds=seconds, peak=max(peaks))
     if config.weights == "random":
         for name in workload.variants:
-            measured = [block.measured(config.warmup_steps, config.steps) for block in blocks[name]]
-            result["variants"][name]["device"] = summary(
-                [step for steps in measured for step in steps], shape, max(peaks)
-            )
+            measured = [step for block in blocks[name] for step in block.measured(config.warmup_steps, config.steps)]
+            result["variants"][name]["device"] = summary(measured, shape, max(peaks))
     return result
+
+
+def _tune_micro_batch(
+    workload: Workload, config: ThroughputConfig, folder: Path, run: Path
+) -> tuple[Workload, dict[int, float]]:
+    """The workload with TRL's fastest micro-batch for the first step of our `run`, and the seconds of each size."""
+    _tell(f"{workload.name}: timing TRL's micro-batches")
+    timed = time_micro_batches(workload, config, folder, recorded_lengths(run, step=1))
+    return replace(workload, micro_batch=min(timed, key=timed.__getitem__)), timed
 
 
 def _result(workload: Workload, found: dict[str, Figures], floor: dict[str, float]) -> dict[str, Any]:
@@ -93,6 +103,7 @@ def _result(workload: Workload, found: dict[str, Figures], floor: dict[str, floa
         "trained_over_forwarded": {"ours": ours.trained_over_forwarded, "trl": theirs.trained_over_forwarded},
         "variants": variants,
         "trl": asdict(theirs),
+        "trl_micro_batch": workload.micro_batch,
         "floor": floor,
     }
 
@@ -123,6 +134,9 @@ def table(result: dict[str, Any]) -> str:
         lines.append(
             f"{name:<26}{row['completions_per_s']:>14.2f}{row['step_s']:>9.3f}{row['ratio']:>7.2f}x   {stages}"
         )
+    timed = ", ".join(f"{size}: {seconds:.3g}" for size, seconds in result["trl_completion_s_by_micro_batch"].items())
+    tried = f", the fastest (seconds to train a completion, by size: {timed})" if timed else ""
+    lines.append(f"TRL's micro-batch: {result['trl_micro_batch']}{tried}")
     floor = result["floor"]
     lines.append(
         f"floor: {floor['generation_gflop'] + floor['training_gflop']:.1f} GFLOP at {floor['peak_gflops']:.0f} GFLOP/s "

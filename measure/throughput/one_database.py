@@ -1,12 +1,15 @@
-"""What workload=one_database takes from a trained project: its policy, its questions and its prompts."""
+"""What workload=one_database and workload=finer_small take from a run: its policy, its questions and its prompts."""
 
+import json
 from pathlib import Path
 
+from conf.errors import QuorumError
 from conf.own_files import read_command_line
 from records.model_folder import policy_of
-from records.run_folder import CONFIG
+from records.run_folder import CONFIG, read_config
 from records.trained_run import run_config
 from records.versions import current_version, is_project
+from trainer.sft.begun import FILE as STAGE_FILE
 
 _TAKEN = ("data.", "prompt.")
 _OF_SFT = ("data.sft=", "data.grown=")
@@ -30,6 +33,19 @@ def find_run(folder: Path) -> tuple[Path, Path]:
         return version.run, policy_of(version.checkpoint)
     run_config(folder)
     return folder, policy_of(folder)
+
+
+def find_sft_policy(run: Path) -> Path:
+    """The policy from which a run's GRPO started, in the run's cache of SFT stages. Raises QuorumError."""
+    run_config(run)
+    try:
+        name = json.loads((run / STAGE_FILE).read_text(encoding="utf-8"))["name"]
+    except (OSError, ValueError, KeyError) as error:
+        raise QuorumError(f"{run} names no SFT stage in {STAGE_FILE}: give another run, or policy=FOLDER") from error
+    policy = Path(read_config(run)["sft"]["cache"]) / name
+    if not policy.is_dir():
+        raise QuorumError(f"the SFT stage of {run} is not in {policy}: give policy=FOLDER")
+    return policy.resolve()
 
 
 def read_questions(run: Path) -> tuple[str, ...]:

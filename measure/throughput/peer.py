@@ -1,7 +1,7 @@
 """TRL's GRPOTrainer on the same workload: python -m measure.throughput.peer SPEC, a process that the benchmark starts.
 
-It has the same policy folder, prompts in the same order, rewards by our own scorer, group size, batch, loss and
-optimizer settings. It writes one JSON line for each optimizer step.
+It has the same policy folder, prompts in the same order, rewards by our own scorer, group size, batch, loss, KL term
+and optimizer settings. It writes one JSON line for each optimizer step.
 """
 
 import asyncio
@@ -24,9 +24,9 @@ from conf.load import load
 from conf.schema.root import TrainConfig
 from measure.throughput.peer_episodes import PeerEpisode, message_of
 from measure.throughput.peer_options import grpo_options
+from rewards.builder import open_scorer
 from rewards.carriers import Answer, ScoreRequest
 from rewards.scorer import Scorer
-from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Prompt
 from rollout.engine import Detokenizer
 from rollout.environments.builder import open_environment
@@ -132,6 +132,7 @@ def reward_of(scorer: Scorer, rendered: Sequence[Prompt], tally: Tally) -> Calla
             groups.setdefault(where, []).append(answer)
         requests = [ScoreRequest(task=rendered[where].task, answers=tuple(own)) for where, own in groups.items()]
         totals = [result.total for results in scorer.score_batch(requests) for result in results]
+        scorer.remember(scorer.take_verified())  # TRL scores once a step, after which our memory grows too
         tally.rewards += [total for total in totals if total is not None]
         return totals
 
@@ -175,7 +176,7 @@ def main(arguments: Sequence[str]) -> int:
     tokenizer = AutoTokenizer.from_pretrained(spec["policy"], trust_remote_code=False)
     per_step = config.pipeline.prompts_per_step
     prompts = prompts_of(config, Path(spec["policy"]), count=spec["steps"] * per_step)
-    with ExecutorPool(config.reward.server.executors) as pool, episodes_of(config, prompts, tokenizer) as episodes:
+    with open_scorer(config.reward) as scorer, episodes_of(config, prompts, tokenizer) as episodes:
         texts = [prompt.text for prompt in prompts]
         if [tuple(ids) for ids in tokenizer(texts)["input_ids"]] != [prompt.token_ids for prompt in prompts]:
             raise QuorumError(
@@ -190,7 +191,7 @@ def main(arguments: Sequence[str]) -> int:
                 processing_class=tokenizer,
                 args=GRPOConfig(**grpo_options(config, spec)),
                 train_dataset=Dataset.from_dict({"prompt": asked, "place": list(range(len(texts)))}),
-                reward_funcs=reward_of(Scorer(config.reward, pool), prompts, tally),
+                reward_funcs=reward_of(scorer, prompts, tally),
                 environment_factory=episodes,
                 callbacks=[StepWriter(tally, file)],
             )

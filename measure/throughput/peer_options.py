@@ -16,8 +16,10 @@ def grpo_options(config: TrainConfig, spec: Mapping[str, Any]) -> dict[str, Any]
     differently.
     """
     loss, algo, learner, sampling = config.algo.loss, config.algo, config.learner, config.rollout.sampling
-    if not isinstance(loss, ClippedLoss) or algo.kl.coefficient or algo.updates_per_step != 1:
-        raise QuorumError("the comparison knows clipped losses without a KL term and with one update a step")
+    if not isinstance(loss, ClippedLoss) or algo.updates_per_step != 1:
+        raise QuorumError("the comparison knows clipped losses with one update a step")
+    if algo.kl.coefficient and (algo.kl.estimator, algo.kl.place) != ("k3", "loss"):
+        raise QuorumError("the comparison needs algo.kl.estimator=k3 algo.kl.place=loss, which is TRL's KL term")
     if learner.schedule != "constant" or learner.warmup_steps:
         raise QuorumError("the comparison needs learner.schedule=constant learner.warmup_steps=0")
     completions = config.pipeline.prompts_per_step * config.rollout.group_size
@@ -51,7 +53,8 @@ def grpo_options(config: TrainConfig, spec: Mapping[str, Any]) -> dict[str, Any]
         "loss_type": loss.type,
         "epsilon": loss.epsilon_low,
         "epsilon_high": loss.epsilon_high,
-        "beta": 0.0,
+        "beta": algo.kl.coefficient,
+        "use_bias_correction_kl": False,  # GRPO's own term, as this trainer has it
         "scale_rewards": algo.advantage.scale,
         "learning_rate": learner.learning_rate,
         "lr_scheduler_type": "constant",

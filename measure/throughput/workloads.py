@@ -6,6 +6,8 @@
 * device: the same with a policy of any published shape and the sizes in `measure`
 * spider: real questions for a pretrained policy, as in experiment=smollm2_spider
 * one_database: the step of experiment=one_database, with the policy, questions and prompts of a trained project
+* finer_small: the step of experiment=finer_small, with its KL term, its rewards and every completion trained. Policy,
+  questions and prompts are those with which a run of it began GRPO
 * agent: episodes with tools for a pretrained policy, as in experiment=agent_smollm2, but with all weights trained
 
 Every workload runs on config.device, and config.settings apply to both trainers.
@@ -22,7 +24,7 @@ from conf.schema.learner import PretrainedModel
 from conf.schema.measure import ThroughputConfig, Variant
 from conf.schema.root import TrainConfig
 from measure.throughput.long_tasks import write_long_tasks
-from measure.throughput.one_database import PLAIN_GRPO, find_run, read_questions
+from measure.throughput.one_database import PLAIN_GRPO, find_run, find_sft_policy, read_questions
 from records.model_folder import model_folder
 from rollout.prompt.tokenizer import load_tokenizer
 
@@ -44,8 +46,18 @@ LONG_COMPLETION = 100
 LONG_PROMPTS_PER_STEP = 4
 LONG_TASKS = 256
 MOST_TASKS = 1024
-MICRO_BATCH = {"short": 64, "long": 32, "device": 16, "spider": 4, "sft": 8, "agent": 2, "one_database": 16}
-"""Completions, or examples, in one of TRL's forward passes. With real prompts, 8 may not fit into 24 GiB."""
+MICRO_BATCH = {
+    "short": 64,
+    "long": 32,
+    "device": 16,
+    "spider": 4,
+    "sft": 8,
+    "agent": 2,
+    "one_database": 16,
+    "finer_small": 8,
+}
+"""Completions, or examples, in one of TRL's forward passes, unless that is tuned. With real prompts, 8 may not fit into
+24 GiB."""
 POLICY_TIMEOUT_S = 3600.0
 
 
@@ -57,14 +69,16 @@ class Workload:
     """Settings for `quorum train`, without variant, seed, steps and run folder."""
     micro_batch: int
     variants: tuple[Variant, ...]
+    tunes_micro_batch: bool = False
+    """Whether a comparison replaces `micro_batch` by the fastest number."""
 
 
 def two_cores(workload: str, variant: Variant) -> tuple[str, ...]:
     """The fastest placement on two cores: two engines and two ranks with one thread each. If generation
     runs during training and prompts are long, it uses only one core. Pretrained policies keep that of their experiment.
-    But the recipe for one database gives each stage one core, so where the stages take turns, each gets both.
+    But the recipes for a small model give each stage one core, so where the stages take turns, each gets both.
     """
-    if workload == "one_database":
+    if workload in ("one_database", "finer_small"):
         return () if variant.endswith("one_step_ahead") else ("rollout.workers=2", "learner.threads=2")
     if workload in ("spider", "agent"):
         return ()
@@ -74,9 +88,11 @@ def two_cores(workload: str, variant: Variant) -> tuple[str, ...]:
 
 def make_workload(name: str, config: ThroughputConfig, folder: Path) -> Workload:
     """Makes or finds the workload's policy and data. Raises RunFailed."""
-    real = {"spider": _spider, "agent": _agent, "one_database": _one_database}
+    real = {"spider": _spider, "agent": _agent, "one_database": _one_database, "finer_small": _finer_small}
     workload = {"short": _short, "long": _long, "device": _device, **real}[name](config, folder)
-    return replace(workload, settings=(*workload.settings, *config.settings))
+    # The recorded lengths of an episode lack what its tools have answered.
+    tunes = config.trl.micro_batch is None and name != "agent"
+    return replace(workload, settings=(*workload.settings, *config.settings), tunes_micro_batch=tunes)
 
 
 def base_settings(config: ThroughputConfig, policy: Path) -> tuple[str, ...]:
@@ -173,6 +189,28 @@ def _one_database(config: ThroughputConfig, folder: Path) -> Workload:
         ),
         micro_batch=config.trl.micro_batch or MICRO_BATCH["one_database"],
         variants=("synchronous", *config.variants),
+    )
+
+
+def _finer_small(config: ThroughputConfig, folder: Path) -> Workload:
+    """The KL term trains groups of equal rewards too, so no variant drops any."""
+    assert config.data_root is not None, "the schema asks for it"
+    run = Path(config.data_root).resolve()
+    policy = find_sft_policy(run) if config.policy is None else pretrained(config)
+    return Workload(
+        name="finer_small",
+        policy=policy,
+        settings=(
+            "experiment=finer_small",
+            "cluster=single_gpu" if config.device == "gpu" else "cluster=local",
+            *read_questions(run),
+            *_training_alone(policy),
+            *PLAIN_GRPO,
+            "sft.plans=false",
+            "algo.trained_completions=null",
+        ),
+        micro_batch=config.trl.micro_batch or MICRO_BATCH["finer_small"],
+        variants=("synchronous", *(v for v in config.variants if not v.startswith("dropping"))),
     )
 
 

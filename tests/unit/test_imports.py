@@ -24,6 +24,7 @@ EDGES = (
     "measure.sft_trial",
     "measure.throughput.peak",
     "measure.throughput.peer",
+    "measure.throughput.peer_micro_batch",
     "measure.throughput.random_policy",
     "measure.throughput.sft_block",
     "rewards.actor",

@@ -162,6 +162,23 @@ def test_a_comparison_of_recorded_blocks(tmp_path, monkeypatch):
     assert set(found["share_of_peak"]) == {"generate", "train"}
 
 
+def test_trl_gets_its_fastest_micro_batch(tmp_path, monkeypatch):
+    (tmp_path / "config.json").write_text(json.dumps(SHAPE))
+    workload = Workload(
+        name="short", policy=tmp_path, settings=(), micro_batch=4, variants=("synchronous",), tunes_micro_batch=True
+    )
+    write_our_run(tmp_path / "short-synchronous-0")
+    write_lines(tmp_path / "short-trl-0.jsonl", [peer_row(1, 5.0), peer_row(2, 11.0), peer_row(3, 19.0)])
+    timed = [{"micro_batch": size, "completion_s": seconds} for size, seconds in ((1, 0.9), (2, 0.5), (4, 0.6))]
+    write_lines(tmp_path / "short-trl-micro-batch.jsonl", timed)
+    monkeypatch.setattr("measure.throughput.blocks.run_process", lambda *arguments, **named: 0)
+    monkeypatch.setattr("measure.throughput.comparison.measured_peak", lambda config, dtype: 1e4)
+    config = load(ThroughputConfig, "throughput", ["against=trl", "steps=2", "warmup_steps=1", "rounds=1"])
+    found = compare(workload, config, tmp_path)
+    assert json.loads((tmp_path / "short-trl-0.json").read_text())["micro_batch"] == found["trl_micro_batch"] == 2
+    assert "TRL's micro-batch: 2, the fastest (seconds to train a completion, by size: 1: 0.9, 2:" in table(found)
+
+
 def test_random_weights_tell_what_the_device_makes_of_every_variant(tmp_path, monkeypatch):
     policy = tmp_path / "policy"
     policy.mkdir()
@@ -291,9 +308,40 @@ def test_one_database_takes_a_runs_questions_and_the_recipes_step(tmp_path, monk
     assert grpo_options(peer, PEER)["num_generations"] == 8
 
 
+def test_finer_small_starts_both_trainers_from_a_runs_sft_stage_with_the_kl_term(tmp_path):
+    given = ["against=trl", "workload=finer_small", f"data_root={tmp_path}"]
+    config = load(ThroughputConfig, "throughput", given)
+    recipe = load(TrainConfig, "train", ["experiment=finer_small", f"sft.cache={tmp_path}/cache"])
+    (tmp_path / "config.yaml").write_text(to_yaml(recipe))
+    (tmp_path / "sft_stage.json").write_text(json.dumps({"name": "stage", "facts": {}}))
+    with pytest.raises(QuorumError, match="is not in .*cache/stage: give policy=FOLDER"):
+        make_workload("finer_small", config, tmp_path)
+    (tmp_path / "cache" / "stage").mkdir(parents=True)
+    workload = make_workload("finer_small", config, tmp_path)
+    assert (workload.variants, workload.tunes_micro_batch) == (("synchronous", "one_step_ahead"), True)
+    placed = two_cores(workload.name, "synchronous")
+    ours = load(TrainConfig, "train", [*placed, *workload.settings, *VARIANTS["synchronous"]])
+    peer = load(TrainConfig, "train", workload.settings)
+    for train in (ours, peer):
+        assert (train.model.path, train.model.starter) == (str(tmp_path / "cache" / "stage"), None)
+        assert (train.reward, train.prompt, train.learner.kept) == (recipe.reward, recipe.prompt, recipe.learner.kept)
+        assert (train.algo.trained_completions, train.algo.unsolved) == (None, "compare")
+    options = grpo_options(peer, PEER)
+    assert (options["beta"], options["num_generations"]) == (recipe.algo.kl.coefficient, 32)
+    assert options["beta"] > 0
+    fixed = load(ThroughputConfig, "throughput", [*given, "trl.micro_batch=2"])
+    assert not make_workload("finer_small", fixed, tmp_path).tunes_micro_batch
+
+
+def test_a_kl_term_that_trl_lacks_is_refused():
+    with pytest.raises(QuorumError, match="needs algo.kl.estimator=k3 algo.kl.place=loss"):
+        grpo_options(load(TrainConfig, "train", ["algo=finer", "algo.kl.place=reward"]), PEER)
+
+
 @pytest.mark.parametrize(
     ("given", "said"),
     [
+        (["workload=finer_small"], "a run of experiment=finer_small: give data_root=RUN"),
         (["workload=one_database"], "a trained project or its run: give data_root=DIR"),
         (["workload=spider", "model=smollm2_135m"], "give data_root=DIR"),
         (["workload=sft", "data_root=/x"], "give model=smollm2_135m or policy=FOLDER"),
