@@ -115,6 +115,7 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
     if config.algo.sampler.type == "by_database":
         fixed["algo.sampler.questions"] = config.algo.sampler.questions
     fixed["sft.enabled"] = config.sft.enabled
+    fixed["sft.plans"] = config.writes_plans
     if config.sft.enabled:
         fixed |= _section("sft", config.sft.model_dump(exclude={*SFT_IRRELEVANT}))
         fixed["sft.scripts"] = config.sft.scripts

@@ -228,6 +228,9 @@ class AlgoConfig(Section):
     unsolved: Literal["compare", "gold"] = "compare"
     """What a group without a right completion teaches. compare: what its rewards say, so its best wrong completion
     becomes likelier. gold: none of its completions is trained. Its gold query is imitated instead, if it has one."""
+    solved: Literal["compare", "likeliest"] = "compare"
+    """What a group with a right completion teaches. compare: what its rewards say. likeliest: only its likeliest right
+    completion is trained, with advantage 1. That is hard EM (arXiv 1909.04849), the control for GRPO on answers."""
     trained_completions: Annotated[int, Field(ge=2)] | None = None
     """Train only this many completions of each group: the best and the worst ones, so that their rewards vary most
     (arXiv 2504.13818). The advantages compare only these. A training step is shorter; sampling is not. null: all."""

@@ -22,9 +22,11 @@ def refuse_conflicts(config: "TrainConfig") -> None:
     _attention_has_the_format(config)
     _conversations_can_be_taught(config)
     _language_can_be_taught(config)
+    _plans_can_be_taught(config)
     _lookup_can_be_weighed(config)
     _credit_has_turns(config)
     _golds_can_be_imitated(config)
+    _likeliest_can_be_imitated(config)
     _scripts_can_be_parsed(config)
     _branches_can_be_trained(config)
     _weights_reach_the_engines(config)
@@ -120,6 +122,21 @@ def _language_can_be_taught(config: "TrainConfig") -> None:
         raise ValueError("prompt.language=metric needs the names of the semantic model: set sft.spellings=1")
 
 
+def _plans_can_be_taught(config: "TrainConfig") -> None:
+    if not config.writes_plans:
+        return
+    if config.environment.type != "none" or isinstance(config.data, Taught) or config.prompt.language == "metric":
+        raise ValueError(
+            "sft.plans teaches single questions in SQL, not agents, conversations or the metric language: set "
+            "sft.plans=false"
+        )
+    if config.sft.enabled and (config.sft.search_minutes or config.sft.spellings > 1 or config.data.type == "mix"):
+        raise ValueError(
+            "with sft.plans, SFT imitates only the practice questions, as they are: set sft.plans=false, or "
+            "sft.search_minutes=0 and sft.spellings=1 with data that is no mix"
+        )
+
+
 def _lookup_can_be_weighed(config: "TrainConfig") -> None:
     if config.evaluation.lookup and config.environment.type != "none":
         raise ValueError("an agent has no candidates for the look-up to compete with: set evaluation.lookup=false")
@@ -152,6 +169,11 @@ def _golds_can_be_imitated(config: "TrainConfig") -> None:
             "algo.unsolved=gold imitates one answer to a fixed prompt, which neither an agent nor a conversation "
             "on its own answers has: set algo.unsolved=compare"
         )
+
+
+def _likeliest_can_be_imitated(config: "TrainConfig") -> None:
+    if config.algo.solved == "likeliest" and config.algo.credit in ("turn", "dual"):
+        raise ValueError("algo.solved=likeliest imitates a whole episode: set algo.credit=episode")
 
 
 def _scripts_can_be_parsed(config: "TrainConfig") -> None:

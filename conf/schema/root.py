@@ -93,6 +93,17 @@ class TrainConfig(Section):
         return parts, self.sft.frozen_layers if "embeddings" in parts else 0
 
     @property
+    def writes_plans(self) -> bool:
+        """sft.plans, as far as it has an effect."""
+        return self.sft.plans and self.prompt.thinking
+
+    def for_sft(self) -> Self:
+        """The settings of the SFT stage. Practice knows nothing of the run's database, so all runs can share it."""
+        if not self.writes_plans:
+            return self
+        return self.model_copy(update={"prompt": self.prompt.model_copy(update={"database": None})})
+
+    @property
     def sft_minutes(self) -> float | None:
         """The time after which the SFT stage ends; None: no limit."""
         whole, share = self.pipeline.minutes, 1.0 if self.pipeline.paced else SFT_SHARE

@@ -63,6 +63,10 @@ class SftConfig(Section):
     """How the gold query of a question without a worked answer is written for imitation. gold: as it is. plain: with
     the names of the schema, without T1 and T2, if it then still gives the same result. A small model copies such names
     more reliably. With prompt.schema_format=spaced or qualified, they are written as the prompt shows them."""
+    plans: Annotated[bool, Needs("prompt.thinking=true", off=False)] = False
+    """Teach only the form of reasoning: a short plan before the query. The stage then imitates the practice questions
+    that come with Quorum, about other databases, and none of yours. A gold query that GRPO imitates gets such a plan
+    too, also without the stage."""
     scripts: Annotated[Literal["direct", "draft"], Needs("environment.type=sql_agent", off="direct")] = "direct"
     """What an agent imitates. direct: it reads the needed tables, and decides from their schema. draft: it reads their
     neighbours too, always runs a draft of the query, and decides from the result or the error."""
@@ -85,9 +89,11 @@ class SftConfig(Section):
     it, even without an SFT stage."""
 
 
-SFT_IRRELEVANT = frozenset(("enabled", "cache", "seed", "threads", "stall_timeout_s", "search_minutes", "scripts"))
+SFT_IRRELEVANT = frozenset(
+    ("enabled", "cache", "seed", "threads", "stall_timeout_s", "search_minutes", "scripts", "plans")
+)
 """Settings of SftConfig that do not change the result of an SFT stage, or are recorded in another way (the seed,
-the search by what it found, and the scripts by their episodes)."""
+the search by what it found, and the scripts and plans by their texts)."""
 
 
 class PipelineConfig(Section):

@@ -71,6 +71,11 @@ PARTS = {
         is_used=lambda config: False,  # a job's driver is on a cluster, and evaluates with the services
     ),
     "search": Part(modules=("trainer.search",), importers=("trainer.run",), is_used=_may_search),
+    "plans": Part(
+        modules=("trainer.sft.plans", "rollout.tasks.practice"),
+        importers=("trainer.sft.arms",),
+        is_used=lambda config: config.writes_plans,
+    ),
     "metric": Part(
         modules=("rollout.semantic.metric",),
         importers=("rollout.semantic.language",),

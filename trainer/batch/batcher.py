@@ -24,7 +24,7 @@ from trainer.batch.advantage import (
     most_varied,
     returns,
 )
-from trainer.batch.gold import gold_sequence
+from trainer.batch.gold import GOLD_ADVANTAGE, gold_sequence
 from trainer.batch.sequences import TrainingSequence
 
 DropReason = Literal["unscorable", "unscorable_data", "unscorable_policy", "all_right", "all_wrong", "equal"]
@@ -170,6 +170,8 @@ class Batcher:
                 golds.append(gold_sequence(index, prompt.token_ids, self.golds[prompt.task.id]))
             elif self._unsolved(group):  # kept for a KL term, an entropy bonus, or for what the loss divides by
                 trained[index] = [0.0] * len(group.results)
+            elif self.algo.solved == "likeliest" and any(result.correct for result in group.results):
+                trained[index] = _only_likeliest_right(group)
         sequences = training_sequences(
             filtered.kept,
             trained,
@@ -211,6 +213,17 @@ class Batcher:
         rewards = [None if r is None else r - coefficient * k for r, k in zip(group.rewards, sums, strict=True)]
         reason = group.reason if self.algo.resample else self._drop_reason(group.scored, rewards)
         return replace(group, rewards=rewards, reason=reason)
+
+
+def _only_likeliest_right(group: ScoredGroup) -> list[float | None]:
+    """Advantages for hard EM: that of a gold query for the likeliest right trajectory, and None for the others."""
+    logprobs = {
+        place: sum(sum(turn.completion.logprobs) for turn in trajectory.turns)
+        for place, trajectory in enumerate(group.group.trajectories)
+        if group.results[place].correct
+    }
+    best = max(logprobs, key=lambda place: logprobs[place])
+    return [GOLD_ADVANTAGE if place == best else None for place in range(len(group.results))]
 
 
 def _trained(rewards: Rewards, compared: Rewards, advantages: Sequence[float]) -> list[float | None]:

@@ -171,9 +171,13 @@ ARMS: Mapping[str, Callable[[TaskSet, TrainConfig], TaskSet]] = {
 
 
 def taught(tasks: TaskSet, config: TrainConfig) -> TaskSet:
-    """Checked tasks as data.arm and prompt.language teach them. Raises QuorumError."""
+    """Checked tasks as data.arm, prompt.language and sft.plans teach them. Raises QuorumError."""
     if config.prompt.language != "sql":
         tasks = _translate(tasks, config)
+    if config.writes_plans:
+        from trainer.sft.plans import with_plans  # only a job with plans is sent its code
+
+        return with_plans(tasks, config)
     if not isinstance(config.data, Taught):
         return tasks
     found = ARMS[config.data.arm](tasks, config)

@@ -58,7 +58,7 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
 
     Raises DatabaseUnreadable, WeightsUnreadable.
     """
-    model, prompt, sft = config.model, config.prompt, config.sft
+    model, prompt, sft = config.model, config.for_sft().prompt, config.sft
     schemas = SchemaReader(prompt.example_values)
     digest = hashlib.sha256()
 

@@ -92,7 +92,7 @@ def tune(
                 model = policy.language_model
                 weights = {name: tensor.cpu() for name, tensor in gathered_weights(model, sharded=False)}
                 save_policy(scratch, model, weights, base, torch.bfloat16 if config.bfloat16_base else torch.float32)
-            write_carried(scratch, carried_by_training(config))
+            write_carried(scratch, carried_by_training(config.for_sft()))
             keep_left_out(scratch, corpus.dropped)
             keep_history(scratch, history)
     return TunedPolicy(folder=folder, cached=False)
