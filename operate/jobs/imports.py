@@ -73,7 +73,7 @@ PARTS = {
     "search": Part(modules=("trainer.search",), importers=("trainer.run",), is_used=_may_search),
     "plans": Part(
         modules=("trainer.sft.plans", "rollout.tasks.practice"),
-        importers=("trainer.sft.arms",),
+        importers=("trainer.sft.arms", "trainer.plan.duration"),
         is_used=lambda config: config.writes_plans,
     ),
     "metric": Part(

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections import Counter
+from dataclasses import replace
 
 import pytest
 import torch
@@ -53,6 +54,18 @@ def test_the_gold_replaces_wrong_completions_and_a_group_without_one_is_dropped(
 def test_the_best_wrong_completion_gains_nothing_where_its_group_is_kept():
     batch = batch_of(group(1, 0.0, 0.6), drop_zero_variance=False)
     assert [one.advantage for one in batch.sequences] == [0.0, 0.0]
+
+
+def test_hard_em_imitates_only_the_likeliest_right_completion():
+    scored = group(0, 0.0, 1.0, 1.0, 1.0)
+    trajectories = []
+    for trajectory, logprob in zip(scored.group.trajectories, (-0.1, -3.0, -1.0, -2.0), strict=True):
+        turn = trajectory.turns[0]
+        turn = replace(turn, completion=replace(turn.completion, logprobs=(logprob,)))
+        trajectories.append(replace(trajectory, turns=(turn,)))
+    scored = replace(scored, group=replace(scored.group, trajectories=tuple(trajectories)))
+    batch = batch_of(scored, group(1, 0.0, 0.0), solved="likeliest")
+    assert [(one.logprobs, one.advantage) for one in batch.sequences] == [((-1.0,), 1.0)]
 
 
 def test_a_gold_has_the_gradient_of_cross_entropy_and_hides_no_wrong_weights():

@@ -1,6 +1,7 @@
 """Says how long a run on this machine's CPU will take."""
 
 import os
+from dataclasses import replace
 from pathlib import Path
 
 from conf.errors import QuorumError
@@ -30,6 +31,8 @@ def describe_duration(config: TrainConfig, shape: ModelShape, policy: Path | Non
         tasks = tasks or load_tasks(config.data)
         if can_search(config, tasks):
             return "no minutes: SFT depends on the queries that the search finds (pipeline.minutes sets a limit)"
+        if config.writes_plans:
+            tasks = _with_practice(tasks, config)
         tokens = count_tokens(config, tasks, open_tokenizer(policy))
     except QuorumError as error:  # a plan is also made without data
         return f"no minutes: they need the data and the tokenizer ({error})"
@@ -38,3 +41,9 @@ def describe_duration(config: TrainConfig, shape: ModelShape, policy: Path | Non
     stages = {"start": minutes.start, "SFT": minutes.sft, "GRPO": minutes.grpo, "evaluations": minutes.evaluations}
     shown = ", ".join(f"{name} {value:.1f}" for name, value in stages.items() if value)
     return f"about {minutes.total:.0f} minutes on this machine when it is quiet: {shown}"
+
+
+def _with_practice(tasks: TaskSet, config: TrainConfig) -> TaskSet:
+    from rollout.tasks.practice import load_practice  # only a job with plans is sent its code
+
+    return replace(tasks, sft=load_practice(Path(config.sft.cache)))

@@ -21,6 +21,8 @@ STEPS = 24
 GOLDS = 200
 ANSWER = 32
 """Tokens of an answer where no question has a gold query."""
+PLAN = 22
+"""Tokens of a plan with its tags (sft.plans)."""
 
 Ids = tuple[int, ...]
 
@@ -74,8 +76,9 @@ def count_tokens(config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer) 
 
 def _answer_tokens(config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer) -> float:
     limit = config.rollout.sampling.max_tokens
-    if config.plan.completion_tokens or config.prompt.thinking:
+    if config.plan.completion_tokens or (config.prompt.thinking and not config.writes_plans):
         return config.plan.completion_tokens or limit
     golds = [task.gold_sqls[0] for task in evenly_spaced(tasks.train, GOLDS) if task.gold_sqls]
     lengths = [len(tokenizer.encode(gold, add_special_tokens=False)) for gold in golds]
-    return min(limit, fmean(lengths) if lengths else ANSWER)
+    query = fmean(lengths) if lengths else ANSWER
+    return min(limit, query + PLAN if config.writes_plans else query)

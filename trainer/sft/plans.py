@@ -6,6 +6,7 @@ A plan names what the query uses, each name once and without values. So it stays
 no argument for the query, and a query that cannot be parsed has none.
 """
 
+import re
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
@@ -62,7 +63,8 @@ def write_plan(tree: exp.Expr, *, reply: str) -> str:
     >>> write_plan(sqlglot.parse_one(sql), reply=sql)
     'Read dog. Filter by breed. Return max age.'
     """
-    tables = [table.name for table in tree.find_all(exp.Table, bfs=False) if table.name in reply]
+    names = (table.name for table in tree.find_all(exp.Table, bfs=False))
+    tables = [name for name in names if re.search(rf"(?<!\w){re.escape(name)}(?!\w)", reply)]
     conditions = tree.find_all(exp.Where, exp.Having, bfs=False)
     groups = tree.find_all(exp.Group, bfs=False)
     orders = list(tree.find_all(exp.Ordered, bfs=False))
