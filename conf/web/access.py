@@ -2,10 +2,10 @@
 
 Guarantees:
 
-* A server on the loopback address answers only requests that name this machine. So a foreign web page whose name was
-  pointed at this machine (DNS rebinding) cannot read anything through the visitor's browser.
-* A request sent by a page of another site is refused, whatever its method.
-* If a token is set, every path except the open ones needs it.
+* A server without a token answers only requests that name this machine. So a foreign web page whose name was pointed
+  at this machine (DNS rebinding) cannot read anything through the visitor's browser.
+* Without a token, a request sent by a page of another site is refused, whatever its method.
+* If a token is set, every path except the open ones needs it, and the server may have any name, such as a proxy's.
 
 It does not encrypt, and it does not distinguish the users of one machine.
 """
@@ -23,6 +23,7 @@ _AUTHORITY = re.compile(r"(?P<name>\[[0-9A-Fa-f:.]+\]|[^\s\[\]:@/?#]+)(?::(?P<po
 _ORIGIN = re.compile(r"(?P<scheme>https?)://(?P<authority>.+)", re.IGNORECASE)
 _DEFAULT_PORTS = {"http": 80, "https": 443}
 _TOKEN = re.compile(r"[!-~]+")
+_PROXY = " (a proxy needs a server with a key)"
 
 
 def is_loopback(host: str) -> bool:
@@ -98,13 +99,14 @@ class Access:
         scheme: str = "http",
     ) -> Refusal | None:
         """Why the request is refused; None when it is allowed. Each list holds all headers of that name."""
-        # Beyond the loopback address a token is what protects: the service may have any name there.
-        if not self.tokens or is_loopback(self.host):
+        # A browser never adds a bearer token by itself, so no foreign page can send it. Host and Origin are then free
+        # to name a reverse proxy.
+        if not self.tokens:
             if len(hosts) != 1 or not names_listener(hosts[0], host=self.host, port=self.port, scheme=scheme):
-                return Refusal(status=403, reason="the Host header does not name this server's own address")
+                return Refusal(status=403, reason=f"the Host header does not name this server's own address{_PROXY}")
             # Reading too: a service may let every page read its answers, as vLLM does unless told otherwise.
             if self.check_origin and not all(self._is_own(origin, hosts[0]) for origin in origins):
-                return Refusal(status=403, reason="pages of other sites may not use this server")
+                return Refusal(status=403, reason=f"pages of other sites may not use this server{_PROXY}")
         free = path in self.open_paths or (method == "OPTIONS" and not self.check_origin)
         if self.tokens and not free and not self.knows(authorizations):
             return Refusal(status=401, reason="a bearer token is needed")

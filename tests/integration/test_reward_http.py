@@ -114,20 +114,17 @@ def test_the_token_is_asked_for(server: str) -> None:
             assert httpx.request(method, server + path, headers=headers, timeout=60).status_code == 401
 
 
-def test_everything_but_the_health_is_behind_the_token_and_under_this_machines_names(server: str) -> None:
+def test_everything_but_the_health_is_behind_the_token_under_any_name(server: str) -> None:
     for path in ("/openapi.json", "/docs", "/-/routes", "/-/healthz", "/metrics", "/elsewhere"):
         assert httpx.get(server + path, timeout=60).status_code == 401, path
     assert httpx.get(f"{server}/openapi.json", headers=TOKEN, timeout=60).status_code == 404
     assert httpx.get(f"{server}/healthz", timeout=60).status_code == 200
     assert httpx.get(f"{server}/metrics", headers={"Authorization": "bearer secret"}, timeout=60).status_code == 200
     assert httpx.get(f"{server}/metrics", headers={"Authorization": "secret"}, timeout=60).status_code == 401
-    foreign = {"Host": f"evil.example:{server.rpartition(':')[2]}"}
-    assert httpx.get(f"{server}/healthz", headers=foreign, timeout=60).status_code == 403
     body = {"cases": [case(1, "SELECT name FROM dog")]}
-    page = TOKEN | {"Origin": "http://evil.example"}
-    assert httpx.post(f"{server}/score", json=body, headers=page, timeout=60).status_code == 403
-    page["Origin"] = server.replace("127.0.0.1", "localhost")
-    assert httpx.post(f"{server}/score", json=body, headers=page, timeout=60).status_code == 200
+    proxied = {"Host": "rewards.example", "Origin": "https://rewards.example"}
+    assert httpx.post(f"{server}/score", json=body, headers=proxied, timeout=60).status_code == 401
+    assert httpx.post(f"{server}/score", json=body, headers=proxied | TOKEN, timeout=60).status_code == 200
 
 
 def test_slow_clients_are_not_waited_for(server: str) -> None:

@@ -136,6 +136,17 @@ def test_every_path_but_the_open_ones_is_behind_the_token() -> None:
     assert status(asked, hosts=["rewards.example"], authorizations=[b"Bearer secret"]) is None
 
 
+@pytest.mark.parametrize("host", ["reports.example", "127.0.0.1:8400"], ids=["Caddy", "nginx"])
+def test_behind_a_tls_proxy_the_key_decides_and_without_one_nothing_is_answered(host: str) -> None:
+    passed_on = {"hosts": [host], "origins": ["https://reports.example"]}
+    keyed = Access(host=LOOPBACK, port=8400, tokens=("secret",), open_paths=("/",))
+    assert status(keyed, method="POST", authorizations=[b"Bearer secret"], **passed_on) is None
+    assert status(keyed, method="POST", authorizations=[b"Bearer wrong"], **passed_on) == 401
+    assert status(keyed, method="POST", **passed_on) == 401
+    assert status(keyed, path="/", **passed_on) is None  # the page that asks for the key
+    assert status(Access(host=LOOPBACK, port=8400), authorizations=[b"Bearer secret"], **passed_on) == 403
+
+
 def test_a_token_that_no_client_can_send_is_refused_without_being_shown() -> None:
     assert usable_token("T", {}) is None
     assert usable_token("T", {"T": ""}) is None

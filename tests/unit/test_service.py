@@ -43,8 +43,9 @@ def test_nothing_of_the_project_is_shown_without_a_key_and_the_review_needs_its_
     for path in ("decide", "settle", "rows", "delete"):
         assert served.call(f"review/{path}", {"days": 0}).status_code == 401
     assert [served.call(path, key=OPERATOR).status_code for path in ("chat", "review", "review/lists")] == [200] * 3
-    foreign = {"Authorization": f"Bearer {KEY}", "Origin": "http://other.example"}
-    assert served.client.get("chat", headers=foreign).status_code == 403
+    proxied = {"Host": "reports.example", "Origin": "https://reports.example", "X-Visitor": "a" * 32}
+    assert served.client.get("chat", headers=proxied).status_code == 401
+    assert served.client.get("chat", headers=proxied | {"Authorization": f"Bearer {KEY}"}).status_code == 200
     assert served.call("v1/models").status_code == 404
 
 
