@@ -69,9 +69,9 @@ def test_only_values_that_the_question_names_are_alike() -> None:
 def test_the_question_decides_which_plan_earns_more() -> None:
     memory, plans = taught(), (plan("texas"), plan("texas", "lowest"))
     highest, lowest = pay(memory, task("texas"), *plans)
-    assert highest > 0.5 > lowest
+    assert highest > 1.5 * lowest > 0
     highest, lowest = pay(memory, task("texas", "smallest"), *plans)
-    assert lowest > 0.5 > highest
+    assert lowest > 1.5 * highest > 0
 
 
 @pytest.mark.parametrize("keep_failed", [True, False])
@@ -79,7 +79,7 @@ def test_filler_and_words_out_of_order_earn_next_to_nothing(keep_failed: bool) -
     backwards = " ".join(reversed(plan("texas").split()))
     texts = (plan("texas"), backwards, reasoning.FILLER, reasoning.OFF_TOPIC)
     sound, *others = pay(taught(keep_failed=keep_failed), task("texas"), *texts)
-    assert sound > 0.5
+    assert sound > 0.3
     assert max(others) < 0.02
 
 

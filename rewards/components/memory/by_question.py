@@ -16,9 +16,9 @@ from rewards.components.memory.trace import VerifiedTrace
 
 NEARNESS = 0.1
 """A question whose cosine is this much below the nearest one's has 1/e of its weight."""
-SHARPNESS = 4
+SHARPNESS = 8
 """Power of the share of common word pairs. Right and wrong reasoning often differ in one word only."""
-PRIOR = 0.05
+PRIOR = 1.0
 """Weight of the vote that is always against. An equal trace of the nearest question weighs 1."""
 KEPT_TEXTS = 4096
 

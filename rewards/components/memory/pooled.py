@@ -87,7 +87,9 @@ class PooledModel:
         self._pooled = read_pooling(folder)
         import torch
         from transformers import AutoModel, AutoTokenizer
+        from transformers.utils.logging import disable_progress_bar
 
+        disable_progress_bar()
         if device != "cpu" and not torch.cuda.is_available():
             raise EmbedderUnavailable(
                 f"reward.memory.embedder.device={device}, but the process that scores sees no GPU: set it to cpu"
