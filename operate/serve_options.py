@@ -13,6 +13,8 @@ UNGUARDED = ("--uds", "--grpc", "--grpc-port")
 """Options with which vLLM would also listen where no key is needed."""
 FILE = "--config"
 """An option for a file of options, which could not be checked here."""
+OPEN_PATHS = ("/health", "/ask/docs", "/ask/static/swagger-ui-bundle.js", "/ask/static/swagger-ui.css")
+"""They need no key, and hold no data (operate/ask/api_page.py)."""
 
 
 class ServeRefused(QuorumError):
@@ -81,7 +83,7 @@ def access(host: str, port: int, more: Sequence[str], environment: Mapping[str, 
     check_host(host, tokens[0] if tokens else None)
     # Pages of other sites are vLLM's own to admit, where it is told to.
     own_rules = any(_is_beginning(_option(word), "--allowed-origins") for word in more)
-    return Access(host=host, port=port, tokens=tokens, open_paths=("/health",), check_origin=not own_rules)
+    return Access(host=host, port=port, tokens=tokens, open_paths=OPEN_PATHS, check_origin=not own_rules)
 
 
 def check_host(host: str, key: str | None) -> None:

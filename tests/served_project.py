@@ -23,6 +23,7 @@ from operate.ask.engine import STOP
 from operate.ask.model import PLAIN, open_model
 from operate.ask.samplers import Sampled, as_completion
 from operate.new.project import Project
+from operate.serve_options import OPEN_PATHS
 from operate.service.app import build_app
 from operate.service.service import Service
 from records.carried import write_carried
@@ -139,7 +140,7 @@ def serve(
         patch("operate.service.page.choose_first_id", return_value=first_id),
     ):
         opener.return_value, port = scripted, listener.getsockname()[1]
-        access = Access(host="127.0.0.1", port=port, tokens=(KEY,), open_paths=("/health",))
+        access = Access(host="127.0.0.1", port=port, tokens=(KEY,), open_paths=OPEN_PATHS)
         model, databases = open_model(str(project), **opening), name_databases([], str(project))
         with closing(Service(model, databases, access, operator_key=OPERATOR if feedback else None)) as service:
             service.start() if follow else service.current.start()

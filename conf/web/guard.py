@@ -2,7 +2,7 @@
 
 Guarantees: the application gets no request that `Access` refuses. It gets no request body that is too large, or
 incomplete after the time limit, because the whole body is read before the application is called. The time for the
-headers is not limited here; the server does that.
+headers is not limited here; the server does that. HEAD reaches the application as GET (RFC 9110, 9.3.2).
 """
 
 import asyncio
@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, MutableMapping
 from typing import Any
 
 from conf.web.access import Access, Refusal
+from conf.web.errors import describe_error
 
 Message = MutableMapping[str, Any]
 Receive = Callable[[], Awaitable[Message]]
@@ -56,7 +57,10 @@ class HttpGuard:
             return
         refusal = self._refusal(scope)
         if refusal is not None:
-            await (_refuse(send, refusal) if kind == "http" else send({"type": "websocket.close", "code": 1008}))
+            if kind == "http":
+                await _refuse(send, scope["path"], refusal)
+            else:
+                await send({"type": "websocket.close", "code": 1008})
             return
         if kind == "websocket":
             await self._app(scope, receive, send)
@@ -64,10 +68,13 @@ class HttpGuard:
         try:
             body = await self._body(receive)
         except BodyRefused as error:
-            await _refuse(send, error.refusal)
+            await _refuse(send, scope["path"], error.refusal)
             return
         except ClientLeft:
             return
+        if scope["method"] == "HEAD":
+            # FastAPI's routes do not take HEAD. This is a copy, so the server still knows to leave out the body.
+            scope = {**scope, "method": "GET"}
         await self._app(scope, _whole(body, receive), send)
 
     def _refusal(self, scope: MutableMapping[str, Any]) -> Refusal | None:
@@ -118,8 +125,8 @@ def _whole(body: bytes, receive: Receive) -> Receive:
     return receive_whole
 
 
-async def _refuse(send: Send, refusal: Refusal) -> None:
-    body = json.dumps({"detail": refusal.reason}).encode()
+async def _refuse(send: Send, path: str, refusal: Refusal) -> None:
+    body = json.dumps(describe_error(path, refusal.status, refusal.reason)).encode()
     headers = [
         (b"content-type", b"application/json"),
         (b"content-length", str(len(body)).encode()),

@@ -7,22 +7,22 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping
 from concurrent.futures import Executor
 from contextlib import contextmanager
 from importlib.metadata import version
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
 from fastapi import FastAPI, HTTPException, Request
 from fastapi.exceptions import RequestValidationError
-from fastapi.openapi.docs import get_swagger_ui_html
-from fastapi.responses import HTMLResponse, JSONResponse
-from fastapi.staticfiles import StaticFiles
+from fastapi.responses import JSONResponse
 from pydantic import BaseModel, ConfigDict, Field
+from starlette.exceptions import HTTPException as AnyHttpError
 
 from conf.errors import QuorumError
 from conf.lengths import QUESTION_CHARS
 from conf.passwords import without_passwords
 from conf.terminal import say, visible
+from conf.web.errors import describe_error
 from operate.ask.admission import Admission, has_client_left
+from operate.ask.api_page import add_api_page
 from operate.ask.asker import Asker, Question
 from operate.ask.many import answer_json
 from operate.ask.trust import Author
@@ -198,7 +198,13 @@ def open_app(answer: Answering, databases: Mapping[str, Path]) -> FastAPI:
     async def refuse_question(request: Request, error: QuorumError) -> JSONResponse:
         return JSONResponse({"detail": visible(without_passwords(str(error)))}, status_code=400)
 
-    _add_page(app)
+    @app.exception_handler(AnyHttpError)
+    async def tell_error(request: Request, error: AnyHttpError) -> JSONResponse:
+        """Also for a path without a route, whose error is Starlette's."""
+        body = describe_error(request.scope["path"], error.status_code, error.detail)
+        return JSONResponse(body, error.status_code, error.headers)
+
+    add_api_page(app, ASK)
     return app
 
 
@@ -211,25 +217,3 @@ def hide_failure(kinds: type[QuorumError] | tuple[type[QuorumError], ...] = Quor
         if not has_client_left():
             say(visible(f"a request failed: {without_passwords(str(error))}"))
         raise HTTPException(503, "the model or the database failed; the server's log says why") from error
-
-
-def _add_page(app: FastAPI) -> None:
-    """Swagger UI from the copy in vLLM's package, so that the page loads nothing from the internet."""
-    spec = find_spec("vllm")
-    places = (spec.submodule_search_locations or []) if spec else []
-    scripts = [file for place in places for file in Path(place, "entrypoints").rglob("swagger-ui-bundle.js")]
-    if scripts:
-        app.mount(f"{ASK}/static", StaticFiles(directory=scripts[0].parent))
-
-    @app.get(f"{ASK}/docs", include_in_schema=False)
-    async def page() -> HTMLResponse:
-        if not scripts:
-            raise HTTPException(404, f"this page needs vLLM's copy of Swagger UI: read {ASK}/openapi.json instead")
-        return get_swagger_ui_html(
-            title="Quorum: POST /ask",
-            openapi_url="openapi.json",
-            swagger_js_url="static/swagger-ui-bundle.js",
-            swagger_css_url="static/swagger-ui.css",
-            swagger_favicon_url="data:,",
-            swagger_ui_parameters={"validatorUrl": None, "docExpansion": "full"},
-        )

@@ -76,3 +76,15 @@ def test_a_correction_goes_from_a_visitor_through_the_review_into_the_answers(br
         browser.js("localStorage.removeItem('quorum visitor')")
         browser.open(served.url, ready="Boolean(document.querySelector('#overview'))")
         assert browser.js("document.querySelectorAll('.exchange, img').length") == 0
+
+
+def test_the_page_of_the_api_asks_for_the_key_and_sends_it_with_a_question(browser, tmp_path):
+    with serve(write_project(tmp_path)) as served:
+        browser.open(f"{served.url}ask/docs", width=900, ready="document.getElementById('key')?.hidden === false")
+        assert "kennel" not in browser.js("document.body.innerText")
+        browser.js(f"keyForm.elements.key.value = {json.dumps(KEY)}, keyForm.requestSubmit()")
+        for button in (".try-out__btn", ".execute"):
+            browser.wait(f"document.querySelector('{button}') != null")
+            browser.js(f"document.querySelector('{button}').click()")
+        browser.wait("document.querySelector('.live-responses-table') != null", limit_s=60)
+        assert "certainty" in browser.js("document.querySelector('.live-responses-table').innerText")

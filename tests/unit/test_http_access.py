@@ -21,6 +21,7 @@ from conf.web.address import AddressInUse, check_port
 from conf.web.guard import HttpGuard
 from operate import serve
 from operate.serve import ServeRefused, access, check_options, keys, split
+from operate.serve_options import OPEN_PATHS
 from rewards.http_proxy import TimedProtocol
 
 LOOPBACK = "127.0.0.1"
@@ -325,4 +326,4 @@ def test_vllm_gets_the_check_with_the_documented_command(
     assert json.loads(environment[serve.GUARDED])["port"] == port
     monkeypatch.setenv(serve.GUARDED, environment[serve.GUARDED])
     monkeypatch.setenv(serve.ASKED, environment[serve.ASKED])
-    assert ServedGuard(echo)._access == Access(host=LOOPBACK, port=port, open_paths=("/health",))
+    assert ServedGuard(echo)._access == Access(host=LOOPBACK, port=port, open_paths=OPEN_PATHS)

@@ -49,6 +49,23 @@ def test_nothing_of_the_project_is_shown_without_a_key_and_the_review_needs_its_
     assert served.call("v1/models").status_code == 404
 
 
+def test_head_gets_the_status_and_length_of_get_without_the_body(served):
+    for path, status in {"health": 200, "": 401, "metrics": 401, "ask/docs": 200}.items():
+        head, whole = served.client.head(path), served.client.get(path)
+        assert (head.status_code, whole.status_code, head.content) == (status, status, b"")
+        assert int(head.headers["content-length"]) == len(whole.content)
+
+
+def test_errors_on_openais_routes_also_have_openais_form(served):
+    reason = "a bearer token is needed"
+    error = {"message": reason, "type": "authentication_error", "param": None, "code": "invalid_api_key"}
+    assert served.call("v1/models", key=None).json() == {"detail": reason, "error": error}
+    error = {"message": "Not Found", "type": "invalid_request_error", "param": None, "code": None}
+    assert served.call("v1/models").json() == {"detail": "Not Found", "error": error}
+    assert served.call("chat", key=None).json() == {"detail": reason}
+    assert served.call("elsewhere").json() == {"detail": "Not Found"}
+
+
 def test_each_visitor_has_a_conversation_and_only_the_newest_exchanges_are_kept(served, monkeypatch):
     first = served.call("chat").text
     assert ("How old is Rex?" in first, "owner_id, name, city" in first, "Which towns" in first) == (True, True, False)

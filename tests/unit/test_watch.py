@@ -196,6 +196,15 @@ def test_the_state_is_sent_only_when_it_changed(server: WatchServer) -> None:
     assert "6 of 9" in json.loads(body)["parts"]["overview"]
 
 
+def test_head_gets_the_headers_of_get_and_no_body(server: WatchServer) -> None:
+    with socket.create_connection(("127.0.0.1", server.server_port), timeout=10) as client:
+        client.sendall(f"HEAD / HTTP/1.0\r\nHost: localhost:{server.server_port}\r\n\r\n".encode())
+        headers, _, body = client.makefile("rb").read().partition(b"\r\n\r\n")
+    assert headers.startswith(b"HTTP/1.0 200")
+    assert b"Content-Type: text/html" in headers
+    assert body == b""
+
+
 def test_the_server_answers_only_its_own_addresses_and_names(server: WatchServer) -> None:
     assert get(server, "/")[0] == 200
     assert get(server, "/../config.yaml")[0] == 404
