@@ -26,14 +26,13 @@ from contextlib import redirect_stdout
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
-import psutil
-
 from conf.arguments import parser
 from conf.installation import InstallationBroken, built_version, check_engines, installed, installer, misfits
 from conf.processes import module_command
 from conf.processor import bfloat16_instructions
 from conf.terminal import aligned
 from rewards.sql.postgres.server import programs
+from rollout.container import free_memory
 from trainer.plan.machine import host_memory
 
 LIBRARIES = ("ray", "deepspeed", "transformers", "trl", "sqlglot", "duckdb")
@@ -66,7 +65,7 @@ def examine() -> Findings:
         **_packages(),
         "cores": str(os.cpu_count()),
         "bfloat16": _describe_bfloat16(),
-        "memory": f"{host_memory() / GIB:.1f} GiB, {psutil.virtual_memory().available / GIB:.1f} GiB free",
+        "memory": f"{host_memory() / GIB:.1f} GiB, {free_memory() / GIB:.1f} GiB free",
         "GPU": "; ".join(devices) or "none: nvidia-smi finds no driver or no device",
         "C compiler": compiler or "none that works",
         "PostgreSQL": (server and _first_line((str(server / "postgres"), "--version"))) or "no server installed",

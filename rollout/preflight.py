@@ -4,9 +4,8 @@ import json
 from pathlib import Path
 from typing import Any
 
-import psutil
-
 from conf.schema.rollout import EngineConfig
+from rollout.container import free_memory
 from rollout.errors import ContextTooSmall, ModelFolderMissing, NotEnoughMemory, TokenizerMismatch
 
 GIB = 2**30
@@ -112,7 +111,7 @@ def check_memory(folder: Path | None, engine: EngineConfig) -> None:
     """
     weights = sum(path.stat().st_size for path in folder.glob("*.safetensors")) if folder else 0
     need = (weights + engine.kv_cache_gib * GIB) * _HEADROOM
-    free = psutil.virtual_memory().available
+    free = free_memory()
     if need > free:
         raise NotEnoughMemory(
             f"the engine needs {need / GIB:.1f} GiB (weights {weights / GIB:.1f}, rollout.engine.kv_cache_gib="

@@ -7,8 +7,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-import psutil
-
+from rollout.container import free_memory
 from rollout.errors import NotEnoughMemory
 from rollout.native.tensors import Tensor
 
@@ -31,7 +30,7 @@ def count_threads() -> int:
 def check_room(folder: Path, tensors: Mapping[str, Tensor]) -> None:
     """Raises NotEnoughMemory, where the system would end the process without a word."""
     needed = _BYTES_A_WEIGHT * sum(math.prod(tensor.shape) for tensor in tensors.values())
-    if needed > (free := psutil.virtual_memory().available):
+    if needed > (free := free_memory()):
         raise NotEnoughMemory(
             f"the weights of {folder} need {needed / 2**30:.1f} GiB, and {free / 2**30:.1f} GiB are free"
         )

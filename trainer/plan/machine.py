@@ -8,10 +8,9 @@ import os
 import shutil
 from pathlib import Path
 
-import psutil
-
 from conf.schema.root import TrainConfig
 from records.run_folder import CHECKPOINTS
+from rollout.container import total_memory
 from rollout.shape import ModelShape, ShapeUnknown, from_config, shape_of
 from rollout.tasks import TaskSet
 from trainer.plan.advice import applied, shown
@@ -24,7 +23,6 @@ from trainer.plan.recipe import find_misfits
 from trainer.plan.stages import without_skipped_sft
 from trainer.plan.text import brief, chosen
 
-CGROUP_LIMIT = Path("/sys/fs/cgroup/memory.max")
 _NO_SHAPE = (ShapeUnknown, OSError, KeyError, ValueError)
 SLOW_PARAMETERS = 50e6
 """From this size on, a run takes so long that its minutes are worth the seconds of a probe."""
@@ -70,9 +68,7 @@ def here(config: TrainConfig) -> Machine:
 
 def host_memory() -> int:
     """Memory that this process may use: the machine's, or its container's limit. Bytes."""
-    total = int(psutil.virtual_memory().total)
-    limit = CGROUP_LIMIT.read_text().strip() if CGROUP_LIMIT.is_file() else "max"
-    return total if limit == "max" else min(total, int(limit))
+    return total_memory()
 
 
 logger = logging.getLogger(__name__)
