@@ -18,7 +18,7 @@ BFLOAT16, PORTABLE = "-DBFLOAT16", "-DPORTABLE"
 
 
 class NotCompiled(EngineStartFailed):
-    """There is no C compiler, or it failed."""
+    """There is no C compiler, it failed, or its library cannot be loaded."""
 
 
 def compile_kernel(compiler: str = "cc", machine: str = "native", flags: Sequence[str] = ()) -> ctypes.CDLL:
@@ -45,9 +45,28 @@ def compile_source(
             if not _restore(kept, library):
                 _call(compiler, source, *options, "-o", str(library), "-lm")
                 _keep(library, kept)
-            return ctypes.CDLL(str(library))
         except OSError as error:
             raise _no_kernel(compiler, source, str(error)) from error
+        return _load(library)
+
+
+def _load(library: Path) -> ctypes.CDLL:
+    """Loads from the temporary folder, or from the cache where a noexec mount refuses that. Raises NotCompiled."""
+    try:
+        return ctypes.CDLL(str(library))
+    except OSError as error:
+        refusal = error
+    cache = cache_folder()
+    try:
+        cache.mkdir(parents=True, exist_ok=True)
+        # A private copy: another process may rewrite the kept file, which would crash one that has it mapped.
+        with TemporaryDirectory(dir=cache, ignore_cleanup_errors=True) as folder:
+            return ctypes.CDLL(shutil.copy(str(library), folder))
+    except OSError as error:
+        raise NotCompiled(
+            f"{library.name} was compiled, but loads neither from the temporary folder ({refusal}) nor from the cache "
+            f"({error}): if they are mounted noexec, set TMPDIR to a folder that is not"
+        ) from error
 
 
 def _call(compiler: str, source: Path, *arguments: str) -> bytes:
