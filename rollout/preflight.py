@@ -16,34 +16,66 @@ _HEADROOM = 1.15
 def check_model_folder(folder: Path, *, weights: bool = True) -> dict[str, Any]:
     """Reads the folder's config.json. `weights`: whether the folder must contain weights.
 
-    Raises ModelFolderMissing when the folder, a readable config.json or a part of the weights is missing, or when
-    generation_config.json is no JSON object.
+    Raises ModelFolderMissing when the folder, a readable config.json or a part of the weights is missing, when it
+    holds an adapter, or when generation_config.json is no JSON object.
     """
     if not folder.is_dir():
         raise ModelFolderMissing(f"the model folder {folder} does not exist")
+    if weights:
+        check_no_adapter(folder)
     try:
         config = json.loads((folder / "config.json").read_text())
     except (OSError, ValueError, RecursionError) as error:
         raise ModelFolderMissing(f"the folder {folder} holds no readable config.json: it is not a model") from error
     if not isinstance(config, dict):
         raise ModelFolderMissing(f"the config.json of {folder} holds no JSON object: it is not a model")
-    if weights and not any(folder.glob("*.safetensors")):
-        raise ModelFolderMissing(f"the folder {folder} holds no *.safetensors weights")
     if weights:
-        _check_shards(folder)
+        _check_weights(folder)
     generation_config(folder)
     return config
 
 
-def _check_shards(folder: Path) -> None:
-    """Raises ModelFolderMissing when one of several weight files is missing."""
+def check_no_adapter(folder: Path) -> None:
+    """Raises ModelFolderMissing for a folder with a PEFT adapter, which transformers adds and no engine here does."""
+    if not (folder / "adapter_config.json").is_file() or not any(folder.glob("adapter_model.*")):
+        return
+    merge = "merge it into its base model with PEFT's merge_and_unload(), and save that to a new folder"
+    if not (folder / "config.json").is_file():
+        raise ModelFolderMissing(f"{folder} holds an adapter and no model: {merge}")
+    raise ModelFolderMissing(
+        f"{folder} holds an adapter, which would not be applied: {merge}; or move the adapter_* files away to use the "
+        "weights without it"
+    )
+
+
+def list_weight_files(folder: Path) -> list[Path]:
+    """The files that transformers loads: model.safetensors, or else the shards of the index. Others may be left from
+    an earlier save. Without either, all are taken. Raises ModelFolderMissing for a damaged index.
+    """
+    single, shards = folder / "model.safetensors", list_shards(folder)
+    if single.is_file() and single not in shards:
+        return [single]
+    return shards or sorted(folder.glob("*.safetensors"))
+
+
+def list_shards(folder: Path) -> list[Path]:
+    """The files that the index names; none without an index. Raises ModelFolderMissing for a damaged one."""
     index = folder / "model.safetensors.index.json"
     named = _object(index).get("weight_map") if index.is_file() else None
-    if named and not (isinstance(named, dict) and all(isinstance(file, str) for file in named.values())):
+    if not named:
+        return []
+    if not (isinstance(named, dict) and all(isinstance(file, str) for file in named.values())):
         raise ModelFolderMissing(f"the weight_map of {index} is damaged: download it again")
-    missing = sorted({file for file in named.values() if not (folder / file).is_file()}) if named else []
-    if missing:
-        raise ModelFolderMissing(f"the folder {folder} lacks {missing[0]}, a part of its weights: download it again")
+    return sorted({folder / file for file in named.values()})
+
+
+def _check_weights(folder: Path) -> None:
+    """Raises ModelFolderMissing when there is no weight file, or one of several is missing."""
+    if not any(folder.glob("*.safetensors")):
+        raise ModelFolderMissing(f"the folder {folder} holds no *.safetensors weights")
+    for file in list_weight_files(folder):
+        if not file.is_file():
+            raise ModelFolderMissing(f"the folder {folder} lacks {file.name}, a part of its weights: download it again")
 
 
 def generation_config(folder: Path) -> dict[str, Any]:

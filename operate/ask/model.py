@@ -31,6 +31,7 @@ from rewards.carriers import SqlTask
 from rewards.sql.budgets import answering_budget
 from rollout.lookup import Lookup, read_lookup
 from rollout.models.hub import NAME
+from rollout.preflight import check_no_adapter
 
 PLAIN = Carried(prompt=PromptConfig(thinking=False), sampling=SamplingConfig(max_tokens=512), candidates=1)
 """For a model that carries nothing. Prompt and completion fit into a context of 2,048 tokens."""
@@ -203,6 +204,8 @@ def _open_run(source: str, checkpoint: str | None) -> TrainedRun | None:
             raise NotUsable(f"{source} is a checkpoint, and --checkpoint {checkpoint} names another: give one of them")
         inside = place.absolute() if place.absolute().is_relative_to(run) else place.resolve()
         return trained_run(run, (inside.parent if inside.name == "policy" else inside).name.removeprefix("step-"))
+    if run is None:
+        check_no_adapter(place)
     is_model = any((folder / "config.json").is_file() for folder in (place, place / "policy")) or place.is_file()
     # runs/typo has the form of a name on the hub, but its first part is a folder here.
     on_hub = bool(NAME.fullmatch(source)) and not Path(place.parts[0]).exists()

@@ -29,7 +29,7 @@ from rollout.native.machine import check_room, count_threads
 from rollout.native.model import MOST_ROWS, Model
 from rollout.native.searches import GREEDY_BELOW, Reply, find_likeliest, sample_replies
 from rollout.native.shape import Unsupported, read_shape
-from rollout.native.tensors import find_tensors
+from rollout.native.tensors import drop_repeated_head, find_tensors
 from rollout.native.text import TOKENIZER, Vocabulary
 from rollout.native.tree import Cancelled as Cancelled
 from rollout.native.tree import Tree, mark_reply
@@ -80,9 +80,10 @@ class NativeEngine:
         except Unsupported as error:
             raise Unsupported(f"the native engine cannot run {folder}: {error}") from None
         check_context(folder, config, length)
-        check_room(folder, tensors)
         self._vocabulary = Vocabulary(folder, config)
         try:
+            tensors = drop_repeated_head(tensors)
+            check_room(folder, tensors)
             model = Model(load_library(), shape, tensors, threads or count_threads())
         except OSError as error:
             raise ModelFolderMissing(f"the weights of {folder} cannot be read: {error}") from error

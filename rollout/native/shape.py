@@ -33,7 +33,7 @@ class Shape:
     frequencies: tuple[float, ...]
     """Radians a position, for each pair of a head's features."""
     tied: bool
-    """The output layer is the embedding."""
+    """The output layer is the embedding, unless the weights hold one of its own."""
     head_norms: bool
     """Queries and keys are normalised."""
     biased: frozenset[str]

@@ -11,12 +11,14 @@ import numpy as np
 
 from rollout.errors import ModelFolderMissing
 from rollout.native.shape import Shape, Unsupported
+from rollout.preflight import list_weight_files
 
 FORMATS = {"F32": "<f4", "BF16": "<u2", "F16": "<f2"}
 """How numpy reads each, in the order of `enum format` in weights.h."""
 EMBEDDING, OUTPUT, FINAL_NORM = "model.embed_tokens.weight", "lm_head.weight", "model.norm.weight"
 _LONGEST_HEADER = 100_000_000
 """Bytes; the limit of the format."""
+_COMPARED_BYTES = 2**20
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -45,15 +47,40 @@ class Tensor:
 def find_tensors(folder: Path, shape: Shape) -> dict[str, Tensor]:
     """Reads only the headers. Raises ModelFolderMissing for damaged files, and Unsupported."""
     entries: dict[str, tuple[Path, Any, int, int]] = {}
-    for file in _list_files(folder):
-        header, start, size = _read_header(file)
+    for file in list_weight_files(folder):
+        header, start, size = read_header(file)
         entries |= {name: (file, entry, start, size) for name, entry in header.items()}
     tensors = {}
     for name, sizes in _list_tensors(shape):
         if name not in entries:
             raise Unsupported(f"its weights have no {name}")
         tensors[name] = _locate(name, sizes, *entries[name])
+    if shape.tied and OUTPUT in entries:  # transformers and vLLM use a stored head, whatever the config says
+        tensors[OUTPUT] = _locate(OUTPUT, (shape.vocabulary, shape.hidden), *entries[OUTPUT])
     return tensors
+
+
+def drop_repeated_head(tensors: dict[str, Tensor]) -> dict[str, Tensor]:
+    """Leaves out a head that is a copy of the embedding, so that both share their memory. Raises OSError."""
+    head, embedding = tensors.get(OUTPUT), tensors[EMBEDDING]
+    if head is None or head.format != embedding.format:
+        return tensors
+    size = math.prod(head.shape) * np.dtype(FORMATS[head.format]).itemsize
+    if not hold_same_bytes((head.file, head.offset), (embedding.file, embedding.offset), size):
+        return tensors
+    return {name: tensor for name, tensor in tensors.items() if name != OUTPUT}
+
+
+def hold_same_bytes(first: tuple[Path, int], second: tuple[Path, int], size: int) -> bool:
+    """Compares `size` bytes of two files, each from its offset. Raises OSError."""
+    with first[0].open("rb") as one, second[0].open("rb") as other:
+        one.seek(first[1])
+        other.seek(second[1])
+        for done in range(0, size, _COMPARED_BYTES):
+            part = min(_COMPARED_BYTES, size - done)
+            if one.read(part) != other.read(part):
+                return False
+    return True
 
 
 def _list_tensors(shape: Shape) -> Iterator[tuple[str, tuple[int, ...]]]:
@@ -83,15 +110,8 @@ def _list_tensors(shape: Shape) -> Iterator[tuple[str, tuple[int, ...]]]:
                 yield f"model.layers.{layer}.{name}.bias", sizes[:1]
 
 
-def _list_files(folder: Path) -> list[Path]:
-    """Where there is an index, other files may be left from another save. `check_model_folder` has checked it."""
-    index = folder / "model.safetensors.index.json"
-    named = json.loads(index.read_bytes()).get("weight_map") if index.is_file() else None
-    return sorted({folder / name for name in named.values()} if named else folder.glob("*.safetensors"))
-
-
-def _read_header(file: Path) -> tuple[dict[str, Any], int, int]:
-    """The header, the offset of the data, and the size of the file."""
+def read_header(file: Path) -> tuple[dict[str, Any], int, int]:
+    """The header, the offset of the data, and the size of the file. Raises ModelFolderMissing."""
     try:
         with file.open("rb") as opened:
             length, size = int.from_bytes(opened.read(8), "little"), file.stat().st_size

@@ -51,9 +51,8 @@ class Weights:
         self._free = np.empty(0, np.uint8)
         self._layers = (Layer * shape.layers)(*(self._load_layer(f"model.layers.{n}.") for n in range(shape.layers)))
         shift = _average_rows(tensors[EMBEDDING])
-        self.output = self._load_output(
-            shape, tensors[EMBEDDING if shape.tied else OUTPUT], shift if shape.tied else None
-        )
+        tied = OUTPUT not in tensors
+        self.output = self._load_output(shape, tensors[EMBEDDING if tied else OUTPUT], shift if tied else None)
         self.network = Network(
             pool=pool,
             layers=ctypes.addressof(self._layers),
@@ -63,7 +62,7 @@ class Weights:
             key_heads=shape.key_heads,
             head_size=shape.head_size,
             epsilon=shape.epsilon,
-            embedding=self.output.matrix if shape.tied else self._load_matrix([EMBEDDING], shift=shift),
+            embedding=self.output.matrix if tied else self._load_matrix([EMBEDDING], shift=shift),
             output=ctypes.addressof(self.output),
             embedding_shift=self._keep(shift),
             final_norm=self._load_vector(FINAL_NORM),
