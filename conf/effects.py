@@ -8,7 +8,7 @@ otherwise.
 A later setting may switch off what an earlier one configured. The command line may switch off parts of an experiment,
 without a warning. A later override may switch off an earlier one, for example one that a script always passes, with a
 warning. conf/load.py accepts a written value that equals the value the configuration has anyway, so that a sweep can
-include it.
+include it. A value that switches its setting off asks for nothing, and so is always accepted.
 """
 
 import re
@@ -23,6 +23,9 @@ from conf.schema.base import Needs, Section
 
 EXPERIMENT, COMMAND_LINE = 1, 2
 """The order in which settings were written. Each further override on the command line counts one more."""
+_OFF = (None, False, (), "none", "off", "disabled")
+"""0 equals False, and so is among them."""
+_ZERO_IS_A_CHOICE = ("seed", "temperature", "max_token_staleness")
 _CONDITION = re.compile(r"([\w.]+?)(?:(!=|=|>)(.*))?")
 
 
@@ -71,9 +74,23 @@ class Idle:
 def without_effect(config: BaseModel, written: Written) -> Iterator[Idle]:
     """The written settings that have no effect, each with its first condition that is not met."""
     for name, when in written.settings.items():
+        if _is_off(config, name):
+            continue
         found = sorted(_unmet(config, written, name), key=lambda one: one.overridden)
         if found and (when >= COMMAND_LINE or not found[0].overridden):
             yield found[0]
+
+
+def _is_off(config: BaseModel, name: str) -> bool:
+    """Whether a setting is null, false, 0, an empty list or a word for off. `Needs` may name a further such value."""
+    value: Any = config
+    for part in name.split("."):
+        if not isinstance(value, BaseModel) or part not in type(value).model_fields:
+            return False
+        value = getattr(value, part)
+    if name.rpartition(".")[2] in _ZERO_IS_A_CHOICE:
+        return value is None
+    return value in _OFF
 
 
 def _unmet(config: BaseModel, written: Written, name: str) -> Iterator[Idle]:

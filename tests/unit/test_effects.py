@@ -112,11 +112,31 @@ def test_a_switch_may_be_off_where_it_is_off_anyway_and_not_on(others: str, name
     assert str(value_of(config, name)).lower() == on
 
 
+@pytest.mark.parametrize(
+    "written",
+    [
+        "evaluation.every=0 evaluation.patience=null",
+        "experiment=one_database data.train=/x evaluation.every=0 evaluation.patience=null",
+        "evaluation=none evaluation.every=0 evaluation.n=0",
+        "reward.atomic.enabled=false reward.atomic.needs_execution=false",
+        "reward.atomic.enabled=false reward.atomic.shaping.epsilon=0",
+        "sft.frozen=[mlp] learner.lora.rank=4 sft.frozen=[]",
+    ],
+)
+def test_null_and_the_value_for_off_are_never_a_mistake(written: str) -> None:
+    assert warned(written)[1] == []
+
+
+def test_a_zero_that_switches_nothing_off_still_needs_an_effect() -> None:
+    _, (said,) = warned("algo.importance.max_token_staleness=0")
+    assert said.startswith("algo.importance.max_token_staleness has no effect with pipeline.max_staleness=0")
+
+
 def test_a_later_setting_may_switch_off_what_those_before_it_have_tuned() -> None:
-    tuned, off = "reward.atomic.needs_execution=false", "reward.atomic.enabled=false"
+    tuned, off = "reward.memory.copy_overlap=0.5", "reward.memory.enabled=false"
     _, (said,) = warned([tuned, off])
-    assert said.startswith("reward.atomic.needs_execution has no effect")
-    with pytest.raises(ConfigError, match="reward.atomic.needs_execution has no effect"):
+    assert said.startswith("reward.memory.copy_overlap has no effect")
+    with pytest.raises(ConfigError, match="reward.memory.copy_overlap has no effect"):
         load(TrainConfig, "train", [off, tuned])
 
 
