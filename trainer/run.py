@@ -36,7 +36,7 @@ from records.metrics import Sink, Sinks
 from records.run_folder import CHECKPOINTS, SFT_METRICS, RunFolder
 from records.sinks.console import RunConsole, open_console
 from records.sinks.prometheus_sink import PrometheusSink
-from records.sinks.wandb_sink import open_wandb
+from records.sinks.wandb_sink import WandbSink, open_wandb
 from records.summary import Status
 from rollout.cluster import local_ray
 from rollout.tasks import TaskSet
@@ -124,6 +124,7 @@ class _Session:
         self._resumed = resumed
         self._before = before
         self._clock = StageClock()
+        self._wandb: WandbSink | None = None
         self._preemption = Preemption(grace_s=config.checkpoint.grace_s)
         self._started = time.monotonic() - (resumed.state.wall_s if resumed else 0.0)
 
@@ -204,6 +205,7 @@ class _Session:
                 identity=identity,
                 console=console,
                 sinks=sinks,
+                wandb=self._wandb,
                 checkpoints=self._checkpoints,
                 memory=memory,
                 preemption=self._preemption,
@@ -262,14 +264,14 @@ class _Session:
         logging_config = self._config.logging
         # The console shows steps of GRPO; the progress of an SFT stage is logged.
         sinks: list[Sink] = [self._folder] if self._sft_alone else [self._folder, console]
-        wandb = open_wandb(
+        self._wandb = open_wandb(
             logging_config.wandb,
             folder=self._folder.path,
             name=self._config.run.name,
             run_config=self._config.model_dump(mode="json"),
         )
-        if wandb is not None:
-            sinks.append(opened.enter_context(wandb))
+        if self._wandb is not None:
+            sinks.append(opened.enter_context(self._wandb))
         if logging_config.prometheus:
             sinks.append(PrometheusSink(self._config.run.name))
         return Sinks(sinks)
@@ -298,6 +300,7 @@ class _Session:
             sft_alone=self._sft_alone,
             started=self._started,
             fine_tune=fine_tuned,
+            wandb=self._wandb,
         )
 
     def _fine_tune(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> None:

@@ -24,6 +24,7 @@ from records.identity import Identity
 from records.metrics import Sinks, StepMetrics
 from records.run_folder import RunFolder
 from records.sinks.console import RunConsole
+from records.sinks.wandb_sink import WandbSink
 from records.states import shown
 from rewards.combine import Combiner
 from rewards.sql.executor import ExecutorPool
@@ -75,6 +76,8 @@ class Training:
     """time.monotonic() at the start of this process, minus the seconds of the earlier processes of the run."""
     lookup: "Lookup | None" = None
     """The known questions, with evaluation.lookup."""
+    wandb: WandbSink | None = None
+    """It is among `sinks`, and also takes completions."""
 
     def __post_init__(self) -> None:
         if self.resumed:
@@ -258,6 +261,8 @@ class Training:
         if outcome.step % self.config.logging.samples_every in (0, 1):
             shown = outcome.groups[: self.config.logging.samples_groups]
             self.folder.write_samples(shown, step=outcome.step, version=outcome.version)
+            if self.wandb is not None:
+                self.wandb.write_samples(shown, step=outcome.step, version=outcome.version)
 
     def _emit(self, step: int, values: dict[str, float]) -> None:
         metrics = StepMetrics(step=step, version=self.buffer.version)

@@ -17,6 +17,7 @@ from records.checkpoint import Checkpoint, CheckpointStore
 from records.identity import SFT_WEIGHTS
 from records.run_folder import RunFolder
 from records.sinks.console import RunConsole
+from records.sinks.wandb_sink import WandbSink
 from rollout.tasks import DataError, TaskSet
 from trainer.inputs import Inputs, with_sft
 from trainer.known_questions import build_lookup
@@ -26,6 +27,7 @@ from trainer.resume import Saved
 from trainer.run_record import RunRecord
 from trainer.sft.begun import BegunStage, stage_name, stage_with
 from trainer.sft.cache import left_out
+from trainer.sft.progress import SftProgress
 from trainer.sft.record import SftRecord, StageRows, keep_policy
 from trainer.timing import StageClock
 
@@ -52,6 +54,7 @@ class Tuning:
     """time.monotonic() at the run's start. `run_alone` moves it back by the time of the stage's earlier parts."""
     fine_tune: Callable[..., Coroutine[Any, Any, Path]]
     """Trains the stage, and gives its policy: `trainer.sft.task.fine_tuned`."""
+    wandb: WandbSink | None = None
 
     def skip(self) -> None:
         """Says that there is nothing to imitate. Raises DataError if the run cannot do without."""
@@ -81,11 +84,18 @@ class Tuning:
         with self._in_sft_stage():
             # After its name is known: another machine, with other minutes left, still finds the stage in the cache.
             paced = with_sft_minutes(config, tasks, elapsed_s=time.monotonic() - self.started)
-            policy = asyncio.run(self.fine_tune(paced, tasks, rows, name=name))
+            policy = asyncio.run(self.fine_tune(paced, tasks, partial(self._report, rows), name=name))
         rows.end(policy)
+        if self.wandb is not None:
+            self.wandb.write_sft_stage()
         if rows.sentence:
             logger.info(rows.sentence)
         return policy
+
+    def _report(self, rows: StageRows, progress: SftProgress) -> None:
+        rows(progress)
+        if self.wandb is not None:
+            self.wandb.write_sft_stage()
 
     @contextmanager
     def _in_sft_stage(self) -> Iterator[None]:

@@ -174,10 +174,11 @@ class CheckpointConfig(Section):
 
 
 class WandbConfig(Section):
-    """Metrics in Weights & Biases."""
+    """Metrics, completions and evaluations in Weights & Biases."""
 
-    mode: Literal["disabled", "offline", "online"] = "disabled"
-    """offline: write into the run folder, for a later upload."""
+    mode: Literal["disabled", "offline", "online", "auto"] = "disabled"
+    """offline: write into the run folder, for a later upload. auto: online if the run finds WANDB_API_KEY in its
+    environment, otherwise disabled."""
     project: Annotated[Word, Needs(".mode!=disabled")] = "quorum-sql"
     """Name of the project."""
     entity: Annotated[Word | None, Needs(".mode!=disabled")] = None

@@ -1,18 +1,37 @@
-"""Weights & Biases as a metrics sink. wandb is only imported when it is switched on."""
+"""Weights & Biases as a sink for metrics, completions and held-out answers. wandb is only imported when it is on.
 
+Every row arrives, because our step is a value in the row and the charts' axis. wandb's own step only counts rows: it
+would merge the rows of one step, and drop those of the steps that a resumed run makes again.
+"""
+
+import logging
+import os
 import secrets
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Literal, Self
 
 from conf.errors import QuorumError
 from conf.schema.stages import WandbConfig
-from records.files import write_atomically
+from records.files import Json, read_rows, write_atomically
+from records.heldout import SFT_HELDOUT, read_answers, read_evaluations
 from records.metrics import Row
+from records.run_folder import SFT_METRICS, sample_row
+from records.sinks.wandb_tables import list_answers, list_completions
+from rollout.carriers import ScoredGroup
 
 if TYPE_CHECKING:
     import wandb
+
+logger = logging.getLogger(__name__)
+
+SFT_STAGE = "sft_stage/"
+"""The prefix of the keys of an SFT stage before GRPO. Its steps are its own, and so is its axis."""
+COMPLETIONS, ANSWERS = "completions", "heldout_answers"
+"""The keys of the tables."""
+_ACCURACY = "eval/greedy_ex"
 
 
 class WandbUnavailable(QuorumError):
@@ -20,20 +39,54 @@ class WandbUnavailable(QuorumError):
 
 
 class WandbSink:
-    """Logs each row under its step. A resumed run continues the same wandb run.
+    """Logs the records of the run in `folder`. A resumed run continues the same wandb run.
 
     Use it as a context manager: leaving it with an error marks the wandb run as failed.
     """
 
-    def __init__(self, run: "wandb.Run") -> None:
+    def __init__(self, run: "wandb.Run", folder: Path, opened: ExitStack | None = None) -> None:
+        """`opened` is closed after the wandb run has finished."""
         self._run = run
+        self._opened = opened or ExitStack()
+        self._folder = folder
+        self._with_axis: set[str] = set()
+        self._sft_rows = 0
 
     def write(self, row: Row) -> None:
-        values = {key: value for key, value in row.items() if key != "step" and value is not None}
-        self._run.log(values, step=row["step"])
+        """The row of an evaluation takes its answers along, which the run's folder has by then."""
+        values: Json = dict(row)
+        if row.get(_ACCURACY) is not None:
+            evaluated = read_answers(self._folder, values["step"])
+            values[ANSWERS] = _build_table(list_answers(evaluated)) if evaluated else None
+        self._log(values)
+
+    def write_samples(self, groups: Sequence[ScoredGroup], *, step: int, version: int) -> None:
+        """Logs a table of the groups' completions with their rewards."""
+        rows = [sample_row(group, step=step, version=version) for group in groups]
+        self._log({"step": step, COMPLETIONS: _build_table(list_completions(rows))})
+
+    def write_sft_stage(self) -> None:
+        """Logs the rows that sft_metrics.jsonl has gained since the last call. Raises RecordsDamaged."""
+        rows = list(read_rows(self._folder / SFT_METRICS))
+        for row in rows[self._sft_rows :]:
+            if row.get(_ACCURACY) is not None:
+                by_step = {one.step: one for one in read_evaluations(self._folder / SFT_HELDOUT)}
+                evaluated = by_step.get(row["step"])
+                row[ANSWERS] = _build_table(list_answers(evaluated)) if evaluated else None
+            self._log(row, prefix=SFT_STAGE)
+        self._sft_rows = len(rows)
+
+    def _log(self, row: Json, prefix: str = "") -> None:
+        values = {prefix + key: value for key, value in row.items() if value is not None}
+        axis = f"{prefix}step"
+        # By name, because the pattern * of GRPO's axis would also match the keys of the SFT stage.
+        for key in sorted(values.keys() - self._with_axis - {axis}):
+            self._run.define_metric(key, step_metric=axis)
+            self._with_axis.add(key)
+        self._run.log(values)
 
     def close(self) -> None:
-        self._run.finish()
+        self.__exit__(None, None, None)
 
     def __enter__(self) -> Self:
         return self
@@ -41,7 +94,28 @@ class WandbSink:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        self._run.finish(exit_code=0 if kind is None else 1)
+        with self._opened:
+            self._run.finish(exit_code=0 if kind is None else 1)
+
+
+def _build_table(records: Iterable[Json]) -> "wandb.Table | None":
+    """None without a record."""
+    import wandb
+
+    found = list(records)
+    if not found:
+        return None
+    return wandb.Table(columns=list(found[0]), data=[list(record.values()) for record in found])
+
+
+def choose_mode(config: WandbConfig, environment: Mapping[str, str]) -> Literal["disabled", "offline", "online"]:
+    """wandb's own mode for the setting. Compose passes a key that nobody has set as an empty text."""
+    if config.mode != "auto":
+        return config.mode
+    if environment.get("WANDB_API_KEY"):
+        return "online"
+    logger.info("wandb is off: logging.wandb.mode=auto finds no WANDB_API_KEY")
+    return "disabled"
 
 
 def open_wandb(config: WandbConfig, *, folder: Path, name: str, run_config: Mapping[str, Any]) -> WandbSink | None:
@@ -50,29 +124,44 @@ def open_wandb(config: WandbConfig, *, folder: Path, name: str, run_config: Mapp
     Files go to `folder`/wandb. The API key comes from the environment or from wandb's own login, never from the
     settings.
     """
-    if config.mode == "disabled":
+    mode = choose_mode(config, os.environ)
+    if mode == "disabled":
         return None
-    import wandb
-    from wandb.errors import Error
+    with ExitStack() as opened:
+        _set_variables(folder, opened)
+        import wandb
+        from wandb.errors import Error
 
-    try:
-        run = wandb.init(
-            mode=config.mode,
-            project=config.project,
-            entity=config.entity,
-            name=name,
-            id=_run_id(folder),
-            resume="allow",
-            dir=folder,
-            config=dict(run_config),
-            settings=wandb.Settings(silent=True, console="off"),
-        )
-    except Error as error:
-        raise WandbUnavailable(
-            f"logging.wandb.mode={config.mode} could not start ({error}): log in with `wandb login`, "
-            "or set logging.wandb.mode=offline or disabled"
-        ) from error
-    return WandbSink(run)
+        opened.callback(wandb.teardown)  # its process has the variables, and writes the last rows
+        try:
+            run = wandb.init(
+                mode=mode,
+                project=config.project,
+                entity=config.entity,
+                name=name,
+                id=_run_id(folder),
+                resume="allow",
+                dir=folder,
+                config=dict(run_config),
+                settings=wandb.Settings(silent=True, console="off"),
+            )
+        except Error as error:
+            raise WandbUnavailable(
+                f"logging.wandb.mode={config.mode} could not start ({error}): log in with `wandb login`, "
+                "or set logging.wandb.mode=offline or disabled"
+            ) from error
+        return WandbSink(run, folder, opened.pop_all())
+
+
+def _set_variables(folder: Path, opened: ExitStack) -> None:
+    """Sets what wandb reads from the environment alone, unless the user has."""
+    os.environ.setdefault("WANDB_ERROR_REPORTING", "false")
+    # Tables wait there for their upload. The default is in the home folder, which ends with a container.
+    files = folder.absolute() / "wandb"
+    for name, place in {"WANDB_DATA_DIR": files, "WANDB_CACHE_DIR": files / "cache"}.items():
+        if name not in os.environ:
+            os.environ[name] = str(place)
+            opened.callback(os.environ.pop, name)  # the next run of a sweep has another folder
 
 
 def _run_id(folder: Path) -> str:

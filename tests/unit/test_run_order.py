@@ -30,6 +30,7 @@ from trainer.model_check import _children_ignore_interrupt
 from trainer.run import run
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.cache import keep_left_out
+from trainer.sft.progress import SftProgress
 
 
 class SftReached(QuorumError):
@@ -431,6 +432,13 @@ class FakeWandb:
 
     def __init__(self) -> None:
         self.exit_codes: list[int | None] = []
+        self.rows: list[dict] = []
+
+    def define_metric(self, name: str, step_metric: str) -> None:
+        """Axes are read from a real run (tests/integration/test_wandb_offline.py)."""
+
+    def log(self, row: dict) -> None:
+        self.rows.append(row)
 
     def finish(self, exit_code: int | None = None) -> None:
         self.exit_codes.append(exit_code)
@@ -438,10 +446,23 @@ class FakeWandb:
 
 def test_wandb_learns_that_a_run_has_failed(start, monkeypatch):
     remote = FakeWandb()
-    monkeypatch.setattr(trainer.run, "open_wandb", lambda *_, **__: WandbSink(remote))
+    monkeypatch.setattr(trainer.run, "open_wandb", lambda *_, folder, **__: WandbSink(remote, folder))
     with pytest.raises(SftReached):
         start({"good": GOLD})
     assert remote.exit_codes == [1]
+
+
+def test_wandb_follows_the_sft_stage_before_grpo(start, monkeypatch):
+    async def report_once(config, tasks, record, **_):
+        record(SftProgress(step=3, steps=9, seconds=1.0, loss=0.5))
+        raise SftReached
+
+    remote = FakeWandb()
+    monkeypatch.setattr(trainer.run, "open_wandb", lambda *_, folder, **__: WandbSink(remote, folder))
+    monkeypatch.setattr(trainer.run, "fine_tuned", report_once)
+    with pytest.raises(SftReached):
+        start({"good": GOLD})
+    assert [(row["sft_stage/step"], row["sft_stage/sft/loss"]) for row in remote.rows] == [(3, 0.5)]
 
 
 @pytest.mark.parametrize("lost", [LearnerLost("rank 0 was lost while starting"), LearnerStalled("not within 600 s")])
