@@ -13,6 +13,17 @@ from conf.errors import QuorumError
 from quorum._jobs import bench, load_config, sft, train
 from quorum.asking import load
 from quorum.scoring import open_scorer, reward_function
+from quorum.verl import compute_score
 
 __version__ = _version("quorum-sql")
-__all__ = ["QuorumError", "bench", "load", "load_config", "open_scorer", "reward_function", "sft", "train"]
+__all__ = [
+    "QuorumError",
+    "bench",
+    "compute_score",
+    "load",
+    "load_config",
+    "open_scorer",
+    "reward_function",
+    "sft",
+    "train",
+]

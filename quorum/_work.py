@@ -159,6 +159,7 @@ def _score(result: "RewardResult") -> Score:
         sql=result.sql,
         error=result.error or result.form,
         error_kind=result.error_kind,
+        cause=result.cause,
     )
 
 

@@ -54,6 +54,8 @@ class Score:
     """Why the query did not run, why its form earns nothing, or why it is unscorable."""
     error_kind: str | None
     """For a query that did not run: syntax, not_a_query, forbidden, timeout, too_large or runtime."""
+    cause: Literal["data", "policy", "infrastructure"] | None = None
+    """Why it is unscorable. data: no gold query can be used. policy: the completion ends every process that runs it."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

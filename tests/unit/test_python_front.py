@@ -38,7 +38,7 @@ def load(*settings, **keywords):
 
 
 def test_the_public_names():
-    names = ["QuorumError", "bench", "load", "load_config", "open_scorer", "reward_function", "sft", "train"]
+    names = "QuorumError bench compute_score load load_config open_scorer reward_function sft train".split()
     assert quorum.__all__ == names
     assert {*names, "__version__"} <= set(dir(quorum))
     assert quorum.__version__ == tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]

@@ -1,0 +1,75 @@
+"""A trainer's side of the reward server, as a reward function for verl. It needs only Python's standard library, so
+the trainer's machines have neither Quorum nor the databases.
+
+    export QUORUM_REWARD_TOKEN=$(openssl rand -hex 32)
+    quorum reward-server databases=ROOT host=0.0.0.0 port=8400    # or the service `rewards` of docker/compose.yaml
+
+Give verl's workers the same token, this file as `custom_reward_function.path`, and the server as `url` in
+`reward_kwargs`. Each row has its gold query as `ground_truth`, and its `db_id` in `extra_info`. As with
+`quorum.compute_score`, a failure of the infrastructure is raised, and is never a score.
+"""
+
+import json
+import os
+import time
+import warnings
+from collections.abc import Iterable, Mapping
+from http.client import HTTPException
+from typing import Any
+from urllib.error import HTTPError
+from urllib.request import Request, urlopen
+
+PAUSES_S = (0, 1, 10, 60)
+"""Before each attempt. Together they let a container start again."""
+TIMEOUT_S = 600
+
+
+def compute_score(
+    data_source: str,
+    solution_str: str,
+    ground_truth: str | Iterable[str],
+    extra_info: Mapping[str, Any],
+    *,
+    url: str,
+    denotation: str = "value",
+    thinking: bool = False,
+    **_: object,
+) -> dict[str, float]:
+    """`thinking`: the prompt asks for <think>reasoning</think>SQL. Raises RuntimeError."""
+    case = {
+        "id": 0,
+        "db_id": extra_info["db_id"],
+        "question": extra_info.get("question") or "",
+        "gold_sqls": [ground_truth] if isinstance(ground_truth, str) else list(ground_truth),
+        "completion": solution_str,
+        "denotation": denotation,
+        "thinking": thinking,
+    }
+    result = score_case(url, case)
+    if result["total"] is None:  # no gold query can be used, or the completion ends every process that runs it
+        warnings.warn(f"compute_score gives 0 to a completion that it cannot score: {result['error']}", stacklevel=2)
+        return {"score": 0.0, "unscorable": 1.0}
+    return {"score": float(result["total"]), "unscorable": 0.0}
+
+
+def score_case(url: str, case: Mapping[str, Any]) -> dict[str, Any]:
+    """The server's result, unless its infrastructure fails each time. Raises RuntimeError."""
+    request = Request(f"{url}/score", json.dumps({"cases": [case]}).encode(), {"Content-Type": "application/json"})
+    if token := os.environ.get("QUORUM_REWARD_TOKEN"):
+        request.add_unredirected_header("Authorization", f"Bearer {token}")
+    for pause in PAUSES_S:
+        time.sleep(pause)
+        try:
+            with urlopen(request, timeout=TIMEOUT_S) as reply:
+                result: dict[str, Any] = json.load(reply)["results"][0]
+        except HTTPError as error:
+            why = f"status {error.code}, {error.read().decode(errors='replace')}"
+            if error.code < 500:  # a wrong token or case stays wrong
+                break
+        except (OSError, HTTPException) as error:
+            why = str(error)
+        else:
+            if result["total"] is not None or result.get("cause") in ("data", "policy"):
+                return result
+            why = result["error"]
+    raise RuntimeError(f"the reward server at {url} gave no reward: {why}")
