@@ -50,8 +50,8 @@ ENTRYPOINT ["tini", "--"]
 CMD ["quorum", "--help"]
 
 FROM gpu-libraries AS gpu
-ENV NVIDIA_VISIBLE_DEVICES=all \
-    NVIDIA_DRIVER_CAPABILITIES=compute,utility
+# Docker's --gpus and Kubernetes name the devices. If the image did, a pod that asks for none would see all.
+ENV NVIDIA_DRIVER_CAPABILITIES=compute,utility
 COPY pyproject.toml README.md LICENSE ./
 COPY conf conf
 COPY rewards rewards

@@ -2,7 +2,11 @@
 #
 #     export RAY_AUTH_TOKEN=$(openssl rand -hex 32) QUORUM_REWARD_TOKEN=$(openssl rand -hex 32)
 #     docker compose -f docker/compose.yaml up --build --scale worker=2
-#     quorum submit experiment=quickstart cluster.address=http://127.0.0.1:8265 --base /runs
+#     quorum submit experiment=quickstart cluster.address=http://127.0.0.1:8265 logging.wandb.mode=auto --base /runs
+#
+# The reward server alone, for another trainer (examples/reward_client.py). It needs the two tokens above:
+#
+#     DATABASES=$PWD/spider/database docker compose -f docker/compose.yaml up --build rewards
 #
 # A trained project for your colleagues, on port 8000. Its database lies in it, or below /data:
 #
@@ -11,6 +15,7 @@
 #     docker compose -f docker/compose.yaml exec serve quorum improve /project
 #
 # Secrets come from the environment alone. DATABASES is mounted read-only; RUNS receives what runs write.
+# Compose starts relative paths at this file's folder, so give absolute ones. With WANDB_API_KEY, the run logs to wandb.
 # For GPUs, see compose.gpu.yaml.
 name: quorum
 
@@ -27,7 +32,7 @@ x-node: &node
     HF_HOME: /runs/.cache/huggingface
     WANDB_API_KEY: ${WANDB_API_KEY:-}
   volumes: &volumes
-    - ${DATABASES:-./data}:/data:ro
+    - ${DATABASES:-../data}:/data:ro
     - ${RUNS:-quorum-runs}:/runs
   shm_size: 4gb
   read_only: true
@@ -68,7 +73,12 @@ services:
       <<: *environment
       QUORUM_REWARD_TOKEN: ${QUORUM_REWARD_TOKEN:?set QUORUM_REWARD_TOKEN}
     ports:
+      # The token travels in the clear, so other machines reach it through your proxy with TLS.
       - "127.0.0.1:8400:8400"
+    healthcheck:
+      test: [CMD, wget, -q, -O, /dev/null, "http://127.0.0.1:8400/healthz"]
+      interval: 10s
+      start_period: 60s
 
   serve:
     <<: *node
@@ -81,10 +91,10 @@ services:
       QUORUM_OPERATOR_KEY: ${QUORUM_OPERATOR_KEY:-}
       QUORUM_POSTGRES: ${QUORUM_POSTGRES:-}
     volumes:
-      - ${DATABASES:-./data}:/data:ro
+      - ${DATABASES:-../data}:/data:ro
       - ${RUNS:-quorum-runs}:/runs
       # User 1000 must be able to write it.
-      - ${PROJECT:-./project}:/project
+      - ${PROJECT:-../project}:/project
     ports:
       # Keys travel in the clear, so colleagues reach it through your proxy with TLS.
       - "127.0.0.1:8000:8000"

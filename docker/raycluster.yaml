@@ -1,10 +1,10 @@
 # A lasting Ray cluster for KubeRay 1.5.1 or later. The operator makes the token and gives it to every pod (authOptions).
 #
-#     kubectl create secret generic quorum-keys --from-literal=wandb-api-key=...     # optional
+#     kubectl create secret generic quorum-keys --from-literal=wandb-api-key=...     # optional: the run then logs to wandb
 #     kubectl apply -f docker/raycluster.yaml
 #     kubectl port-forward svc/quorum-head-svc 8265
 #     export RAY_AUTH_TOKEN=$(kubectl get secret quorum -o jsonpath='{.data.auth_token}' | base64 -d)
-#     quorum submit experiment=finer_3b_bird data.root=/data cluster=nodes cluster.address=http://127.0.0.1:8265 --base /runs
+#     quorum submit experiment=finer_3b_bird data.root=/data cluster=nodes cluster.address=http://127.0.0.1:8265 logging.wandb.mode=auto --base /runs
 #
 # Yours to change: image, number of workers, resources, and the two volume claims: databases (read-only) and runs.
 apiVersion: ray.io/v1
@@ -53,9 +53,10 @@ spec:
           - {name: shm, emptyDir: {medium: Memory, sizeLimit: 16Gi}}
   workerGroupSpecs:
     - groupName: gpu
+      # No autoscaling: a run is planned for the machines that it finds at its start. Change all three.
       replicas: 2
-      minReplicas: 0
-      maxReplicas: 8
+      minReplicas: 2
+      maxReplicas: 2
       rayStartParams: {}
       template:
         spec:

@@ -1,5 +1,6 @@
 # One training as a RayJob: KubeRay makes a cluster, runs the job, and removes the cluster.
 #
+#     kubectl create secret generic quorum-keys --from-literal=wandb-api-key=...     # optional: the run then logs to wandb
 #     kubectl apply -f docker/rayjob.yaml
 #     kubectl get rayjob quorum-train -w
 #
@@ -11,7 +12,7 @@ metadata:
 spec:
   entrypoint: >-
     quorum train experiment=finer_3b_bird data.root=/data cluster=nodes run.dir=/runs sft.cache=/runs/.cache/sft
-    resume=auto
+    resume=auto logging.wandb.mode=auto
   backoffLimit: 3
   shutdownAfterJobFinishes: true
   ttlSecondsAfterFinished: 600

@@ -108,6 +108,33 @@ def test_composes_worker_can_be_given_the_gpus():
     assert (device["driver"], device["capabilities"]) == ("nvidia", ["gpu"])
 
 
+@pytest.mark.parametrize("name", ["compose.yaml", "raycluster.yaml", "rayjob.yaml"])
+def test_a_file_that_passes_wandbs_key_turns_wandb_on_in_its_training(name):
+    text = (DOCKER / name).read_text()
+    (command,) = re.findall(r"quorum submit .*", text) or [read(name)["spec"]["entrypoint"]]
+    assert "WANDB_API_KEY" in text
+    settings = [word for word in shlex.split(command) if "=" in word]
+    assert load(TrainConfig, "train", settings).logging.wandb.mode == "auto"
+
+
+def test_composes_default_folders_are_in_the_checkout_and_not_beside_its_file():
+    volumes = [volume for service in read("compose.yaml")["services"].values() for volume in service["volumes"]]
+    folders = re.findall(r":-(\.[^}]*)}", " ".join(volumes))
+    assert {(DOCKER / folder).resolve() for folder in folders} == {ROOT / "data", ROOT / "project"}
+
+
+@pytest.mark.parametrize("name", ["raycluster.yaml", "rayjob.yaml"])
+def test_a_cluster_without_an_autoscaler_names_no_range_of_workers(name):
+    spec = read(name)["spec"]
+    (group,) = spec.get("rayClusterSpec", spec)["workerGroupSpecs"]
+    assert group["minReplicas"] == group["replicas"] == group["maxReplicas"]
+
+
+def test_no_file_shows_a_container_gpus_that_it_has_not_asked_for():
+    files = [DOCKER / "Dockerfile", *DOCKER.glob("*.yaml")]
+    assert [file.name for file in files if "NVIDIA_VISIBLE_DEVICES" in file.read_text()] == []
+
+
 def test_the_ray_jobs_entrypoint_is_a_valid_training():
     words = shlex.split(read("rayjob.yaml")["spec"]["entrypoint"])
     assert words[:2] == ["quorum", "train"]
