@@ -15,6 +15,7 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from conf.errors import QuorumError
 from conf.output import write_folder
 from conf.terminal import say
+from operate.export.generation import write_generation_config
 from operate.export.gguf import read_writable_config, write_gguf
 from operate.export.ollama import make_chat_template, write_modelfile
 from operate.export.origin import find_first_training, find_origin
@@ -144,8 +145,8 @@ class ExportFailed(QuorumError):
 
 
 def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
-    """Copies the policy and its licence, and writes quorum.json and README.md. `gguf`, f16 or q8_0, adds a GGUF file
-    and a Modelfile. Raises QuorumError.
+    """Copies the policy and its licence, and writes quorum.json, generation_config.json and README.md. `gguf`, f16 or
+    q8_0, adds a GGUF file and a Modelfile. Raises QuorumError.
     """
     if folder.exists():
         raise ExportFailed(f"{folder} exists: choose another folder")
@@ -160,6 +161,7 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
             shutil.copytree(run.policy, hidden, dirs_exist_ok=True, copy_function=shutil.copyfile)  # not read-only
             _carry_settings(run, hidden)
             add_earlier_rope_keys(hidden)  # checkpoints of earlier releases lack them
+            write_generation_config(hidden)
             for file in origin.files if (origin := find_origin(run.config)) else ():
                 shutil.copyfile(file, hidden / file.name)
             if gguf is not None:

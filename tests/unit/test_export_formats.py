@@ -57,6 +57,33 @@ def test_a_gguf_file_holds_the_same_model(run, tmp_path, architecture, kind, err
     assert AutoTokenizer.from_pretrained(tmp_path / "back").chat_template.startswith("{% if messages[0]['role'] ==")
 
 
+def test_an_export_decodes_as_its_scores_were_measured_and_not_as_its_base_model(run, tmp_path):  # noqa: F811
+    from transformers import GenerationConfig
+
+    from trainer.sft.base_model import train_tokenizer
+
+    chosen, tokenizer = trained_run(run), train_tokenizer([TEXT] * 20, TinyModel().vocabulary, 256)
+    tokenizer.save_pretrained(chosen.policy)
+    qwens = {"do_sample": True, "repetition_penalty": 1.1, "temperature": 0.7, "top_p": 0.8, "top_k": 20}
+    base = json.dumps(qwens | {"eos_token_id": [905, 903], "pad_token_id": 903})
+    (chosen.policy / "generation_config.json").write_text(base)
+    (chosen.policy / "config.json").write_text('{"bos_token_id": 901, "eos_token_id": 905}')
+    folder = export(chosen, tmp_path / "out")
+
+    assert json.loads((folder / "generation_config.json").read_text()) == {
+        "do_sample": False,
+        "repetition_penalty": 1.0,
+        "max_new_tokens": open_model(str(run)).carried.sampling.max_tokens,
+        "bos_token_id": 901,
+        "pad_token_id": 903,
+        "eos_token_id": [905, 903, tokenizer.eos_token_id],
+    }
+    read = GenerationConfig.from_pretrained(folder)
+    read.validate(strict=True)  # as when a fine-tuned model is saved
+    assert read.get_generation_mode() == "greedy_search"
+    assert (chosen.policy / "generation_config.json").read_text() == base
+
+
 TOOLS_AND_THINKING = (
     "{% if tools %}<tool_call>{% endif %}"
     "{% if messages[0]['role'] != 'system' %}<|im_start|>system\nYou are a helper.<|im_end|>\n{% endif %}"
