@@ -22,7 +22,7 @@ _START = (
     " runpy.run_module(module, run_name='__main__', alter_sys=True)"
 )
 ENGINE = "QUORUM_ENGINE"
-"""The environment variable with which a user asks for vLLM, and so for weights that are not rounded."""
+"""The environment variable with which a user asks for vLLM, and so for weights that are not rounded, or for the CPU."""
 SOCKET_BYTES = 107
 PLACES = ("/tmp", "/var/tmp", "/dev/shm")
 

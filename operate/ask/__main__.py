@@ -5,7 +5,7 @@ you have verified gets your own query. For any other, the model writes several c
 weighed. --fallback names a larger model for the unsure ones. With --log it then asks whether the answer is right, and
 keeps the question as training data if so. A trained agent plays one episode instead, which is shown turn by turn. With
 --server the candidates come from `quorum serve RUN`; queries still run here. QUORUM_ENGINE=vllm answers with vLLM,
-and weights that are not rounded.
+and weights that are not rounded. QUORUM_ENGINE=cpu answers on the CPU, which leaves the GPU to a training.
 
 Examples:
   quorum ask shop "how many lamps are there?"

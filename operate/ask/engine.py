@@ -38,9 +38,9 @@ class GenerationStalled(QuorumError):
 
 def needs_vllm(model: AskedModel) -> bool:
     """Whether the device or the user has decided for vLLM. Raises QuorumError."""
-    if (named := os.environ.get(ENGINE, "")) not in ("", "vllm"):
-        raise QuorumError(visible(f"{ENGINE}={named} names no engine: write {ENGINE}=vllm, or leave it unset"))
-    return bool(named) or model.accelerator != "cpu"
+    if (named := os.environ.get(ENGINE, "")) not in ("", "vllm", "cpu"):
+        raise QuorumError(visible(f"{ENGINE}={named} names no engine: write {ENGINE}=vllm or cpu, or leave it unset"))
+    return named == "vllm" or model.accelerator != "cpu"
 
 
 def choose_engine(model: AskedModel, *, seed: int) -> "QuickEngine | LocalEngine | EngineProcess":

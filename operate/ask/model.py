@@ -3,6 +3,7 @@
 No engine starts here, and neither torch nor transformers is imported.
 """
 
+import os
 from argparse import Namespace
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -10,6 +11,7 @@ from pathlib import Path
 from typing import Literal
 
 from conf.installation import device_of, installed
+from conf.processes import ENGINE
 from conf.processor import choose_dtype
 from conf.schema.data import DialogsData, JsonlData
 from conf.schema.endpoint import EndpointConfig
@@ -171,13 +173,14 @@ def open_version(project: Path, version: Version) -> AskedModel:
 
 
 def model_of_run(run: TrainedRun) -> AskedModel:
-    """A checkpoint with the engine of its training, or with that of a CPU if the GPU build is missing. Raises
-    RecordsDamaged.
+    """A checkpoint with the engine of its training, or with that of a CPU if the user asks for it or the GPU build is
+    missing. Raises RecordsDamaged.
     """
     config = run.config
     engine, accelerator = config.engine, config.accelerator
     if accelerator == "gpu" and _find_accelerator() == "cpu":
-        say(f"{config.name} was trained on a GPU, and answers on the CPU here: Quorum's `gpu` extra is not installed")
+        why = f"{ENGINE}=cpu" if _wants_cpu() else "Quorum's `gpu` extra is not installed"
+        say(f"{config.name} was trained on a GPU, and answers on the CPU here: {why}")
         engine, accelerator = ENGINES["cpu"].model_copy(update={"max_model_len": engine.max_model_len}), "cpu"
     return AskedModel(
         name=config.name,
@@ -189,8 +192,15 @@ def model_of_run(run: TrainedRun) -> AskedModel:
     )
 
 
+def _wants_cpu() -> bool:
+    """The user keeps the GPU for something else, such as a training."""
+    return os.environ.get(ENGINE) == "cpu"
+
+
 def _find_accelerator() -> Literal["cpu", "gpu"]:
-    """The device of the installed build of vLLM."""
+    """The device of the installed build of vLLM, unless the user asks for the CPU."""
+    if _wants_cpu():
+        return "cpu"
     vllm = installed("vllm")
     return "cpu" if vllm is None or device_of(vllm) == "cpu" else "gpu"
 

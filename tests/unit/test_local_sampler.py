@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from conf.errors import QuorumError
-from conf.load import load
+from conf.load import load, to_yaml
 from conf.schema.rollout import PromptConfig, SamplingConfig
 from conf.schema.root import TrainConfig
 from operate.ask import engine
@@ -132,6 +132,23 @@ def test_vllm_answers_where_it_is_asked_for_or_needed(model, opened, monkeypatch
     assert ([one.text for one in found.completions], opened) == (["by vLLM"] * 3, [])
     told = [line for line in capsys.readouterr().err.splitlines() if "through vLLM" in line]
     assert [said in line for line in told] == [True] * bool(said)
+
+
+@pytest.mark.parametrize("source", ["model", "run"])
+def test_the_user_can_keep_a_model_off_the_gpu(model, opened, tmp_path, monkeypatch, source):
+    checkpoint = tmp_path / "run" / "checkpoints" / "step-000001"
+    shutil.copytree(model.policy, checkpoint / "policy")
+    (checkpoint / "MANIFEST.json").write_text("{}")
+    config = load(TrainConfig, "train", ["experiment=finer_3b_spider", "data.root=x"])
+    (tmp_path / "run" / "config.yaml").write_text(to_yaml(config))
+    monkeypatch.setattr("operate.ask.model.installed", lambda package: "0.32.0")  # the GPU build
+    assert engine.needs_vllm(open_model(str(tmp_path / source)))
+
+    monkeypatch.setenv("QUORUM_ENGINE", "cpu")
+    on_cpu = open_model(str(tmp_path / source))
+    with closing(open_sampler(on_cpu)) as sampler:
+        [found] = sampler.sample([task_of(on_cpu, question(model, "Who barks?"))], n=1, sampling=GREEDY)
+    assert (on_cpu.accelerator, len(opened), len(found.completions)) == ("cpu", 1, 1)
 
 
 def test_an_unknown_engine_and_a_model_without_weights_are_refused(model, monkeypatch):

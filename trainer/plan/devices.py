@@ -6,6 +6,7 @@ import subprocess
 from typing import Literal
 
 from conf.errors import QuorumError
+from conf.processes import ENGINE
 
 QUERY_S = 30.0
 CONTEXT_BYTES = 2**30
@@ -23,7 +24,7 @@ def fit_share(share: float, devices: int = 1) -> float:
         if share <= 0:
             raise QuorumError(
                 f"other programs leave {free / 2**30:.1f} of the GPU's {total / 2**30:.1f} GiB: end them (nvidia-smi "
-                "lists them), or choose another GPU with CUDA_VISIBLE_DEVICES"
+                f"lists them), choose another GPU with CUDA_VISIBLE_DEVICES, or answer on the CPU with {ENGINE}=cpu"
             )
     return share
 
