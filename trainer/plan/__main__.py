@@ -2,6 +2,7 @@
 
 Prints the place and memory of each process, and the time and cost of a step. It takes the settings of `quorum train`.
 On a CPU it times the machine for a few seconds, and counts the tokens of the data if that is given.
+For a model on the hub whose size it does not know, it fetches config.json and no weights.
 
 Examples:
   quorum plan experiment=finer_3b_bird cluster=split
@@ -11,6 +12,7 @@ Examples:
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
+from pathlib import Path
 
 from conf.cli import run_entrypoint
 from conf.errors import ConfigError, QuorumError
@@ -19,8 +21,8 @@ from conf.options import groups, settings_of
 from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
 from conf.terminal import say
-from records.model_folder import local_folder
-from rollout.shape import shape_of
+from records.model_folder import local_folder, model_folder
+from rollout.shape import PUBLISHED, ModelShape, shape_of
 from rollout.tasks import load_tasks
 from trainer.command import with_written_fixed
 from trainer.model_check import check_policy
@@ -48,7 +50,7 @@ def _plan(config: TrainConfig) -> int:
     settings = read_command_line(sys.argv[1:], "train").settings
     config = with_written_fixed(config, settings)
     machine_of = here if _is_for_these_devices(config, settings) else assumed
-    shape, machine = shape_of(config.model, folder), machine_of(config)
+    shape, machine = _find_shape(config, folder), machine_of(config)
     for sentence in find_misfits(config, shape):
         say(f"warning: {sentence}")
     if change := choose(config, shape, machine):
@@ -66,6 +68,14 @@ def _plan(config: TrainConfig) -> int:
     if folder is not None:
         check_policy(config, folder)
     return 0
+
+
+def _find_shape(config: TrainConfig, folder: Path | None) -> ModelShape:
+    """`folder` is the model's, if that is on this machine. Raises QuorumError."""
+    model = config.model
+    if folder is None and model.type == "pretrained" and model.path not in PUBLISHED:
+        folder = model_folder(model, ["config.json"])
+    return shape_of(model, folder)
 
 
 def _is_for_these_devices(config: TrainConfig, settings: Sequence[str]) -> bool:

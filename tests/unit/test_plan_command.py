@@ -1,0 +1,41 @@
+"""What `quorum plan` prints for the command lines of the documents."""
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+import trainer.plan.__main__
+
+SPIDER = "experiment=finer_3b_spider"
+
+
+@pytest.fixture(autouse=True)
+def _offline(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """No GPU of this machine counts, and the hub has only its cache."""
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path / "hub"))
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", True)
+
+
+def run_plan(line: str, monkeypatch: pytest.MonkeyPatch) -> int:
+    monkeypatch.setattr(sys, "argv", ["plan", *line.split()])
+    return trainer.plan.__main__.main()
+
+
+def test_a_model_of_the_hub_is_sized_from_its_config_without_weights(tmp_path, monkeypatch, capsys):
+    line = f"{SPIDER} model.path=HuggingFaceTB/SmolLM2-1.7B-Instruct model.revision=main"
+    assert run_plan(line, monkeypatch) == 1
+    assert "the hub does not give it" in capsys.readouterr().err
+
+    cached = tmp_path / "hub" / "models--HuggingFaceTB--SmolLM2-1.7B-Instruct"  # as `quorum new` leaves it
+    snapshot = cached / "snapshots" / ("a" * 40)
+    snapshot.mkdir(parents=True)
+    (cached / "refs").mkdir()
+    (cached / "refs" / "main").write_text(snapshot.name)
+    sizes = {"hidden_size": 2048, "intermediate_size": 8192, "num_hidden_layers": 24, "num_attention_heads": 32}
+    config = sizes | {"model_type": "llama", "vocab_size": 49152, "tie_word_embeddings": True}
+    (snapshot / "config.json").write_text(json.dumps(config))
+    assert run_plan(line, monkeypatch) == 0
+    assert "1,711.4 M parameters" in capsys.readouterr().out
