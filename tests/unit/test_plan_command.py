@@ -1,14 +1,19 @@
 """What `quorum plan` prints for the command lines of the documents."""
 
 import json
+import re
 import sys
 from pathlib import Path
 
 import pytest
 
 import trainer.plan.__main__
+from rollout.launch import transfer_backend
+from tests.unit.test_plan_choice import choice, configured
 
 SPIDER = "experiment=finer_3b_spider"
+ONE_HOST = "cluster=split pipeline.prompts_per_step=8 learner.ranks=4 rollout.workers=4"
+TWO_HOSTS = "cluster=nodes cluster.nodes=2 pipeline.prompts_per_step=16 learner.ranks=8 rollout.workers=8"
 
 
 @pytest.fixture(autouse=True)
@@ -39,3 +44,13 @@ def test_a_model_of_the_hub_is_sized_from_its_config_without_weights(tmp_path, m
     (snapshot / "config.json").write_text(json.dumps(config))
     assert run_plan(line, monkeypatch) == 0
     assert "1,711.4 M parameters" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("settings", "hosts"), [(ONE_HOST, 1), (TWO_HOSTS, 2)])
+def test_the_reference_job_uses_all_eight_gpus_of_each_host_and_nccl(monkeypatch, capsys, settings, hosts):
+    assert run_plan(f"{SPIDER} {settings}", monkeypatch) == 0
+    places = re.findall(r"node (\d) device (\d):", capsys.readouterr().out)
+    assert sorted(places) == [(str(host), str(device)) for host in range(hosts) for device in range(8)]
+    config = configured(f"{SPIDER} data.root=x {settings}")
+    assert choice(config) == {}  # where memory is short, the plan would change the transfer
+    assert transfer_backend(config.rollout, config.cluster) == "nccl"
