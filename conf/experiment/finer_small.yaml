@@ -1,5 +1,5 @@
 # @package _global_
-# FINER-SQL's recipe on two CPU cores, in 20 minutes: SmolLM2-135M writes a plan before its SQL, and GRPO trains it on
+# FINER-SQL's recipe on two CPU cores, in a quarter of an hour: SmolLM2-135M writes a plan before its SQL, and GRPO trains it on
 # 32 candidates with four rewards and a KL penalty. A short SFT stage teaches only the form of a plan (docs/finer.md).
 defaults:
   - override /data: demo
@@ -19,15 +19,18 @@ sft:
   frozen: [embeddings, mlp]
   frozen_layers: 8
   every: 10000
+  # It needs about two. A limit that followed pipeline.minutes would give each length of a run its own stage.
+  minutes: 10
   # All seeds of GRPO start from one stage.
   seed: 0
 algo:
+  advantage: {scale: batch}
   unsolved: gold
   trained_completions: 8
 # A plan is far shorter than the reasoning of the published model.
 reward:
   format: {min_reasoning_chars: 15}
-  memory: {min_reasoning_chars: 15, min_words: 4, min_column_mentions: 0, min_column_density: 0.0}
+  memory: {min_reasoning_chars: 10, min_words: 3, min_column_mentions: 0, min_column_density: 0.0, same_database: true}
 # ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu. On a CPU, the engine samples the next step on one
 # core while the learner trains on the other.
 rollout:
@@ -42,13 +45,13 @@ learner:
   frozen: [embeddings, mlp]
   frozen_layers: 8
   # Constant, because nobody knows the last step in advance.
-  learning_rate: 1.5e-4
+  learning_rate: 1.0e-4
   warmup_steps: 3
 # The steps are an upper limit.
 pipeline:
-  minutes: 19
+  minutes: 15
   steps: 10000
   prompts_per_step: 4
   max_staleness: ${by_device:1,0}
-evaluation: {tasks: 100, n: 30}
+evaluation: {tasks: 100, n: 30, temperature: 0.8}
 checkpoint: {every: 20, keep: 1}

@@ -169,7 +169,7 @@ class Batcher:
                 trained[index] = [None] * len(group.results)
                 golds.append(gold_sequence(index, prompt.token_ids, self.golds[prompt.task.id]))
             elif self._unsolved(group):  # kept for a KL term, an entropy bonus, or for what the loss divides by
-                trained[index] = [0.0] * len(group.results)
+                trained[index] = [None if advantage is None else 0.0 for advantage in trained[index]]
             elif self.algo.solved == "likeliest" and any(result.correct for result in group.results):
                 trained[index] = _only_likeliest_right(group)
         sequences = training_sequences(
