@@ -51,15 +51,22 @@ def with_implied(overrides: Sequence[str]) -> list[str]:
     typed = typed_values(overrides)
     implied = [f"experiment={OWN_DATA}", *_give_way(typed)] if defaults_to_own_data(overrides) else []
     if implied or typed.get("experiment") in (OWN_DATA, f"{OWN_DATA}_large"):
-        if typed.get("data.type", typed.get("data", "jsonl")) == "jsonl" and typed.keys().isdisjoint(_HELDOUT):
-            implied.append(f"data.heldout_share={HELDOUT_SHARE}")
+        implied += _hold_out(typed, default_data="jsonl")
         if "sft.steps" in typed and "sft.epochs" not in typed and "sft" not in typed:
             implied.append("sft.epochs=null")
+    if typed.get("experiment") == "finer_small":
+        implied += _hold_out(typed, default_data="demo")
     # These two cannot have an SFT stage, and the experiment takes them all the same.
     branches = typed.get("environment.history", "append") != "append"
     if typed.get("experiment") == "agent_4b" and (branches or typed.get("environment.parser", "null") != "null"):
         implied += [] if any(name.startswith(("sft", "data.sft")) for name in typed) else ["sft=none"]
     return [*implied, *overrides]
+
+
+def _hold_out(typed: Mapping[str, str], *, default_data: str) -> list[str]:
+    """A share of the user's own questions, unless others are named."""
+    own = typed.get("data.type", typed.get("data", default_data)) == "jsonl"
+    return [f"data.heldout_share={HELDOUT_SHARE}"] if own and typed.keys().isdisjoint(_HELDOUT) else []
 
 
 def _give_way(typed: Mapping[str, str]) -> Iterator[str]:

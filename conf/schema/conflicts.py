@@ -130,10 +130,18 @@ def _plans_can_be_taught(config: "TrainConfig") -> None:
             "sft.plans teaches single questions in SQL, not agents, conversations or the metric language: set "
             "sft.plans=false"
         )
-    if config.sft.enabled and (config.sft.search_minutes or config.sft.spellings > 1 or config.data.type == "mix"):
+    data = config.data
+    own = {
+        "sft.search_minutes": config.sft.search_minutes > 0,
+        "sft.spellings": config.sft.spellings > 1,
+        "data=mix": data.type == "mix",
+        "data.sft": data.type == "jsonl" and data.sft is not None,
+        "data.grown": data.type == "jsonl" and data.grown is not None,
+    }
+    if config.sft.enabled and (written := [name for name, given in own.items() if given]):
         raise ValueError(
-            "with sft.plans, SFT imitates only the practice questions, as they are: set sft.plans=false, or "
-            "sft.search_minutes=0 and sft.spellings=1 with data that is no mix"
+            f"with sft.plans, SFT imitates only the practice questions: leave out {' and '.join(written)}, or set "
+            "sft.plans=false"
         )
 
 

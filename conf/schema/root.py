@@ -30,6 +30,10 @@ from conf.schema.stages import (
 
 SFT_SHARE = 2 / 3
 """The most that an SFT stage takes of pipeline.minutes, unless pipeline.paced decides (trainer/pace.py)."""
+PUBLISHED_LOSES = (
+    "the published reward pays a wrong query for running. With SmolLM2-135M it taught less than execution alone "
+    "(docs/finer.md), and we have not tried a larger model: we recommend reward=dense algo.advantage.scale=batch"
+)
 
 
 def _only_the_total(instead: list[str]) -> str:
@@ -145,6 +149,8 @@ class TrainConfig(Section):
             yield from wrong_earns_most(self.reward)
         elif self._without_ranks_and_penalties:
             yield _only_the_total(self._without_ranks_and_penalties)
+        if self._follows_publication:
+            yield PUBLISHED_LOSES
         if self.model.type == "pretrained" and self.model.random_weights and not self.sft.enabled:
             yield (
                 "model.random_weights=true is what an SFT stage starts from, and without one the folder's weights are "
@@ -166,6 +172,14 @@ class TrainConfig(Section):
                 f"rollout.engine.max_model_len={self.rollout.engine.max_model_len} is beyond model.max_positions="
                 f"{self._fewer_positions}, which the engine takes instead: lower the former or raise the latter"
             )
+
+    @property
+    def _follows_publication(self) -> bool:
+        """Whether a pretrained model is trained with FINER-SQL's reward and objective."""
+        reward, algo = self.reward, self.algo
+        pays_running = reward.execution.enabled and reward.execution.wrong_result > 0 and not reward.rank_correct_first
+        published = algo.loss.type == "grpo" and algo.kl.coefficient > 0 and self.prompt.thinking
+        return self.model.type == "pretrained" and pays_running and published
 
     def usable(self) -> Self:
         return self._with_positions()._with_embedder()

@@ -70,6 +70,16 @@ PARTS = {
         importers=("trainer.pace", "trainer.evaluator"),
         is_used=lambda config: False,  # a job's driver is on a cluster, and evaluates with the services
     ),
+    "minutes": Part(
+        modules=("trainer.plan.minutes", "trainer.plan.probe", "trainer.plan.tokens"),
+        importers=("trainer.plan.duration",),
+        is_used=lambda config: False,  # they are estimated only for a run on the driver's own machine
+    ),
+    "gpu": Part(
+        modules=("trainer.weights.gpu",),
+        importers=("trainer.weights.sender",),
+        is_used=lambda config: config.cluster.accelerator == "gpu",
+    ),
     "search": Part(modules=("trainer.search",), importers=("trainer.run",), is_used=_may_search),
     "plans": Part(
         modules=("trainer.sft.plans", "rollout.tasks.practice"),

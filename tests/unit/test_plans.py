@@ -8,6 +8,7 @@ import sqlglot
 
 from conf.errors import ConfigError, DataError
 from conf.load import load
+from conf.own_data import with_implied
 from conf.schema.root import TrainConfig
 from rewards.sql.dialect import dialect_of
 from rollout.tasks import load_tasks
@@ -105,7 +106,23 @@ def test_the_stage_does_not_depend_on_the_database_of_the_run(tmp_path):
     assert config.model_copy(update={"prompt": prompt}).for_sft() == config
 
 
-@pytest.mark.parametrize("setting", ["sft.search_minutes=1", "prompt.language=metric"])
+def test_the_twin_holds_out_a_share_where_no_file_is_named(tmp_path):
+    own = ["experiment=finer_small", "data=jsonl", "data.train=questions.jsonl"]
+    assert "data.heldout_share=0.15" in with_implied(own)
+    assert with_implied([*own, "data.heldout=held.jsonl"]) == [*own, "data.heldout=held.jsonl"]
+    assert with_implied(["experiment=finer_small"]) == ["experiment=finer_small"]
+
+
+@pytest.mark.parametrize("experiment", ["finer_3b_spider", "finer_3b_bird", "finer_0_5b_bird"])
+def test_the_published_recipe_names_the_reward_that_we_recommend(experiment):
+    settings = [f"experiment={experiment}", "data.root=data"]
+    (warning,) = load(TrainConfig, "train", settings).doubts()
+    advice = warning.rpartition("we recommend ")[2].split()
+    assert advice[0] == "reward=dense"
+    assert not list(load(TrainConfig, "train", [*settings, *advice]).doubts())
+
+
+@pytest.mark.parametrize("setting", ["sft.search_minutes=1", "prompt.language=metric", "data.grown=grown.jsonl"])
 def test_what_practice_cannot_teach_is_refused(tmp_path, setting):
     with pytest.raises(ConfigError, match="set sft.plans=false"):
         twin(tmp_path, setting)

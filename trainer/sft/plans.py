@@ -6,6 +6,7 @@ A plan names what the query uses, each name once and without values. So it stays
 no argument for the query, and a query that cannot be parsed has none.
 """
 
+import logging
 import re
 from collections.abc import Iterable
 from dataclasses import replace
@@ -24,6 +25,8 @@ from rollout.tasks.practice import load_practice
 from trainer.sft.corpus import trace_of
 from trainer.sft.short import short_answers
 
+logger = logging.getLogger(__name__)
+
 
 def with_plans(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     """The practice questions in place of those for SFT, and a plan before each answer that has no reasoning. GRPO
@@ -34,6 +37,7 @@ def with_plans(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     if not config.sft.enabled:
         return replace(tasks, traces=traces)
     practice, stage = load_practice(Path(config.sft.cache)), config.for_sft()
+    logger.info(f"SFT teaches the form of a plan on {len(practice)} practice questions, and on none of this run's")
     shown = {task.id: Trace(reasoning="", sql=task.gold_sqls[0]) for task in practice}
     if config.prompt.language == "short":
         with ExecutorPool(config.reward.server.executors) as pool:

@@ -6,6 +6,7 @@ again. Prompts in the model's folder are not used, and a model with layers after
 
 import json
 import logging
+import os
 from collections.abc import Sequence
 from functools import lru_cache
 from pathlib import Path
@@ -29,6 +30,7 @@ POOLINGS = {
 """The tokens whose states are averaged."""
 MAX_TOKENS = 4096
 """A longer text is cut at its end, also if the model could read it."""
+LARGE_PARAMETERS, MOST_THREADS = 100_000_000, 16
 _MODULES = ("Transformer", "Pooling", "Normalize")
 
 
@@ -79,8 +81,20 @@ def read_pooling(folder: Path) -> slice:
     return POOLINGS[modes[0]]
 
 
+def count_threads(parameters: int, *, cores: int) -> int:
+    """A small model leaves the cores to engine and learner. A large one would need minutes for a group on one thread,
+    and takes half of them.
+
+    >>> count_threads(23_000_000, cores=24), count_threads(596_000_000, cores=24), count_threads(596_000_000, cores=1)
+    (1, 12, 1)
+    """
+    if parameters < LARGE_PARAMETERS:
+        return 1
+    return max(1, min(MOST_THREADS, cores // 2))
+
+
 class PooledModel:
-    """Computes on one thread, because engine and learner need the cores. Raises EmbedderUnavailable."""
+    """Raises EmbedderUnavailable."""
 
     def __init__(self, model: str, device: str) -> None:
         folder = fetch_model(model)
@@ -101,6 +115,7 @@ class PooledModel:
         except (OSError, ValueError, RuntimeError) as error:
             raise EmbedderUnavailable(f"the embedding model {model!r} cannot be loaded: {error}") from error
         self._longest = min(_read_longest(folder), self._tokenizer.model_max_length)
+        self._threads = count_threads(self._model.num_parameters(), cores=len(os.sched_getaffinity(0)))
         self._vector = lru_cache(maxsize=KEPT_TEXTS)(self._compute)
         self.dimensions = int(self._model.config.hidden_size)
         self.computed = 0
@@ -111,7 +126,7 @@ class PooledModel:
         import torch
 
         threads = torch.get_num_threads()
-        torch.set_num_threads(1)
+        torch.set_num_threads(self._threads)
         try:
             with torch.inference_mode():
                 rows = [self._vector(text) for text in texts]
