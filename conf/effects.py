@@ -23,9 +23,8 @@ from conf.schema.base import Needs, Section
 
 EXPERIMENT, COMMAND_LINE = 1, 2
 """The order in which settings were written. Each further override on the command line counts one more."""
-_OFF = (None, False, (), "none", "off", "disabled")
+_OFF = (False, (), "none", "off", "disabled")
 """0 equals False, and so is among them."""
-_ZERO_IS_A_CHOICE = ("seed", "temperature", "max_token_staleness")
 _CONDITION = re.compile(r"([\w.]+?)(?:(!=|=|>)(.*))?")
 
 
@@ -82,15 +81,15 @@ def without_effect(config: BaseModel, written: Written) -> Iterator[Idle]:
 
 
 def _is_off(config: BaseModel, name: str) -> bool:
-    """Whether a setting is null, false, 0, an empty list or a word for off. `Needs` may name a further such value."""
+    """Whether a setting is null, or has a default that is off. Any other false or 0 may be a choice."""
     value: Any = config
+    default = None
     for part in name.split("."):
         if not isinstance(value, BaseModel) or part not in type(value).model_fields:
             return False
+        default = type(value).model_fields[part].default
         value = getattr(value, part)
-    if name.rpartition(".")[2] in _ZERO_IS_A_CHOICE:
-        return value is None
-    return value in _OFF
+    return value is None or (value == default and value in _OFF)
 
 
 def _unmet(config: BaseModel, written: Written, name: str) -> Iterator[Idle]:

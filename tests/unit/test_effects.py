@@ -21,7 +21,7 @@ from conf.options import FOLDER, groups, settings_of
 from conf.schema.base import Needs
 from conf.schema.benchmark import JsonlBenchmark, SpiderBenchmark
 from conf.schema.measure import AblationConfig, SimulationConfig
-from conf.schema.root import TrainConfig
+from conf.schema.root import PUBLISHED_LOSES, TrainConfig
 from conf.schema.selector import SELECTOR_MARK
 from conf.sweep import combinations
 from measure.ablation.runs import planned
@@ -117,9 +117,7 @@ def test_a_switch_may_be_off_where_it_is_off_anyway_and_not_on(others: str, name
     [
         "evaluation.every=0 evaluation.patience=null",
         "experiment=one_database data.train=/x evaluation.every=0 evaluation.patience=null",
-        "evaluation=none evaluation.every=0 evaluation.n=0",
-        "reward.atomic.enabled=false reward.atomic.needs_execution=false",
-        "reward.atomic.enabled=false reward.atomic.shaping.epsilon=0",
+        "experiment=one_database data.train=/x sft.enabled=false sft.search_minutes=0",
         "sft.frozen=[mlp] learner.lora.rank=4 sft.frozen=[]",
     ],
 )
@@ -133,10 +131,10 @@ def test_a_zero_that_switches_nothing_off_still_needs_an_effect() -> None:
 
 
 def test_a_later_setting_may_switch_off_what_those_before_it_have_tuned() -> None:
-    tuned, off = "reward.memory.copy_overlap=0.5", "reward.memory.enabled=false"
+    tuned, off = "reward.atomic.needs_execution=false", "reward.atomic.enabled=false"
     _, (said,) = warned([tuned, off])
-    assert said.startswith("reward.memory.copy_overlap has no effect")
-    with pytest.raises(ConfigError, match="reward.memory.copy_overlap has no effect"):
+    assert said.startswith("reward.atomic.needs_execution has no effect")
+    with pytest.raises(ConfigError, match="reward.atomic.needs_execution has no effect"):
         load(TrainConfig, "train", [off, tuned])
 
 
@@ -254,13 +252,14 @@ def _refusal(page: str, schema: type[BaseModel], primary: str, settings: list[st
             if lacking
             else [(page, settings, str(error))] * ("give exactly one of predictions" not in str(error))
         )
-    return [(page, settings, line) for line in said]
+    return [(page, settings, line) for line in said if line != PUBLISHED_LOSES]
 
 
 @pytest.mark.parametrize("name", groups()["experiment"])
 def test_every_experiment_parses(name: str) -> None:
-    places = {"demo": [], **dict.fromkeys(("jsonl", "dialogs"), ["data.train=/data/train.jsonl"])}
+    places = {"demo": [], "demo_small": [], **dict.fromkeys(("jsonl", "dialogs"), ["data.train=/data/train.jsonl"])}
     data = places.get(settings_of(name)[0]["data"], ["data.root=/data"])
     taught = ["data.sft=/data/rows.jsonl"] * (settings_of(name)[0].get("sft") == "teacher")
     config, said = warned([f"experiment={name}", *data, *taught])
-    assert (config.run.name, said) == (name, [])
+    published = name in ("finer_3b_spider", "finer_3b_bird", "finer_0_5b_bird")
+    assert (config.run.name, said) == (name, [PUBLISHED_LOSES] if published else [])

@@ -32,7 +32,7 @@ def task(name: str, source: str = "") -> SqlTask:
 
 def test_every_source_of_single_questions_can_take_part() -> None:
     assert {*LOADERS} - {"mix", "dialogs", "demo_dialogs", "sparc", "cosql"} == {*MixData.model_fields} - {"type"}
-    only_measured, presets = {"interact"}, {"spider_whole"}
+    only_measured, presets = {"interact"}, {"spider_whole", "demo_small"}
     assert {*LOADERS} | only_measured | presets == {path.stem for path in (FOLDER / "data").glob("*.yaml")}
 
 

@@ -265,7 +265,7 @@ def test_unanswerable_lines_count_in_the_confidence_and_in_no_accuracy(run, caps
         with open(name, "a") as file:
             file.write(json.dumps({"question": question, "expected": "unanswerable", "database": "pack.sqlite"}) + "\n")
     run("pipeline.steps=1")
-    (*_, sure, _, last), weighed = capsys.readouterr().out.splitlines(), read_weighed(RUN)[1]
+    (*_, sure, _, _, last), weighed = capsys.readouterr().out.splitlines(), read_weighed(RUN)[1]
     assert (last.startswith("Right on 3 of 4"), sure.startswith("Nothing is called sure: that takes 22")) == (
         True,
         True,

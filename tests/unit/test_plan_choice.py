@@ -126,10 +126,10 @@ def test_the_recipe_for_large_models_fits_gaming_cards_beside_a_desktop(size, gi
 def test_a_refusal_names_the_host_memory_and_the_device_that_the_choices_need():
     job = f"{SPIDER} plan.gpu_memory_gib=45 plan.node_memory_gib=64"
     config = configured(job)
-    with pytest.raises(PlanImpossible, match="^on a device of 45 GiB the run needs 67 GiB of host memory") as told:
+    with pytest.raises(PlanImpossible, match="^on a device of 45 GiB the run needs 69 GiB of host memory") as told:
         checked_plan(config, shape_of(config.model), assumed)
     device = int(re.search(r"with this host memory it needs a device of (\d+) GiB", str(told.value))[1])
-    for name, least in (("plan.node_memory_gib", 67), ("plan.gpu_memory_gib", device)):
+    for name, least in (("plan.node_memory_gib", 69), ("plan.gpu_memory_gib", device)):
         assert [bool(choice(applied(config, {name: gib}))) for gib in (least - 1, least)] == [False, True]
 
 
