@@ -8,7 +8,7 @@ export TOKENIZERS_PARALLELISM := false
 # Hundreds of processes would compile this project's modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: setup gpu quickstart test test-changed test-wheel test-all unit embedders semantic-readers chaos lint metrics-page lock lock-gpu clean
+.PHONY: setup gpu quickstart finer_small test test-changed test-wheel test-all unit embedders semantic-readers chaos lint metrics-page lock lock-gpu clean
 
 # The distribution's Python comes first, if it has its headers: it is built with profile-guided optimisation, which
 # pyenv's is not by default, and the tests spend much of their time in imports.
@@ -47,10 +47,10 @@ gpu:
 
 # A finished run is never overwritten: the next one is called quickstart-2, unless ARGS says which run is meant.
 NAMED = $(findstring run.,$(ARGS))$(findstring resume=,$(ARGS))
-quickstart: setup
-	@name=quickstart; n=1; \
-	while grep -qs '"status": "finished"' runs/$$name/summary.json; do n=$$((n + 1)); name=quickstart-$$n; done; \
-	set -x; $(BIN)/python -m trainer experiment=quickstart $(if $(NAMED),,run.name=$$name) $(ARGS)
+quickstart finer_small: setup
+	@name=$@; n=1; \
+	while grep -qs '"status": "finished"' runs/$$name/summary.json; do n=$$((n + 1)); name=$@-$$n; done; \
+	set -x; $(BIN)/python -m trainer experiment=$@ $(if $(NAMED),,run.name=$$name) $(ARGS)
 
 SIDE_BY_SIDE := -n auto --maxprocesses 4
 SLOWEST := --durations=15

@@ -1,7 +1,7 @@
 # @package _global_
 # FINER-SQL's 3B model on Spider, for one device of 48 GiB or more, or of 24 with adapters. The published
 # hyper-parameters: 4,000 steps, 32 completions a prompt; 32 accumulated micro-batches of one completion are one
-# prompt a step. Raise pipeline.prompts_per_step on more devices. docs/models.md has the published memory reward.
+# prompt a step. Raise pipeline.prompts_per_step on more devices. docs/finer.md has the commands.
 defaults:
   - override /data: spider_whole
   - override /model: qwen2_5_coder_3b

@@ -31,8 +31,9 @@ from conf.schema.stages import (
 SFT_SHARE = 2 / 3
 """The most that an SFT stage takes of pipeline.minutes, unless pipeline.paced decides (trainer/pace.py)."""
 PUBLISHED_LOSES = (
-    "the published reward pays a wrong query for running. With SmolLM2-135M it taught less than execution alone "
-    "(docs/finer.md), and we have not tried a larger model: we recommend reward=dense algo.advantage.scale=batch"
+    "the published reward pays a wrong query for running. With SmolLM2-135M it taught less than execution alone, "
+    "which is reward=binary, and no dense reward taught more (docs/finer.md). We have not tried a larger model. For "
+    "all four components without that point, we recommend reward=dense algo.advantage.scale=batch"
 )
 
 

@@ -27,13 +27,13 @@ def leave_run(clone: Path, name: str, status: Status) -> None:
     assert (clone / "runs" / name / SUMMARY).is_file()
 
 
-def asked(clone: Path, arguments: str = "") -> str:
+def asked(clone: Path, arguments: str = "", target: str = "quickstart") -> str:
     """What the trainer gets."""
     # Beneath another make, as in `make test`, it would speak of folders.
-    command = ["make", "--no-print-directory", "-f", str(MAKEFILE), "quickstart", f"ARGS={arguments}"]
+    command = ["make", "--no-print-directory", "-f", str(MAKEFILE), target, f"ARGS={arguments}"]
     answer = subprocess.run(command, cwd=clone, capture_output=True, text=True, timeout=60)
     assert answer.returncode == 0, answer.stderr
-    return answer.stdout.removeprefix("-m trainer experiment=quickstart").strip()
+    return answer.stdout.removeprefix(f"-m trainer experiment={target}").strip()
 
 
 def test_a_second_quickstart_takes_the_next_free_name(clone):
@@ -42,6 +42,11 @@ def test_a_second_quickstart_takes_the_next_free_name(clone):
     assert asked(clone) == "run.name=quickstart-2"
     leave_run(clone, "quickstart-2", "finished")
     assert asked(clone) == "run.name=quickstart-3"
+
+
+def test_the_twin_has_its_own_experiment_and_names(clone):
+    leave_run(clone, "quickstart", "finished")
+    assert asked(clone, target="finer_small") == "run.name=finer_small"
 
 
 @pytest.mark.parametrize("arguments", ["resume=auto", "run.name=mine", "seed=1 run.dir=elsewhere"])

@@ -25,8 +25,8 @@ from tests.unit.test_tutorial import follow
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(1200)]
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = ("README.md", "docs/tutorial-1-database.md", "docs/tutorial-5-cluster.md")
-ELSEWHERE = re.compile(r"quorum (jobs|submit) |quorum train .*cluster=nodes| --help$")
-"""Commands that need a cluster, and help, which tests/unit/test_help.py reads."""
+ELSEWHERE = re.compile(r"quorum (jobs|submit|bench (spider|bird)) |quorum train .*(cluster=nodes|=finer_3b)| --help$")
+"""Commands that need a cluster, a GPU or a published data set, and help, which tests/unit/test_help.py reads."""
 
 STAGE = ("sft.epochs=null", "sft.steps=2", "sft.batch_size=4", "sft.every=0")
 SHORT = (
@@ -48,7 +48,13 @@ TINY = (
         "evaluation.every=0",
     ),
 )
+TWIN = (
+    *(*STAGE, "data.sft_size=1", "data.train_size=8", "pipeline.steps=2", "pipeline.prompts_per_step=1"),
+    *("rollout.group_size=4", "algo.trained_completions=2", "rollout.sampling.max_tokens=64"),
+    *("evaluation.before=false", "evaluation.tasks=2", "evaluation.n=2", "logging.wandb.mode=offline"),
+)
 MORE = {
+    "quorum train experiment=finer_small": TWIN,
     "quorum sft": STAGE,
     "quorum train experiment=quickstart": TINY,
     "quorum train config=mine/": NO_TIME_FOR_GRPO,
