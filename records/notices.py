@@ -31,8 +31,9 @@ IN_A_ROW = 3
 """Steps at which a finding must hold before it is told, unless the last of them has an evaluation."""
 MAX_WINDOW = 50
 """Most steps on each side of the comparison."""
-STANDARD_ERRORS = 2.5
-"""By so many the reward of wrong completions must have risen. Two would be too few for a test at every step."""
+STANDARD_ERRORS = 2.0
+"""By so many the reward of wrong completions must have risen. A quick rise widens the error of the first steps, so
+more would miss it. LEAST_RISE and IN_A_ROW keep chance out."""
 LEAST_RISE = 0.25
 """What they must add to the mean reward, in standard deviations of the reward in the first steps."""
 WRONG_PART = 2 / 3
