@@ -16,6 +16,7 @@ import pytest
 from operate.jobs.client import JobsClient, auth_headers
 from operate.jobs.head import Head, running_head, start_head
 from operate.jobs.submit import submit
+from tests.unrouted import without_route
 
 pytestmark = pytest.mark.integration
 ROOT = Path(__file__).resolve().parents[2]
@@ -32,10 +33,11 @@ def command(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 @pytest.fixture(scope="module")
 def place(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """A folder whose head ends with the tests."""
+    """A folder whose head ends with the tests. Its dashboard asks the clouds' metadata addresses, and has no route."""
     folder = tmp_path_factory.mktemp("place")
-    yield folder
-    command(folder, "operate.jobs", "shutdown")
+    with without_route():
+        yield folder
+        command(folder, "operate.jobs", "shutdown")
 
 
 @pytest.fixture(scope="module")
