@@ -52,6 +52,7 @@ def twin(folder, *overrides: str) -> TrainConfig:
         {"id": "oldest", "sql": "SELECT T1.name FROM dog AS T1 ORDER BY T1.age DESC LIMIT 1"},
         {"id": "traced", "sql": "SELECT age FROM dog", "trace": {"reasoning": "My own.", "sql": "SELECT age FROM dog"}},
         {"id": "answered", "answer": 12},
+        {"id": "taught", "answer": 9, "trace": {"reasoning": "A teacher's.", "sql": "SELECT max(age) FROM dog"}},
     ]
     file = folder / "questions.jsonl"
     file.write_text("".join(json.dumps(one | {"question": one["id"], "database": database}) + "\n" for one in lines))
@@ -74,6 +75,7 @@ def test_sft_imitates_only_practice_and_the_golds_of_grpo_get_plans(tmp_path):
     assert own["oldest"].sql == "SELECT name FROM dog ORDER BY age DESC LIMIT 1"
     assert own["traced"].reasoning == "My own."
     assert own["answered"] is None
+    assert own["taught"].reasoning == "A teacher's."
 
 
 def test_without_the_stage_the_golds_still_get_plans(tmp_path):

@@ -56,6 +56,11 @@ def test_the_best_wrong_completion_gains_nothing_where_its_group_is_kept():
     assert [one.advantage for one in batch.sequences] == [0.0, 0.0]
 
 
+def test_a_group_that_is_kept_for_the_kl_term_trains_no_more_completions_than_others():
+    batch = batch_of(group(1, 0.0, 0.2, 0.4, 0.6), kl={"coefficient": 0.04}, trained_completions=2)
+    assert [one.advantage for one in batch.sequences] == [0.0, 0.0]
+
+
 def test_hard_em_imitates_only_the_likeliest_right_completion():
     scored = group(0, 0.0, 1.0, 1.0, 1.0)
     trajectories = []

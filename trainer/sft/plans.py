@@ -32,7 +32,7 @@ def with_plans(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     """The practice questions in place of those for SFT, and a plan before each answer that has no reasoning. GRPO
     imitates those of the training questions with algo.unsolved=gold. Raises QuorumError.
     """
-    answers = [(task, trace_of(task, tasks)) for task in tasks.train if task.has_gold]
+    answers = [(task, trace_of(task, tasks)) for task in tasks.train if task.has_gold or task.id in tasks.traces]
     traces = {task.id: _with_plan(trace, task, config) for task, trace in answers}
     if not config.sft.enabled:
         return replace(tasks, traces=traces)
