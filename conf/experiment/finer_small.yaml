@@ -1,6 +1,7 @@
 # @package _global_
-# FINER-SQL's recipe on two CPU cores, in a quarter of an hour: SmolLM2-135M writes a plan before its SQL, and GRPO trains it on
-# 32 candidates with four rewards and a KL penalty. A short SFT stage teaches only the form of a plan (docs/finer.md).
+# FINER-SQL's recipe on two CPU cores, in a quarter of an hour: SmolLM2-135M writes a plan before its SQL, and GRPO
+# trains it on 32 candidates with four rewards and a KL penalty. A short SFT stage teaches only the form of a plan, and
+# a group without a right candidate imitates its gold query (docs/finer.md).
 defaults:
   - override /data: demo_small
   - override /model: smollm2_135m_sql
