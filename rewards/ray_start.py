@@ -95,11 +95,13 @@ def ray_folder() -> str | None:
 
 
 def give_token() -> None:
-    """Gives this process a token for its private Ray. Otherwise Ray would write one to a home folder that may be
-    read-only.
+    """Makes the private Ray of this process ask for a token, unless RAY_AUTH_MODE says otherwise. The process gets a
+    token of its own if Ray cannot write one to the home folder.
     """
+    # Before 2.59, Ray's default is to ask for none.
+    mode = os.environ.setdefault("RAY_AUTH_MODE", "token")
     has_token = any(os.environ.get(name) for name in ("RAY_AUTH_TOKEN", "RAY_AUTH_TOKEN_PATH"))
-    if not has_token and os.environ.get("RAY_AUTH_MODE", "").lower() != "disabled" and not home_holds_token():
+    if not has_token and mode.lower() != "disabled" and not home_holds_token():
         os.environ["RAY_AUTH_TOKEN"] = secrets.token_hex(32)
 
 

@@ -118,9 +118,11 @@ def test_no_short_folder_is_one_sentence(monkeypatch):
 
 def test_a_home_that_cannot_be_written_gets_a_token_of_the_process(tmp_path, monkeypatch):
     for name in ("RAY_AUTH_TOKEN", "RAY_AUTH_TOKEN_PATH", "RAY_AUTH_MODE"):
-        monkeypatch.delenv(name, raising=False)
+        monkeypatch.setenv(name, "")  # so that what give_token sets goes with the test
+        monkeypatch.delenv(name)
     monkeypatch.setenv("HOME", str(tmp_path))
     give_token()
+    assert os.environ["RAY_AUTH_MODE"] == "token"
     assert "RAY_AUTH_TOKEN" not in os.environ
     monkeypatch.setenv("HOME", "/proc/nothing")
     with pytest.raises(HeadFailed, match="the home folder cannot be written.*set RAY_AUTH_TOKEN_PATH"):
@@ -128,7 +130,6 @@ def test_a_home_that_cannot_be_written_gets_a_token_of_the_process(tmp_path, mon
     give_token()
     token = os.environ["RAY_AUTH_TOKEN"]
     assert len(token) == 64
-    monkeypatch.setenv("RAY_AUTH_TOKEN", token)  # so that it goes with the test
     assert auth_headers() == {"Authorization": f"Bearer {token}"}
 
 
