@@ -183,7 +183,7 @@ def _launch_behind(model: AskedModel, port: int, socket: str, key: str) -> tuple
 
 def _launch(asked: Asked, guard: Access, more: Sequence[str], *, host: str) -> tuple[list[str], dict[str, str]]:
     """vLLM's command and environment. Raises QuorumError."""
-    from operate.ask.leftovers import check_files_for_vllm  # it imports numpy
+    from rollout.leftovers import check_files_for_vllm  # it imports numpy
 
     check_files_for_vllm(asked.model.policy)
     # vLLM's own options may name another dtype.

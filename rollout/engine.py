@@ -24,6 +24,7 @@ from rewards.sql.completion import END_THINK, THINK
 from rollout.carriers import Completion
 from rollout.collector import Collector, Sampled
 from rollout.errors import GenerationFailed, RolloutError, WeightUpdateFailed
+from rollout.leftovers import check_files_for_vllm
 from rollout.port import EngineSpec, GenerationRequest, SampledGroup, check_length
 from rollout.preflight import check_context, check_model_folder, stop_tokens
 from rollout.tool_calls import BEGIN, END
@@ -52,6 +53,7 @@ class RolloutEngine:
         """
         folder = Path(spec.model)
         config = check_model_folder(folder)
+        check_files_for_vllm(folder)
         check_context(folder, config, spec.max_model_len)
         self._spec, collector = spec, Collector()
         with speed_up_imports(spec):

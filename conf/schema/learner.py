@@ -50,7 +50,7 @@ class PretrainedModel(Section):
     """The model: a Hugging Face folder; a run's folder, whose best evaluated checkpoint is used; a .gguf file, which is
     converted once; or a name on the Hugging Face hub, which is downloaded."""
     revision: Word | None = None
-    """Branch, tag or commit of a model on the hub (null: the newest)."""
+    """Branch, tag or commit of a model on the hub (null: the newest; for the Qwen presets a pinned commit)."""
     random_weights: bool = False
     """Read only the folder's config.json and start from random weights, to measure speed."""
     starter: ModelText | None = None

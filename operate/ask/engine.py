@@ -9,7 +9,6 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from contextvars import ContextVar
 from itertools import count
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from conf.errors import QuorumError
@@ -154,12 +153,10 @@ class LocalEngine:
 
     def start(self) -> "RolloutEngine":
         """The running engine. Raises RolloutError."""
-        from operate.ask.leftovers import check_files_for_vllm  # it imports numpy
         from rollout.engine import RolloutEngine  # it imports torch
 
         with self._turn:
             if self._engine is None:
-                check_files_for_vllm(Path(self._spec.model))
                 self._engine = RolloutEngine(self._spec)
             return self._engine
 

@@ -8,6 +8,7 @@ import yaml
 from conf.errors import QuorumError
 from conf.own_files import read_command_line
 from conf.paths import absolute, split_checkpoint
+from conf.revisions import choose_revision
 from conf.schema.root import TrainConfig
 from records.project_paths import SETTINGS, find_project
 from records.run_folder import CHECKPOINTS, CONFIG
@@ -90,7 +91,7 @@ def _read_cached(name: str, revision: str | None) -> Origin:
     from huggingface_hub.errors import HFValidationError
 
     try:
-        file = try_to_load_from_cache(name, "config.json", revision=revision)
+        file = try_to_load_from_cache(name, "config.json", revision=choose_revision(name, revision))
     except HFValidationError:  # the name of a folder that is gone
         return Origin()
     found = _read_folder(Path(file).parent) if isinstance(file, str) else Origin()

@@ -10,6 +10,7 @@ from importlib import metadata
 from pathlib import Path
 
 from conf.errors import first_line
+from conf.revisions import choose_revision
 from rollout.errors import ModelFolderMissing
 from rollout.models.gguf import converted
 from rollout.preflight import check_model_folder
@@ -34,6 +35,7 @@ def downloaded(name: str, revision: str | None, files: Patterns = None) -> Path:
     If the hub does not provide it, the cache is used, or else an installed package. A private model needs HF_TOKEN.
     Raises ModelFolderMissing, within seconds.
     """
+    revision = choose_revision(name, revision)
     if revision is not None and re.fullmatch("[0-9a-f]{40}", revision):
         # A commit never changes.
         if (cached := _cached(name, revision, files)) is not None:

@@ -8,7 +8,10 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import yaml
 
+import conf
+from conf.revisions import PINNED
 from conf.schema.learner import PretrainedModel
 from operate import models
 from records.model_folder import model_folder, policy_of
@@ -198,6 +201,21 @@ def test_without_the_hub_the_cache_serves_and_then_a_package(tmp_path, monkeypat
     assert model_folder(PretrainedModel(path=name)) == tmp_path / "packaged"  # weights are missing
     (snapshot / "model.safetensors").write_bytes(b"")
     assert model_folder(PretrainedModel(path=name)) == snapshot
+
+
+def test_every_qwen_preset_reads_a_pinned_commit_unless_a_revision_is_named(tmp_path):
+    presets = Path(conf.__file__).with_name("model").glob("qwen*.yaml")
+    assert {yaml.safe_load(file.read_text())["path"] for file in presets} < PINNED.keys()
+    name, newest = "Qwen/Qwen3-0.6B", "a" * 40
+    cached = tmp_path / "hub" / "models--Qwen--Qwen3-0.6B"
+    for commit in (PINNED[name], newest):
+        (cached / "snapshots" / commit).mkdir(parents=True)
+        (cached / "snapshots" / commit / "config.json").write_text("{}")
+        (cached / "snapshots" / commit / "model.safetensors").touch()
+    (cached / "refs").mkdir()
+    (cached / "refs" / "main").write_text(newest)
+    assert model_folder(PretrainedModel(path=name)).name == PINNED[name]
+    assert model_folder(PretrainedModel(path=name, revision="main")).name == newest
 
 
 def test_the_list_says_of_an_architecture_what_the_documented_table_says():

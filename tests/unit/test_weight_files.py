@@ -10,12 +10,15 @@ import torch
 from safetensors.torch import load_file, save_file
 from transformers import AutoModelForCausalLM
 
-from operate.ask.leftovers import check_files_for_vllm
+from conf.schema.rollout import EngineConfig
 from operate.ask.model import open_model
+from rollout.engine import RolloutEngine
 from rollout.errors import ModelFolderMissing
+from rollout.leftovers import check_files_for_vllm
 from rollout.native.engine import NativeEngine, find_obstacle
 from rollout.native.shape import read_shape
 from rollout.native.tensors import EMBEDDING, OUTPUT, drop_repeated_head, find_tensors
+from rollout.port import EngineSpec
 from tests.unit.test_native_engine import GREEDY, PROMPT, compute_logprobs, write_model
 
 SHARD = "model-00001-of-00001.safetensors"
@@ -73,6 +76,15 @@ def test_what_an_earlier_save_has_left_is_not_read_and_keeps_vllm_from_starting(
     assert answer(folder) == answer_with_transformers(folder) == expected
     with pytest.raises(ModelFolderMissing, match=f"vLLM would read {'model.safetensors.index' if indexed else left}"):
         check_files_for_vllm(folder)
+
+
+def test_the_engine_of_trainings_and_benchmarks_refuses_a_leftover_before_it_starts(folder):
+    save_file({name: -one for name, one in read_weights(folder).items()}, folder / "old.safetensors")
+    spec = EngineSpec(
+        model=str(folder), engine=EngineConfig(), max_model_len=32, seed=0, accelerator="cpu", weight_transfer="ipc"
+    )
+    with pytest.raises(ModelFolderMissing, match="vLLM would read old.safetensors"):
+        RolloutEngine(spec)
 
 
 def test_vllm_may_read_shards_that_repeat_the_single_file_until_one_is_changed(folder):

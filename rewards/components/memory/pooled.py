@@ -8,7 +8,7 @@ import json
 import logging
 import os
 from collections.abc import Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from conf.errors import QuorumError, first_line
+from conf.revisions import choose_revision
 
 logger = logging.getLogger(__name__)
 
@@ -46,14 +47,15 @@ def fetch_model(model: str) -> Path:
         return Path(model)
     from huggingface_hub import snapshot_download
 
+    download = partial(snapshot_download, model, revision=choose_revision(model), allow_patterns=FILES)
     try:
-        cached = Path(snapshot_download(model, allow_patterns=FILES, local_files_only=True))
+        cached = Path(download(local_files_only=True))
         if (cached / "modules.json").is_file() and any(cached.glob("*.safetensors")):
             return cached
     except (OSError, ValueError):
         logger.info(f"downloading the embedding model {model}")
     try:
-        return Path(snapshot_download(model, allow_patterns=FILES, ignore_patterns=["onnx/*", "openvino/*"]))
+        return Path(download(ignore_patterns=["onnx/*", "openvino/*"]))
     except Exception as error:  # an HTTP client's errors among others, and the client changes with the releases
         raise EmbedderUnavailable(
             f"the embedding model {model} is no folder here, and the hub does not give it "
