@@ -18,7 +18,13 @@ def add_checkpoint(to: ArgumentParser) -> None:
 
 
 def _model(to: ArgumentParser) -> None:
-    to.add_argument("run", metavar="RUN", help="a project, a run, an export, a name on the hub, or an endpoint's URL")
+    to.add_argument(
+        "run",
+        metavar="RUN",
+        nargs="?",
+        help="a project, a run, an export, a name on the hub, or an endpoint's URL (default: the model that comes with "
+        "Quorum)",
+    )
     add_checkpoint(to)
     to.add_argument("--name", help="the model of an endpoint that has several")
     to.add_argument(
@@ -125,7 +131,7 @@ def add_mcp(to: ArgumentParser) -> None:
 
 
 def add_serve(to: ArgumentParser) -> None:
-    to.usage = "%(prog)s RUN [--db NAME=FILE ...] [OPTIONS] [-- VLLM OPTIONS]"
+    to.usage = "%(prog)s [RUN] [--db NAME=FILE ...] [OPTIONS] [-- VLLM OPTIONS]"
     _model(to)
     to.add_argument("--db", metavar="NAME=FILE", action="append", default=[], help=f"{_DATABASE}; may be repeated")
     _feedback(to)

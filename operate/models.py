@@ -16,10 +16,8 @@ import yaml
 
 from conf.arguments import parser
 from conf.events import Lines, listening
-from conf.options import FOLDER
-from conf.schema.learner import PretrainedModel
 from conf.terminal import aligned, say, tell_errors, visible
-from records.model_folder import model_folder
+from records.model_folder import model_folder, read_choice
 from rollout.models.gguf import converted_folders
 from rollout.models.hub import PACKAGES, packaged
 
@@ -91,7 +89,7 @@ def _list(arguments: argparse.Namespace) -> str:
 
 
 def _get(arguments: argparse.Namespace) -> str:
-    model = _named(arguments.name)
+    model = read_choice(arguments.name)
     with listening(Lines(say)):
         folder = model_folder(model.model_copy(update={"revision": arguments.revision or model.revision}))
     return f"{visible(str(folder))}\n"
@@ -101,18 +99,8 @@ def _starter(arguments: argparse.Namespace) -> str:
     from operate.starter import write_starter  # it imports torch
 
     with listening(Lines(say)):
-        return (
-            f"{visible(write_starter(arguments.run, _named(arguments.base), arguments.to, credit=arguments.credit))}\n"
-        )
-
-
-def _named(name: str) -> PretrainedModel:
-    """The model of a choice of model=, or else the one with this path."""
-    group = FOLDER / "model" / f"{name}.yaml"
-    chosen = yaml.safe_load(group.read_text(encoding="utf-8")) if group.is_file() else {}
-    return PretrainedModel(
-        path=str(chosen.get("path", name)), revision=chosen.get("revision"), starter=chosen.get("starter")
-    )
+        told = write_starter(arguments.run, read_choice(arguments.base), arguments.to, credit=arguments.credit)
+    return f"{visible(told)}\n"
 
 
 VERBS = {"list": _list, "get": _get, "starter": _starter}

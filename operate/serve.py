@@ -38,7 +38,7 @@ from conf.web.address import authority, check_port
 from operate.ask.asker import check_single_turn
 from operate.ask.databases import name_databases as name_databases
 from operate.ask.engine import needs_vllm
-from operate.ask.model import AskedModel, open_named
+from operate.ask.model import AskedModel, choose_source, open_named
 from operate.ask.project import find_named_project
 from operate.ask.served import KEY
 from operate.serve_options import FILE as FILE
@@ -130,6 +130,7 @@ def environment(model: AskedModel) -> dict[str, str]:
 
 def _open_asked(arguments: Namespace, more: Sequence[str]) -> Asked:
     """Raises QuorumError."""
+    arguments.run = choose_source(arguments.run, has_database=bool(arguments.db))
     project = find_named_project(arguments.run)
     if arguments.n is not None and (arguments.n < 1 or not (arguments.db or project)):
         raise ServeRefused("--n is the number of candidates of POST /ask: it must be at least 1, and needs --db")

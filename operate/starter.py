@@ -13,7 +13,8 @@ from conf.schema.learner import PretrainedModel
 from records.carried import CARRIED, read_carried
 from records.digests import weights_digest
 from records.model_folder import model_folder
-from rollout.models.starter import DOWN, UP, About
+from rollout.models.starter import About
+from rollout.models.summed import DOWN, UP
 
 MOST_BYTES = 11_500_000
 """The adapters get the highest rank that fits."""

@@ -10,6 +10,7 @@ from typing import Literal, Self, TypeAlias
 from conf.arguments import LONGEST_TIMEOUT_S
 from conf.errors import ConfigError
 from conf.server_address import refuse_server_address
+from conf.shipped import SHIPPED
 from quorum._child import Holder
 from quorum._settings import plain_value, working_directory
 from quorum.results import Answer, NoAnswer, Run
@@ -98,7 +99,7 @@ class Model:
 
 
 def load(
-    model: Place | Run,
+    model: Place | Run = SHIPPED[0],
     *,
     checkpoint: str | int | None = None,
     name: str | None = None,
@@ -111,7 +112,8 @@ def load(
     """Opens a model for questions, with the prompt and the sampling that it carries. Raises QuorumError.
 
     Args:
-        model: a project, a run or its folder, an exported folder, a name on the hub, or the URL of an endpoint.
+        model: a project, a run or its folder, an exported folder, a name on the hub, or the URL of an endpoint. The
+            default comes with Quorum, and has not learned your database.
         checkpoint: of a run: "last", "best" or a step. None: the best, or the last if none was evaluated.
         name: the model of an endpoint that has several.
         server: the address of a `quorum serve` with this model, which then samples instead of an engine here.

@@ -2,8 +2,12 @@
 
 from pathlib import Path
 
+import yaml
+
+from conf.options import FOLDER
 from conf.paths import split_checkpoint
 from conf.schema.learner import PretrainedModel
+from conf.shipped import is_shipped
 from records.carried import CARRIED
 from records.checkpoint import MANIFEST, check_whole
 from records.digests import weights_digest
@@ -20,12 +24,16 @@ def model_folder(model: PretrainedModel, files: Patterns = None) -> Path:
     """The Hugging Face folder of a model: config.json, safetensors, tokenizer.
 
     `model.path` may be such a folder, a run or one of its checkpoints (`policy_of`), a GGUF file, which is converted
-    once, or a name on the hub, which is downloaded. `files` are patterns of the files that are needed; None: all, and
-    then model.starter is added. Raises ModelFolderMissing, and CheckpointInvalid for a run's damaged checkpoint.
+    once, a model that comes with Quorum, or a name on the hub, which is downloaded. `files` are patterns of the files
+    that are needed; None: all, and then model.starter is added.
+
+    Raises ModelFolderMissing, and CheckpointInvalid for a run's damaged checkpoint.
 
     >>> model_folder(PretrainedModel(path="runs/quickstart"))  # doctest: +SKIP
     PosixPath('runs/quickstart/checkpoints/step-000040/policy')
     """
+    if is_shipped(model.path) and model.starter is None:
+        model = read_choice(model.path)
     if model.starter is not None:
         read_about(model.starter)  # before a download
     here = local_folder(model.path)
@@ -33,6 +41,19 @@ def model_folder(model: PretrainedModel, files: Patterns = None) -> Path:
     if model.starter is None or files is not None:
         return base
     return apply_starter(model.starter, base, weights_digest(base), name=model.path, carried_file=CARRIED)
+
+
+def read_choice(name: str) -> PretrainedModel:
+    """The model of a choice of model=, or else the one with this path.
+
+    >>> read_choice("smollm2_135m_sql").starter, read_choice("owner/model").path
+    ('smollm2_135m', 'owner/model')
+    """
+    group = FOLDER / "model" / f"{name}.yaml"
+    chosen = yaml.safe_load(group.read_text(encoding="utf-8")) if group.is_file() else {}
+    return PretrainedModel(
+        path=str(chosen.get("path", name)), revision=chosen.get("revision"), starter=chosen.get("starter")
+    )
 
 
 def local_folder(path: str) -> Path | None:

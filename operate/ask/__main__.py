@@ -7,7 +7,10 @@ keeps the question as training data if so. A trained agent plays one episode ins
 --server the candidates come from `quorum serve RUN`; queries still run here. QUORUM_ENGINE=vllm answers with vLLM,
 and weights that are not rounded. QUORUM_ENGINE=cpu answers on the CPU, which leaves the GPU to a training.
 
+Without RUN, the model that comes with Quorum answers. It needs no training, but has not learned your database.
+
 Examples:
+  quorum ask --db shop.sqlite "how many lamps are there?"
   quorum ask shop "how many lamps are there?"
   quorum ask runs/quickstart --db singers.sqlite "how many singers are there?"
   quorum ask exported --db singers.sqlite --questions questions.txt --output answers.csv
@@ -28,6 +31,7 @@ from rich.segment import Segment, Segments
 from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.events import Lines, listening, showing_file_notes
+from conf.shipped import is_shipped
 from conf.terminal import say, table, tell_errors, terminable, visible
 from operate.ask.agent import show_episode
 from operate.ask.answer import FROM_LOOKUP, NoAnswer, VotedAnswer
@@ -35,7 +39,7 @@ from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.databases import as_df, check_database
 from operate.ask.log import check_log, offer, open_log
 from operate.ask.many import FORMATS, answer_json, format_lines, format_table, read_question_file
-from operate.ask.model import AskedModel, open_named
+from operate.ask.model import AskedModel, choose_source, open_named
 from operate.ask.project import find_database
 from records.files import Json, write_atomically
 
@@ -158,6 +162,21 @@ def _write(text: str, file: Path | None) -> None:
         raise QuorumError(f"--output {file} cannot be written: {error.strerror}") from error
 
 
+def _tell_model_from_question(arguments: argparse.Namespace) -> None:
+    """A single word beside a database is the question, unless it names a model. Raises QuorumError."""
+    has_database = bool(arguments.db or arguments.table)
+    lacks_question = arguments.question is None and arguments.questions is None
+    if has_database and lacks_question and arguments.run is not None and not _names_a_model(arguments.run):
+        arguments.run, arguments.question = None, arguments.run
+    arguments.run = choose_source(arguments.run, has_database=has_database)
+
+
+def _names_a_model(word: str) -> bool:
+    """Also a mistyped path does: it is no question, and must not start a download."""
+    looks_like_path = "/" in word and " " not in word
+    return looks_like_path or os.path.exists(word) or is_shipped(word)
+
+
 def _check_arguments(arguments: argparse.Namespace) -> None:
     """Raises QuorumError, and takes the format from the name of the output."""
     if (arguments.question is None) == (arguments.questions is None):
@@ -205,6 +224,7 @@ def _answer(arguments: argparse.Namespace) -> int:
 def main() -> int:
     # QUESTION may be absent, and argparse otherwise looks for it only directly behind RUN.
     arguments = parser("operate.ask").parse_intermixed_args()
+    _tell_model_from_question(arguments)
     _check_arguments(arguments)
     if not arguments.db and not arguments.table:
         arguments.db = find_database(arguments.run)

@@ -19,6 +19,7 @@ from conf.schema.learner import PretrainedModel
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
 from conf.schema.stages import EvaluationConfig
+from conf.shipped import SHIPPED, is_shipped
 from conf.terminal import say
 from operate.ask.endpoint import open_endpoint, read_fallback
 from operate.ask.project import find_named_project, read_project_data
@@ -41,6 +42,10 @@ PLAIN_HOSTED = PLAIN.model_copy(update={"sampling": SamplingConfig()})
 """A hosted model may reason, whatever the prompt says, and needs the tokens for it."""
 ENGINES = {"cpu": EngineConfig(dtype=choose_dtype("cpu"), kv_cache_gib=1.0, block_size=32), "gpu": EngineConfig()}
 """For a model without a run, by device."""
+NOT_LEARNED = (
+    "has not learned your database, so it is often wrong: check each query. To teach it, run "
+    "`quorum new mine --db FILE --questions FILE`, and then `quorum train config=mine/quorum.yaml`"
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -149,11 +154,22 @@ def open_model(
     else:
         model = _open_hosted(source, name) if hosted else _open_folder(source)
     model.read_lookup()  # a damaged one is refused before an engine starts
+    if is_shipped(source):
+        say(f"{source} {NOT_LEARNED}")
     if model.plain:
         say(f"{source} carries no {CARRIED}, so it gets a general prompt, which may not be the one of its training")
     if larger and model.is_agent:
         raise NotUsable(f"{source} is an agent, which has no unsure answers for a fallback")
     return replace(model, timeout=timeout, fallback=larger)
+
+
+def choose_source(named: str | None, *, has_database: bool) -> str:
+    """RUN of a command line, or without one the model that comes with Quorum. Raises QuorumError."""
+    if named is not None:
+        return named
+    if not has_database:
+        raise NotUsable("name a project, or a database with --db FILE")
+    return SHIPPED[0]
 
 
 def open_named(arguments: Namespace, *, served: bool = False) -> AskedModel:

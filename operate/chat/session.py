@@ -14,7 +14,7 @@ from conf.schema.data import JsonlData
 from conf.terminal import say
 from operate.ask.asker import Question, task_of
 from operate.ask.databases import name_databases
-from operate.ask.model import AskedModel, open_named
+from operate.ask.model import AskedModel, choose_source, open_named
 from operate.ask.training_file import Judgement, TrainingFile
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply, Result, Verdict
@@ -204,6 +204,7 @@ class Session:
 
 def open_session(arguments: Namespace, databases: Sequence[str], *, verb: str) -> Session:
     """Checks the arguments of `quorum chat` or `quorum mcp`. No engine starts. Raises QuorumError."""
+    arguments.run = choose_source(arguments.run, has_database=bool(databases))
     named = name_databases(databases, arguments.run)
     step_in_name = "@" in arguments.run and not os.path.exists(arguments.run)
     if arguments.server and (arguments.checkpoint is not None or step_in_name):

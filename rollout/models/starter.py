@@ -22,7 +22,6 @@ from rollout.prompt.tokenizer import tokenizer_files
 logger = logging.getLogger(__name__)
 
 SHIPPED = Path(__file__).with_name("starters")
-UP, DOWN = ".up", ".down"
 
 
 class StarterUnfit(ModelFolderMissing):
@@ -101,21 +100,13 @@ def apply_starter(starter: str, base: Path, digest: str, *, name: str, carried_f
 
 def _write_sum(file: Path, base: Path, folder: Path) -> None:
     """Raises OSError, StarterUnfit."""
-    from safetensors.torch import load_file, save_file  # with torch
+    from rollout.models.summed import AdapterDamaged, write_sum  # it imports numpy
 
-    weights = {name: one.float() for part in base.glob("*.safetensors") for name, one in load_file(part).items()}
-    adapters = load_file(file)
-    for name in {name.removesuffix(UP).removesuffix(DOWN) for name in adapters}:
-        try:
-            weights[name] += adapters[name + UP].float() @ adapters[name + DOWN].float()
-        except (KeyError, RuntimeError) as error:
-            raise StarterUnfit(
-                f"{file} is damaged, since its adapter of {name} fits no matrix: get it again"
-            ) from error
-        if not weights[name].isfinite().all():
-            raise StarterUnfit(f"{file} is damaged, since its adapter of {name} is not finite: get it again")
     folder.mkdir()
-    save_file(weights, folder / "model.safetensors", metadata={"format": "pt"})
+    try:
+        write_sum(file, base, folder / "model.safetensors")
+    except AdapterDamaged as error:
+        raise StarterUnfit(f"{file} is damaged, since {error}: get it again") from error
     (folder / "model.safetensors").chmod(0o644)
     for name in ("generation_config.json", *tokenizer_files(base)):
         if (base / name).is_file():

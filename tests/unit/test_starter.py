@@ -7,13 +7,19 @@ import torch
 import yaml
 from safetensors.torch import load_file, save_file
 
+from benchmarks.carried import carried_by
+from conf.arguments import parser
 from conf.options import FOLDER
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import PromptConfig
+from operate.ask.__main__ import _tell_model_from_question
+from operate.ask.model import choose_source, open_model
 from operate.models import main
 from records.carried import Carried, read_carried, write_carried
 from records.model_folder import model_folder
+from records.trained_run import NotUsable
 from rollout.models.starter import SHIPPED, StarterUnfit, read_about
+from rollout.models.summed import write_sum
 
 CARRIED = Carried(prompt=PromptConfig(language="short", thinking=False))
 
@@ -83,3 +89,52 @@ def test_the_shipped_adapters_are_small_credited_and_made_for_the_recipe():
     assert prompt.model_copy(update={"selector": None}) == PromptConfig(
         **yaml.safe_load((FOLDER / "prompt/short.yaml").read_text())
     )
+
+
+def test_the_sum_has_the_same_bits_on_every_processor(tmp_path):
+    draw = torch.Generator().manual_seed(0)
+    base = {"matrix": torch.randn(192, 576, generator=draw).bfloat16(), "norm": torch.ones(7, dtype=torch.float16)}
+    up, down = (torch.randn(*shape, generator=draw).bfloat16() for shape in ((192, 68), (68, 576)))
+    write_model(tmp_path / "base", base)
+    save_file({"matrix.up": up, "matrix.down": down}, tmp_path / "adapters.safetensors")
+    write_sum(tmp_path / "adapters.safetensors", tmp_path / "base", tmp_path / "sum.safetensors")
+    product = torch.zeros(192, 576)
+    for rank in range(68):
+        product += torch.outer(up[:, rank].float(), down[rank].float())
+    written = load_file(tmp_path / "sum.safetensors")
+    assert torch.equal(written["matrix"], base["matrix"].float() + product)
+    assert torch.equal(written["norm"], torch.ones(7))
+
+
+@pytest.mark.parametrize(
+    ("words", "model", "question"),
+    [
+        (["--db", "shop.sqlite", "How many lamps cost 3/4?"], "smollm2_135m_sql", "How many lamps cost 3/4?"),
+        (["lamps?", "--table", "shop.csv"], "smollm2_135m_sql", "lamps?"),
+        (["--db", "shop.sqlite", "--questions", "asked.txt"], "smollm2_135m_sql", None),
+        (["mine", "--db", "shop.sqlite", "--questions", "asked.txt"], "mine", None),
+        (["mine", "--db", "shop.sqlite", "lamps?"], "mine", "lamps?"),
+        (["runs/typo", "--db", "shop.sqlite"], "runs/typo", None),
+        (["mine", "--db", "shop.sqlite"], "mine", None),
+    ],
+)
+def test_the_shipped_model_answers_only_if_no_other_is_named(words, model, question, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "mine").mkdir()
+    arguments = parser("operate.ask").parse_intermixed_args(words)
+    _tell_model_from_question(arguments)
+    assert (arguments.run, arguments.question) == (model, question)
+
+
+def test_the_shipped_model_opens_by_its_name_and_says_how_to_teach_it(made, monkeypatch, capsys):
+    base, _, file = made
+    monkeypatch.setattr("records.model_folder.read_choice", lambda name: PretrainedModel(path=base, starter=str(file)))
+    model = open_model("smollm2_135m_sql")
+    assert (model.name, model.carried) == ("smollm2_135m_sql", CARRIED)
+    assert "has not learned your database" in capsys.readouterr().err
+    assert carried_by("smollm2_135m_sql") == CARRIED
+
+
+def test_without_a_model_a_database_is_needed():
+    with pytest.raises(NotUsable, match="name a project, or a database with --db FILE"):
+        choose_source(None, has_database=False)

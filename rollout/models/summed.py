@@ -1,0 +1,91 @@
+"""Writes a model's weights with starter adapters added, in float32.
+
+It holds one tensor at a time and needs no torch, so a user's first answer does not wait for that import.
+"""
+
+import json
+import math
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+import numpy as np
+from safetensors import safe_open
+
+from rollout.native.tensors import read_header
+
+UP, DOWN = ".up", ".down"
+_ALIGNMENT = 8
+"""safetensors pads its header to a multiple of this many bytes."""
+
+
+class AdapterDamaged(Exception):
+    """The text says what is wrong with which adapter."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Stored:
+    name: str
+    file: Path
+    dtype: str
+    shape: tuple[int, ...]
+    offset: int
+
+    def read(self) -> np.ndarray:
+        if self.dtype != "BF16":
+            with safe_open(self.file, "numpy") as opened:
+                return np.array(opened.get_tensor(self.name), np.float32)
+        # numpy has no bfloat16, which is the upper half of a float32.
+        bits = np.fromfile(self.file, "<u2", math.prod(self.shape), offset=self.offset).astype(np.uint32)
+        bits <<= 16
+        return bits.view(np.float32).reshape(self.shape)
+
+
+def write_sum(adapters: Path, base: Path, file: Path) -> None:
+    """Writes the weights of the folder `base` to `file`. Raises AdapterDamaged, ModelFolderMissing and OSError."""
+    weights, factors = _list_tensors(sorted(base.glob("*.safetensors"))), _list_tensors([adapters])
+    adapted = {name.removesuffix(UP).removesuffix(DOWN) for name in factors}
+    if unknown := sorted(adapted - weights.keys()):
+        raise AdapterDamaged(f"its adapter of {unknown[0]} fits no matrix")
+    with file.open("wb") as opened:
+        opened.write(_format_header(weights.values()))
+        for name, stored in weights.items():
+            values = stored.read()
+            if name in adapted:
+                _add_product(values, name, factors)
+            values.tofile(opened)
+
+
+def _list_tensors(files: Iterable[Path]) -> dict[str, _Stored]:
+    tensors = {}
+    for file in files:
+        header, start, _ = read_header(file)
+        header.pop("__metadata__", None)
+        for name, entry in header.items():
+            offset = start + entry["data_offsets"][0]
+            shape = tuple(entry["shape"])
+            tensors[name] = _Stored(name=name, file=file, dtype=entry["dtype"], shape=shape, offset=offset)
+    return tensors
+
+
+def _add_product(matrix: np.ndarray, name: str, factors: dict[str, _Stored]) -> None:
+    try:
+        with np.errstate(all="ignore"):  # the check below names it
+            # einsum adds rank by rank on every processor. BLAS does not, and a run knows its start by these bits.
+            matrix += np.einsum("ik,kj->ij", factors[name + UP].read(), factors[name + DOWN].read())
+    except (KeyError, ValueError) as error:
+        raise AdapterDamaged(f"its adapter of {name} fits no matrix") from error
+    if not np.isfinite(matrix).all():
+        raise AdapterDamaged(f"its adapter of {name} is not finite")
+
+
+def _format_header(tensors: Iterable[_Stored]) -> bytes:
+    entries: dict[str, object] = {"__metadata__": {"format": "pt"}}
+    begin = 0
+    for tensor in tensors:
+        end = begin + math.prod(tensor.shape) * np.dtype(np.float32).itemsize
+        entries[tensor.name] = {"dtype": "F32", "shape": tensor.shape, "data_offsets": (begin, end)}
+        begin = end
+    text = json.dumps(entries).encode()
+    text += b" " * (-len(text) % _ALIGNMENT)
+    return len(text).to_bytes(8, "little") + text
