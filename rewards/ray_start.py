@@ -58,6 +58,8 @@ def start_private_ray(cpus: int, *, metrics: bool = False) -> None:
     """
     os.environ.setdefault("RAY_worker_niceness", str(NICENESS))
     give_token()
+    if (core := sys.modules.get("ray._raylet")) is not None:
+        core.Config.initialize("")  # Ray has read RAY_AUTH_MODE at its import; it refreshes its own default so too
     folder = ray_folder()
     for tries_left in reversed(range(START_TRIES)):
         before = set(psutil.Process().children(recursive=True))
