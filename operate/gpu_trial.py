@@ -114,14 +114,14 @@ def try_layout(cluster: str) -> list[Trial]:
 
 def trial(cluster: str, variant: Variant = PLAIN) -> Trial:
     """Runs the job in a temporary folder, which stays only if it holds the logs of a failure."""
-    from rollout.launch import transfer_backend
+    from rollout.weights.transport import choose_transport
     from trainer.run import run
 
     folder = Path(tempfile.mkdtemp(prefix="quorum-doctor-"))
     kept = None
     try:
         config = configuration(cluster, folder, variant)
-        done = Trial(cluster=cluster, transfer=transfer_backend(config.rollout, config.cluster), variant=variant.name)
+        done = Trial(cluster=cluster, transfer=choose_transport(config), variant=variant.name)
         begun = Path(config.run.dir) / config.run.name
         failure: tuple[str, str] | None = None
         try:

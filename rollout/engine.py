@@ -16,7 +16,7 @@ the engine (see worker.py).
 """
 
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -36,7 +36,7 @@ from rollout.vllm_backend import (
     speed_up_imports,
     weights_changed,
 )
-from rollout.weights.handle import NcclHandle, SharedMemoryHandle, SyncReport, WeightHandle
+from rollout.weights.handle import NcclHandle, SharedMemoryHandle, SyncReport, WeightHandle, list_changed
 from rollout.weights.shared_memory import SegmentReader
 
 if TYPE_CHECKING:
@@ -127,7 +127,7 @@ class RolloutEngine:
             WeightsSuperseded: the weights are gone before anything was loaded; the engine goes on with the old ones.
             WeightUpdateFailed: the weights did not arrive whole; the engine refuses to generate from then on.
         """
-        from rollout.weights.receiver import init_payload, update_payload
+        from rollout.weights.receiver import choose_update, init_payload
 
         began = time.perf_counter()
         if isinstance(handle, SharedMemoryHandle):
@@ -138,9 +138,9 @@ class RolloutEngine:
                 self._call("init_weight_transfer_engine", init_payload(handle, rank_offset=rank_offset))
                 self._session = handle.session
             self._call("start_weight_update")
-            self._call("update_weights", update_payload(handle))
+            self._call(*choose_update(handle))
             self._call("finish_weight_update")
-            weights_changed(self._engine, self._spec, [tensor.name for tensor in handle.tensors])
+            weights_changed(self._engine, self._spec, list_changed(handle))
         except WeightUpdateFailed as error:
             self._broken = True
             raise WeightUpdateFailed(
@@ -185,7 +185,7 @@ class RolloutEngine:
                 raise GenerationFailed(f"the engine did not wake up (rollout.sleep=true): {error}") from error
             self._asleep = False
 
-    def _call(self, method: str, *arguments: Any) -> None:
+    def _call(self, method: str | Callable[..., None], *arguments: Any) -> None:
         self._engine.collective_rpc(method, args=arguments)
 
     def _group(self, group: str, sampled: list[Sampled]) -> SampledGroup:

@@ -16,6 +16,7 @@ from rollout.placement import on_reserved_device
 from rollout.port import EngineSpec, PortFactory
 from rollout.processor import cpu_environment
 from rollout.vllm_backend import environment
+from rollout.weights.transport import transfer_backend
 from rollout.worker import RayWorkerPort
 
 
@@ -39,15 +40,6 @@ def worker_options(engine: EngineConfig, cluster: ClusterConfig) -> dict[str, An
         return options | {"num_cpus": 0 if cluster.address is None else engine.threads}
     share = cluster.rollout_gpus if engine.tensor_parallel_size == 1 else float(engine.tensor_parallel_size)
     return options | {"num_cpus": 1, "num_gpus": share} | on_reserved_device(cluster)
-
-
-def transfer_backend(config: RolloutConfig, cluster: ClusterConfig) -> str:
-    """The weight-transfer backend for rollout.weight_transfer=auto."""
-    if config.weight_transfer != "auto":
-        return config.weight_transfer
-    if cluster.accelerator == "cpu":
-        return "shared_memory"
-    return "ipc" if cluster.colocate else "nccl"
 
 
 def ray_workers(

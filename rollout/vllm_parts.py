@@ -23,6 +23,7 @@ PARTS = {
     "WeightTransferInitInfo": f"{_TRANSFER}.base",
     "WeightTransferUpdateInfo": f"{_TRANSFER}.base",
     "WeightTransferEngineFactory": f"{_TRANSFER}.factory",
+    "set_current_vllm_config": "vllm.config",
     "ParallelLMHead": "vllm.model_executor.layers.vocab_parallel_embedding",
     "initialize_layerwise_reload": "vllm.model_executor.model_loader.reload",
     "finalize_layerwise_reload": "vllm.model_executor.model_loader.reload",

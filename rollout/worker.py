@@ -36,7 +36,7 @@ from rollout.errors import (
     WorkerNotStarted,
 )
 from rollout.port import EngineSpec, GenerationRequest, SampledGroup
-from rollout.weights.handle import SyncReport, WeightHandle
+from rollout.weights.handle import SharedMemoryHandle, SyncReport, WeightHandle
 from rollout.weights.shared_memory import on_this_machine
 
 logger = logging.getLogger(__name__)
@@ -183,6 +183,8 @@ class RolloutWorker:
     def __init__(self, spec: EngineSpec) -> None:
         self._spec = spec
         self._loop: EngineLoop | None = None
+        self._bases: dict[str, str] = {}
+        """For the driver's folder of the weights below adapters, that on this machine."""
 
     def start(self) -> int:
         """Starts the engine and returns its policy version. Raises the error of a failed start."""
@@ -225,7 +227,7 @@ class RolloutWorker:
         running.
         """
         began = started = time.perf_counter()
-        with on_this_machine(handle) as local:  # the engine goes on generating during a download
+        with on_this_machine(self._with_local_base(handle)) as local:  # the engine goes on generating meanwhile
             requested = time.perf_counter()
 
             def update(engine: Any) -> SyncReport:
@@ -239,6 +241,18 @@ class RolloutWorker:
 
     def sleep(self) -> None:
         self._running.call(lambda engine: engine.sleep())
+
+    def _with_local_base(self, handle: WeightHandle) -> WeightHandle:
+        """A resumed engine has started from a checkpoint, so its machine may lack the weights below the adapters."""
+        if not isinstance(handle, SharedMemoryHandle) or handle.base is None:
+            return handle
+        folder = handle.base.folder
+        if folder not in self._bases:
+            try:
+                self._bases[folder] = fetch_folder(folder)
+            except FilesNotCopied as error:
+                raise ModelFolderMissing(str(error)) from error
+        return dataclasses.replace(handle, base=dataclasses.replace(handle.base, folder=self._bases[folder]))
 
     @property
     def _running(self) -> EngineLoop:

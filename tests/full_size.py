@@ -15,6 +15,7 @@ from transformers.initialization import no_init_weights
 
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape, to_config
+from rollout.weights.transport import choose_transport
 from tests.live_tensors import LiveBytes
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner import fused, loading, logprobs
@@ -125,7 +126,7 @@ def count_peak(config: TrainConfig, shape: ModelShape, *, sft: bool) -> int:
         policy = _load_for_sft(config) if sft else loading.load_trained(_learner_spec(config, "policy", "policy"))
         parts = (config.sft_frozen if sft else config.learner.kept)[0]
         held = [torch.empty_like(one) for one in policy.parameters() if one.requires_grad for _ in range(2)]
-        if config.rollout.weight_transfer != "shared_memory":
+        if choose_transport(config) != "shared_memory":
             held += [
                 torch.empty(one.shape, dtype=torch.bfloat16)
                 for _, one in gathered_weights(policy.language_model, sharded=False, frozen=not parts)

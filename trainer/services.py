@@ -17,12 +17,13 @@ from records.checkpoint import Checkpoint
 from rewards.actor import ray_actors
 from rewards.client import RewardClient
 from rollout.episodes import MultiTurn
-from rollout.launch import ray_workers, transfer_backend
+from rollout.launch import ray_workers
 from rollout.placement import reserve_device
 from rollout.pool import RolloutPool
 from rollout.port import PortFactory
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.token_audit import TokenAudit
+from rollout.weights.transport import choose_transport, sends_adapters, transfer_backend
 from trainer.evaluate import evaluation_reward
 from trainer.kept import find_kept
 from trainer.learner.actor import import_deepspeed
@@ -230,6 +231,7 @@ def _learner_spec(config: TrainConfig, folder: str, reference: str) -> LearnerSp
         temperature=sampling.temperature,
         accelerator=config.cluster.accelerator,
         sender=weight_sender(config),
+        adapter_base=reference if sends_adapters(config) else None,
         max_logprob_difference=difference_limit(config.rollout, config.learner, config.cluster.accelerator),
         seed=config.seed,
         beside_engines=config.pipeline.max_staleness > 0,
@@ -245,5 +247,4 @@ def weight_sender(config: TrainConfig) -> Callable[[], WeightSender]:
         ranks_per_engine=config.rollout.engine.tensor_parallel_size,
         timeout_s=config.rollout.group_timeout_s,
     )
-    backend = transfer_backend(config.rollout, config.cluster)
-    return sender_factory(backend, config.rollout.engine.dtype, options)
+    return sender_factory(choose_transport(config), config.rollout.engine.dtype, options)

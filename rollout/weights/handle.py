@@ -9,6 +9,9 @@ worker gets the newest weights from the last handle. An nccl handle is a broadca
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
+LEFT, RIGHT = ".lora_left", ".lora_right"
+"""After the name of a weight [M, N]: its adapter's factors [M, R] and [R, N]. Their product is added to it."""
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class TensorSpec:
@@ -29,6 +32,18 @@ class SegmentSource:
     address: str
     port: int
     token: bytes = field(repr=False)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AdapterBase:
+    """The model into which an engine merges the adapters of a segment (adapters.py)."""
+
+    folder: str
+    """Hugging Face folder with the weights below the adapters."""
+    names: tuple[str, ...]
+    """All weights of the policy, layer by layer. Those that the folder lacks are in the segment."""
+    dtype: str
+    """The element type in which the learner keeps them. It decides how a sum is rounded."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -53,6 +68,8 @@ class SharedMemoryHandle:
     tensors: tuple[TensorSpec, ...]
     source: SegmentSource | None = None
     """None without a cluster."""
+    base: AdapterBase | None = None
+    """None if the tensors are weights, and not adapters."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -94,6 +111,17 @@ class NcclHandle:
 
 
 WeightHandle = SharedMemoryHandle | IpcHandle | NcclHandle
+
+
+def base_of(handle: WeightHandle) -> AdapterBase | None:
+    """None unless the handle is one of adapters."""
+    return handle.base if isinstance(handle, SharedMemoryHandle) else None
+
+
+def list_changed(handle: WeightHandle) -> tuple[str, ...]:
+    """The names of the weights that an update replaces."""
+    base = base_of(handle)
+    return tuple(tensor.name for tensor in handle.tensors) if base is None else base.names
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -6,13 +6,15 @@ the start, because vLLM has repacked the weights of linear layers (rollout/cpu/d
 not atomic: when it fails, the engine must be replaced, which the pool does.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass, fields
 from typing import Any
 
 import torch
 
 from rollout.vllm_parts import part, register_transfer
-from rollout.weights.handle import IpcHandle, NcclHandle, SharedMemoryHandle, TensorSpec, WeightHandle
+from rollout.weights.adapters import merge_adapters
+from rollout.weights.handle import IpcHandle, NcclHandle, SharedMemoryHandle, TensorSpec, WeightHandle, base_of
 from rollout.weights.shared_memory import SegmentReader
 
 WeightTransferEngine: Any = part("WeightTransferEngine")
@@ -71,6 +73,22 @@ class SharedMemoryWeightTransferEngine(WeightTransferEngine[SharedMemoryInitInfo
                 module.quant_method.process_weights_after_loading(module)
 
 
+def load_adapters(worker: Any, handle: SharedMemoryHandle) -> None:
+    """Takes the place of a worker's `update_weights`, whatever its backend. An argument of vLLM's `collective_rpc`.
+
+    With tensor parallelism every rank merges whole matrices, and vLLM's loaders keep its part. Raises
+    WeightUpdateFailed.
+    """
+    assert handle.base is not None
+    reader = SegmentReader(handle)
+    arrived = {spec.name: _view(reader, spec) for spec in handle.tensors}
+    with part("set_current_vllm_config")(worker.vllm_config):
+        worker.get_model().load_weights(merge_adapters(handle.base, arrived, worker.device))
+    if worker.device.type == "cuda":
+        torch.cuda.synchronize()  # as vLLM's own update does, so that the next step has the new weights
+    reader.check()
+
+
 def _view(reader: SegmentReader, spec: TensorSpec) -> torch.Tensor:
     """The tensor of `spec`, as a view of the segment."""
     count = 1
@@ -107,6 +125,13 @@ def init_payload(handle: WeightHandle, *, rank_offset: int) -> dict[str, Any]:
         "rank_offset": rank_offset,
     }
     return payload | _packing(handle, part("NCCLWeightTransferInitInfo"))
+
+
+def choose_update(handle: WeightHandle) -> tuple[str | Callable[..., None], Any]:
+    """What every worker calls between the start and the end of an update, and its argument."""
+    if base_of(handle) is not None:
+        return load_adapters, handle
+    return "update_weights", update_payload(handle)
 
 
 def update_payload(handle: WeightHandle) -> dict[str, Any]:

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from rollout.errors import WeightsSuperseded, WeightUpdateFailed
-from rollout.weights.handle import Incarnation, SharedMemoryHandle, TensorSpec, WeightHandle
+from rollout.weights.handle import LEFT, RIGHT, Incarnation, SharedMemoryHandle, TensorSpec, WeightHandle
 from rollout.weights.tcp import SegmentServer, download
 
 if TYPE_CHECKING:
@@ -52,8 +52,8 @@ class SharedMemorySender:
     """
 
     def __init__(self, dtype: "torch.dtype", address: str | None = None) -> None:
-        """`dtype` is the element type of the copies. It is that of the engines, so they need not convert. Other
-        machines get the segment from `address`.
+        """`dtype` is the element type of the copies. It is that of the engines, so they need not convert.
+        Adapters stay float32, in which they are merged. Other machines get the segment from `address`.
         """
         self._dtype, self._address = dtype, address
         self._server: SegmentServer | None = None
@@ -79,10 +79,10 @@ class SharedMemorySender:
         end = HEADER_BYTES
         for name, tensor in weights:
             offset = -(-end // ALIGNMENT) * ALIGNMENT
-            wire = tensor.to("cpu", self._dtype).contiguous()
+            wire = tensor.to("cpu", torch.float32 if name.endswith((LEFT, RIGHT)) else self._dtype).contiguous()
             data = memoryview(wire.flatten().view(torch.uint8).numpy())
             _write(self._fd, data, offset)
-            dtype = str(self._dtype).removeprefix("torch.")
+            dtype = str(wire.dtype).removeprefix("torch.")
             specs.append(TensorSpec(name=name, dtype=dtype, shape=tuple(tensor.shape), offset=offset))
             end = offset + len(data)
         os.ftruncate(self._fd, end)

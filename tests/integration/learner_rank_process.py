@@ -20,6 +20,7 @@ from conf.schema.learner import LearnerConfig
 from trainer.batch.sequences import TrainingSequence, divide
 from trainer.learner import backend
 from trainer.learner import rank as rank_module
+from trainer.learner.adapters import gathered_adapters
 from trainer.learner.policy import gathered_weights
 from trainer.learner.rank import LearnerRank
 from trainer.learner.spec import LearnerSpec, Rendezvous
@@ -106,9 +107,15 @@ def run_case(case: dict, rank: int, world_size: int, port: int, folder: Path) ->
     learner_kl = [learner.reference_kl(update) for update in shares] if algo.kl.place == "reward" else []
     trained = [[s for s in update if not s.masked] for update in shares]
     sent = learner.publish(1)
+    adapters = {}
+    if spec.learner.lora.rank:
+        model, sharded = learner.policy.language_model, spec.learner.zero_stage == 3
+        found = gathered_adapters(model, folder / "policy", sharded=sharded)
+        adapters = {name: tensor.clone() for name, tensor in found}
     learner.close()
     return {
         "sent": sent,
+        "adapters": adapters,
         "metrics": [first, second, again, skipped],
         "weights": weights,
         "logprobs": logprobs,

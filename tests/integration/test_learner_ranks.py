@@ -12,6 +12,7 @@ import torch
 from transformers import Qwen2ForCausalLM
 
 from conf.web.address import reserve_port
+from rollout.weights.handle import LEFT, RIGHT
 from tests.tiny_qwen2 import tiny_qwen2
 
 pytestmark = pytest.mark.integration
@@ -170,6 +171,17 @@ def test_adapters_train_the_weights_that_they_sit_on_and_nothing_else(results):
     start = one["start"]["weights"]
     moved = {name for name, weight in lora.items() if not torch.equal(weight, start[name])}
     assert moved == {name for name in lora if name.endswith("_proj.weight")}
+
+
+@pytest.mark.parametrize("name", ["lora", "lora_zero2", "lora_zero3_divided"])
+def test_the_adapters_for_the_engines_are_whole_however_they_are_divided(results, name):
+    found, start = results[2][0][name], results[1][0]["start"]["weights"]
+    adapted = [key for key in start if key.endswith("_proj.weight")]
+    assert len(found["adapters"]) == 2 * len(adapted)
+    for key in adapted:
+        change = found["adapters"][key + LEFT] @ found["adapters"][key + RIGHT]
+        assert change.any()
+        assert torch.equal(start[key] + change, found["weights"][key])
 
 
 @pytest.mark.parametrize("name", ["frozen", "frozen_zero2", "frozen_zero3_divided"])

@@ -14,6 +14,7 @@ import pytest
 import torch
 from transformers import AutoModelForCausalLM, AutoTokenizer, PreTrainedModel, PreTrainedTokenizerBase
 
+from conf.schema.learner import LoraConfig
 from conf.schema.rollout import RolloutConfig, SamplingConfig
 from conf.schema.stages import ClusterConfig
 from rewards.carriers import Answer, SqlTask
@@ -29,7 +30,9 @@ from rollout.weights.handle import SyncReport
 from rollout.weights.shared_memory import SharedMemorySender
 from rollout.worker import RayWorkerPort
 from tests.integration.kept_worker import find_worker
-from trainer.learner.policy import gathered_weights
+from trainer.learner.adapters import gathered_adapters, publish_adapters
+from trainer.learner.policy import add_adapters, gathered_weights
+from trainer.learner.storage import keep_base_narrow
 
 pytest_plugins = ["tests.integration.shared_ray"]
 pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("kept_worker")]
@@ -304,6 +307,53 @@ def test_bfloat16_agrees_within_a_hundredth(runner: asyncio.Runner, tiny_policy:
             disturb(model, 5)
             await pool.update_weights(sender.publish(gathered_weights(model, sharded=False), 1))
             assert differences(model, await ask(pool, "updated", n=16)).mean() <= 1e-2
+        finally:
+            await pool.close()
+            sender.close()
+
+    run(runner, work())
+
+
+@pytest.mark.parametrize(("dtype", "kernel"), [("float32", True), ("float32", False), ("bfloat16", True)])
+def test_adapters_give_the_log_probabilities_of_merged_weights(
+    runner: asyncio.Runner, tiny_policy: Path, tmp_path: Path, dtype: str, kernel: bool
+) -> None:
+    """The engine starts from other weights than those below the adapters, as after SFT or a resume. Without the kernel,
+    vLLM has repacked its weights.
+    """
+    base, kind = load(tiny_policy), getattr(torch, dtype)
+    disturb(base, 3)
+    base.save_pretrained(tmp_path)
+    model = load(tmp_path, kind)
+    add_adapters(model, LoraConfig(rank=4), seed=0)
+    if dtype == "bfloat16":
+        keep_base_narrow(model, autocast=False)
+    sender = SharedMemorySender(kind)
+
+    def publish(version: int) -> Any:
+        adapters = gathered_adapters(model, tmp_path, sharded=False)
+        return publish_adapters(sender, adapters, version, model=model, folder=str(tmp_path))
+
+    async def work() -> None:
+        pool = await start(tiny_policy, config(dtype, fused_decoding=kernel))
+        try:
+            for version in range(1, 11):
+                for parameter in model.parameters():
+                    if parameter.requires_grad:
+                        parameter.data.add_(torch.randn_like(parameter) * 0.005)
+                await pool.sleep()
+                await pool.update_weights(publish(version))
+            found = differences(model, await ask(pool, "sampled", n=8))
+            assert found.max() <= 1e-4 if dtype == "float32" else found.mean() <= 2e-2
+            greedy = await ask(pool, "greedy", n=1, temperature=0.0)
+            assert differences(base, greedy).mean() > 0.1, "the adapters change nothing"
+            await pool.update_weights(sender.publish(gathered_weights(model, sharded=False), 11))
+            again = await ask(pool, "greedy", n=1, temperature=0.0)
+            (by_adapters,), (by_weights,) = greedy.completions, again.completions
+            assert by_adapters.token_ids == by_weights.token_ids
+            # Two processes may round the float32 product of the factors differently.
+            assert by_adapters.logprobs == pytest.approx(by_weights.logprobs, abs=1e-5 if dtype == "float32" else 2e-2)
+            assert pool.restarts == 0
         finally:
             await pool.close()
             sender.close()

@@ -35,6 +35,8 @@ EDGES = (
     "rollout.linking.network",
     "rollout.models.convert",
     "rollout.vllm_backend",
+    "rollout.weights.adapters",
+    "rollout.weights.merging",
     "rollout.weights.receiver",
     "rollout.worker",
     "trainer.assembly",

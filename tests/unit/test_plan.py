@@ -129,11 +129,12 @@ def test_seconds_of_generation_follow_the_slower_of_reading_and_computing():
 
 
 def test_a_step_adds_its_stages_or_overlaps_them_and_is_paid_for_all_devices():
-    plain = step_cost(SHAPE, LEARNER, ROLLOUT, WORK, DEVICE, fits=4, devices=2)
+    plain = step_cost(SHAPE, LEARNER, ROLLOUT, WORK, DEVICE, fits=4, devices=2, moved=4048)
     assert plain.sync_s == pytest.approx(4048 / 1e4)
     assert plain.step_s == pytest.approx(plain.generate_s + plain.train_s + plain.sync_s)
     assert plain.dollars == pytest.approx(plain.step_s * 2 * 0.001)
-    ahead = step_cost(SHAPE, LEARNER, ROLLOUT, dataclasses.replace(WORK, overlapped=True), DEVICE, fits=4, devices=2)
+    overlapped = dataclasses.replace(WORK, overlapped=True)
+    ahead = step_cost(SHAPE, LEARNER, ROLLOUT, overlapped, DEVICE, fits=4, devices=2, moved=4048)
     assert ahead.step_s == pytest.approx(max(plain.generate_s, plain.train_s) + plain.sync_s)
 
 

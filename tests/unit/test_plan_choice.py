@@ -134,7 +134,7 @@ def test_a_refusal_names_the_host_memory_and_the_device_that_the_choices_need():
 
 
 def test_an_engine_on_its_own_device_leaves_room_for_three_chunks_of_weights():
-    config = configured(LARGE.replace("single_gpu", "split"))
+    config = configured(LARGE.replace("single_gpu", "split rollout.weight_transfer=nccl"))
     shape = PUBLISHED["Qwen/Qwen2.5-Coder-3B-Instruct"]
     # The first chunk has the embedding, and each other one ends with a matrix of the MLP at worst.
     chunks = 3 * BUFFER_BYTES + 2 * 2048 * (151936 + 2 * 11008)

@@ -8,8 +8,6 @@ from pathlib import Path
 import pytest
 
 import trainer.plan.__main__
-from rollout.launch import transfer_backend
-from tests.unit.test_plan_choice import choice, configured
 
 SPIDER = "experiment=finer_3b_spider"
 ONE_HOST = "cluster=split pipeline.prompts_per_step=8 learner.ranks=4 rollout.workers=4"
@@ -49,8 +47,32 @@ def test_a_model_of_the_hub_is_sized_from_its_config_without_weights(tmp_path, m
 @pytest.mark.parametrize(("settings", "hosts"), [(ONE_HOST, 1), (TWO_HOSTS, 2)])
 def test_the_reference_job_uses_all_eight_gpus_of_each_host_and_nccl(monkeypatch, capsys, settings, hosts):
     assert run_plan(f"{SPIDER} {settings}", monkeypatch) == 0
-    places = re.findall(r"node (\d) device (\d):", capsys.readouterr().out)
+    said = capsys.readouterr().out
+    places = re.findall(r"node (\d) device (\d):", said)
     assert sorted(places) == [(str(host), str(device)) for host in range(hosts) for device in range(8)]
-    config = configured(f"{SPIDER} data.root=x {settings}")
-    assert choice(config) == {}  # where memory is short, the plan would change the transfer
-    assert transfer_backend(config.rollout, config.cluster) == "nccl"
+    assert "an update: 5.75 GiB of weights by NCCL\n" in said
+
+
+@pytest.mark.parametrize(
+    ("settings", "update", "place"),
+    [
+        (
+            "cluster=split",
+            "0.30 GiB of adapters by shared memory; each engine merges them into 14.19",
+            "host .*send 0.30",
+        ),
+        ("cluster=nodes", "0.30 GiB of adapters by shared memory, and by TCP to other machines", "host .*send 0.30"),
+        (
+            "cluster=split rollout.weight_transfer=nccl",
+            "14.19 GiB of merged weights by NCCL",
+            "send 14.19, chunks.*; host",
+        ),
+    ],
+)
+def test_adapters_travel_alone_unless_the_user_asks_for_nccl(monkeypatch, capsys, settings, update, place):
+    job = f"{SPIDER} model.path=Qwen/Qwen2.5-Coder-7B-Instruct learner.lora.rank=32"
+    assert run_plan(f"{job} {settings}", monkeypatch) == 0
+    said = capsys.readouterr().out
+    assert f"an update: {update}" in said
+    assert re.search(f"learner rank 0 .*{place}", said)
+    assert ("chunks to receive" in said) == ("NCCL" in update)

@@ -6,11 +6,11 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from transformers import AutoModelForCausalLM
 
 from conf.schema.learner import LoraConfig
+from rollout.weights.merging import add_product
 from tests.tiny_qwen2 import tiny_qwen2
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.frozen import freeze
 from trainer.learner.fused import fuse
-from trainer.learner.merging import add_product
 from trainer.learner.packing import PACKERS
 from trainer.learner.policy import Policy, add_adapters, gathered_weights, load_model
 from trainer.learner.state import save_policy

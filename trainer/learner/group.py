@@ -9,6 +9,7 @@ first rank that fails ends the wait. The others may then be stuck in a collectiv
 
 import asyncio
 import contextlib
+import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
@@ -20,7 +21,7 @@ from conf.schema.stages import ClusterConfig
 from rewards.ray_calls import CallErrors, answer
 from rewards.ray_nodes import SILENT_S, node_addresses, until_silent
 from rollout.pool import RolloutPool
-from rollout.weights.handle import Incarnation, SyncReport
+from rollout.weights.handle import Incarnation, SyncReport, WeightHandle, base_of
 from trainer.batch.sequences import SkippedUpdates, TrainingSequence, divide
 from trainer.learner.actor import LearnerActor, rank_options
 from trainer.learner.spec import (
@@ -32,6 +33,8 @@ from trainer.learner.spec import (
     Rendezvous,
     UpdateOutcome,
 )
+
+logger = logging.getLogger(__name__)
 
 _ERRORS = CallErrors(own=QuorumError, failed=LearnerError, not_started=LearnerNotStarted, lost=LearnerLost)
 _CAUSE_S = 10.0
@@ -55,7 +58,7 @@ class LearnerGroup:
         """`take_first` gives a running `LearnerActor` for rank 0, or None."""
         self._spec, self._cluster, self._take_first = spec, cluster, take_first
         self._actors: list[Any] = []
-        self._started = False
+        self._started = self._published = False
         self._machines: list[tuple[str, int]] = []
         self.doing = "not started"
         """What the ranks are doing now, in words."""
@@ -150,7 +153,11 @@ class LearnerGroup:
         `engines` is RolloutPool.engines. `whole`: they lack the frozen weights too.
         """
         calls = [actor.publish.remote(version, engines, whole) for actor in self._actors]
-        return (await self._step("publishing weights", calls))[0]
+        handle = (await self._step("publishing weights", calls))[0]
+        if self._spec.learner.lora.rank and not self._published:
+            logger.info(describe_adapters(handle))
+        self._published = True
+        return handle
 
     async def release_memory(self) -> None:
         """Gives the GPU memory that no tensor uses back to the device."""
@@ -288,6 +295,18 @@ class LearnerPolicy:
 
     async def _publish(self, version: int) -> SyncReport:
         return await self._pool.publish(self._learner.publish(version, engines=self._pool.engines))
+
+
+def describe_adapters(handle: WeightHandle) -> str:
+    """A sentence on how a policy with adapters reaches the engines."""
+    base = base_of(handle)
+    if base is None:
+        return f"the engines get merged weights: rollout.weight_transfer={handle.backend} carries no adapters"
+    said = f"the engines get adapters, and merge them into the weights of {base.folder}"
+    whole = [tensor.name for tensor in handle.tensors if tensor.name in base.names]
+    if whole:
+        said += f"; {len(whole)} weights travel merged, because that folder lacks their names, such as {whole[0]}"
+    return said
 
 
 def _blame(task: asyncio.Future[Any]) -> int:

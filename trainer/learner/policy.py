@@ -1,14 +1,14 @@
 """The policy in a learner rank: a causal language model that returns log-probabilities of completion tokens instead of
 logits, and its parameters for engines and checkpoints.
 
-In a rank, parameters may be divided among ranks (ZeRO-3) and have low-rank adapters. Engines and checkpoints know
-neither: they get complete tensors with their Hugging Face names. Adapters are merged in float32
-(trainer/learner/merging.py), and the learner's own stay unchanged.
+In a rank, parameters may be divided among ranks (ZeRO-3) and have low-rank adapters. Checkpoints know neither:
+they get complete tensors with their Hugging Face names. Adapters are merged in float32 (rollout/weights/merging.py),
+and the learner's own stay unchanged. Engines get the same tensors, or the adapters alone (adapters.py).
 """
 
 import contextlib
 import re
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import groupby
 from pathlib import Path
 from typing import Any, Literal
@@ -27,10 +27,10 @@ from transformers.utils import logging
 
 from conf.errors import first_line
 from conf.schema.learner import LoraConfig
+from rollout.weights.merging import add_product
 from trainer.learner.attention import flash, prefix
 from trainer.learner.layers import LowerOutputs, predict_hidden, runs_layers
 from trainer.learner.logprobs import logits_of, token_logprobs
-from trainer.learner.merging import add_product
 from trainer.learner.packing import PackedBatch
 from trainer.learner.spec import PolicyNotLoadable
 
@@ -167,7 +167,7 @@ def gathered_weights(model: nn.Module, *, sharded: bool, frozen: bool = True) ->
     until the next layer is requested, so no rank ever needs memory for the whole model. Callers that collect the
     tensors do: senders keep a copy on rank 0 for the engines, and `save_state` keeps one in rank 0's host memory.
     """
-    for named in _whole_layers(model, sharded=sharded):
+    for named in whole_layers(model, sharded=sharded):
         yield from merged(model, [(name, p) for name, p in named if frozen or p.requires_grad])
     yield from persistent_buffers(model)
 
@@ -184,12 +184,16 @@ def persistent_buffers(model: nn.Module) -> Iterator[tuple[str, torch.Tensor]]:
 
 def gathered_trainable(model: nn.Module, *, sharded: bool) -> Iterator[tuple[str, torch.Tensor]]:
     """Every trained parameter once, with the model's own name. Collective with `sharded`, like `gathered_weights`."""
-    for named in _whole_layers(model, sharded=sharded):
+    for named in whole_layers(model, sharded=sharded):
         yield from ((name, p.detach()) for name, p in named if p.requires_grad)
 
 
-def _whole_layers(model: nn.Module, *, sharded: bool) -> Iterator[list[tuple[str, nn.Parameter]]]:
-    for _, members in groupby(model.named_parameters(), key=lambda item: _layer(item[0])):
+def whole_layers(
+    model: nn.Module, *, sharded: bool, wanted: Callable[[str], bool] = lambda name: True
+) -> Iterator[list[tuple[str, nn.Parameter]]]:
+    """The `wanted` parameters, a layer at a time. With `sharded` they are complete until the next is requested."""
+    chosen = [(name, parameter) for name, parameter in model.named_parameters() if wanted(name)]
+    for _, members in groupby(chosen, key=lambda item: _layer(item[0])):
         named = list(members)
         with _whole([p for _, p in named], sharded=sharded):
             yield named
@@ -239,8 +243,19 @@ def merged(model: nn.Module, named: Iterable[tuple[str, torch.Tensor]]) -> Itera
         value = parameter.detach()
         if name.endswith(f"{_BASE}.weight"):
             layer = model.get_submodule(name.removesuffix(f"{_BASE}.weight"))
-            down, up = layer.lora_A[_ADAPTER].weight.detach(), layer.lora_B[_ADAPTER].weight.detach()
-            # GPT-2 keeps its linear maps [in, out].
-            left, right = (down.T, up.T) if layer.fan_in_fan_out else (up, down)
-            value = add_product(value, layer.scaling[_ADAPTER] * left.float(), right.float())
+            value = add_product(value, *factors_of(layer))
         yield plain, value
+
+
+def adapted_layers(model: nn.Module) -> dict[str, Any]:
+    """peft's layers, by the Hugging Face name of the weight that each adapts."""
+    names = [name.removesuffix(_BASE) for name, _ in model.named_modules() if name.endswith(_BASE)]
+    return {f"{name}.weight": model.get_submodule(name) for name in names}
+
+
+def factors_of(layer: Any) -> tuple[torch.Tensor, torch.Tensor]:
+    """[M, R] and [R, N] in float32, whose product a layer's complete adapters add to its weight [M, N]."""
+    down, up = layer.lora_A[_ADAPTER].weight.detach(), layer.lora_B[_ADAPTER].weight.detach()
+    # GPT-2 keeps its linear maps [in, out].
+    left, right = (down.T, up.T) if layer.fan_in_fan_out else (up, down)
+    return layer.scaling[_ADAPTER] * left.float(), right.float()

@@ -19,6 +19,7 @@ from conf.errors import first_line
 from records.checkpoint import CheckpointFailed
 from rollout.weights.handle import Incarnation
 from trainer.batch.sequences import TrainingSequence
+from trainer.learner.adapters import gathered_adapters, publish_adapters
 from trainer.learner.agreement import check_weights
 from trainer.learner.backend import start_engine
 from trainer.learner.exactness import check_model
@@ -201,18 +202,24 @@ class LearnerRank:
         return found
 
     def publish(self, version: int, *, engines: Sequence[Incarnation] = (), whole: bool = False) -> Any:
-        """Offers the current weights to the engines, the frozen ones only with `whole`. Returns a handle on rank 0, and
-        None on the others. Raises LearnerError.
+        """Offers the current weights to the engines, the frozen ones only with `whole`; or the adapters, from which
+        engines make all weights. Returns a handle on rank 0, and None on the others. Raises LearnerError.
         """
         config, model = self._spec.learner, self._engine.module.language_model
-        # Every engine starts with the frozen weights, from the same folder as the learner.
-        weights = gathered_weights(model, sharded=config.zero_stage == 3, frozen=whole or not config.kept[0])
+        sharded, base = config.zero_stage == 3, self._spec.adapter_base
+        if base is not None:
+            weights = gathered_adapters(model, Path(self._spec.policy), sharded=sharded)
+        else:
+            # Every engine starts with the frozen weights, from the same folder as the learner.
+            weights = gathered_weights(model, sharded=sharded, frozen=whole or not config.kept[0])
         if self._rank != 0:
             for _ in weights:
                 pass
             return None
         if self._sender is None:
             raise LearnerError("this learner was started without a weight sender and cannot publish weights")
+        if base is not None:
+            return publish_adapters(self._sender, weights, version, model=model, folder=base)
         return self._sender.publish(weights, version, engines=engines)
 
     def release_memory(self) -> None:

@@ -45,6 +45,8 @@ class LearnerSpec:
     """Hugging Face folder of the reference policy (None: `policy`). Only loaded with algo.kl.coefficient > 0."""
     sender: Callable[[], WeightSender] | None = None
     """Makes the weight sender on rank 0. None: this learner publishes nothing."""
+    adapter_base: str | None = None
+    """The path of `policy` on the driver's machine, if engines merge the adapters into it. None: they get weights."""
     max_logprob_difference: float | None = None
     """Largest accepted mean |engine - learner| of log-probabilities, nats (None: no limit). A batch above it is
     refused."""

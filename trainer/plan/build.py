@@ -33,7 +33,7 @@ from trainer.plan.estimate import (
 )
 from trainer.plan.inputs import device_of, learner_of, load_of, rollout_of
 from trainer.plan.layout import Demand, Machine, Place, PlanImpossible, place
-from trainer.plan.transfer import count_merging, count_pinned
+from trainer.plan.transfer import count_merging, count_moved, count_pinned
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -80,8 +80,8 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
     cost = None
     if gpu:
         devices = len({(one.node, device) for one in places for device in one.devices})
-        load = load_of(config)
-        cost = step_cost(shape, learner_of(config), rollout, load, device_of(config), fits=fits, devices=devices)
+        learner, load, moved = learner_of(config), load_of(config), count_moved(config, shape)
+        cost = step_cost(shape, learner, rollout, load, device_of(config), fits=fits, devices=devices, moved=moved)
     return Plan(shape=shape, machine=machine, places=tuple(places), cost=cost, sequences=fits, sft=sft, peak_bytes=peak)
 
 

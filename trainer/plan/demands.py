@@ -6,6 +6,7 @@ from conf.schema.data import DataConfig, DemoData, JsonlData, MixData
 from conf.schema.embedders import PUBLISHED_MODEL, SMALL_MODEL
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
+from rollout.weights.transport import choose_transport
 from trainer.learner.spec import LOWER_OUTPUT_BYTES
 from trainer.plan.carriers import Learner
 from trainer.plan.estimate import GIB, engine_weights, kv_bytes_per_token, learner_memory, offloaded_bytes
@@ -44,7 +45,7 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     sending = (offered, ("chunks to send", count_chunks(config, shape)))
     device = (*tensors, ("context", config.plan.device_overhead_gib * GIB))
     embedders = _embedders_on_device(config)
-    by_host = not gpu or config.rollout.weight_transfer == "shared_memory"
+    by_host = choose_transport(config) == "shared_memory"
     copies = gpu or learner.zero_stage or learner.adapter_rank
     on_host = (*((gathered,) if copies else ()), *((offered,) if by_host else ()), *_asleep(config, shape))
     offloaded = (("optimizer", offloaded_bytes(shape, learner)),) if learner.offload else ()
@@ -118,7 +119,7 @@ def sft_demand(config: TrainConfig, shape: ModelShape) -> Demand:
     if not gpu and alone.shared_prefix and alone.frozen[1] and (config.sft.epochs is None or config.sft.epochs > 1):
         on_host.append(("outputs of frozen layers", LOWER_OUTPUT_BYTES))
     if config.sft.evaluate:
-        by_host = not gpu or config.rollout.weight_transfer == "shared_memory"
+        by_host = choose_transport(config) == "shared_memory"
         (on_host if by_host else on_device).append(("weights to send", count_sent(config, shape, config.sft_frozen)))
         on_device.append(("chunks to send", count_chunks(config, shape)))
         on_host.extend(_asleep(config, shape))

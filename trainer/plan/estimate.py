@@ -175,12 +175,22 @@ class StepCost:
 
 
 def step_cost(
-    shape: ModelShape, learner: Learner, rollout: Rollout, load: StepLoad, device: Device, *, fits: int, devices: int
+    shape: ModelShape,
+    learner: Learner,
+    rollout: Rollout,
+    load: StepLoad,
+    device: Device,
+    *,
+    fits: int,
+    devices: int,
+    moved: float,
 ) -> StepCost:
-    """`fits`: sequences that fit into an engine together. `devices`: all devices that are paid for."""
+    """`fits`: sequences that fit into an engine together. `devices`: all devices that are paid for. `moved`: bytes that
+    reach an engine in an update.
+    """
     generate = generate_seconds(shape, rollout, load, device, fits=fits)
     train = train_seconds(shape, learner, load, device)
-    sync = shape.parameters * rollout.weight_bytes / device.link_bytes
+    sync = moved / device.link_bytes
     step = (max(generate, train) if load.overlapped else generate + train) + sync
     return StepCost(
         generate_s=generate,

@@ -11,6 +11,7 @@ from trainer.plan.demands import rank_demands, worker_demands
 from trainer.plan.estimate import StepCost, step_cost
 from trainer.plan.inputs import device_of, learner_of, load_of, rollout_of
 from trainer.plan.layout import Machine, PlanImpossible, place
+from trainer.plan.transfer import count_moved
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -85,5 +86,6 @@ def _division(
         device_of(divided),
         fits=fits,
         devices=devices,
+        moved=count_moved(divided, shape),
     )
     return Scaled(devices=devices, ranks=ranks, workers=workers, prompts=prompts, cost=cost)

@@ -4,13 +4,17 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from conf.schema.root import TrainConfig
+from rollout.shape import ModelShape
+from rollout.weights.transport import choose_transport, sends_adapters
 from trainer.plan.build import Plan
 from trainer.plan.demands import HELDOUT_TASKS
 from trainer.plan.estimate import generate_seconds
 from trainer.plan.inputs import device_of, load_of, rollout_of
 from trainer.plan.layout import GIB, Demand, Machine
 from trainer.plan.scaling import Scaled
+from trainer.plan.transfer import count_read, count_sent
 
+TRANSPORTS = {"shared_memory": "shared memory", "ipc": "CUDA IPC", "nccl": "NCCL"}
 MODELLED = """\
 Modelled: memory by counting tensors, seconds by dividing FLOPs and bytes by what plan.* says a device does. Left out:
 rewards (they overlap generation), SFT, stragglers, fragmentation. Devices, their efficiencies and prices are
@@ -36,6 +40,21 @@ def places(plan: Plan) -> str:
         f"host memory {total / GIB:.1f} GiB on {nodes}; {have} ({machine.source})"
     )
     return "\n".join([*lines, _peak(plan)]) + "\n"
+
+
+def transport(config: TrainConfig, shape: ModelShape) -> str:
+    """What travels to the engines in each step, and how."""
+    backend = choose_transport(config)
+    way = TRANSPORTS[backend]
+    if backend == "shared_memory" and config.cluster.address is not None:
+        way += ", and by TCP to other machines"
+    sent = f"{count_sent(config, shape, config.learner.kept) / GIB:.2f} GiB"
+    if sends_adapters(config):
+        read = f"{count_read(config, shape) / GIB:.2f} GiB"
+        return f"an update: {sent} of adapters by {way}; each engine merges them into {read} from the model's files"
+    if config.learner.lora.rank:
+        return f"an update: {sent} of merged weights by {way}; rollout.weight_transfer=auto sends the adapters alone"
+    return f"an update: {sent} of weights by {way}"
 
 
 def chosen(overrides: Sequence[str], machine: Machine) -> str:

@@ -2,23 +2,38 @@
 
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
+from rollout.weights.transport import choose_transport, sends_adapters
 from trainer.weights.sender import BUFFER_BYTES, BUFFERS
 
 BYTES = {"bfloat16": 2, "float32": 4}
 
 
 def count_sent(config: TrainConfig, shape: ModelShape, frozen: tuple[tuple[str, ...], int]) -> float:
-    """The sender's copy, which lacks the `frozen` parts and layers."""
+    """The sender's copy: the adapters in float32, or the weights without the `frozen` parts and layers."""
+    if sends_adapters(config):
+        return 4.0 * shape.adapter_parameters(config.learner.lora.rank)
     return float((shape.parameters - shape.frozen_parameters(*frozen)) * BYTES[config.rollout.engine.dtype])
+
+
+def count_read(config: TrainConfig, shape: ModelShape) -> float:
+    """What an engine reads from the model's folder in each update, to merge adapters into it. It is in no demand: the
+    system gives up its page cache when memory is short, and a few merged matrices fit where a step has its activations.
+    """
+    if not sends_adapters(config):
+        return 0.0
+    return float(shape.parameters * BYTES[config.rollout.engine.dtype])
+
+
+def count_moved(config: TrainConfig, shape: ModelShape) -> float:
+    """All that reaches an engine's device in an update of GRPO."""
+    return count_sent(config, shape, config.learner.kept) + count_read(config, shape)
 
 
 def count_chunks(config: TrainConfig, shape: ModelShape) -> float:
     """What nccl takes on the sender's device, and on an engine's outside of its share. A new chunk is made before the
     oldest is freed, and each ends with a whole tensor, which may be an embedding.
     """
-    if config.cluster.accelerator != "gpu" or config.cluster.colocate:
-        return 0.0
-    if config.rollout.weight_transfer == "shared_memory":
+    if choose_transport(config) != "nccl":
         return 0.0
     stages = [config.learner.kept, *([config.sft_frozen] if config.sft.enabled and config.sft.evaluate else [])]
     size = BYTES[config.rollout.engine.dtype]
@@ -29,7 +44,7 @@ def count_chunks(config: TrainConfig, shape: ModelShape) -> float:
 
 
 def count_merging(config: TrainConfig, shape: ModelShape) -> float:
-    """While adapters are merged for engines that are awake: this matrix, the last one, and their parts in float32."""
+    """While the learner merges adapters beside engines that are awake: two matrices, and their parts in float32."""
     return 6.0 * shape.hidden * shape.intermediate * bool(config.learner.lora.rank)
 
 

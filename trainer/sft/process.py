@@ -15,6 +15,7 @@ from records.heldout import Evaluated
 from rewards.same_code import check_same_code
 from rollout.tasks import TaskSet
 from rollout.weights.handle import Incarnation
+from rollout.weights.transport import sends_adapters
 from trainer.services import weight_sender
 from trainer.weights.sender import WeightSender
 
@@ -60,6 +61,7 @@ class SftProcess:
         tune = import_stage()
         self._config = config
         self._model: PreTrainedModel | None = None
+        self._base = Path()
         self._sender: WeightSender | None = None
         self._on_host: HostCopies | None = None
         self._messages: SimpleQueue[Any] = SimpleQueue()
@@ -83,11 +85,15 @@ class SftProcess:
 
     def publish(self, version: int, engines: Sequence[Incarnation]) -> Any:
         """Offers the weights to the engines while the thread waits for their accuracy."""
+        from trainer.learner.adapters import gathered_adapters, publish_adapters
         from trainer.learner.policy import gathered_weights
 
         assert self._model is not None, "only an evaluation that is due asks for weights"
         if self._sender is None:
             self._sender = weight_sender(self._config)()
+        if sends_adapters(self._config):
+            adapters = gathered_adapters(self._model, self._base, sharded=False)
+            return publish_adapters(self._sender, adapters, version, model=self._model, folder=str(self._base))
         # Every engine starts with the frozen weights, from the same folder as the stage.
         weights = gathered_weights(self._model, sharded=False, frozen=not self._config.sft_frozen[0])
         return self._sender.publish(weights, version, engines=engines)
@@ -100,7 +106,7 @@ class SftProcess:
     def _evaluated(self, model: "PreTrainedModel", base: Path, step: int) -> Evaluated:
         from trainer.learner.storage import HostCopies
 
-        self._model = model
+        self._model, self._base = model, base.resolve()
         if self._config.learner_sleeps:
             self._on_host = self._on_host or HostCopies(model, "cuda")
             self._on_host.sleep()
@@ -108,7 +114,7 @@ class SftProcess:
             import torch
 
             torch.cuda.empty_cache()  # the step's gradients are gone, and the engines wake in their place
-        self._messages.put(Due(step=step, base=base.resolve()))
+        self._messages.put(Due(step=step, base=self._base))
         accuracy = self._accuracies.get()
         if self._on_host:
             self._on_host.wake()

@@ -77,7 +77,7 @@ def sender_factory(
 ) -> Callable[[], WeightSender]:
     """A picklable function with which a learner rank makes its sender.
 
-    `backend` is "shared_memory", "ipc" or "nccl" (rollout.worker.transfer_backend), `engine_dtype` is
+    `backend` is "shared_memory", "ipc" or "nccl" (rollout/weights/transport.py), `engine_dtype` is
     rollout.engine.dtype, and only nccl needs `options`. Raises ConfigError for an unknown backend, or for nccl
     without its options.
     """
