@@ -14,6 +14,7 @@ from pathlib import Path
 
 from conf.processes import module_command
 from measure.chaos.scene import Noticed, NotPossible, Scene, TrainerRun
+from rewards.ray_quiet import quieten_dashboards
 from rewards.ray_start import ray_folder
 
 HEAD_CPUS = 2
@@ -74,6 +75,7 @@ def main() -> int:
         os.environ["RAY_TMPDIR"] = folder
     from ray.cluster_utils import Cluster
 
+    quieten_dashboards()
     cluster = Cluster()
     cluster.add_node(num_cpus=HEAD_CPUS, object_store_memory=OBJECT_STORE_BYTES, include_dashboard=False)
     node = cluster.add_node(num_cpus=ROLLOUT_CPUS, object_store_memory=OBJECT_STORE_BYTES)

@@ -3,7 +3,7 @@
 Its dashboard accepts the jobs and listens on the loopback address. Ray's other ports are open to the network and need a
 token, as the dashboard does. Ray makes the token on first use. The head continues after the command that started it, so
 that jobs continue too. `quorum jobs shutdown` or a restart of the machine ends it. There is one head for each folder,
-and HEAD_FILE has its address.
+and HEAD_FILE has its address. It calls no outside address (rewards/ray_quiet.py).
 """
 
 import contextlib
@@ -21,10 +21,11 @@ import psutil
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import QuorumError, first_line
-from conf.processes import new_short_folder
+from conf.processes import module_command, new_short_folder
 from conf.web.address import reserve_port
 from operate.jobs.client import JobsClient, token_file
 from records.files import write_atomically
+from rewards import ray_quiet
 from rewards.ray_start import home_holds_token
 
 HEAD_FILE = Path("runs/.cache/head.json")
@@ -80,7 +81,8 @@ def start_head(cpus: int, file: Path = HEAD_FILE) -> Head:
     folder = new_short_folder()
     port = reserve_port()
     command = [
-        *(ray, "start", "--head", "--block", f"--node-ip-address={LOOPBACK}", f"--port={reserve_port()}"),
+        *module_command(ray_quiet.MODULE, "start", "--head", "--block"),
+        *(f"--node-ip-address={LOOPBACK}", f"--port={reserve_port()}"),
         *(f"--dashboard-host={LOOPBACK}", f"--dashboard-port={port}", "--include-dashboard=true"),
         # Ports that Ray takes as fixed numbers, so that another Ray on this machine may have them.
         *(f"--dashboard-agent-listen-port={reserve_port()}", f"--ray-client-server-port={reserve_port()}"),

@@ -4,17 +4,18 @@ import contextlib
 import json
 import os
 import shlex
+import socket
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
-from urllib.request import urlopen
+from urllib.request import Request, urlopen
 
 import pytest
 
 from operate.jobs.client import JobsClient, auth_headers
-from operate.jobs.head import Head, running_head, start_head
+from operate.jobs.head import Head, running_head, start_head, stop_head
 from operate.jobs.submit import submit
 from tests.unrouted import without_route
 
@@ -33,7 +34,7 @@ def command(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 @pytest.fixture(scope="module")
 def place(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """A folder whose head ends with the tests. Its dashboard asks the clouds' metadata addresses, and has no route."""
+    """A folder whose head ends with the tests. It has no route, in case a new Ray finds another address to call."""
     folder = tmp_path_factory.mktemp("place")
     with without_route():
         yield folder
@@ -128,6 +129,44 @@ def _scrapes(folder: Path) -> Iterator[str]:
         for target in group["targets"]:
             with contextlib.suppress(OSError), urlopen(f"http://{target}/metrics", timeout=10) as answer:
                 yield answer.read().decode()
+
+
+WATCHER = """
+import os, sys
+
+def watch(event, arguments):
+    if event in ("socket.getaddrinfo", "socket.gethostbyname"):
+        host = arguments[0]
+    elif event in ("socket.connect", "socket.sendto") and isinstance(arguments[1], tuple):
+        host = arguments[1][0]
+    else:
+        return
+    with open(os.environ["HOSTS_ASKED"], "a") as file:
+        print(os.path.basename(sys.argv[0]), host, file=file)
+
+sys.addaudithook(watch)
+"""
+"""A sitecustomize.py. Every Python process notes the hosts that it looks up or connects to."""
+
+
+def test_the_head_runs_a_job_and_asks_for_no_other_host(tmp_path, monkeypatch):
+    (tmp_path / "sitecustomize.py").write_text(WATCHER)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    monkeypatch.setenv("HOSTS_ASKED", str(tmp_path / "asked.txt"))
+    with without_route():
+        head = start_head(1, tmp_path / "head.json")
+        try:
+            client = JobsClient(head.address)
+            job = submit(head.address, python=sys.executable, module="this", arguments=[], name="zen", folder="/")
+            assert "The Zen of Python" in "".join(client.follow(job))
+            with urlopen(Request(f"{head.address}/nodes?view=summary", headers=auth_headers()), timeout=60) as answer:
+                assert json.load(answer)["result"], "the dashboard keeps its other modules"
+        finally:
+            stop_head(tmp_path / "head.json")
+    asked = {tuple(line.rsplit(" ", 1)) for line in (tmp_path / "asked.txt").read_text().splitlines()}
+    assert "dashboard.py" in {program for program, _ in asked}, "the watcher does not see the dashboard"
+    own = {"127.0.0.1", "::1", "localhost", "0.0.0.0", "None", socket.gethostname()}
+    assert {(program, host) for program, host in asked if host not in own} == set()
 
 
 def test_a_job_is_stopped_and_the_head_ends_with_all_its_processes(place, head):
