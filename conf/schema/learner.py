@@ -65,8 +65,8 @@ class LoraConfig(Section):
     """LoRA: trains small adapters on every linear layer except the output layer, and no other weights (arXiv
     2106.09685).
 
-    Engines and checkpoints get merged weights. With engines in bfloat16, the weights below the adapters are kept and
-    saved in that format. The learning rate is usually ten times that of full fine-tuning.
+    Engines get the adapters, and checkpoints merged weights. With engines in bfloat16, the weights below the adapters
+    are kept and saved in that format. The learning rate is usually ten times that of full fine-tuning.
     """
 
     rank: NonNegativeInt = 0

@@ -98,7 +98,8 @@ class RolloutConfig(Section):
     engine: EngineConfig = EngineConfig()
     weight_transfer: Literal["auto", "shared_memory", "ipc", "nccl"] = "auto"
     """How new weights reach the engines. auto: shared_memory on a CPU, ipc when engine and learner share one GPU,
-    otherwise nccl. With shared_memory, an engine on another machine fetches them over TCP."""
+    otherwise nccl. With shared_memory, an engine on another machine fetches them over TCP. With LoRA, auto and
+    shared_memory send only the adapters, through the host; ipc and nccl send merged weights."""
     sleep: Annotated[bool, Needs("cluster.colocate=true", off=False), Needs("pipeline.max_staleness=0", off=False)] = (
         False
     )
