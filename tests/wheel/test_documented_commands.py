@@ -25,7 +25,9 @@ from tests.unit.test_tutorial import follow
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(1200)]
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = ("README.md", "docs/tutorial-1-database.md", "docs/tutorial-5-cluster.md")
-ELSEWHERE = re.compile(r"quorum (jobs|submit|bench (spider|bird)) |quorum train .*(cluster=nodes|=finer_3b)| --help$")
+ELSEWHERE = re.compile(
+    r"quorum (jobs|submit|bench (spider|bird)) |quorum train .*(cluster=nodes|cluster\.address=|=finer_3b)| --help$"
+)
 """Commands that need a cluster, a GPU or a published data set, and help, which tests/unit/test_help.py reads."""
 
 STAGE = ("sft.epochs=null", "sft.steps=2", "sft.batch_size=4", "sft.every=0")
