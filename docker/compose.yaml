@@ -48,7 +48,8 @@ x-node: &node
 services:
   head:
     <<: *node
-    command: ray start --head --block --port=6379 --dashboard-host=0.0.0.0 --disable-usage-stats
+    # `ray start`, without the calls to outside addresses that Ray's dashboard makes.
+    command: python -m rewards.ray_quiet start --head --block --port=6379 --dashboard-host=0.0.0.0 --disable-usage-stats
     ports:
       # The dashboard, where jobs are submitted: on this machine only, and only with the token.
       - "127.0.0.1:8265:8265"
