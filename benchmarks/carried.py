@@ -20,7 +20,7 @@ from conf.schema.learner import PretrainedModel
 from conf.terminal import say
 from records.carried import Carried, read_carried
 from rollout.errors import RolloutError
-from rollout.lookup import Lookup, read_lookup
+from selection.lookup import Lookup, read_lookup
 
 Config = TypeVar("Config", bound=BenchmarkConfig | AgentBenchmark)
 _TEXTS = {"prompt.system", "prompt.user"}

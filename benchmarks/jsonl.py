@@ -46,7 +46,7 @@ from rewards.gold_check import checked
 from rewards.sql.completion import NO_ANSWER
 from rewards.sql.gold_answer import Gold
 from rewards.sql.levels import CLOSE, agrees
-from rollout.lookup import Lookup, query_shape
+from selection.lookup import Lookup, query_shape
 
 
 class JsonlScorer:

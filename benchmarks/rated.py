@@ -8,7 +8,7 @@ from benchmarks.carriers import BenchmarkError, Question, Rating, ScoredQuestion
 from records.report.reliability import TITLE, reliability_table
 from records.statistics.reliability import Rated, summarise_rated
 from rewards.tables.records import Record
-from rollout.lookup import query_shape
+from selection.lookup import query_shape
 
 CERTAINTIES = ("verified", "sure", "unsure")
 

@@ -31,7 +31,7 @@ from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
 from rollout.tasks import load_tasks
-from trainer.evaluate import evaluation_reward
+from trainer.evaluation.evaluate import evaluation_reward
 from trainer.search.stage import with_found_queries
 
 INSTANCES, ROWS = 6, 200

@@ -35,8 +35,8 @@ from rewards.sql.executor import ExecutorPool
 from rewards.verdicts import Verdicts
 from rollout.tasks import load_tasks
 from rollout.tasks.jsonl import read_split
-from rollout.tool_calls import written
-from trainer.evaluate import evaluation_reward
+from rollout.tools.calls import written
+from trainer.evaluation.evaluate import evaluation_reward
 from trainer.sft.scripts import script
 
 EPISODES, RIGHT_EPISODES = 5, 2

@@ -20,7 +20,7 @@ from conf.schema.stages import EvaluationConfig
 from records.files import RecordsDamaged, write_atomically
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
-from selection.confidence import Confidence
+from selection.confidence.chance import Confidence
 from selection.weighing import CANDIDATES, SIGNALS
 
 CARRIED = "quorum.json"

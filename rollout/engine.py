@@ -27,7 +27,7 @@ from rollout.errors import GenerationFailed, RolloutError, WeightUpdateFailed
 from rollout.leftovers import check_files_for_vllm
 from rollout.port import EngineSpec, GenerationRequest, SampledGroup, check_length
 from rollout.preflight import check_context, check_model_folder, stop_tokens
-from rollout.tool_calls import BEGIN, END
+from rollout.tools.calls import BEGIN, END
 from rollout.vllm_backend import (
     build_engine,
     choose_scheduler,

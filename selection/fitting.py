@@ -1,4 +1,4 @@
-"""Fits the weights of selection/weighing.py and selection/confidence.py on questions whose right results are known.
+"""Fits the weights of weighing.py and confidence/chance.py on questions whose right results are known.
 
 Both are conditional logits with a normal prior around the starting weights, so twenty questions move them little, and a
 thousand decide. For the choice, a question counts only if it has a right and a wrong option.
@@ -10,7 +10,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from selection.confidence import SIGNS, Signs, estimate_chance
+from selection.confidence.chance import SIGNS, Signs, estimate_chance
 from selection.weighing import SIGNALS, Weights, best_place
 
 T = TypeVar("T")

@@ -29,9 +29,9 @@ from operate.service.service import Service
 from records.carried import write_carried
 from records.versions import add_version, current_version
 from rewards.sql.dialect import dialect_named
-from rollout.lookup import KnownQuestion, Lookup, write_lookup
 from rollout.native.engine import Cancelled
-from selection.confidence import SIGNS, Confidence
+from selection.confidence.chance import SIGNS, Confidence
+from selection.lookup import KnownQuestion, Lookup, write_lookup
 from selection.weighing import SIGNALS
 from tests.kennel import write_kennel
 

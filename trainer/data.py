@@ -31,9 +31,9 @@ from rollout.tasks import DataError, Dropped, Stream, StreamDamaged, TaskSet, bu
 from rollout.tasks.carriers import Trace, WorkedEpisode
 from rollout.tasks.check import Checked, check_databases, check_golds, check_prompts
 from rollout.tasks.records import evenly_spaced
-from trainer.allowed_responses import check_responses
+from trainer.checks.allowed_responses import check_responses
 from trainer.earlier_readers import TRAINING_FACTS, adapt_stream
-from trainer.evaluate import evaluation_reward
+from trainer.evaluation.evaluate import evaluation_reward
 from trainer.sft.arms import taught
 from trainer.sft.corpus import build_corpus
 from trainer.sft.plain import plain, unify_style

@@ -32,10 +32,10 @@ from rollout.prompt.tokenizer import load_tokenizer, open_tokenizer
 from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
 from rollout.tasks.check import check_agreement
+from trainer.checks.model_check import check_policy
 from trainer.data import check_heldout
-from trainer.known_questions import set_unanswerable_aside
+from trainer.evaluation.known_questions import set_unanswerable_aside
 from trainer.link import fit_selector, teachable
-from trainer.model_check import check_policy
 from trainer.plan.machine import check_plan
 from trainer.resume import Saved
 from trainer.sft.cache import check_writable, may_hold, seed_of

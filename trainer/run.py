@@ -42,11 +42,11 @@ from rollout.cluster import local_ray
 from rollout.tasks import TaskSet
 from trainer.data import PreparedData, check_heldout, checked, rendered, restore
 from trainer.ending import has_ended
+from trainer.evaluation.known_questions import build_lookup
 from trainer.guard import Recovery, last_checkpoint
 from trainer.hosts import check_room_for_sft, placed_near_data
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_selector, with_sft
 from trainer.kept import keep_processes
-from trainer.known_questions import build_lookup
 from trainer.learned_database import with_database
 from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices

@@ -24,7 +24,7 @@ from rollout.port import PortFactory
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.token_audit import TokenAudit
 from rollout.weights.transport import choose_transport, sends_adapters, transfer_backend
-from trainer.evaluate import evaluation_reward
+from trainer.evaluation.evaluate import evaluation_reward
 from trainer.kept import find_kept
 from trainer.learner.actor import import_deepspeed
 from trainer.learner.agreement import difference_limit

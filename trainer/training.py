@@ -1,7 +1,7 @@
 """The training itself: evaluate, step, evaluate, checkpoint, in one asyncio task of the driver.
 
 Everything slow happens in actors (rollout workers, reward actors, learner ranks). The driver has the buffer and the
-records. It has a model only for the evaluations of trainer/native_replies.py.
+records. It has a model only for the evaluations of trainer/evaluation/native_replies.py.
 """
 
 import json
@@ -29,21 +29,21 @@ from records.states import shown
 from rewards.combine import Combiner
 from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
-from trainer.answering import Answering
 from trainer.assembly import Assembly, describe_states
+from trainer.checks.notice_watch import NoticeWatch
+from trainer.checks.probe import probe
+from trainer.checks.responses import ResponseWatch
 from trainer.data import PreparedData, restore
 from trainer.ending import NO_LESSONS, Ending
-from trainer.evaluate import nothing_scored
-from trainer.evaluator import Evaluator
+from trainer.evaluation.answering import Answering
+from trainer.evaluation.evaluate import nothing_scored
+from trainer.evaluation.evaluator import Evaluator
 from trainer.model_folder import copy_model
-from trainer.notice_watch import NoticeWatch
 from trainer.pace import NATIVE_SHARE, QUESTION_S, advise_grpo, evaluates_natively
 from trainer.pipeline.buffer import GroupBuffer
 from trainer.pipeline.loop import StepOutcome
 from trainer.pipeline.producer import Produced
 from trainer.preemption import Preempted, Preemption
-from trainer.probe import probe
-from trainer.responses import ResponseWatch
 from trainer.services import Services, start_ahead
 from trainer.sft.record import link_policy
 from trainer.skipped import SkippedSteps
@@ -51,7 +51,7 @@ from trainer.step_metrics import MemoryWatch, ledger_row, outcome_metrics, rewar
 from trainer.timing import StageClock, StepProfiler
 
 if TYPE_CHECKING:
-    from rollout.lookup import Lookup
+    from selection.lookup import Lookup
 
 logger = logging.getLogger(__name__)
 
@@ -88,7 +88,13 @@ class Training:
         self.heldout.rewind(state.step if state else None)
         self.ending = Ending(self.config.pipeline, self.config.evaluation.patience)
         self._evaluator = Evaluator(
-            config=self.config, data=self.data, run=self.folder.path, heldout=self.heldout, lookup=self.lookup
+            config=self.config,
+            training_prompts=list(self.data.prompts.values()),
+            heldout_prompts=self.data.heldout,
+            unanswerable=self.data.unanswerable,
+            run=self.folder.path,
+            heldout=self.heldout,
+            lookup=self.lookup,
         )
         self._combiner = Combiner(self.config.reward)
         self._notices = NoticeWatch(self.config, self.folder)

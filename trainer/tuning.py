@@ -19,8 +19,8 @@ from records.run_folder import RunFolder
 from records.sinks.console import RunConsole
 from records.sinks.wandb_sink import WandbSink
 from rollout.tasks import DataError, TaskSet
+from trainer.evaluation.known_questions import build_lookup
 from trainer.inputs import Inputs, with_sft
-from trainer.known_questions import build_lookup
 from trainer.pace import with_sft_minutes
 from trainer.preemption import Preemption
 from trainer.resume import Saved

@@ -35,7 +35,7 @@ from rollout.environments.wording import Wording, read_wording
 from rollout.prompt.chat import described
 from rollout.prompt.messages import TEMPLATES
 from rollout.prompt.whole import MessageWriter
-from rollout.tool_calls import descriptions, written
+from rollout.tools.calls import descriptions, written
 
 Chat = Sequence[Mapping[str, Any]]
 T = TypeVar("T")

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from rewards.carriers import Outcome
-from rollout.tool_calls import BEGIN, after_thoughts
+from rollout.tools.calls import BEGIN, after_thoughts
 
 _REFUSAL = re.compile(
     r"\b(?:(?:cannot|can't|can not|unable to|not possible to|impossible to) (?:be )?(?:answer|determine|tell)"

@@ -30,7 +30,7 @@ from rollout.episodes import Episodes
 from rollout.errors import PromptTooLong, RolloutError
 from rollout.preflight import check_context, check_model_folder
 from rollout.prompt.tokenizer import load_tokenizer
-from rollout.tool_calls import call_structure, descriptions
+from rollout.tools.calls import call_structure, descriptions
 
 
 def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) -> tuple[list[Record], float | None]:

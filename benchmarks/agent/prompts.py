@@ -12,7 +12,7 @@ from rollout.environments.wording import USUAL, Wording
 from rollout.prompt.chat import Chat, ChatTokenizer
 from rollout.prompt.messages import Message, agent_messages
 from rollout.prompt.renderer import PromptRenderer
-from rollout.tool_calls import descriptions
+from rollout.tools.calls import descriptions
 
 Messages = Callable[[PromptConfig, SqlTask, str], list[Message]]
 _MORE = re.compile(r" and (\d+) more\Z")

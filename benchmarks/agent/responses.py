@@ -15,7 +15,7 @@ from conf.schema.environment import SqlAgent
 from rewards.carriers import Answer, Outcome, SqlTask
 from rollout.environments.protocol import Environment, Observation, Text
 from rollout.environments.wording import Wording
-from rollout.tool_calls import Arguments, ToolCall, read_call
+from rollout.tools.calls import Arguments, ToolCall, read_call
 
 
 class _Kind(Arguments):

@@ -6,7 +6,7 @@ from typing import Any
 
 from benchmarks.agent.metrics import KINDS, Question, Record
 from rollout.carriers import Trajectory
-from rollout.tool_calls import MALFORMED
+from rollout.tools.calls import MALFORMED
 
 METRICS = ("overall", "right")
 """The published rule, and the checked one."""

@@ -25,7 +25,7 @@ from rewards.carriers import SqlTask
 from rollout.environments.builder import Make, open_environment
 from rollout.environments.protocol import Observation, Text
 from rollout.tasks.demo import load_demo
-from rollout.tool_calls import written
+from rollout.tools.calls import written
 
 TASKS, BLOCKS, THREADS = 4000, 6, 8
 """The first block starts the processes, and is not counted."""

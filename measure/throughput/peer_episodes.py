@@ -14,8 +14,8 @@ from rewards.carriers import Answer
 from rollout.carriers import Prompt
 from rollout.environments.builder import Make
 from rollout.environments.protocol import EpisodeLost, Observation, Text
-from rollout.tool_calls import ToolCall, read_call
-from rollout.tools import TOOLS, FinalAnswer
+from rollout.tools.calls import ToolCall, read_call
+from rollout.tools.definitions import TOOLS, FinalAnswer
 
 
 def message_of(text: str) -> dict[str, Any]:

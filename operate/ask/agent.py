@@ -15,7 +15,6 @@ from conf.terminal import table, visible
 from operate.ask.engine import LocalEngine
 from operate.ask.model import AskedModel
 from operate.ask.samplers import ChatSampler, UntilMigration
-from operate.ask.trust import Trust
 from rewards.carriers import Answer, Execution, SqlTask
 from rewards.hosted.endpoint import Choice
 from rewards.sql.executor import ExecutorPool
@@ -28,8 +27,9 @@ from rollout.episodes import Episodes
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.messages import Message
 from rollout.prompt.tokenizer import load_tokenizer
-from rollout.tool_calls import descriptions
-from rollout.tools import TOOLS
+from rollout.tools.calls import descriptions
+from rollout.tools.definitions import TOOLS
+from selection.confidence.trust import Trust
 
 SHOWN_ROWS = 20
 WIDTH = 110

@@ -9,7 +9,6 @@ from conf.schema.reward import BudgetConfig, RewardConfig
 from conf.schema.rollout import Language
 from conf.terminal import visible
 from operate.ask.formatting import ShownQuery
-from operate.ask.trust import Trust
 from rewards.acts import act_of
 from rewards.carriers import Execution, SqlTask
 from rewards.components.format import extract
@@ -17,12 +16,13 @@ from rewards.prose import find_query
 from rewards.sql.budgets import answering_budget
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion
-from rollout.lookup import Proposal
 from rollout.semantic.language import compile_completion, explain_failure
 from rollout.short.learned import seen_joins
 from selection.ballots import Ballot, Entry, cast_ballots
 from selection.candidate import Context
-from selection.confidence import Signs, list_signs
+from selection.confidence.chance import Signs, list_signs
+from selection.confidence.trust import Trust
+from selection.lookup import Proposal
 from selection.voters import VOTERS, weigh_results
 from selection.weighing import Weights, best_place, list_options
 

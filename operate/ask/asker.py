@@ -24,7 +24,6 @@ from operate.ask.model import AskedModel
 from operate.ask.rating import DECLINED, REJECTED, rate_answer, rate_verified
 from operate.ask.samplers import ChatSampler, LateSampler, Loading, Sampled, Sampler, find_candidates
 from operate.ask.served import RemoteEngine
-from operate.ask.trust import SIMILAR, Trust
 from operate.ask.verified import NO_LOOKUP, VerifiedQuestions
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
@@ -32,9 +31,10 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rollout.doubts import find_doubts
-from rollout.lookup import LOOKUP, Proposal
 from rollout.short.learned import describe_difference, lacks_tables
+from selection.confidence.doubts import find_doubts
+from selection.confidence.trust import SIMILAR, Trust
+from selection.lookup import LOOKUP, Proposal
 from selection.weighing import PROPOSALS, count_replies
 
 QUESTIONS_AT_ONCE = 8

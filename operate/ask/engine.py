@@ -19,6 +19,7 @@ from conf.terminal import say, visible
 from operate.ask.model import AskedModel
 from rollout.carriers import Completion
 from rollout.port import EngineSpec, GenerationRequest
+from selection.lookup.file import read_replies
 
 if TYPE_CHECKING:
     from operate.ask.engine_process import EngineProcess
@@ -85,7 +86,8 @@ class QuickEngine:
 
         with self._loading:
             if self._engine is None:
-                self._engine = open_engine(self._model.policy, length=self._model.length, seed=self._seed)
+                folder, length = self._model.policy, self._model.length
+                self._engine = open_engine(folder, length=length, seed=self._seed, replies=read_replies(folder))
             return self._engine
 
     def start_early(self) -> None:

@@ -18,7 +18,6 @@ from conf.terminal import say, visible
 from operate.ask.answer import VotedAnswer
 from operate.ask.endpoint import find_only_model
 from operate.ask.samplers import UntilMigration
-from operate.ask.trust import Trust
 from rewards.acts import act_of
 from rewards.carriers import SqlTask
 from rewards.components.format import extract
@@ -28,10 +27,11 @@ from rewards.prose import find_query
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rollout.lookup import KnownQuestion
 from rollout.prompt.dialog import OUTCOME
 from rollout.prompt.messages import Message
 from rollout.prompt.whole import MessageWriter
+from selection.confidence.trust import Trust
+from selection.lookup import KnownQuestion
 
 if TYPE_CHECKING:
     from rewards.hosted.client import OpenAIEndpoint

@@ -25,9 +25,9 @@ from operate.ask.admission import Admission, has_client_left
 from operate.ask.api_page import add_api_page
 from operate.ask.asker import Asker, Question
 from operate.ask.many import answer_json
-from operate.ask.trust import Author
 from records.files import Json
-from selection.confidence import Certainty
+from selection.confidence.chance import Certainty
+from selection.confidence.trust import Author
 
 ASK = "/ask"
 MOST_CANDIDATES = 64

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from conf.terminal import say, visible
 from rewards.sql.files import on_server
-from rollout.lookup import KnownQuestion, Lookup
-from rollout.lookup.lookup import fold_question
+from selection.lookup import KnownQuestion, Lookup
+from selection.lookup.lookup import fold_question
 
 Asked = tuple[str, str]
 _KEYS = ("question", "evidence", "database", "right", "wrong", "agreeing", "expected", "heldout", "taught")

@@ -16,12 +16,12 @@ from conf.lengths import describe_excess
 from conf.terminal import say, visible, write_value
 from operate.ask.answer import NoAnswer, VotedAnswer
 from operate.ask.asker import Question
-from operate.ask.trust import Trust
 from records.files import Json
 from rewards.carriers import Value
 from rewards.record_keys import parse_cells, read_keyed
 from rewards.tables.records import read_lines_text
 from rollout.tasks.jsonl import FIELDS
+from selection.confidence.trust import Trust
 
 COLUMNS = (
     *("question", "answer", "sql", "repaired", "written_sql", "agreeing", "ran", "candidates", "error"),

@@ -32,9 +32,9 @@ from records.trained_run import NotUsable, TrainedRun, trained_run
 from records.versions import ROUND, Version, current_version
 from rewards.carriers import SqlTask
 from rewards.sql.budgets import answering_budget
-from rollout.lookup import Lookup, read_lookup
 from rollout.models.hub import NAME
 from rollout.preflight import check_no_adapter
+from selection.lookup import Lookup, read_lookup
 
 PLAIN = Carried(prompt=PromptConfig(thinking=False), sampling=SamplingConfig(max_tokens=512), candidates=1)
 """For a model that carries nothing. Prompt and completion fit into a context of 2,048 tokens."""

@@ -3,10 +3,10 @@
 from dataclasses import replace
 
 from operate.ask.answer import VotedAnswer
-from operate.ask.trust import Trust
-from rollout.doubts import Doubts
-from rollout.lookup import Verified
-from selection.confidence import EXCHANGED, Confidence
+from selection.confidence.chance import EXCHANGED, Confidence
+from selection.confidence.doubts import Doubts
+from selection.confidence.trust import Trust
+from selection.lookup import Verified
 
 DECLINED = "you have marked this question as one that the database cannot answer"
 REJECTED = "you have called this query wrong"

@@ -19,12 +19,12 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import DatabaseSchema
 from rollout.carriers import Completion, Prompt
 from rollout.errors import PromptTooLong
-from rollout.likeliest import SearchingEngine, list_likeliest
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.messages import Message, TemplateUnfit
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.prompt.tokens import ControlTokenInData
 from rollout.prompt.whole import MessageWriter
+from selection.likeliest import SearchingEngine, list_likeliest
 
 T = TypeVar("T")
 SHOWN_COLUMNS = 10

@@ -19,10 +19,10 @@ from records.carried import find_run
 from records.project_paths import follow_copy
 from records.run_settings import read_settings
 from rewards.carriers import SqlTask
-from rollout.lookup import KnownQuestion, Lookup, Verified
-from rollout.lookup.lookup import fold_question
 from rollout.tasks.carriers import TaskSet
 from rollout.tasks.jsonl import load_jsonl
+from selection.lookup import KnownQuestion, Lookup, Verified
+from selection.lookup.lookup import fold_question
 
 CONFIRMED = "chat-"
 """Begins the id of a line that a chat has added."""

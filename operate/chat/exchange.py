@@ -4,9 +4,9 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from operate.ask.formatting import ShownQuery
-from operate.ask.trust import Trust
 from operate.feedback.carriers import Verdict as Verdict
 from rewards.carriers import Execution, Value
+from selection.confidence.trust import Trust
 
 KEPT_ROWS = 200
 """Rows of a result that a chat keeps and shows."""

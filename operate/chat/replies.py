@@ -21,7 +21,7 @@ from rewards.carriers import Answer, Execution, Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Trajectory
 from rollout.prompt.dialog import with_outcome
-from rollout.tool_calls import written
+from rollout.tools.calls import written
 
 MOST_EARLIER = 8
 """Most earlier questions in the prompt of a follow-up."""

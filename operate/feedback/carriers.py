@@ -9,7 +9,7 @@ from conf.lengths import QUESTION_CHARS, check_length, describe_excess
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.record_keys import parse_cells
 from rewards.tables.records import Record
-from rollout.lookup.lookup import fold_question
+from selection.lookup.lookup import fold_question
 
 Verdict = Literal["right", "wrong", "unanswerable"]
 Outcome = Literal["verified", "sure", "unsure", "fallback", "no_answer"]

@@ -17,7 +17,6 @@ from operate.ask.asker import Question, task_of
 from operate.ask.model import AskedModel
 from operate.ask.project import read_project_data
 from operate.ask.training_file import Judgement, TrainingFile
-from operate.ask.trust import Trust
 from operate.feedback.carriers import Entry, Feedback, Given, Outcome, Sender
 from operate.feedback.groups import group_waiting
 from operate.feedback.store import FeedbackStore, StoreUnusable, format_time
@@ -27,6 +26,7 @@ from rewards.answers.reader import read_known_answer
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import on_server
+from selection.confidence.trust import Trust
 
 WAITS = "Thank you. It waits for the operator's review."
 NO_ROWS = "many wrong queries return no rows too"

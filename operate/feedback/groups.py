@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from operate.feedback.carriers import Entry, Given
-from rollout.lookup.lookup import fold_question
+from selection.lookup.lookup import fold_question
 
 T = TypeVar("T")
 

@@ -19,7 +19,7 @@ from sqlite_utils import Database
 
 from conf.errors import QuorumError
 from operate.feedback.carriers import Entry, Feedback, Given, Sender, State
-from rollout.lookup.lookup import fold_question
+from selection.lookup.lookup import fold_question
 
 FEEDBACK = "feedback.db"
 FORMAT = 1

@@ -11,11 +11,11 @@ from rewards.combine import RIGHT
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import CHECKED_TOGETHER, Verdicts
-from rollout.lookup import KnownQuestion, Lookup
 from rollout.tasks.check import check_golds
 from rollout.tasks.records import evenly_spaced
-from trainer.evaluate import evaluation_reward
-from trainer.known_questions import known_questions
+from selection.lookup import KnownQuestion, Lookup
+from trainer.evaluation.evaluate import evaluation_reward
+from trainer.evaluation.known_questions import known_questions
 
 MOST_RECALLED = 40
 """Earlier training questions that the look-up must answer without their own lines."""

@@ -12,9 +12,9 @@ from curation.folders import write_lines
 from records.questions import digest_task
 from rewards.carriers import SqlTask
 from rewards.sql.files import on_server
-from rollout.lookup.lookup import fold_question
 from rollout.tasks.carriers import NEW
 from rollout.tasks.jsonl import Split, read_question_records, read_tasks
+from selection.lookup.lookup import fold_question
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

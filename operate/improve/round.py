@@ -29,8 +29,8 @@ from records.trained_run import choose_checkpoint
 from records.versions import add_version, current_version, list_versions
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
-from rollout.lookup import read_lookup
 from rollout.tasks.records import evenly_spaced
+from selection.lookup import read_lookup
 from trainer.search.given import Given, write_given
 
 COMPARISON = "comparison.json"

@@ -22,7 +22,7 @@ from records.identity import FILE as IDENTITY
 from records.identity import Identity, name_contents, name_ids
 from records.questions import SeenQuestion, read_questions
 from records.versions import Version
-from rollout.lookup import read_lookup
+from selection.lookup import read_lookup
 
 SIDES = "sides.json"
 Side = Literal["train", "heldout"]

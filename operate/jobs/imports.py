@@ -61,13 +61,18 @@ PARTS = {
         is_used=lambda config: (runs_bucket(config) or key_of(Path(config.run.dir))) is not None,
     ),
     "lookup": Part(
-        modules=("rollout.lookup", "trainer.weigh"),
-        importers=("trainer.known_questions", "trainer.answering", "trainer.evaluator", "trainer.sft.record"),
+        modules=("selection.lookup", "trainer.evaluation.weigh"),
+        importers=(
+            "trainer.evaluation.known_questions",
+            "trainer.evaluation.answering",
+            "trainer.evaluation.evaluator",
+            "trainer.sft.record",
+        ),
         is_used=lambda config: config.evaluation.lookup or _may_search(config),
     ),
     "native": Part(
-        modules=("rollout.native", "trainer.native_replies"),
-        importers=("trainer.pace", "trainer.evaluator"),
+        modules=("rollout.native", "trainer.evaluation.native_replies"),
+        importers=("trainer.pace", "trainer.evaluation.evaluator"),
         is_used=lambda config: False,  # a job's driver is on a cluster, and evaluates with the services
     ),
     "minutes": Part(

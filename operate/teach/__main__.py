@@ -36,7 +36,7 @@ from operate.teach.teacher import ask_teacher, saved_samples, scored
 from records.project_paths import make_yaml_relative
 from records.report.page import share
 from rollout.environments.wording import read_wording
-from rollout.tool_calls import descriptions
+from rollout.tools.calls import descriptions
 
 ROWS, SUMMARY, MEMORY, CONFIG = "rows.jsonl", "summary.json", "memory.sqlite", "config.yaml"
 

@@ -11,8 +11,8 @@ from rewards.carriers import Answer, SqlTask
 from rewards.hosted.endpoint import FILTERED, Choice
 from rewards.sql.completion import END_THINK, THINK, extract_sql
 from rollout.environments.wording import Wording
-from rollout.tool_calls import BEGIN, BadCall, ToolCall, after_thoughts, read_call
-from rollout.tools import FinalAnswer
+from rollout.tools.calls import BEGIN, BadCall, ToolCall, after_thoughts, read_call
+from rollout.tools.definitions import FinalAnswer
 
 Message = Mapping[str, Any]
 Reason = Literal[

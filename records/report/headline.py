@@ -9,7 +9,7 @@ from records.report.chart import number
 from records.report.page import Tile
 from records.sinks.console import duration
 from records.statistics.intervals import gap_interval, share_interval
-from records.weighed import Weighed
+from selection.confidence.weighed import Weighed
 
 Json = Mapping[str, Any]
 _MEAN = "eval/mean_at_n"

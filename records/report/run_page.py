@@ -39,7 +39,7 @@ from records.sinks.console import Pace, duration
 from records.states import read_states
 from records.statistics.reliability import summarise_rated
 from records.summary import VALUE_AWARE, summarise
-from records.weighed import read_weighed
+from records.weighed import list_rated, read_weighed
 
 MAX_EVENTS = 200
 """Number of events that the page shows, newest first."""
@@ -166,7 +166,8 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
     by_step = {row["step"]: row for row in merged(grpo_rows)}
     step = max((row["step"] for row in rows), default=0) if in_sft else reached["steps"]
     weighed = read_weighed(path).get(course.grpo_kept.step) if course.grpo_kept else None
-    figures = summarise_rated(weighed.rated) if weighed and weighed.rated else {}
+    rated = list_rated(weighed) if weighed else []
+    figures = summarise_rated(rated) if rated else {}
     notices = [row for row in events if row["kind"] in KINDS]
     events = [row for row in events if row["kind"] not in KINDS]
     return RunView(

@@ -13,8 +13,8 @@ from rewards.outcomes import options_named
 from rollout.carriers import Mistake
 from rollout.environments.lookup import Lookup
 from rollout.environments.protocol import Observation, Text
-from rollout.tool_calls import Arguments, BadCall, read_call
-from rollout.tools import ExecuteSql, FinalAnswer, GetTableSchema
+from rollout.tools.calls import Arguments, BadCall, read_call
+from rollout.tools.definitions import ExecuteSql, FinalAnswer, GetTableSchema
 
 
 class AgentEpisode:

@@ -16,8 +16,8 @@ from pydantic import BaseModel, ConfigDict, Field, TypeAdapter, ValidationError,
 from conf.errors import QuorumError, first_line
 from conf.schema.data import DemoLanguage
 from rollout.environments import portuguese
-from rollout.tool_calls import Arguments
-from rollout.tools import TOOLS, FinalAnswer
+from rollout.tools.calls import Arguments
+from rollout.tools.definitions import TOOLS, FinalAnswer
 
 _FOOTER = re.compile(r"(\d+) rows(, sorted for display)?(?:, the first (\d+) are shown)?")
 """The last line of a result (rollout/prompt/results.py)."""
@@ -36,7 +36,7 @@ class _NamedTool(_Named):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Wording:
-    """The default is English, with the tools of rollout/tools.py.
+    """The default is English, with the tools of rollout/tools/definitions.py.
 
     >>> read_wording("pt-BR").say("turns left: {}", 3)
     'turnos restantes: 3'

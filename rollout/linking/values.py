@@ -18,8 +18,8 @@ from unicodedata import category, normalize
 from conf.errors import QuorumError
 from rewards.sql.examples import MAX_VALUE_CHARS
 from rewards.sql.reader import Reader
+from rollout.linking.stems import words
 from rollout.semantic.model import kind_of
-from rollout.stems import words
 
 CANDIDATES = 50
 """Values that the search by trigrams proposes."""

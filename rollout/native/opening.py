@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from rollout.lookup import read_lookup
 from rollout.native.engine import NativeEngine
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks.records import evenly_spaced
@@ -13,20 +12,11 @@ MOST_REPLIES = 2_000
 
 
 def open_engine(
-    folder: Path, *, length: int, seed: int = 0, threads: int | None = None, replies: Sequence[str] | None = None
+    folder: Path, *, length: int, seed: int = 0, replies: Sequence[str], threads: int | None = None
 ) -> NativeEngine:
-    """`replies` are texts to draft from. None: those of the folder's look-up. Raises QuorumError."""
-    texts = evenly_spaced(read_replies(folder) if replies is None else replies, MOST_REPLIES)
+    """`replies` are texts to draft from. Raises QuorumError."""
+    texts = evenly_spaced(replies, MOST_REPLIES)
     return NativeEngine(folder, length=length, seed=seed, threads=threads, replies=_encode_replies(folder, texts))
-
-
-def read_replies(folder: Path) -> Sequence[str]:
-    """The look-up of an earlier release has only the user's queries. They share names and conditions with what the
-    model writes, and to translate them would need the database and take seconds. Raises QuorumError.
-    """
-    if (lookup := read_lookup(folder)) is None:
-        return ()
-    return lookup.replies or [" ".join(one.sql.split()) for one in lookup.known]
 
 
 def _encode_replies(folder: Path, texts: Sequence[str]) -> list[tuple[int, ...]]:

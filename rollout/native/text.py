@@ -11,7 +11,7 @@ from conf.errors import first_line
 from rewards.sql.completion import END_THINK, THINK
 from rollout.errors import ModelFolderMissing
 from rollout.preflight import stop_tokens
-from rollout.tool_calls import BEGIN, END
+from rollout.tools.calls import BEGIN, END
 
 TOKENIZER = "tokenizer.json"
 

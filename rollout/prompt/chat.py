@@ -15,8 +15,8 @@ from jinja2 import TemplateError
 
 from conf.errors import QuorumError, first_line
 from rollout.prompt.messages import Message, TemplateUnfit, opened_by
-from rollout.tool_calls import BEGIN, END, ToolCall, read_call, written
-from rollout.tools import EXAMPLES, TOOLS
+from rollout.tools.calls import BEGIN, END, ToolCall, read_call, written
+from rollout.tools.definitions import EXAMPLES, TOOLS
 
 _FAULTS = (TemplateError, TypeError, ValueError, AttributeError, LookupError, ArithmeticError, RecursionError)
 """The errors of rendering: jinja's own, and those of expressions in the template."""

@@ -1,6 +1,6 @@
 """Reads tool calls in the forms of other model families, with vLLM's parsers (environment.parser).
 
-The environment gets each call in the form of rollout/tool_calls.py. The sampled tokens stay as they are.
+The environment gets each call in the form of rollout/tools/calls.py. The sampled tokens stay as they are.
 """
 
 import json
@@ -10,8 +10,8 @@ from typing import Any
 from conf.errors import first_line
 from rollout.prompt.messages import TemplateUnfit
 from rollout.prompt.tokens import is_control
-from rollout.tool_calls import BEGIN, END, after_thoughts, descriptions
-from rollout.tools import TOOLS
+from rollout.tools.calls import BEGIN, END, after_thoughts, descriptions
+from rollout.tools.definitions import TOOLS
 from rollout.vllm_parts import part
 
 

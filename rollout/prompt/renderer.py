@@ -27,8 +27,8 @@ from rollout.prompt.rows import RowReader
 from rollout.prompt.schema import SERIALISERS, SchemaReader, Schemas
 from rollout.prompt.tokens import ControlTokenInData, TextEncoder
 from rollout.prompt.wording import apply_marks
-from rollout.tool_calls import descriptions
-from rollout.tools import TOOLS
+from rollout.tools.calls import descriptions
+from rollout.tools.definitions import TOOLS
 
 
 class PromptRenderer:

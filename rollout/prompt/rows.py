@@ -18,7 +18,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.described import Described, by_table, lower_case
-from rollout.stems import words
+from rollout.linking.stems import words
 
 SEARCHED_ROWS = 200
 

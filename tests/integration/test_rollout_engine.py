@@ -24,8 +24,8 @@ from rollout.episodes import Episodes, MultiTurn, ObservationEncoder
 from rollout.errors import EngineStartFailed, ModelFolderMissing, NotEnoughMemory
 from rollout.launch import ray_workers
 from rollout.pool import RolloutPool
-from rollout.tool_calls import call_structure
-from rollout.tools import TOOLS
+from rollout.tools.calls import call_structure
+from rollout.tools.definitions import TOOLS
 from rollout.weights.handle import SyncReport
 from rollout.weights.shared_memory import SharedMemorySender
 from rollout.worker import RayWorkerPort

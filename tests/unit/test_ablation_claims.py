@@ -20,7 +20,7 @@ from records.statistics.seeds import seeded_difference
 from records.summary import summarise
 from rewards.carriers import RewardResult
 from selection.voters import majority
-from trainer.evaluate import judge_candidates
+from trainer.evaluation.evaluate import judge_candidates
 
 QUESTIONS = tuple(f"q{number}" for number in range(10))
 ONE_DATABASE = ("experiment=one_database", "data.train=/data/geo/train.jsonl", "data.heldout=/data/geo/test.jsonl")

@@ -15,6 +15,7 @@ from conf.schema.root import TrainConfig
 from rollout.prompt.tokenizer import load_tokenizer
 from tests.architectures import ARCHITECTURES, config_of, outcome_of, table_rows
 from tests.tiny_qwen2 import tiny_qwen2
+from trainer.checks.model_check import check_policy
 from trainer.learner import exactness, logprobs, policy, state
 from trainer.learner.attention import prefix
 from trainer.learner.exactness import adapter_fault, check_model, fault_of
@@ -22,7 +23,6 @@ from trainer.learner.logprobs import Logits, token_logprobs
 from trainer.learner.policy import add_adapters, gathered_weights, load_model
 from trainer.learner.small_copy import small_config
 from trainer.learner.spec import PolicyNotLoadable
-from trainer.model_check import check_policy
 from trainer.sft.base_model import random_policy
 
 DOCUMENT = Path(__file__).resolve().parents[2] / "docs" / "models.md"
@@ -204,7 +204,7 @@ def test_a_model_that_has_passed_is_checked_again_only_if_it_or_the_settings_dif
     pipe = SimpleNamespace(poll=lambda limit: True, recv=lambda: None, close=lambda: None)
     process = SimpleNamespace(start=lambda: checks.append(1), kill=lambda: None, join=lambda: None)
     spawn = SimpleNamespace(Pipe=lambda duplex: (pipe, pipe), Process=lambda **_: process)
-    monkeypatch.setattr("trainer.model_check.get_context", lambda kind: spawn)
+    monkeypatch.setattr("trainer.checks.model_check.get_context", lambda kind: spawn)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
 
     def count_checks(layers, *settings):

@@ -25,8 +25,8 @@ from operate.ask.model import PLAIN, open_model
 from operate.ask.samplers import Sampled, as_completion
 from operate.ask.verified import VerifiedQuestions
 from records.carried import write_carried
-from rollout.lookup import KnownQuestion, Lookup, write_lookup
-from selection.confidence import SIGNS, Confidence
+from selection.confidence.chance import SIGNS, Confidence
+from selection.lookup import KnownQuestion, Lookup, write_lookup
 from selection.weighing import SIGNALS
 from tests.kennel import write_kennel
 

@@ -24,7 +24,7 @@ from operate.chat.exchange import Result
 from operate.chat.replies import Replier
 from operate.chat.session import Session, open_session
 from records.carried import Carried, read_carried
-from rollout.tool_calls import written
+from rollout.tools.calls import written
 from tests.shop_chat import BY_CITY, CARRIED, COUNT, LAMPS, carrying, reply, said, write_shop
 from tests.unit.test_after_the_run import run  # noqa: F401 (a fixture)
 from tests.unit.test_think_tags import PLAIN, tokenizer_of

@@ -6,13 +6,13 @@ import pytest
 
 from records.statistics.calibration import calibration
 from records.statistics.reliability import Rated, summarise_rated
-from records.weighed import Verdict, Weighed
 from rewards.carriers import SqlTask
-from rollout.doubts import Doubts
-from rollout.lookup import Lookup
-from selection.confidence import SIGNS, estimate_chance, set_threshold
+from selection.confidence.chance import SIGNS, estimate_chance, set_threshold
+from selection.confidence.doubts import Doubts
+from selection.confidence.fit import Answered, rate_answers
+from selection.confidence.weighed import Verdict, Weighed
 from selection.fitting import Judged, estimate_crosswise, fit_confidence
-from trainer.rate import Answered, rate_answers
+from selection.lookup import Lookup
 
 
 def falling(*rights, top=0.99, step=0.001):

@@ -11,7 +11,7 @@ from conf.load import load
 from conf.schema.root import TrainConfig
 from rewards.carriers import Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
-from rollout.tool_calls import written
+from rollout.tools.calls import written
 from tests.unit.test_sql_agent import replies
 from trainer.sft.episodes import worked_episodes
 

@@ -22,7 +22,7 @@ from conf.schema.reward import BudgetConfig
 from rewards.carriers import SqlTask
 from rewards.sql.files import engine_of
 from rollout.environments.builder import open_environment
-from rollout.tool_calls import written
+from rollout.tools.calls import written
 from rollout.environments.protocol import Text
 
 database, victim = sys.argv[1:]

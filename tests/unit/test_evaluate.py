@@ -12,7 +12,7 @@ from records.sinks.console import headline
 from rewards.carriers import Answer, Cause, Expected, RewardResult, SqlTask
 from rollout.carriers import Completion, Prompt
 from rollout.episodes import Episodes
-from trainer.evaluate import evaluate, nothing_scored
+from trainer.evaluation.evaluate import evaluate, nothing_scored
 from trainer.pipeline.loop import TooManyUnscorable
 
 RIGHT = RewardResult(status="scored", total=1.0, correct=True, result_digest="a")

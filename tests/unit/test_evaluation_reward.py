@@ -5,7 +5,7 @@ import pytest
 from conf.load import load
 from conf.schema.reward import RewardConfig
 from conf.schema.root import TrainConfig
-from trainer.evaluate import evaluation_reward
+from trainer.evaluation.evaluate import evaluation_reward
 
 
 def reward(*overrides: str) -> RewardConfig:

@@ -19,8 +19,8 @@ from conf.schema.agent import AgentBenchmark
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rollout.environments.wording import read_wording
-from rollout.tool_calls import descriptions
-from rollout.tools import TOOLS
+from rollout.tools.calls import descriptions
+from rollout.tools.definitions import TOOLS
 from tests.postgres import server_or_skip
 from tests.unit.chat_server import Reply, Serve
 from tests.unit.test_think_tags import PLAIN, tokenizer_of

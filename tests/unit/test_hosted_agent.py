@@ -15,7 +15,7 @@ from benchmarks.comparison import compare, read_run
 from conf.errors import ConfigError
 from conf.load import load
 from conf.schema.agent import AgentBenchmark
-from rollout.tool_calls import written
+from rollout.tools.calls import written
 from tests.unit.chat_server import Reply, Serve, Server
 
 LOOK = ("get_table_schema", {"tables": ["boat"]})

@@ -40,7 +40,7 @@ import rollout.prompt
 from rollout.linking.linker import build_linker
 from rollout.semantic.language import show_query
 from rollout.tasks import load_tasks
-from trainer.known_questions import build_lookup
+from trainer.evaluation.known_questions import build_lookup
 from trainer.plan.stages import without_skipped_sft
 from trainer.searchable import can_search
 

@@ -23,15 +23,15 @@ from operate.ask.samplers import as_completion
 from records.carried import Carried, write_carried
 from rewards.carriers import SqlTask
 from rollout.cpu.compiler import NotCompiled
-from rollout.lookup import KnownQuestion, Lookup, write_lookup
 from rollout.native import library, opening
 from rollout.native.engine import Cancelled
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks import TaskSet, Trace
 from rollout.tasks.jsonl import GROWN
+from selection.lookup import KnownQuestion, Lookup, write_lookup
 from selection.weighing import SIGNALS
 from tests.dogs import write_dogs
-from trainer.known_questions import build_lookup
+from trainer.evaluation.known_questions import build_lookup
 
 ROOT = Path(__file__).resolve().parents[2]
 GREEDY = SamplingConfig(temperature=0.0, max_tokens=6)
@@ -164,12 +164,12 @@ def test_the_engine_drafts_from_the_taught_replies_or_from_the_queries_of_an_ear
     monkeypatch.setattr(opening, "NativeEngine", lambda folder, *, replies, **_: replies)
     tokenizer, file = open_tokenizer(model.policy), model.policy / "lookup.json"
     file.write_text(json.dumps({"version": 1, "known": [{"question": KNOWN.question, "sql": KNOWN.sql}]}))
-    drafted = opening.open_engine(model.policy, length=99)
+    drafted = engine.QuickEngine(model, seed=0).start()
     assert tokenizer.batch_decode(drafted) == ["SELECT age FROM dog WHERE name = 'Rex'<|im_end|>"]
     own = SqlTask(id="own", db_id="", question="Whose?", gold_sqls=("SELECT * FROM dog JOIN owner",), databases=())
     traces = {name: Trace(reasoning="", sql=f"SELECT * FROM dog AND {name}") for name in ("own", "made")}
     tasks = TaskSet(sft=(own, replace(own, id="made", source=GROWN)), train=(own,), heldout=(), traces=traces)
     config = load(TrainConfig, "train", ["experiment=quickstart", "evaluation.lookup=true"])
     write_lookup(model.policy, build_lookup(config, tasks))
-    drafted = opening.open_engine(model.policy, length=99)
+    drafted = engine.QuickEngine(model, seed=0).start()
     assert tokenizer.batch_decode(drafted) == ["SELECT * FROM dog AND own<|im_end|>"]

@@ -21,8 +21,8 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseUnreadable
-from rollout.lookup import LOOKUP, KnownQuestion, Lookup, query_shape, read_lookup, texts, write_lookup
-from rollout.lookup.mentions import Wording
+from selection.lookup import LOOKUP, KnownQuestion, Lookup, query_shape, read_lookup, texts, write_lookup
+from selection.lookup.mentions import Wording
 from tests.postgres import server_or_skip, write_script
 from trainer.search.known import find_by_lookup
 
@@ -187,7 +187,7 @@ def test_the_gold_is_not_read_and_threads_agree(library: str, pool: ExecutorPool
 def test_processes_agree_and_import_little(library: str, tmp_path: Path) -> None:
     write_lookup(tmp_path, Lookup(KNOWN))
     code = (
-        "import sys; from rollout.lookup import read_lookup; from rewards.carriers import SqlTask;"
+        "import sys; from selection.lookup import read_lookup; from rewards.carriers import SqlTask;"
         "assert not {'numpy', 'scipy', 'torch'} & set(sys.modules);"
         "task = SqlTask(id='', db_id='', question='3 books from Cork', gold_sqls=(), databases=(sys.argv[2],));"
         "print(read_lookup(sys.argv[1]).propose(task, 9))"

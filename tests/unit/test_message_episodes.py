@@ -15,7 +15,7 @@ from rewards.carriers import SqlTask
 from rewards.hosted.endpoint import Choice
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.schema import DatabaseUnreadable
-from rollout.tool_calls import written
+from rollout.tools.calls import written
 from tests.shop_chat import COUNT, carrying, write_shop
 
 QUERY = written("execute_sql", {"sql": COUNT})

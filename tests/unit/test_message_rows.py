@@ -16,8 +16,8 @@ from rollout.prompt.dialog import DialogRenderer
 from rollout.tasks import TaskSet, builder
 from rollout.tasks.dialogs import read_own_dialogs
 from rollout.tasks.jsonl import read_split
-from rollout.tool_calls import descriptions
-from rollout.tools import TOOLS
+from rollout.tools.calls import descriptions
+from rollout.tools.definitions import TOOLS
 from tests.dogs import write_dogs
 from tests.unit.test_own_prompt import byte_tokenizer
 from trainer.data import checked

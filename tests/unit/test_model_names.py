@@ -24,7 +24,7 @@ from records.model_folder import model_folder
 from records.report.course import scores_of
 from records.trained_run import trained_run
 from rollout.errors import ModelFolderMissing
-from rollout.tool_calls import written
+from rollout.tools.calls import written
 from tests.dogs import write_dogs
 from tests.unit.test_after_the_run import run  # noqa: F401 (a fixture)
 from tests.unit.test_run_index import ROW

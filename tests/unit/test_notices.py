@@ -19,7 +19,7 @@ from records.report import write_report
 from records.report.run_page import view
 from records.run_folder import LedgerRow, RunFolder
 from rewards.components.list import COMPONENTS
-from trainer.notice_watch import NoticeWatch
+from trainer.checks.notice_watch import NoticeWatch
 
 Row = dict[str, Any]
 Ends = tuple[float, float]

@@ -13,7 +13,7 @@ from types import SimpleNamespace
 
 import pytest
 
-import trainer.weigh
+import trainer.evaluation.weigh
 from benchmarks import jsonl
 from benchmarks.carried import lookup_of
 from conf.errors import QuorumError
@@ -30,11 +30,11 @@ from records.checkpoint import load as load_checkpoint
 from records.files import read_rows
 from records.model_folder import model_folder, policy_of
 from records.trained_run import trained_run
-from records.weighed import read_weighed
+from records.weighed import list_rated, read_weighed
 from rewards.carriers import SqlTask
 from rewards.sql.schema import DatabaseUnreadable
-from rollout.lookup import LOOKUP, read_lookup
 from rollout.tasks import TaskSet, load_tasks
+from selection.lookup import LOOKUP, read_lookup
 from tests.dogs import write_dogs
 from tests.unit.test_own_data_run import COUNT, Scripted, train  # noqa: F401 (a fixture)
 from trainer.ending import Ending
@@ -184,7 +184,7 @@ class Searching:
 
 def test_the_engine_of_ask_evaluates_and_services_start_only_for_grpo_that_is_worth_it(run, monkeypatch, capsys):
     def run_natively(chance, *settings):
-        monkeypatch.setattr("trainer.native_replies.open_engine", lambda *_, **__: Searching(chance))
+        monkeypatch.setattr("trainer.evaluation.native_replies.open_engine", lambda *_, **__: Searching(chance))
         return run("sft.search_minutes=0", "resume=auto", *settings)
 
     monkeypatch.setattr("trainer.training.evaluates_natively", lambda config, policy: True)
@@ -221,7 +221,7 @@ class Stumbling(Searching):
 
 
 def test_samples_follow_likeliest_replies_that_give_no_answer(run, monkeypatch):
-    monkeypatch.setattr("trainer.native_replies.open_engine", lambda *_, **__: Stumbling())
+    monkeypatch.setattr("trainer.evaluation.native_replies.open_engine", lambda *_, **__: Stumbling())
     monkeypatch.setattr("trainer.training.evaluates_natively", lambda config, policy: True)
     monkeypatch.setattr("trainer.run_record.write_report", str)
     Path("known").write_text(json.dumps(age_of("Rex", database="pack.sqlite")))
@@ -246,14 +246,14 @@ def test_a_model_that_reads_the_schema_has_no_confidence_in_another_database(run
 
 
 def test_a_lost_question_is_in_no_score_and_many_end_the_run(run, monkeypatch, capsys):
-    cast = trainer.weigh.cast_ballots
+    cast = trainer.evaluation.weigh.cast_ballots
 
     def losing(entries, *, task, **keywords):
         if task.id == "sum":
             raise DatabaseUnreadable("the executor is gone")
         return cast(entries, task=task, **keywords)
 
-    monkeypatch.setattr(trainer.weigh, "cast_ballots", losing)
+    monkeypatch.setattr(trainer.evaluation.weigh, "cast_ballots", losing)
     run("pipeline.steps=1", "reward.max_unscorable_share=0.3")
     assert "Right on 3 of 3 held-out" in capsys.readouterr().out
     with pytest.raises(QuorumError, match="1 of 4 held-out tasks could not be answered .* the executor is gone"):
@@ -271,7 +271,7 @@ def test_unanswerable_lines_count_in_the_confidence_and_in_no_accuracy(run, caps
         True,
     )
     assert [one.certainty for one in weighed.verdicts] == ["verified", "verified", "unsure", "unsure"]
-    assert [(one.answerable, one.right) for one in weighed.rated[4:]] == [(False, False)] * 2
+    assert [(one.answerable, one.right) for one in list_rated(weighed)[4:]] == [(False, False)] * 2
     assert open_model(str(RUN)).carried.confidence == weighed.confidence
     assert "How sure the answers are" in (RUN / "report.html").read_text()
     assert answer(RUN, "What colour is Rex?").trust.confidence == 0

@@ -13,7 +13,7 @@ from rewards.carriers import SqlTask, plain_answers
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from selection.candidate import executed_candidates
-from trainer.evaluate import evaluation_reward
+from trainer.evaluation.evaluate import evaluation_reward
 
 UP, DOWN, PLAIN = (
     "SELECT name FROM dog ORDER BY name",

@@ -20,9 +20,9 @@ from records.summary import summarise
 from rewards.carriers import RewardResult
 from rollout.episodes import Episodes
 from tests.unit.test_training_loop import FakeEngine, prompt_at
+from trainer.checks.probe import WritesNoSql, probe
 from trainer.command import TrainingCommand
 from trainer.ending import Ending, has_ended
-from trainer.probe import WritesNoSql, probe
 from trainer.sft.cache import keep_history
 from trainer.sft.order import checkpoint_interval
 from trainer.sft.record import StageRows

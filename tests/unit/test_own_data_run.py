@@ -24,7 +24,7 @@ from rewards.client import RewardClient
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion
 from tests.unit.local_actors import LocalActor
-from trainer.evaluate import evaluation_reward
+from trainer.evaluation.evaluate import evaluation_reward
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.cache import keep_left_out
 from trainer.sft.progress import SftProgress

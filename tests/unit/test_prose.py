@@ -22,8 +22,8 @@ from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion, Prompt
 from rollout.episodes import Episodes
 from tests.dogs import write_dogs
-from trainer.evaluate import evaluate
-from trainer.probe import probe
+from trainer.checks.probe import probe
+from trainer.evaluation.evaluate import evaluate
 
 SQL = "SELECT name\nFROM dog WHERE age > 3"
 TOLD = f"Sure! This finds them:\n\n```sql\n{SQL}\n```\n\nIt keeps the old dogs."

@@ -11,7 +11,7 @@ from records.group_metrics import reward_metrics
 from records.statistics.floors import Floor, Floors
 from rewards.carriers import Answer, Expected, Outcome, RewardResult, SqlTask
 from rollout.carriers import Completion, Group, Prompt, ScoredGroup, Trajectory, Turn
-from trainer.responses import ENDED, WARNED, ResponsesCollapsed, ResponseWatch
+from trainer.checks.responses import ENDED, WARNED, ResponsesCollapsed, ResponseWatch
 
 
 def group(expected: Outcome, *given: Outcome | None) -> ScoredGroup:

@@ -24,9 +24,9 @@ from records.checkpoint import STREAM, RunState
 from records.sinks.wandb_sink import WandbSink, WandbUnavailable
 from rollout.errors import WeightUpdateFailed
 from rollout.tasks import Dropped, StreamMismatch, TaskSet
+from trainer.checks.model_check import _children_ignore_interrupt
 from trainer.data import PreparedData
 from trainer.learner.spec import LearnerLost, LearnerStalled
-from trainer.model_check import _children_ignore_interrupt
 from trainer.run import run
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.cache import keep_left_out

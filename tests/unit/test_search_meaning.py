@@ -17,8 +17,8 @@ from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
 from rewards.sql.reader import Reader
-from rollout.lookup import KnownQuestion
 from rollout.tasks import load_tasks
+from selection.lookup import KnownQuestion
 from tests.postgres import server_or_skip, write_script
 from trainer.search import labels
 from trainer.search.databases import Databases

@@ -25,8 +25,8 @@ from rollout.environments.sql_agent import AgentEpisode
 from rollout.prompt import PromptRenderer
 from rollout.prompt.messages import TemplateUnfit
 from rollout.tasks.carriers import TaskSet, WorkedEpisode
-from rollout.tool_calls import ToolCall, read_call, written
-from rollout.tools import TOOLS
+from rollout.tools.calls import ToolCall, read_call, written
+from rollout.tools.definitions import TOOLS
 from tests.dogs import write_dogs
 from tests.postgres import server_or_skip
 from tests.unit.test_think_tags import PLAIN, tokenizer_of

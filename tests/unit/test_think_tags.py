@@ -27,7 +27,7 @@ from rollout.prompt import PromptRenderer
 from rollout.prompt.messages import TemplateUnfit
 from rollout.tasks.carriers import TaskSet, Trace
 from tests.dogs import write_dogs
-from trainer.evaluate import evaluate
+from trainer.evaluation.evaluate import evaluate
 from trainer.pipeline.producer import Producer
 from trainer.sft.corpus import build_corpus
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from rollout.tool_calls import BadCall, ToolCall, call_structure, read_call, written
-from rollout.tools import EXAMPLES, TOOLS
+from rollout.tools.calls import BadCall, ToolCall, call_structure, read_call, written
+from rollout.tools.definitions import EXAMPLES, TOOLS
 
 QUERY = written("execute_sql", {"sql": "SELECT name FROM dog WHERE name <> '</tool_call>'"})
 

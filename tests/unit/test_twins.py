@@ -24,7 +24,7 @@ from rollout.environments.builder import open_environment
 from rollout.environments.protocol import Observation, Text
 from rollout.episodes import ObservationEncoder
 from rollout.tasks import DataError, TaskSet, load_tasks
-from rollout.tool_calls import written
+from rollout.tools.calls import written
 from trainer.data import checked
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.corpus import build_corpus, tokenizer_texts

@@ -11,8 +11,8 @@ from operate.ask.verified import VerifiedQuestions
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rollout.doubts import find_doubts
-from rollout.lookup import KnownQuestion, Lookup, Verified, read_lookup, write_lookup
+from selection.confidence.doubts import find_doubts
+from selection.lookup import KnownQuestion, Lookup, Verified, read_lookup, write_lookup
 from tests.kennel import write_kennel
 
 AGE = "SELECT age FROM dog WHERE name = '{}'"

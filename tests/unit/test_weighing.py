@@ -9,8 +9,8 @@ from conf.schema.reward import RewardConfig
 from operate.ask.answer import NoAnswer, choose
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion
-from rollout.lookup import KnownQuestion, Proposal
 from selection.fitting import Judged, choose_crosswise, fit_weights
+from selection.lookup import KnownQuestion, Proposal
 from selection.weighing import SIGNALS
 from tests.kennel import write_kennel
 

@@ -24,8 +24,8 @@ from conf.terminal import say
 from records.model_folder import local_folder, model_folder
 from rollout.shape import PUBLISHED, ModelShape, shape_of
 from rollout.tasks import load_tasks
+from trainer.checks.model_check import check_policy
 from trainer.command import with_written_fixed
-from trainer.model_check import check_policy
 from trainer.plan.advice import applied, shown
 from trainer.plan.choice import checked_plan, choose
 from trainer.plan.devices import visible_devices

@@ -9,7 +9,7 @@ from math import ceil
 
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
-from trainer.evaluate import CONCURRENT_TASKS
+from trainer.evaluation.evaluate import CONCURRENT_TASKS
 
 DISTINCT = 0.5
 """Share of a group's sampled tokens that are not also in the beginning of another completion."""

@@ -15,8 +15,8 @@ from rewards.combine import RIGHT
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
-from rollout.lookup import KnownQuestion, Lookup, Proposal
-from trainer.evaluate import evaluation_reward
+from selection.lookup import KnownQuestion, Lookup, Proposal
+from trainer.evaluation.evaluate import evaluation_reward
 from trainer.search.databases import Databases
 
 STEPS = (1, 3, 8)

@@ -11,7 +11,7 @@ from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import CHECKED_TOGETHER, Verdicts
 from rollout.tasks.carriers import Trace
 from trainer.data import plain_answers
-from trainer.evaluate import evaluation_reward
+from trainer.evaluation.evaluate import evaluation_reward
 from trainer.sft.short import short_answers
 
 

@@ -10,7 +10,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from rewards.words import name_stem
-from rollout.lookup.mentions import Mention, Wording, text_key
+from selection.lookup.mentions import Mention, Wording, text_key
 from trainer.search.tables import MAX_VALUE_WORDS, Field, Tables
 
 FUNCTION_WORDS = frozenset(

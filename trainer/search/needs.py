@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from rewards.sql.dialect import Dialect
 from rewards.words import name_stem, spoken
-from rollout.lookup import KnownQuestion
-from rollout.lookup.mentions import text_key
+from selection.lookup import KnownQuestion
+from selection.lookup.mentions import text_key
 from trainer.search.lexicon import OPERATIONS
 from trainer.search.mentions import FUNCTION_WORDS, MONTHS, Mentions, Quantity, StoredText
 from trainer.search.tables import Tables

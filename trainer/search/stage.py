@@ -22,7 +22,7 @@ from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.short.learned import seen_joins
 from rollout.tasks.carriers import TaskSet
-from trainer.known_questions import known_questions
+from trainer.evaluation.known_questions import known_questions
 from trainer.search.databases import Databases
 from trainer.search.find import Searcher
 from trainer.search.given import Given, choose_guesses, read_given

@@ -16,7 +16,7 @@ from rewards.sql.keys import Key, read_keys
 from rewards.sql.probe import Probe
 from rewards.sql.schema import Table, fold
 from rewards.words import name_stem, spoken
-from rollout.lookup.mentions import text_key
+from selection.lookup.mentions import text_key
 from trainer.search.periods import Dates, read_dates
 from trainer.search.words import stems_of_name
 

@@ -21,7 +21,7 @@ from rollout.semantic.language import show_query
 from rollout.semantic.request import with_semantic_model
 from rollout.tasks.carriers import TaskSet
 from rollout.tasks.notes import notes_of
-from trainer.evaluate import evaluation_reward
+from trainer.evaluation.evaluate import evaluation_reward
 from trainer.sft.corpus import trace_of
 from trainer.sft.short import short_answers
 

@@ -25,7 +25,7 @@ from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.schema import SchemaReader
 from rollout.prompt.tokens import TextEncoder
 from rollout.tasks.carriers import Dropped, DropReason, TaskSet, Trace, WorkedEpisode
-from rollout.tool_calls import BEGIN, END
+from rollout.tools.calls import BEGIN, END
 from trainer.sft.plain import single_spaced
 from trainer.sft.spellings import LOWER_STYLES, STYLES, Spellings, dealt
 from trainer.sft.transcripts import NotExact, TranscriptWriter, Written, turn_parts

@@ -13,7 +13,7 @@ from rewards.carriers import Answer, SqlTask
 from rollout.environments.builder import Make, open_environment
 from rollout.environments.protocol import Text
 from rollout.tasks.carriers import DataError, Dropped, WorkedEpisode
-from trainer.allowed_responses import check_responses
+from trainer.checks.allowed_responses import check_responses
 from trainer.sft.cache import seed_of
 from trainer.sft.scripts import Line, draft_script, misspelt, script
 

@@ -24,7 +24,7 @@ from trainer.sft.task import show
 from trainer.step_metrics import MemoryWatch
 
 if TYPE_CHECKING:
-    from rollout.lookup import Lookup
+    from selection.lookup import Lookup
 
 logger = logging.getLogger(__name__)
 
@@ -153,7 +153,7 @@ async def keep_policy(
     link_policy(policy, folder / "policy")
     write_carried(folder / "policy", carried)  # the run that made the stage may have sampled otherwise
     if lookup is not None:
-        from rollout.lookup import write_lookup  # only a job with a look-up is sent its code
+        from selection.lookup import write_lookup  # only a job with a look-up is sent its code
 
         write_lookup(folder / "policy", lookup)
     identity.write(folder)

@@ -17,8 +17,8 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import fold
 from rollout.described import lower_case
-from rollout.tool_calls import written
-from rollout.tools import MOST_TABLES
+from rollout.tools.calls import written
+from rollout.tools.definitions import MOST_TABLES
 
 TRIES = 0.5
 """Share of direct scripts that try their query before they answer."""

@@ -15,7 +15,7 @@ from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import CHECKED_TOGETHER, Verdicts
 from rollout.short.replies import compile_reply, write_reply
 from rollout.tasks.carriers import Trace
-from trainer.evaluate import evaluation_reward
+from trainer.evaluation.evaluate import evaluation_reward
 from trainer.sft.plain import single_spaced
 
 logger = logging.getLogger(__name__)

@@ -37,7 +37,7 @@ from rollout.tasks import TaskSet
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from rollout.weights.handle import Incarnation
-from trainer.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
+from trainer.evaluation.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
 from trainer.kept import find_kept
 from trainer.learner.actor import LearnerActor, import_rank
 from trainer.services import Measured, hold_shared_device, open_measured, start_ahead

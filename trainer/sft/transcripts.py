@@ -16,7 +16,7 @@ from rollout.prompt import ChatTokenizer, PromptRenderer
 from rollout.prompt.chat import rendered
 from rollout.prompt.messages import TemplateUnfit
 from rollout.prompt.tokens import TextEncoder
-from rollout.tool_calls import BEGIN, END
+from rollout.tools.calls import BEGIN, END
 
 _WRITTEN_CALL = re.compile(f"{BEGIN}(.*?){END}(?=\\s*(?:{BEGIN}|\\Z))", re.DOTALL)
 """A call that stands in the content, as a local model wrote it."""

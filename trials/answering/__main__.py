@@ -31,7 +31,7 @@ from operate.ask.many import read_question_file
 from operate.ask.model import AskedModel, open_model
 from records.carried import CARRIED
 from records.files import Json
-from rollout.lookup import LOOKUP
+from selection.lookup import LOOKUP
 from trials.answering.llama import Llama
 from trials.answering.starts import Start, compare_starts, time_ask, time_new, time_serve
 from trials.answering.warm import compare_answers, compare_decoding

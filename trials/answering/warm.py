@@ -18,9 +18,9 @@ from operate.ask.engine import QuickEngine
 from operate.ask.model import AskedModel
 from operate.ask.verified import VerifiedQuestions
 from records.files import Json
-from rollout.native.opening import read_replies
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import open_tokenizer
+from selection.lookup.file import read_replies
 from trials.answering.llama import Decoder, Llama, Tokens
 from trials.answering.processes import open_python
 

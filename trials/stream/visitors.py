@@ -20,8 +20,8 @@ from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
-from rollout.lookup import read_lookup
-from trainer.evaluate import evaluation_reward
+from selection.lookup import read_lookup
+from trainer.evaluation.evaluate import evaluation_reward
 
 _OPPOSITES = {"MAX": "MIN", "MIN": "MAX", "ASC": "DESC", "DESC": "ASC", ">": "<", "<": ">"}
 _SWAPPED = re.compile(r"'[^']*'|\"[^\"]*\"|<>|\b(?:MAX|MIN|ASC|DESC)\b|[<>]", re.IGNORECASE)

@@ -1,0 +1,142 @@
+"""The chance that a chosen result is right, and from which chance on it is called sure.
+
+The chance is a logistic function of a few signs. A run moves their weights from SIGNS by its held-out questions, with a
+normal prior, so twenty questions move them little. It sets the threshold on chances that were computed without the
+question itself.
+"""
+
+import math
+from collections.abc import Mapping, Sequence
+from itertools import groupby
+from typing import Annotated, Literal
+
+from pydantic import Field, FiniteFloat, NonNegativeInt
+
+from conf.schema.base import Section
+from selection.weighing import LEAST_LOOKUP, LEAST_MODEL, SIGNALS, Option
+
+Certainty = Literal["verified", "sure", "unsure"]
+Signs = Mapping[str, float]
+SIGNS: Signs = {
+    "constant": 0.5,
+    "model": 0.43,
+    "lookup": 0.25,
+    "margin": 0.3,
+    "likeness": 0.0,
+    "trivial": -2.3,
+    "repaired": -0.6,
+    "missed": -1.1,
+    "unstored": -0.5,
+    "unknown": -0.2,
+}
+"""The signs, with the weights from which a fit starts. These come from held-out training questions of three databases.
+
+model, lookup: the log odds that each gives to the result. margin: those of the result against the other options.
+likeness: of the nearest known question whose query gives the result. trivial: no row, or only NULL and zeros. missed,
+unstored, unknown: the findings of selection/confidence/doubts.py."""
+LED_SIGNS: Signs = {
+    **SIGNS,
+    **{"constant": 1.1, "model": 0.05, "lookup": 0.72, "margin": 0.0, "likeness": 1.3},
+    **{"trivial": -0.8, "missed": -0.5, "unknown": -0.8},
+}
+"""In their place, where the look-up leads. These come from a fourth database."""
+EXCHANGED = 0.98
+"""The confidence of the user's query with other values. A run reports how often such answers were right."""
+CEILINGS = {"unstored": (1.0, 0.49), "unknown": (math.log(10), 0.85)}
+"""From this value of a sign on, the highest confidence: for a text that the database lacks, and for more unknown words
+than nine of ten known questions have. Held-out questions hardly show these cases, which users meet every day."""
+RISK = 0.1
+"""How often a model that is no better than the target may get so many answers right in a row as `count_needed` asks."""
+Share = Annotated[float, Field(ge=0, le=1)]
+
+
+class Confidence(Section):
+    """What a model carries to say how sure it is.
+
+    >>> Confidence(weights={"constant": 3.0}, target=0.9, threshold=0.9, right=46, of=50).estimate({"constant": 1.0})
+    0.9526
+    """
+
+    weights: dict[str, FiniteFloat]
+    """Of each sign. A sign without one does not count, so a model keeps its answers when a later release adds one."""
+    target: Annotated[float, Field(gt=0, lt=1)]
+    """The share of sure answers that should be right."""
+    threshold: Share | None
+    """The least chance of a sure answer. None: the held-out questions support none."""
+    right: NonNegativeInt
+    of: NonNegativeInt
+    """Of the held-out answers that reach the threshold, or that came nearest to supporting one, `right` were right."""
+
+    def estimate(self, signs: Signs) -> float:
+        """The chance that an answer is right, to four decimals."""
+        return estimate_chance(signs, self.weights)
+
+    def is_sure(self, chance: float) -> bool:
+        return self.threshold is not None and chance >= self.threshold
+
+    @property
+    def needed(self) -> int:
+        return count_needed(self.target)
+
+    @property
+    def meaning(self) -> str:
+        """What sure meant on the held-out questions, or why nothing is called so."""
+        if self.threshold is not None:
+            return f"such answers were right in {self.right} of {self.of} held-out questions"
+        needed, percent = self.needed, f"{100 * self.target:g} %"
+        had = f"{self.of}, of which {self.right} were right" if self.of else "none"
+        return (
+            f"nothing is called sure: that takes {needed} held-out answers of high confidence, {percent} of them "
+            f"right, and the run had {had}"
+        )
+
+
+def list_signs(chosen: Option, options: Sequence[Option]) -> dict[str, float]:
+    """The signs of the result that was chosen among `options`, except those of selection/confidence/doubts.py."""
+    own = chosen.signals
+    sums = [math.fsum(SIGNALS[name] * (value - own[name]) for name, value in one.signals.items()) for one in options]
+    return {
+        "constant": 1.0,
+        "model": _log_odds(math.exp(own["model"]) - LEAST_MODEL, 0.01),
+        "lookup": _log_odds(math.exp(own["lookup"]) - LEAST_LOOKUP, 0.02),
+        "margin": _log_odds(1 / math.fsum(map(math.exp, sums)), 0.02),
+        "likeness": chosen.likeness,
+        "trivial": max(own["empty"], own["zero"]),
+        "repaired": own["repaired"],
+    }
+
+
+def _log_odds(chance: float, least: float) -> float:
+    """`least` is added to both sides, so that no source alone makes an answer certain."""
+    return math.log((max(chance, 0.0) + least) / (max(1 - chance, 0.0) + least))
+
+
+def estimate_chance(signs: Signs, weights: Signs) -> float:
+    """To four decimals."""
+    odds = math.fsum(weights.get(name, 0.0) * value for name, value in signs.items())
+    ceilings = (most for name, (least, most) in CEILINGS.items() if signs.get(name, 0.0) >= least)
+    return min(round(1 / (1 + math.exp(-max(-30.0, odds))), 4), *ceilings, 1.0)
+
+
+def count_needed(target: float) -> int:
+    """The fewest sure answers that can support a target.
+
+    >>> count_needed(0.9), count_needed(0.99)
+    (22, 230)
+    """
+    return math.ceil(math.log(RISK) / math.log(target))
+
+
+def set_threshold(weights: Signs, answers: Sequence[tuple[float, bool]], target: float) -> Confidence:
+    """The lowest threshold above which enough of the `answers` lie, and the target's share of them is right. An answer
+    whose own chance is below the target is never sure, however good the others are: later questions are harder than
+    held-out ones.
+    """
+    likely = sorted((one for one in answers if one[0] >= target), reverse=True)
+    found = {"threshold": None, "right": sum(right for _, right in likely), "of": len(likely)}
+    taken: list[bool] = []
+    for chance, equal in groupby(likely, key=lambda one: one[0]):
+        taken += [right for _, right in equal]
+        if len(taken) >= count_needed(target) and sum(taken) >= target * len(taken) - 1e-9:
+            found = {"threshold": chance, "right": sum(taken), "of": len(taken)}
+    return Confidence.model_validate({"weights": dict(weights), "target": target} | found)

@@ -1,0 +1,55 @@
+"""How far an answer can be trusted, and the words in which every front end says so."""
+
+from dataclasses import dataclass
+from typing import Literal
+
+from selection.confidence.chance import Certainty
+from selection.lookup import KnownQuestion
+
+Author = Literal["user", "lookup", "model", "fallback"]
+SIMILAR = 3
+"""Verified questions that an unsure answer offers."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Trust:
+    """The default is that of a model without a confidence.
+
+    >>> Trust(certainty="sure", confidence=0.964, basis="such answers were right in 46 of 50").headline
+    'Sure (96 %): such answers were right in 46 of 50'
+    """
+
+    certainty: Certainty = "unsure"
+    confidence: float | None = None
+    """The chance that the answer is right; None if nothing has measured it."""
+    basis: str = "this model has no measured confidence"
+    """What the certainty rests on."""
+    reasons: tuple[str, ...] = ()
+    """What speaks against an unsure answer."""
+    similar: tuple[KnownQuestion, ...] = ()
+    """For an unsure answer: the nearest verified questions."""
+    author: Author = "model"
+    """Who wrote the query."""
+    cost_usd: float = 0.0
+    """What the fallback's reply has cost."""
+
+    @property
+    def label(self) -> str:
+        """No estimate is shown as 100 %."""
+        if self.confidence is None or self.certainty == "verified":
+            return self.certainty.capitalize()
+        return f"{self.certainty.capitalize()} ({min(99, round(100 * self.confidence))} %)"
+
+    @property
+    def headline(self) -> str:
+        return f"{self.label}: {self.basis}"
+
+    @property
+    def lines(self) -> list[str]:
+        """What a terminal shows above the query."""
+        return [self.headline, *(f"  - {reason}" for reason in self.reasons)]
+
+    @property
+    def offer(self) -> list[str]:
+        """What a terminal shows below the rows."""
+        return ["Verified questions like it:"] * bool(self.similar) + [f"  {one.question}" for one in self.similar]

@@ -1,0 +1,106 @@
+"""What a fit has found: the coefficients that a model carries, and how each held-out question was answered."""
+
+import math
+from dataclasses import asdict, dataclass
+
+from selection.confidence.chance import Certainty, Confidence
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Verdict:
+    """One held-out question.
+
+    >>> verdict = Verdict(task_id="a", both=True, model=True, lookup=False, known_shape=None)
+    """
+
+    task_id: str
+    both: bool
+    """Whether the answer of `quorum ask` is right, with weights that were fitted without this question."""
+    model: bool
+    """The same with the model's candidates alone."""
+    lookup: bool
+    """Whether the first query of the look-up is right."""
+    known_shape: bool | None
+    """Whether its gold query occurs in training once values are masked; None without a gold query."""
+    confidence: float | None = None
+    """That of the answer, by weights that were fitted without this question."""
+    certainty: Certainty = "unsure"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Weighed:
+    """One evaluation.
+
+    >>> verdict = Verdict(task_id="a", both=True, model=True, lookup=False, known_shape=None)
+    >>> Weighed(step=0, weights={}, candidates=4, verdicts=(verdict,)).right
+    {'both': 1, 'model': 1, 'lookup': 0}
+    """
+
+    step: int
+    weights: dict[str, float]
+    """Those that the model carries, fitted on all the questions."""
+    candidates: int
+    """Samples of the model for a question that the look-up is not sure of."""
+    verdicts: tuple[Verdict, ...]
+    unanswerable: tuple[Verdict, ...] = ()
+    """Those of questions that the database cannot answer. They are in no accuracy."""
+    lookup_leads: bool = False
+    confidence: Confidence | None = None
+
+    @property
+    def carried(self) -> dict[str, object]:
+        """The fields of quorum.json that it has fitted."""
+        fitted = {"weights": self.weights, "candidates": self.candidates, "lookup_leads": self.lookup_leads}
+        return fitted | {"confidence": self.confidence}
+
+    @property
+    def _all(self) -> tuple[Verdict, ...]:
+        return self.verdicts + self.unanswerable
+
+    @property
+    def sureness(self) -> str:
+        """A sentence on the answers that are called sure; '' if the run has fitted no confidence."""
+        if self.confidence is None:
+            return ""
+        if self.confidence.threshold is None:
+            return f"{self.confidence.meaning.capitalize()}. {self._advise(self.confidence)}"
+        given = [verdict.both for verdict in self._all if verdict.certainty != "unsure"]
+        return (
+            f"{len(given)} of {len(self._all)} held-out answers are verified or sure, and {sum(given)} of these are "
+            f"right (evaluation.sure={self.confidence.target:g})."
+        )
+
+    def _advise(self, confidence: Confidence) -> str:
+        if not 0 < confidence.of < confidence.needed:
+            return "A better model, or a lower evaluation.sure, would have some."
+        needed = math.ceil(confidence.needed * len(self._all) / confidence.of)
+        return f"At this rate, about {needed} held-out questions are needed."
+
+    @property
+    def right(self) -> dict[str, int]:
+        """The number of right answers of "both", "model" and "lookup"."""
+        return {name: sum(asdict(one)[name] for one in self.verdicts) for name in ("both", "model", "lookup")}
+
+    def by_shape(self, known: bool) -> tuple[int, int]:
+        """The right answers and the questions whose shape occurs in training, or does not."""
+        own = [one.both for one in self.verdicts if one.known_shape is known]
+        return sum(own), len(own)
+
+    @property
+    def sentence(self) -> str:
+        right, count = self.right, len(self.verdicts)
+        found = (
+            f"Right on {right['both']} of {count} held-out questions ({100 * right['both'] / count:.1f} %); the floor, "
+            f"a look-up of known questions, has {right['lookup']}, and the model alone {right['model']}."
+        )
+        known, others = self.by_shape(True), self.by_shape(False)
+        if not known[1] and not others[1]:
+            return found
+        if not known[1]:
+            return f"{found} None of their queries has a shape that occurs in training."
+        if not others[1]:
+            return f"{found} All their queries have a shape that occurs in training."
+        return (
+            f"{found} Right on {known[0]} of the {known[1]} whose query has a shape that occurs in training, and on "
+            f"{others[0]} of the {others[1]} others."
+        )

@@ -1,0 +1,67 @@
+"""The file in which a look-up travels with its model. It holds the known questions, and no path or stored value."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Literal
+
+from pydantic import BaseModel, ConfigDict, ValidationError
+
+from conf.errors import QuorumError
+from conf.output import replace_text
+from selection.lookup.carriers import KnownQuestion
+from selection.lookup.lookup import Lookup
+
+LOOKUP = "lookup.json"
+"""The name of the file in a model's folder."""
+
+
+class _Version(BaseModel):
+    version: int
+
+
+class _File(BaseModel):
+    model_config = ConfigDict(extra="forbid")
+
+    version: Literal[1]
+    known: tuple[KnownQuestion, ...]
+    unanswerable: tuple[str, ...] = ()
+    replies: tuple[str, ...] = ()
+
+
+def write_lookup(folder: str | Path, lookup: Lookup) -> None:
+    """Writes LOOKUP into an existing folder. The file appears when it is complete. Raises QuorumError."""
+    file = Path(folder, LOOKUP)
+    try:
+        content = _File(version=1, known=lookup.known, unanswerable=lookup.unanswerable, replies=lookup.replies)
+        replace_text(file, content.model_dump_json(indent=1) + "\n")
+    except (OSError, ValueError) as error:  # ValueError: half a surrogate pair
+        raise QuorumError(f"{file} cannot be written: {error}") from error
+
+
+def read_lookup(folder: str | Path) -> Lookup | None:
+    """The look-up of a folder; None if it has none. Raises QuorumError for a damaged file, or one of a later format."""
+    file = Path(folder, LOOKUP)
+    try:
+        content = file.read_bytes()
+        if _Version.model_validate_json(content).version > 1:
+            raise QuorumError(f"{file} was written by a newer Quorum: upgrade with pip install -U quorum-sql")
+        read = _File.model_validate_json(content)
+        return Lookup(read.known, unanswerable=read.unanswerable, replies=read.replies)
+    except (FileNotFoundError, NotADirectoryError):
+        return None
+    except OSError as error:
+        raise QuorumError(f"{file} cannot be read ({error.strerror}): make it a readable file, or remove it") from error
+    except ValidationError as error:
+        advice = "copy it again from the run that made the model, or remove it to answer without known questions"
+        raise QuorumError(f"{file} is damaged: {advice}") from error
+
+
+def read_replies(folder: Path) -> Sequence[str]:
+    """The texts from which an engine drafts; none without a look-up. Raises QuorumError.
+
+    The look-up of an earlier release has only the user's queries. They share names and conditions with what the model
+    writes, and to translate them would need the database and take seconds.
+    """
+    if (lookup := read_lookup(folder)) is None:
+        return ()
+    return lookup.replies or [" ".join(known.sql.split()) for known in lookup.known]

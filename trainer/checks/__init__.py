@@ -1,0 +1,1 @@
+"""Finds a run that cannot learn, or learns the wrong thing: before it starts, and while it runs."""

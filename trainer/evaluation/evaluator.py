@@ -1,0 +1,140 @@
+"""One evaluation of a run: the greedy answers, and with a look-up the weighing. What it fits goes with the policy."""
+
+import math
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from conf.notice import warn
+from conf.schema.root import TrainConfig
+from conf.schema.stages import EvaluationConfig
+from records.carried import carried_by_training, write_carried
+from records.checkpoint import CheckpointFailed, CheckpointStore
+from records.heldout import HeldoutHistory
+from records.weighed import add_weighed, read_weighed
+from rewards.sql.dialect import dialect_of
+from rewards.sql.executor import ExecutorPool
+from rollout.carriers import Prompt
+from rollout.episodes import Episodes
+from rollout.errors import NotEnoughMemory
+from rollout.tasks.records import evenly_spaced
+from selection.likeliest import temper
+from trainer.ending import LESSON_STEPS, TEACHING_SHARE
+from trainer.evaluation.answering import Answering, Services
+from trainer.evaluation.evaluate import GreedyAnswer, evaluate, record_answers
+
+if TYPE_CHECKING:
+    from selection.lookup import Lookup
+
+
+@dataclass(kw_only=True)
+class Evaluator:
+    """The evaluations of one run. Its methods raise the QuorumError that ends the run."""
+
+    config: TrainConfig
+    training_prompts: Sequence[Prompt]
+    heldout_prompts: Sequence[Prompt]
+    unanswerable: Sequence[Prompt]
+    """Those of questions that the database cannot answer."""
+    run: Path
+    heldout: HeldoutHistory
+    lookup: "Lookup | None"
+    native: bool = False
+    """Whether trainer/evaluation/native_replies.py answers, in place of the services."""
+
+    def __post_init__(self) -> None:
+        self.prompts = evenly_spaced(self.heldout_prompts, self.config.evaluation.tasks)
+
+    @asynccontextmanager
+    async def open_answering(
+        self, policy: Path | Services, checkpoints: CheckpointStore, executors: ExecutorPool
+    ) -> AsyncIterator[Answering]:
+        """With the policy in a folder, or the one that the services have now."""
+        async with AsyncExitStack() as opened:
+            if isinstance(policy, Path):
+                yield await self._open_natively(policy, executors, opened)
+                return
+            episodes = Episodes(policy.pool, policy.multi_turn)
+            answering = Answering(episodes=episodes, scoring=policy.verdicts, executors=executors)
+            try:
+                if self.native:
+                    folder = opened.enter_context(checkpoints.scratch())
+                    await policy.learner.save(folder.resolve())
+                    answering = await self._open_natively(folder / "policy", executors, opened)
+            except (CheckpointFailed, NotEnoughMemory) as error:  # the steps since the last checkpoint are worth more
+                await opened.aclose()
+                warn(f"this evaluation goes through vLLM: {error}")
+            yield answering
+
+    async def _open_natively(self, policy: Path, executors: ExecutorPool, opened: AsyncExitStack) -> Answering:
+        from trainer.evaluation.native_replies import open_natively  # no job is sent its code
+
+        known = self.lookup.replies if self.lookup else ()
+        return await opened.enter_async_context(open_natively(self.config, policy, known, executors))
+
+    async def measure(self, step: int, answering: Answering) -> dict[str, float]:
+        """Records the answers of the policy after `step`, and returns their metrics."""
+        metrics, answers = await self._answer(self.prompts, answering, self.config.evaluation)
+        self.heldout.add(record_answers(step, answers))
+        if self.lookup is not None and self.heldout.best_step == step:
+            from trainer.evaluation.weigh import weigh  # only a job with a look-up is sent its code
+
+            weighed = await weigh(
+                *(step, list(zip(self.prompts, answers, strict=True)), self.lookup, answering.episodes),
+                search=answering.search,
+                unanswerable=self.unanswerable,
+                tokens=metrics["eval/tokens_mean"],
+                config=self.config,
+                pool=answering.executors,
+            )
+            add_weighed(self.run, weighed)
+        return metrics
+
+    async def expects_lessons(self, answering: Answering) -> bool:
+        """Whether enough groups of GRPO's first steps could teach (trainer/ending.py). A group of equal right replies
+        cannot, and the probability of the greedy answer says how often there is one.
+        """
+        config, expected = self.config, 0.0
+        prompts = evenly_spaced(self.training_prompts, LESSON_STEPS * config.pipeline.prompts_per_step)
+        temperature, size = config.rollout.sampling.temperature, config.rollout.group_size
+        for part in range(LESSON_STEPS):
+            _, answers = await self._answer(prompts[part::LESSON_STEPS], answering, EvaluationConfig(n=0))
+            expected += math.fsum(
+                -math.expm1(size * temper(one.logprob, temperature)) if one.right and one.logprob is not None else 1.0
+                for one in answers
+            )
+            if expected >= TEACHING_SHARE * len(prompts):
+                return True
+        return False
+
+    def write_carried(self, policy: Path, step: int) -> None:
+        """A look-up goes with the weights of the latest evaluation that fitted some."""
+        carried = carried_by_training(self.config)
+        if self.lookup is not None:
+            from selection.lookup import write_lookup  # only a job with a look-up is sent its code
+
+            write_lookup(policy, self.lookup)
+            if fitted := [one for one in read_weighed(self.run).values() if one.step <= step]:
+                carried = carried.model_copy(update=fitted[-1].carried)
+            if carried.prompt.database is None:
+                task = self.training_prompts[0].task
+                tables = dialect_of(task).schema(task.databases[0]).tables
+                carried = carried.model_copy(update={"tables": tuple(str(one.name) for one in tables)})
+        write_carried(policy, carried)
+
+    async def _answer(
+        self, prompts: Sequence[Prompt], answering: Answering, evaluation: EvaluationConfig
+    ) -> tuple[dict[str, float], list[GreedyAnswer]]:
+        answers: list[GreedyAnswer] = []
+        metrics = await evaluate(
+            prompts,
+            episodes=answering.episodes,
+            scoring=answering.scoring,
+            config=evaluation,
+            sampling=self.config.rollout.sampling,
+            answers=answers,
+            max_unscorable_share=self.config.reward.max_unscorable_share,
+        )
+        return metrics, answers
