@@ -11,9 +11,9 @@ from conf.terminal import say
 from quorum.results import Answer, NoAnswer
 
 if TYPE_CHECKING:
-    from operate.ask.answer import VotedAnswer
     from operate.feedback.carriers import Verdict
     from operate.feedback.desk import Desk
+    from selection.answer import VotedAnswer
 
 
 class Answering:
@@ -51,10 +51,10 @@ class Answering:
         self, text: str, evidence: str, database: Path | None, is_table: bool, n: int | None, repair: bool | None
     ) -> Answer | NoAnswer:
         """The answer, or why the model has none. `database` does not depend on the working directory."""
-        from operate.ask.answer import NoAnswer as Unanswered
         from operate.ask.asker import Question
         from operate.ask.databases import as_df, check_database
         from operate.ask.project import find_database
+        from selection.answer import NoAnswer as Unanswered
 
         if database is None and self._model.project is None:
             raise ConfigError("give either db=FILE or table=FILE")
@@ -84,6 +84,8 @@ class Answering:
 
 
 def _answer(voted: "VotedAnswer") -> Answer:
+    from operate.ask.formatting import format_query, tell_meaning
+
     return Answer(
         sql=voted.sql,
         columns=voted.execution.columns,
@@ -102,6 +104,6 @@ def _answer(voted: "VotedAnswer") -> Answer:
         similar=tuple((one.question, one.sql) for one in voted.trust.similar),
         author=voted.trust.author,
         cost_usd=voted.trust.cost_usd,
-        formatted_sql=voted.formatted_sql,
-        meaning=voted.meaning,
+        formatted_sql=format_query(voted.sql, voted.dialect),
+        meaning=tell_meaning(voted.sql, voted.dialect),
     )

@@ -1,5 +1,8 @@
-"""Chooses the answer among several candidates. `selection.voters.VOTERS` lists the voters; they are pure functions of
-executed candidates.
+"""Which answer do we give, and how surely?
+
+loop.py takes a question to its answer. lookup/ proposes queries from the known questions, and choice.py lets them
+compete with the model's replies: by a voter of `selection.voters.VOTERS`, or by the coefficients of weighing.py.
+confidence/ says how likely the answer is right.
 """
 
 from conf.moved_modules import install

@@ -20,10 +20,10 @@ FOLDS = 5
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Judged:
+class JudgedOptions:
     """The options of one question.
 
-    >>> Judged(signals=({"model": -1.0}, {"model": -2.0}), right=(False, True)).is_right(SIGNALS)
+    >>> JudgedOptions(signals=({"model": -1.0}, {"model": -2.0}), right=(False, True)).is_right(SIGNALS)
     False
     """
 
@@ -36,7 +36,7 @@ class Judged:
 
 
 def fit_weights(
-    questions: Sequence[Judged], prior: Weights = SIGNALS, deviation: float = PRIOR_DEVIATION
+    questions: Sequence[JudgedOptions], prior: Weights = SIGNALS, deviation: float = PRIOR_DEVIATION
 ) -> dict[str, float]:
     """The weights with the highest posterior probability, rounded to three decimals."""
     from scipy.optimize import minimize  # slow to import
@@ -62,7 +62,7 @@ def fit_weights(
     return {name: round(float(weight), 3) for name, weight in zip(prior, found, strict=True)}
 
 
-def choose_crosswise(questions: Sequence[Judged], prior: Weights = SIGNALS) -> list[int | None]:
+def choose_crosswise(questions: Sequence[JudgedOptions], prior: Weights = SIGNALS) -> list[int | None]:
     """The option that each question gets from weights that were fitted without it; None if it has no option."""
     weights = [fit_weights(_without(questions, fold), prior) for fold in range(FOLDS)]
     return [best_place(one.signals, weights[at % FOLDS]) if one.signals else None for at, one in enumerate(questions)]
@@ -71,7 +71,7 @@ def choose_crosswise(questions: Sequence[Judged], prior: Weights = SIGNALS) -> l
 def fit_confidence(signs: Sequence[Signs], rights: Sequence[bool], prior: Signs = SIGNS) -> dict[str, float]:
     """A logistic regression: the choice between an answer's signs and none."""
     pairs = zip(signs, rights, strict=True)
-    questions = [Judged(signals=(dict(one), {}), right=(right, not right)) for one, right in pairs]
+    questions = [JudgedOptions(signals=(dict(one), {}), right=(right, not right)) for one, right in pairs]
     return fit_weights(questions, prior, SIGN_DEVIATION)
 
 

@@ -21,7 +21,7 @@ from conf.web.access import Access
 from operate.ask.databases import name_databases
 from operate.ask.engine import STOP
 from operate.ask.model import PLAIN, open_model
-from operate.ask.samplers import Sampled, as_completion
+from operate.ask.samplers import as_completion
 from operate.new.project import Project
 from operate.serve_options import OPEN_PATHS
 from operate.service.app import build_app
@@ -32,6 +32,7 @@ from rewards.sql.dialect import dialect_named
 from rollout.native.engine import Cancelled
 from selection.confidence.chance import SIGNS, Confidence
 from selection.lookup import KnownQuestion, Lookup, write_lookup
+from selection.replies import Sampled
 from selection.weighing import SIGNALS
 from tests.kennel import write_kennel
 

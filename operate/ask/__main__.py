@@ -34,14 +34,15 @@ from conf.events import Lines, listening, showing_file_notes
 from conf.shipped import is_shipped
 from conf.terminal import say, table, tell_errors, terminable, visible
 from operate.ask.agent import show_episode
-from operate.ask.answer import FROM_LOOKUP, NoAnswer, VotedAnswer
 from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.databases import as_df, check_database
+from operate.ask.formatting import format_query, tell_meaning
 from operate.ask.log import check_log, offer, open_log
 from operate.ask.many import FORMATS, answer_json, format_lines, format_table, read_question_file
 from operate.ask.model import AskedModel, choose_source, open_named
 from operate.ask.project import find_database
 from records.files import Json, write_atomically
+from selection.answer import FROM_LOOKUP, NoAnswer, VotedAnswer
 
 SHOWN_ROWS = 20
 
@@ -55,8 +56,10 @@ def ask(model: AskedModel, arguments: argparse.Namespace) -> VotedAnswer:
 def show(answer: VotedAnswer, console: Console) -> None:
     """Prints the query, the first rows of its result with complete values, and how sure the answer is."""
     execution = answer.execution
-    told = [*answer.trust.lines, "", *[f"It returns {answer.meaning}:"] * bool(answer.meaning)]
-    lines = [*map(visible, told), visible(answer.formatted_sql, lines=True), ""]
+    told = [*answer.trust.lines, ""]
+    if meaning := tell_meaning(answer.sql, answer.dialect):
+        told.append(f"It returns {meaning}:")
+    lines = [*map(visible, told), visible(format_query(answer.sql, answer.dialect), lines=True), ""]
     lines += table(execution.columns, execution.rows[:SHOWN_ROWS], width=console.width)
     if not execution.rows:
         lines.append("no rows")

@@ -15,7 +15,6 @@ from conf.schema.endpoint import EndpointConfig
 from conf.schema.reward import BudgetConfig, FormatReward
 from conf.schema.rollout import PromptConfig, SamplingConfig
 from conf.terminal import say, visible
-from operate.ask.answer import VotedAnswer
 from operate.ask.endpoint import find_only_model
 from operate.ask.samplers import UntilMigration
 from rewards.acts import act_of
@@ -30,6 +29,7 @@ from rewards.sql.query import Query
 from rollout.prompt.dialog import OUTCOME
 from rollout.prompt.messages import Message
 from rollout.prompt.whole import MessageWriter
+from selection.answer import VotedAnswer
 from selection.confidence.trust import Trust
 from selection.lookup import KnownQuestion
 

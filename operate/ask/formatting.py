@@ -25,10 +25,14 @@ class ShownQuery:
 
     @property
     def meaning(self) -> str:
-        """What the query returns, as one plain sentence; '' if it cannot be parsed."""
-        from operate.ask.meaning import describe_query  # sqlglot is slow to import
+        return tell_meaning(self.sql, self.dialect)
 
-        return describe_query(self.sql, self.dialect)
+
+def tell_meaning(sql: str, dialect: str) -> str:
+    """What the query returns, as one plain sentence; '' if it cannot be parsed."""
+    from operate.ask.meaning import describe_query  # sqlglot is slow to import
+
+    return describe_query(sql, dialect)
 
 
 def format_query(sql: str, dialect: str) -> str:

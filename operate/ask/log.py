@@ -16,13 +16,13 @@ from conf.errors import QuorumError
 from conf.schema.data import JsonlData
 from conf.terminal import say
 from curation.single_table.schema import create_table
-from operate.ask.answer import VotedAnswer
 from operate.ask.asker import Question, task_of
 from operate.ask.databases import locate_database
 from operate.ask.model import AskedModel
 from operate.ask.training_file import TrainingFile
 from records.files import Json
 from rewards.sql.dialect import dialect_named
+from selection.answer import VotedAnswer
 
 SUFFIX = ".jsonl"
 

@@ -14,13 +14,14 @@ from pathlib import Path
 from conf.errors import QuorumError
 from conf.lengths import describe_excess
 from conf.terminal import say, visible, write_value
-from operate.ask.answer import NoAnswer, VotedAnswer
 from operate.ask.asker import Question
+from operate.ask.formatting import format_query, tell_meaning
 from records.files import Json
 from rewards.carriers import Value
 from rewards.record_keys import parse_cells, read_keyed
 from rewards.tables.records import read_lines_text
 from rollout.tasks.jsonl import FIELDS
+from selection.answer import NoAnswer, VotedAnswer
 from selection.confidence.trust import Trust
 
 COLUMNS = (
@@ -88,8 +89,8 @@ def answer_json(question: Question, answer: VotedAnswer | NoAnswer) -> Json:
         "written_sql": answer.written_sql or answer.sql,
         "changes": list(answer.changes),
         "notes": list(answer.notes),
-        "formatted_sql": answer.formatted_sql,
-        "meaning": answer.meaning,
+        "formatted_sql": format_query(answer.sql, answer.dialect),
+        "meaning": tell_meaning(answer.sql, answer.dialect),
         **trust_json(answer.trust),
     }
 

@@ -18,7 +18,6 @@ from conf.schema.endpoint import EndpointConfig
 from conf.schema.learner import PretrainedModel
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
-from conf.schema.stages import EvaluationConfig
 from conf.shipped import SHIPPED, is_shipped
 from conf.terminal import say
 from operate.ask.endpoint import open_endpoint, read_fallback
@@ -89,7 +88,7 @@ class AskedModel:
     @property
     def candidates(self) -> int:
         """Candidates for a question, unless the user asks for another number."""
-        return self.carried.candidates or EvaluationConfig().n
+        return self.carried.usual_candidates
 
     @property
     def length(self) -> int:

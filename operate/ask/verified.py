@@ -21,12 +21,11 @@ from records.run_settings import read_settings
 from rewards.carriers import SqlTask
 from rollout.tasks.carriers import TaskSet
 from rollout.tasks.jsonl import load_jsonl
-from selection.lookup import KnownQuestion, Lookup, Verified
+from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Verified
 from selection.lookup.lookup import fold_question
 
 CONFIRMED = "chat-"
 """Begins the id of a line that a chat has added."""
-NO_LOOKUP = Lookup(())
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -9,7 +9,6 @@ from conf.errors import QuorumError
 from conf.schema.data import DialogsData, JsonlData
 from conf.schema.environment import SqlAgent
 from operate.ask.agent import execute_query, open_agent, response
-from operate.ask.answer import NoAnswer, ReplyWithoutQuery
 from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.fallback import Fallback
 from operate.ask.model import AskedModel
@@ -22,6 +21,7 @@ from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Trajectory
 from rollout.prompt.dialog import with_outcome
 from rollout.tools.calls import written
+from selection.answer import NoAnswer, ReplyWithoutQuery
 
 MOST_EARLIER = 8
 """Most earlier questions in the prompt of a follow-up."""

@@ -17,7 +17,6 @@ from pydantic import BaseModel, TypeAdapter, ValidationError
 from conf.errors import QuorumError
 from conf.processes import module_command
 from conf.terminal import tell_errors
-from operate.ask.answer import VotedAnswer
 from operate.ask.asker import QUESTIONS_AT_ONCE, Asker, Question, open_sampler
 from operate.ask.model import model_of_run
 from operate.ask.verified import VerifiedQuestions
@@ -25,6 +24,7 @@ from operate.improve.lines import name_question
 from records.files import write_atomically
 from records.trained_run import trained_run
 from rewards.carriers import SqlTask
+from selection.answer import VotedAnswer
 
 
 @dataclass(frozen=True, slots=True)

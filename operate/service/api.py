@@ -6,7 +6,6 @@ from fastapi import FastAPI, HTTPException, Request
 from pydantic import BaseModel, ConfigDict, Field
 
 from operate.ask.admission import has_client_left
-from operate.ask.answer import VotedAnswer
 from operate.ask.asker import Question
 from operate.ask.http import MOST_CHARS, PROBLEMS, AskRequest, Problem, open_app
 from operate.ask.many import answer_json
@@ -14,6 +13,7 @@ from operate.feedback.carriers import Feedback, Outcome, Sender, Verdict
 from operate.feedback.desk import Desk, UnknownAnswer, name_outcome
 from operate.service.service import Service
 from records.files import Json
+from selection.answer import VotedAnswer
 
 NO_FEEDBACK = "this server takes no feedback: that needs `quorum serve PROJECT`, without --no-feedback"
 

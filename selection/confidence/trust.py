@@ -52,4 +52,6 @@ class Trust:
     @property
     def offer(self) -> list[str]:
         """What a terminal shows below the rows."""
-        return ["Verified questions like it:"] * bool(self.similar) + [f"  {one.question}" for one in self.similar]
+        if not self.similar:
+            return []
+        return ["Verified questions like it:", *(f"  {known.question}" for known in self.similar)]

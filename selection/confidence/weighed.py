@@ -7,10 +7,10 @@ from selection.confidence.chance import Certainty, Confidence
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Verdict:
+class HeldoutAnswer:
     """One held-out question.
 
-    >>> verdict = Verdict(task_id="a", both=True, model=True, lookup=False, known_shape=None)
+    >>> verdict = HeldoutAnswer(task_id="a", both=True, model=True, lookup=False, known_shape=None)
     """
 
     task_id: str
@@ -31,7 +31,7 @@ class Verdict:
 class Weighed:
     """One evaluation.
 
-    >>> verdict = Verdict(task_id="a", both=True, model=True, lookup=False, known_shape=None)
+    >>> verdict = HeldoutAnswer(task_id="a", both=True, model=True, lookup=False, known_shape=None)
     >>> Weighed(step=0, weights={}, candidates=4, verdicts=(verdict,)).right
     {'both': 1, 'model': 1, 'lookup': 0}
     """
@@ -41,8 +41,8 @@ class Weighed:
     """Those that the model carries, fitted on all the questions."""
     candidates: int
     """Samples of the model for a question that the look-up is not sure of."""
-    verdicts: tuple[Verdict, ...]
-    unanswerable: tuple[Verdict, ...] = ()
+    verdicts: tuple[HeldoutAnswer, ...]
+    unanswerable: tuple[HeldoutAnswer, ...] = ()
     """Those of questions that the database cannot answer. They are in no accuracy."""
     lookup_leads: bool = False
     confidence: Confidence | None = None
@@ -54,7 +54,7 @@ class Weighed:
         return fitted | {"confidence": self.confidence}
 
     @property
-    def _all(self) -> tuple[Verdict, ...]:
+    def _all(self) -> tuple[HeldoutAnswer, ...]:
         return self.verdicts + self.unanswerable
 
     @property

@@ -9,7 +9,17 @@ phrasings.py finds known questions with the very same words, and vocabulary.py t
 
 from selection.lookup.carriers import KnownQuestion, Proposal, Verified
 from selection.lookup.file import LOOKUP, read_lookup, write_lookup
-from selection.lookup.lookup import Lookup
+from selection.lookup.lookup import NO_LOOKUP, Lookup
 from selection.lookup.shape import query_shape
 
-__all__ = ["LOOKUP", "KnownQuestion", "Lookup", "Proposal", "Verified", "query_shape", "read_lookup", "write_lookup"]
+__all__ = [
+    "LOOKUP",
+    "NO_LOOKUP",
+    "KnownQuestion",
+    "Lookup",
+    "Proposal",
+    "Verified",
+    "query_shape",
+    "read_lookup",
+    "write_lookup",
+]

@@ -138,3 +138,7 @@ class Lookup:
 def fold_question(question: str) -> str:
     """The form in which two questions are the same, word for word."""
     return " ".join(question.casefold().split()).rstrip("?.! ")
+
+
+NO_LOOKUP = Lookup(())
+"""It knows no question."""

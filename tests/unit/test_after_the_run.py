@@ -16,7 +16,6 @@ from conf.load import load, to_yaml
 from conf.schema.reward import RewardConfig
 from conf.schema.root import TrainConfig
 from operate.ask.__main__ import main
-from operate.ask.answer import NoAnswer, VotedAnswer, choose
 from operate.ask.model import model_of_run, open_model
 from operate.export.folder import ExportFailed, card, export
 from operate.serve import ServeRefused, check_host, command, environment
@@ -28,6 +27,8 @@ from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion
+from selection.answer import NoAnswer, VotedAnswer
+from tests.choosing import choose
 
 
 @pytest.fixture
@@ -276,7 +277,7 @@ def vote(database: str, *texts: str) -> VotedAnswer:
                 id="ask", db_id="shop", question="which?", gold_sqls=(), databases=(database,), denotation="spider"
             ),
             voter="value_aware",
-            reward=reward,
+            format=reward.format,
             executors=executors,
         )
 

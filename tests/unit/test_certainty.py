@@ -18,15 +18,16 @@ from conf.errors import QuorumError
 from conf.load import load
 from conf.schema.benchmark import JsonlBenchmark
 from measure.scripted_model import listener
-from operate.ask.answer import NoAnswer
 from operate.ask.asker import Asker, Question, task_of
 from operate.ask.http import build_app
 from operate.ask.model import PLAIN, open_model
-from operate.ask.samplers import Sampled, as_completion
+from operate.ask.samplers import as_completion
 from operate.ask.verified import VerifiedQuestions
 from records.carried import write_carried
+from selection.answer import NoAnswer
 from selection.confidence.chance import SIGNS, Confidence
 from selection.lookup import KnownQuestion, Lookup, write_lookup
+from selection.replies import Sampled
 from selection.weighing import SIGNALS
 from tests.kennel import write_kennel
 

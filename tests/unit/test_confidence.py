@@ -10,8 +10,8 @@ from rewards.carriers import SqlTask
 from selection.confidence.chance import SIGNS, estimate_chance, set_threshold
 from selection.confidence.doubts import Doubts
 from selection.confidence.fit import Answered, rate_answers
-from selection.confidence.weighed import Verdict, Weighed
-from selection.fitting import Judged, estimate_crosswise, fit_confidence
+from selection.confidence.weighed import HeldoutAnswer, Weighed
+from selection.fitting import JudgedOptions, estimate_crosswise, fit_confidence
 from selection.lookup import Lookup
 
 
@@ -36,7 +36,7 @@ def test_too_few_questions_make_nothing_sure_and_the_run_says_how_many_it_takes(
     answers = [*falling(*[True] * 11), *falling(*[False] * 9, top=0.3)]
     found = set_threshold({}, answers, 0.9)
     assert (found.threshold, found.is_sure(1.0)) == (None, False)
-    verdict = Verdict(task_id="a", both=True, model=True, lookup=True, known_shape=None)
+    verdict = HeldoutAnswer(task_id="a", both=True, model=True, lookup=True, known_shape=None)
     assert Weighed(step=0, weights={}, candidates=1, verdicts=(verdict,) * 20, confidence=found).sureness == (
         "Nothing is called sure: that takes 22 held-out answers of high confidence, 90 % of them right, and the run "
         "had 11, of which 11 were right. At this rate, about 40 held-out questions are needed."
@@ -47,7 +47,10 @@ def test_verified_answers_do_not_count_for_what_sure_means():
     task = SqlTask(id="a", db_id="", question="", gold_sqls=("SELECT 1",), databases=())
 
     def answered(right, verified):
-        judged, queries = Judged(signals=({},), right=(right,)), (("SELECT 1", {"constant": 1.0, "model": 15.0}),)
+        judged, queries = (
+            JudgedOptions(signals=({},), right=(right,)),
+            (("SELECT 1", {"constant": 1.0, "model": 15.0}),),
+        )
         return Answered(task=task, both=judged, queries=queries, model=judged, lookup=right, verified=verified)
 
     answers = [answered(True, True)] * 40 + [answered(False, None)] * 3

@@ -29,7 +29,6 @@ from conf.schema.reward import RewardConfig
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from conf.schema.selection import StudyConfig
-from operate.ask.answer import choose
 from rewards.carriers import Answer, Execution, SqlTask, Value
 from rewards.scorer import Scorer
 from rewards.sql.dialect import DIALECTS, dialect_named
@@ -39,6 +38,7 @@ from rewards.sql.schema import Column, DatabaseSchema, DatabaseUnreadable, Table
 from rollout.prompt import PromptRenderer
 from rollout.tasks.check import check_databases, check_golds, check_prompts
 from selection.features import features
+from tests.choosing import choose
 from tests.dogs import write_dogs
 from tests.unit.test_after_the_run import completion
 from tests.unit.test_prompt import WordTokenizer
@@ -227,7 +227,7 @@ def test_a_second_engine_answers_in_a_benchmark() -> None:
 def test_a_second_engine_answers_a_question_that_was_asked() -> None:
     with ExecutorPool(1) as pool:
         answer = choose(
-            [completion(sql) for sql in SQLS[1:]], task=task(), voter="majority", reward=reward(), executors=pool
+            [completion(sql) for sql in SQLS[1:]], task=task(), voter="majority", format=reward().format, executors=pool
         )
     assert (answer.sql, answer.execution.rows, answer.ran) == (SQLS[1], (("rex",), ("ace",)), 1)
 

@@ -7,14 +7,14 @@ import pytest
 from benchmarks.comparison import read_run
 from benchmarks.dialog.__main__ import measure
 from conf.errors import ConfigError
-from conf.schema.reward import RewardConfig
-from operate.ask.answer import NoAnswer, choose
 from rewards.carriers import ScoreRequest, SqlTask
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion, Group
 from rollout.semantic.metric.replies import compile_reply, write_reply
 from rollout.tasks import TaskSet
+from selection.answer import NoAnswer
+from tests.choosing import choose
 from tests.dogs import write_dogs, write_duckdb_dogs
 from tests.unit.test_arms import config, hosted
 from tests.unit.test_head_to_head import answer
@@ -69,7 +69,7 @@ def test_ask_runs_the_compiled_query_or_says_why_there_is_none(task, tmp_path, d
     if dialect == "duckdb":
         task = replace(task, dialect=dialect, databases=(write_duckdb_dogs(tmp_path / "dogs.duckdb", DOGS),))
     with ExecutorPool(1) as pool:
-        how = {"task": task, "voter": "first", "reward": RewardConfig(), "executors": pool, "language": "metric"}
+        how = {"task": task, "voter": "first", "executors": pool, "language": "metric"}
         assert list(choose([said(f"<think>old</think>{OLD}")], **how).execution.rows) == [("Ada",)]
         with pytest.raises(NoAnswer, match="dog has no dimension nam; the nearest is name"):
             choose([said("ROWS dog.nam")], repair=True, **how)

@@ -13,6 +13,7 @@ from types import SimpleNamespace
 
 import pytest
 
+import selection.choice
 import trainer.evaluation.weigh
 from benchmarks import jsonl
 from benchmarks.carried import lookup_of
@@ -20,10 +21,9 @@ from conf.errors import QuorumError
 from conf.load import load
 from conf.schema.benchmark import JsonlBenchmark
 from conf.schema.root import TrainConfig
-from operate.ask.answer import NoAnswer
 from operate.ask.asker import Asker, Question
 from operate.ask.model import open_model
-from operate.ask.samplers import Sampled, TokenSampler, as_completion
+from operate.ask.samplers import TokenSampler, as_completion
 from operate.ask.verified import VerifiedQuestions
 from operate.export.folder import export
 from records.checkpoint import load as load_checkpoint
@@ -34,7 +34,10 @@ from records.weighed import list_rated, read_weighed
 from rewards.carriers import SqlTask
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.tasks import TaskSet, load_tasks
+from selection.answer import NoAnswer
 from selection.lookup import LOOKUP, read_lookup
+from selection.replies import Sampled
+from selection.weighing import best_place
 from tests.dogs import write_dogs
 from tests.unit.test_own_data_run import COUNT, Scripted, train  # noqa: F401 (a fixture)
 from trainer.ending import Ending
@@ -233,6 +236,47 @@ def test_samples_follow_likeliest_replies_that_give_no_answer(run, monkeypatch):
     assert (found.sql, found.candidates) == (COUNT, 5)
 
 
+class Slow(Searching):
+    """Its likelier reply takes more steps than training allows, and less time than `quorum ask` does."""
+
+    def __init__(self):
+        slow = "SELECT count(*) / 1296 FROM dog AS a, dog AS b, dog AS c, dog AS d, dog AS e WHERE a.age + e.age > 0"
+        self.replies = [(slow, 0.7), ("SELECT sum(age) FROM dog", 0.3)]
+
+
+@pytest.mark.parametrize(
+    ("engine", "settings"),
+    [(Searching(0.6), ()), (Stumbling(), ()), (Slow(), ("reward.execution.budget.sqlite.vm_steps=10000",))],
+)
+def test_a_runs_fit_and_ask_give_the_same_query_and_confidence(engine, settings, run, monkeypatch):
+    fitted_on, rate_answers = {}, trainer.evaluation.weigh.rate_answers
+
+    def note_options(step, answered, lookup, find_doubts, **keywords):
+        for question in answered:
+            queries = [(sql, signs | find_doubts(question.task, sql).signs) for sql, signs in question.queries]
+            fitted_on[question.task.question] = question.both.signals, queries
+        return rate_answers(step, answered, lookup, find_doubts, **keywords)
+
+    monkeypatch.setattr(trainer.evaluation.weigh, "rate_answers", note_options)
+    monkeypatch.setattr("trainer.evaluation.native_replies.open_engine", lambda *_, **__: engine)
+    monkeypatch.setattr("trainer.training.evaluates_natively", lambda config, policy: True)
+    monkeypatch.setattr("trainer.run_record.write_report", str)
+    with open("asked", "a") as file:
+        file.write(json.dumps(age_of("Duke", question="Say how old Duke is.", database="pack.sqlite")) + "\n")
+    run("sft.search_minutes=0", "pipeline.minutes=0.9", *settings)
+
+    model, verdicts = open_model(str(RUN)), read_weighed(RUN)[0].verdicts
+    assert [verdict.certainty for verdict in verdicts] == ["verified"] * 2 + ["unsure"] * 3
+    with closing(Asker(model, TokenSampler(replace(model, folder=Path("model")), engine))) as asker:
+        for verdict, (question, (signals, queries)) in zip(verdicts, fitted_on.items(), strict=True):
+            sql, signs = queries[best_place(signals, model.carried.weights)]
+            # The run's own score of an unverified question is by coefficients that were fitted without it.
+            is_verified = verdict.certainty == "verified"
+            confidence = verdict.confidence if is_verified else model.carried.confidence.estimate(signs)
+            asked = asker.ask(Question(text=question, database=Path("pack.sqlite")))
+            assert (asked.sql, asked.trust.confidence) == (sql, confidence), question
+
+
 def test_a_model_that_reads_the_schema_has_no_confidence_in_another_database(run):
     run("pipeline.steps=1", "prompt.language=sql", "prompt.schema_format=qualified", "sft.answers=plain")
     assert (open_model(str(RUN)).carried.prompt.database, read_weighed(RUN)[1].right["both"]) == (None, 3)
@@ -246,14 +290,14 @@ def test_a_model_that_reads_the_schema_has_no_confidence_in_another_database(run
 
 
 def test_a_lost_question_is_in_no_score_and_many_end_the_run(run, monkeypatch, capsys):
-    cast = trainer.evaluation.weigh.cast_ballots
+    cast = selection.choice.cast_ballots
 
     def losing(entries, *, task, **keywords):
         if task.id == "sum":
             raise DatabaseUnreadable("the executor is gone")
         return cast(entries, task=task, **keywords)
 
-    monkeypatch.setattr(trainer.evaluation.weigh, "cast_ballots", losing)
+    monkeypatch.setattr(selection.choice, "cast_ballots", losing)
     run("pipeline.steps=1", "reward.max_unscorable_share=0.3")
     assert "Right on 3 of 3 held-out" in capsys.readouterr().out
     with pytest.raises(QuorumError, match="1 of 4 held-out tasks could not be answered .* the executor is gone"):

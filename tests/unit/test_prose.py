@@ -13,7 +13,6 @@ from conf.schema.reward import RewardConfig
 from conf.schema.rollout import SamplingConfig
 from conf.schema.root import TrainConfig
 from conf.schema.stages import EvaluationConfig
-from operate.ask.answer import choose
 from records.files import read_rows
 from rewards.carriers import Answer, SqlTask
 from rewards.prose import find_query
@@ -21,6 +20,7 @@ from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion, Prompt
 from rollout.episodes import Episodes
+from tests.choosing import choose
 from tests.dogs import write_dogs
 from trainer.checks.probe import probe
 from trainer.evaluation.evaluate import evaluate
@@ -134,7 +134,7 @@ def test_evaluation_probe_and_ask_find_what_the_reward_refuses(task, caplog):
         assert (found["eval/greedy_ex"], found["eval/vote_ex"]) == (1.0, 1.0)
         asyncio.run(probe(prompts, episodes, scoring, load(TrainConfig, "train", []), imitates=False))
         assert "prose around its queries: of 16 samples, 16 hold a query that runs, and 0 are only" in caplog.text
-        answer = choose([COMPLETION], task=task, voter="majority", reward=REWARD, executors=pool)
+        answer = choose([COMPLETION], task=task, voter="majority", format=REWARD.format, executors=pool)
         assert (answer.sql, answer.execution.rows) == (SQL, (("Rex",),))
 
 

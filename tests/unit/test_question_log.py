@@ -8,9 +8,9 @@ import pytest
 
 from conf.schema.data import JsonlData
 from operate.ask.__main__ import main
-from operate.ask.answer import VotedAnswer
 from rewards.carriers import Execution
 from rollout.tasks import load_tasks
+from selection.answer import VotedAnswer
 from tests.dogs import write_dogs
 from tests.unit.test_after_the_run import run  # noqa: F401 (a fixture)
 from tests.unit.test_single_table import build, config

@@ -13,10 +13,9 @@ from tokenizers.decoders import ByteLevel
 from transformers import PreTrainedTokenizerFast
 
 from benchmarks.generation.policy import _kept
-from conf.schema.reward import FormatReward, RewardConfig
+from conf.schema.reward import FormatReward
 from conf.schema.rollout import PromptConfig, SamplingConfig
 from conf.schema.stages import EvaluationConfig
-from operate.ask.answer import NoAnswer, choose
 from rewards.carriers import RewardResult, SqlTask
 from rewards.components.format import extract, format_reward
 from rewards.sql.executor import ExecutorPool
@@ -26,6 +25,9 @@ from rollout.episodes import Episodes
 from rollout.prompt import PromptRenderer
 from rollout.prompt.messages import TemplateUnfit
 from rollout.tasks.carriers import TaskSet, Trace
+from selection.answer import NoAnswer
+from selection.replies import Sampled
+from tests.choosing import choose
 from tests.dogs import write_dogs
 from trainer.evaluation.evaluate import evaluate
 from trainer.pipeline.producer import Producer
@@ -176,14 +178,8 @@ def test_a_question_is_answered_behind_the_block_that_the_prompt_opened(database
     prompt = rendered(R1, database)
 
     def answer(text: str) -> str:
-        return choose(
-            [completion(text)],
-            task=prompt.task,
-            voter="value_aware",
-            reward=RewardConfig(),
-            executors=pool,
-            opened=prompt.opened,
-        ).sql
+        sampled = Sampled(completions=(completion(text),), opened=prompt.opened)
+        return choose(sampled, task=prompt.task, executors=pool).sql
 
     assert answer("so</think>```sqlite3\nSELECT name FROM dog; -- all\n```") == "SELECT name FROM dog; -- all"
     with pytest.raises(NoAnswer, match="holds a query"):

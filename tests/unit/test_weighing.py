@@ -6,12 +6,14 @@ from dataclasses import replace
 import pytest
 
 from conf.schema.reward import RewardConfig
-from operate.ask.answer import NoAnswer, choose
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Completion
-from selection.fitting import Judged, choose_crosswise, fit_weights
+from selection.answer import NoAnswer
+from selection.fitting import JudgedOptions, choose_crosswise, fit_weights
 from selection.lookup import KnownQuestion, Proposal
+from selection.replies import Sampled
 from selection.weighing import SIGNALS
+from tests.choosing import choose
 from tests.kennel import write_kennel
 
 KNOWN = KnownQuestion("How old is Bo?", "SELECT age FROM dog WHERE name = 'Bo'")
@@ -25,13 +27,14 @@ def ask(tmp_path_factory):
     task = write_kennel(tmp_path_factory.mktemp("kennel"))
     reward = RewardConfig(format={"thinking": False})
 
-    def asked(question, written, proposed=(), weights=SIGNALS, **more):
+    def asked(question, written, proposed=(), weights=SIGNALS, distinct=False, **more):
         same = {"token_ids": (1,), "version_spans": (), "finish_reason": "stop"}
+        completions = tuple(Completion(text=text, logprobs=(math.log(chance),), **same) for text, chance in written)
         return choose(
-            [Completion(text=text, logprobs=(math.log(chance),), **same) for text, chance in written],
+            Sampled(completions=completions, distinct=distinct),
             task=replace(task, question=question),
             proposals=[Proposal(sql, 0.5, chance, KNOWN) for sql, chance in proposed],
-            **{"voter": "value_aware", "reward": reward, "executors": pool, "language": "short", "repair": True},
+            **{"voter": "value_aware", "format": reward.format, "executors": pool, "language": "short", "repair": True},
             weights=weights,
             **more,
         )
@@ -93,7 +96,7 @@ def test_a_query_of_another_question_does_not_replace_an_empty_result(ask):
 
 def disagreeing(*, lookup_is_right):
     signals = ({"model": -1.0, "lookup": -3.9}, {"model": -6.9, "lookup": -0.5})
-    return Judged(signals=signals, right=(not lookup_is_right, lookup_is_right))
+    return JudgedOptions(signals=signals, right=(not lookup_is_right, lookup_is_right))
 
 
 def test_held_out_questions_move_the_weights_to_the_source_that_is_right():
@@ -101,10 +104,13 @@ def test_held_out_questions_move_the_weights_to_the_source_that_is_right():
     for lookup_is_right in (True, False):
         question = disagreeing(lookup_is_right=lookup_is_right)
         assert question.is_right(fit_weights([question] * 20))
-    assert fit_weights([Judged(signals=({"model": -1.0},), right=(True,)), Judged(signals=(), right=())]) == SIGNALS
+    assert (
+        fit_weights([JudgedOptions(signals=({"model": -1.0},), right=(True,)), JudgedOptions(signals=(), right=())])
+        == SIGNALS
+    )
 
 
 def test_no_question_is_scored_with_weights_that_it_has_fitted():
     question = disagreeing(lookup_is_right=True)
     assert question.is_right(fit_weights([question]))
-    assert choose_crosswise([question, Judged(signals=(), right=())]) == [0, None]
+    assert choose_crosswise([question, JudgedOptions(signals=(), right=())]) == [0, None]

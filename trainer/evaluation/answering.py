@@ -3,13 +3,25 @@
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
+from conf.schema.rollout import SamplingConfig
 from rewards.sql.executor import ExecutorPool
+from rollout.carriers import Completion
 from rollout.episodes import Episodes, MultiTurn, Sampler
 from trainer.pipeline.producer import Scoring
 
 if TYPE_CHECKING:
-    from trainer.evaluation.weigh import Search
     from trainer.learner.group import LearnerGroup
+
+
+class FindLikeliest(Protocol):
+    """Finds the likeliest replies that take the place of `n` samples.
+
+    >>> replies = await search(prompt.token_ids, n=16, sampling=SamplingConfig())  # doctest: +SKIP
+    """
+
+    async def __call__(
+        self, prompt_ids: tuple[int, ...], *, n: int, sampling: SamplingConfig
+    ) -> tuple[Completion, ...]: ...
 
 
 class Services(Protocol):
@@ -35,5 +47,5 @@ class Answering:
     episodes: Episodes
     scoring: Scoring
     executors: ExecutorPool
-    search: "Search | None" = None
+    search: FindLikeliest | None = None
     """Finds the likeliest replies, if the engine can."""

@@ -25,7 +25,7 @@ from rewards.carriers import Cause, RewardResult, SqlTask
 from rewards.combine import RIGHT
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
-from rollout.carriers import Prompt
+from rollout.carriers import Completion, Prompt
 from rollout.episodes import Episodes
 from rollout.tasks.records import evenly_spaced
 from selection.candidate import Voter, scored_candidates
@@ -48,17 +48,21 @@ class GreedyAnswer:
     """The query in the completion, or the completion if it has none."""
     right: bool | None
     """None: the question was not scored."""
-    logprob: float | None = None
-    """Of the completion."""
+    reply: Completion | None = None
+    """As the policy wrote it; None for an episode without a turn."""
     sampled: SampledVerdicts | None = None
     """Of the candidates beside it; None without a vote."""
+
+    @property
+    def logprob(self) -> float | None:
+        return self.reply.logprob if self.reply else None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Outcome:
     greedy: bool
     text: str
-    logprob: float | None
+    reply: Completion | None
     right: int
     sampled: SampledVerdicts | None
     causes: Counter[Cause]
@@ -138,7 +142,7 @@ async def evaluate(
         return _Outcome(
             greedy=results[0].correct,
             text=results[0].sql or groups[0].trajectories[0].text,
-            logprob=groups[0].completions[0].logprob if groups[0].trajectories[0].turns else None,
+            reply=groups[0].completions[0] if groups[0].trajectories[0].turns else None,
             right=sum(result.correct for result in sampled),
             sampled=verdicts,
             causes=Counter(result.cause or "infrastructure" for result in results if result.status == "unscorable"),
@@ -154,7 +158,7 @@ async def evaluate(
                 task=prompt.task,
                 text=outcome.text,
                 right=outcome.greedy if outcome.scored else None,
-                logprob=outcome.logprob,
+                reply=outcome.reply,
                 sampled=outcome.sampled if outcome.scored and prompt.task.expected is None else None,
             )
             for prompt, outcome in zip(prompts, outcomes, strict=True)

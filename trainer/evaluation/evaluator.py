@@ -81,13 +81,10 @@ class Evaluator:
         if self.lookup is not None and self.heldout.best_step == step:
             from trainer.evaluation.weigh import weigh  # only a job with a look-up is sent its code
 
+            asked = list(zip(self.prompts, answers, strict=True))
+            tokens = metrics["eval/tokens_mean"]
             weighed = await weigh(
-                *(step, list(zip(self.prompts, answers, strict=True)), self.lookup, answering.episodes),
-                search=answering.search,
-                unanswerable=self.unanswerable,
-                tokens=metrics["eval/tokens_mean"],
-                config=self.config,
-                pool=answering.executors,
+                step, asked, self.lookup, answering, unanswerable=self.unanswerable, tokens=tokens, config=self.config
             )
             add_weighed(self.run, weighed)
         return metrics

@@ -1,176 +1,165 @@
-"""Answers the held-out questions as `quorum ask` will, and judges each option. The confidence is fitted on them."""
+"""Answers the held-out questions with the loop of `quorum ask`, judges each option, and fits what the model carries.
+
+Two things differ from `quorum ask`. Queries see the run's clock, for which the gold queries were written. And a
+verified question goes through the whole loop too, since its options teach the coefficients.
+"""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
+from contextlib import closing
+from dataclasses import dataclass, replace
 from functools import partial
 from statistics import fmean
-from typing import Protocol
 
 from conf.events import report
-from conf.schema.rollout import SamplingConfig
+from conf.schema.reward import BudgetConfig
 from conf.schema.root import TrainConfig
-from records.carried import Carried, carried_by_training
+from records.carried import carried_by_training
 from rewards.carriers import SqlTask
-from rewards.components.format import extract
-from rewards.sql.executor import ExecutorPool
-from rewards.sql.probe import Probe
-from rewards.sql.query import Query
+from rewards.sql.budgets import answering_budget
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
-from rollout.carriers import Completion, Group, Prompt
-from rollout.episodes import Episodes
-from rollout.short.learned import seen_joins
+from rollout.carriers import Prompt
 from rollout.tasks.records import evenly_spaced
-from selection.ballots import Entry, cast_ballots
+from selection.answer import VotedAnswer
+from selection.choice import list_model_ballots
 from selection.confidence.chance import list_signs
-from selection.confidence.doubts import Doubts, find_doubts
 from selection.confidence.fit import Answered, rate_answers
 from selection.confidence.weighed import Weighed
-from selection.fitting import Judged
-from selection.lookup import Lookup, Proposal
-from selection.weighing import PROPOSALS, Option, count_candidates, count_replies, list_options, should_lead
-from trainer.evaluation.evaluate import CONCURRENT_TASKS, GreedyAnswer, evaluation_reward, find_right
+from selection.fitting import JudgedOptions
+from selection.lookup import KnownQuestion, Lookup, Verified
+from selection.loop import Answerer, Gathered
+from selection.replies import Sampled
+from selection.weighing import Option, count_candidates, list_options, should_lead
+from trainer.evaluation.answering import Answering
+from trainer.evaluation.evaluate import GreedyAnswer, evaluation_reward, find_right
+from trainer.evaluation.replies import EvaluationSampler
 from trainer.pipeline.loop import TooManyUnscorable
 
 UNANSWERABLE_SHARE, LEAST_UNANSWERABLE = 0.25, 10
 """Most unanswerable questions for each answerable one in a fit, unless they are so few."""
 
 
-class Search(Protocol):
-    """Finds the likeliest replies that take the place of `n` samples.
+@dataclass(frozen=True, slots=True)
+class _TrainingVerdicts:
+    """The known questions alone. An unanswerable line stands for a new question of its kind, so it is not told."""
 
-    >>> replies = await search(prompt.token_ids, n=16, sampling=SamplingConfig())  # doctest: +SKIP
-    """
+    lookup: Lookup
 
-    async def __call__(
-        self, prompt_ids: tuple[int, ...], *, n: int, sampling: SamplingConfig
-    ) -> tuple[Completion, ...]: ...
+    def verify(self, task: SqlTask) -> Verified | None:
+        return None if task.earlier else self.lookup.verify(task)
+
+    def is_unanswerable(self, task: SqlTask) -> bool:
+        return False
+
+    def is_withdrawn(self, task: SqlTask, sql: str, known: KnownQuestion | None = None) -> bool:
+        return False
 
 
 async def weigh(
     step: int,
     asked: Sequence[tuple[Prompt, GreedyAnswer]],
     lookup: Lookup,
-    episodes: Episodes,
+    answering: Answering,
     *,
-    search: Search | None = None,
     unanswerable: Sequence[Prompt] = (),
     tokens: float,
     config: TrainConfig,
-    pool: ExecutorPool,
 ) -> Weighed:
     """`asked`: each question with the greedy answer that it has got already. `tokens`: the mean length of these. A
     question whose queries the infrastructure loses is left out, and reported.
 
     Raises TooManyUnscorable if that is more than reward.max_unscorable_share of them, and the errors of the engines.
     """
-    carried, slots, judging = carried_by_training(config), asyncio.Semaphore(CONCURRENT_TASKS), asyncio.Lock()
-    verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), pool)
-    most = max(LEAST_UNANSWERABLE, round(UNANSWERABLE_SHARE * len(asked)))
-    questions = [*asked, *((prompt, None) for prompt in evenly_spaced(unanswerable, most))]
-    proposed = await asyncio.to_thread(lambda: [_propose(lookup, prompt.task) for prompt, _ in questions])
-    chances = [found[0].probability if found else 0.0 for found in proposed[: len(asked)]]
-    leads = should_lead(chances, fmean(bool(greedy.right) for _, greedy in asked))
-    n = config.evaluation.n or (1 if leads else count_candidates(tokens))
-    judge = partial(_judge, lookup=lookup, carried=carried, leads=leads, verdicts=verdicts, pool=pool)
+    most_unanswerable = max(LEAST_UNANSWERABLE, round(UNANSWERABLE_SHARE * len(asked)))
+    prompts = [prompt for prompt, _ in asked] + list(evenly_spaced(unanswerable, most_unanswerable))
+    greedy_answers = [greedy for _, greedy in asked]
+    carried = carried_by_training(config)
+    verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), answering.executors)
 
-    async def answer(
-        number: int, prompt: Prompt, greedy: GreedyAnswer | None, search: Search | None = search
-    ) -> Answered | DatabaseUnreadable:
-        count = count_replies((one.probability for one in proposed[number]), n, lookup_leads=leads)
-        if count == 0 or (greedy is not None and count == 1):
-            written = [Entry(sql=greedy.text, logprob=greedy.logprob)] if greedy else []
-        else:
-            async with slots:
-                written = await _write(prompt, f"weigh-{number}", count, carried, episodes, search)
-        async with judging:  # the caches of `verdicts` are for one thread
+    with closing(EvaluationSampler(answering, prompts, greedy_answers)) as sampler:
+        answerer = Answerer(
+            carried=carried,
+            sampler=sampler,
+            lookup=lookup,
+            verdicts=_TrainingVerdicts(lookup),
+            executors=answering.executors,
+            budget=partial(_budget_at_run_clock, carried.budget),
+        )
+        leads = await asyncio.to_thread(_should_lookup_lead, answerer, greedy_answers)
+        candidates = config.evaluation.n or (1 if leads else count_candidates(tokens))
+        carried = carried.model_copy(update={"lookup_leads": leads, "candidates": candidates})
+        answerer = replace(answerer, carried=carried)
+
+        answered: list[Answered] = []
+        losses: list[DatabaseUnreadable] = []
+        for gathered in await asyncio.to_thread(answerer.gather, [prompt.task for prompt in prompts]):
+            greedy_reply = sampler.recall_greedy(gathered.task)
             try:
-                found = await asyncio.to_thread(judge, prompt.task, written, proposed[number], aided=count > 0)
+                answered.append(await asyncio.to_thread(_judge, answerer, gathered, greedy_reply, verdicts))
             except DatabaseUnreadable as error:
-                return error
-        needs_samples = not found.queries and any(one.distinct for one in written)
-        return await answer(number, prompt, greedy, None) if needs_samples else found
+                losses.append(error)
 
-    def doubt(task: SqlTask, sql: str) -> Doubts:
-        query = Query(database=task.databases[0], sql=sql, budget=carried.budget, dialect=task.dialect)
-        return find_doubts(task, lookup, Probe(query=query, executors=pool))
-
-    found = await asyncio.gather(*(answer(number, *one) for number, one in enumerate(questions)))
-    answered = _without_lost(found, config.reward.max_unscorable_share)
-    target = config.evaluation.sure
-    return await asyncio.to_thread(
-        rate_answers, step, answered, lookup, doubt, candidates=n, lookup_leads=leads, target=target
-    )
+    _check_losses(answered, losses, config.reward.max_unscorable_share)
+    fit = partial(rate_answers, candidates=candidates, lookup_leads=leads, target=config.evaluation.sure)
+    return await asyncio.to_thread(fit, step, answered, lookup, answerer.find_doubts)
 
 
-async def _write(
-    prompt: Prompt, id: str, n: int, carried: Carried, episodes: Episodes, search: Search | None
-) -> list[Entry]:
-    """The model's candidates, as operate/ask/asker.py gets them."""
-    sampling = carried.sampling if n > 1 else SamplingConfig(temperature=0.0, max_tokens=carried.sampling.max_tokens)
-    search = search if n > 1 and carried.takes_likeliest else None
-    if search is None:
-        group = await episodes.group(prompt, id=id, n=n, sampling=sampling)
-    else:
-        group = Group.of(id=id, prompt=prompt, completions=await search(prompt.token_ids, n=n, sampling=sampling))
-    sqls = (one.sql or extract(one.text, carried.format).sql or "" for one in episodes.find_queries(group).answers)
-    return [
-        Entry(sql=sql, logprob=one.logprob, distinct=search is not None)
-        for sql, one in zip(sqls, group.completions, strict=True)
-    ]
+def _budget_at_run_clock(trained: BudgetConfig, task: SqlTask) -> BudgetConfig:
+    budget = answering_budget(trained, task.databases[0], task.dialect)
+    return budget.model_copy(update={"clock": trained.clock})
 
 
-def _propose(lookup: Lookup, task: SqlTask) -> list[Proposal]:
-    return [] if task.earlier else lookup.propose(task, PROPOSALS)
+def _should_lookup_lead(answerer: Answerer, greedy_answers: Sequence[GreedyAnswer]) -> bool:
+    chances = []
+    for greedy in greedy_answers:
+        proposals = answerer.propose(greedy.task)
+        chances.append(proposals[0].probability if proposals else 0.0)
+    return should_lead(chances, fmean(bool(greedy.right) for greedy in greedy_answers))
 
 
-def _without_lost(found: Sequence[Answered | DatabaseUnreadable], most: float) -> list[Answered]:
-    """Raises TooManyUnscorable."""
-    answered = [one for one in found if isinstance(one, Answered)]
-    if lost := [one for one in found if isinstance(one, DatabaseUnreadable)]:
-        what = f"{len(lost)} of {len(found)} held-out tasks could not be answered with the look-up"
-        if not any(one.task.needs_query for one in answered) or len(lost) > most * len(found):
-            raise TooManyUnscorable(f"{what}; the last reason: {lost[-1]}")
-        report("evaluation_unscored", "evaluation", f"{what} and are in no accuracy; the last reason: {lost[-1]}")
-    return answered
+def _judge(answerer: Answerer, gathered: Gathered, greedy_reply: Sampled | None, verdicts: Verdicts) -> Answered:
+    """Says which of a question's options are right. Raises DatabaseUnreadable."""
+    task = gathered.task
+    verified = answerer.run_verified(task)
+    gathered, choice = answerer.choose(gathered)
 
+    model_ballots = list_model_ballots(choice.ballots)
+    if gathered.count == 0 and greedy_reply:
+        # The look-up has answered alone. The model's own score still needs its reply.
+        _, unaided = answerer.choose(Gathered(task=task, proposals=(), sampled=greedy_reply, count=1))
+        model_ballots = list(unaided.ballots)
+    model_options = list_options(model_ballots, task)
 
-def _judge(
-    task: SqlTask,
-    written: Sequence[Entry],
-    proposals: Sequence[Proposal],
-    *,
-    aided: bool,
-    lookup: Lookup,
-    carried: Carried,
-    leads: bool,
-    verdicts: Verdicts,
-    pool: ExecutorPool,
-) -> Answered:
-    """Unless `aided`, what the model has `written` counts only for its own score. Raises DatabaseUnreadable."""
-    entries = [
-        *written,
-        *(
-            Entry(sql=one.sql, known=one.known.question, probability=one.probability, likeness=one.likeness)
-            for one in proposals
-        ),
-    ]
-    seen, verified = seen_joins(carried.prompt.database), None if task.earlier else lookup.verify(task)
-    ballots = cast_ballots(entries, task=task, budget=carried.budget, executors=pool, repair=carried.repair, seen=seen)
-    both = list_options([one for one in ballots if aided or one.entry.known is not None], task, lookup_leads=leads)
-    model = list_options([one for one in ballots if one.entry.known is None], task)
-    sqls = {*(one.ballot.candidate.sql for one in (*both, *model)), *(one.sql for one in proposals[:1])}
-    right = find_right(task, sqls | ({verified.sql} if verified else set()), verdicts) if task.needs_query else set()
-
-    def judged(options: Sequence[Option]) -> Judged:
-        signals = tuple(one.signals for one in options)
-        return Judged(signals=signals, right=tuple(one.ballot.candidate.sql in right for one in options))
+    first_proposal = {proposal.sql for proposal in gathered.proposals[:1]}
+    sqls = first_proposal | {option.ballot.candidate.sql for option in (*choice.options, *model_options)}
+    if isinstance(verified, VotedAnswer):
+        sqls.add(verified.sql)
+    right = find_right(task, sqls, verdicts) if task.needs_query else set()
 
     return Answered(
         task=task,
-        both=judged(both),
-        queries=tuple((one.ballot.candidate.sql, list_signs(one, both)) for one in both),
-        model=judged(model),
-        lookup=any(one.sql in right for one in proposals[:1]),
-        verified=verified.sql in right if verified else None,
+        both=_mark_right(choice.options, right),
+        queries=tuple((option.ballot.candidate.sql, list_signs(option, choice.options)) for option in choice.options),
+        model=_mark_right(model_options, right),
+        lookup=bool(first_proposal & right),
+        verified=verified.sql in right if isinstance(verified, VotedAnswer) else None,
     )
+
+
+def _mark_right(options: Sequence[Option], right_sqls: Container[str]) -> JudgedOptions:
+    return JudgedOptions(
+        signals=tuple(option.signals for option in options),
+        right=tuple(option.ballot.candidate.sql in right_sqls for option in options),
+    )
+
+
+def _check_losses(answered: Sequence[Answered], losses: Sequence[DatabaseUnreadable], most_share: float) -> None:
+    """Reports the questions that the infrastructure lost. Raises TooManyUnscorable."""
+    if not losses:
+        return
+    total = len(answered) + len(losses)
+    what = f"{len(losses)} of {total} held-out tasks could not be answered with the look-up"
+    if len(losses) > most_share * total or not any(question.task.needs_query for question in answered):
+        raise TooManyUnscorable(f"{what}; the last reason: {losses[-1]}")
+    report("evaluation_unscored", "evaluation", f"{what} and are in no accuracy; the last reason: {losses[-1]}")

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from operate.ask.answer import VotedAnswer
+from selection.answer import VotedAnswer
 from selection.confidence.chance import EXCHANGED, Confidence
 from selection.confidence.doubts import Doubts
 from selection.confidence.trust import Trust
@@ -26,7 +26,9 @@ def rate_answer(
     """`confidence` is None if it does not hold for this question. `objection`: DECLINED or REJECTED, if the user has
     said so. `hasty`: there were fewer candidates than for the held-out questions.
     """
-    reasons = (*[objection] * bool(objection), *doubts.sentences, *_describe_result(answer))
+    reasons = doubts.sentences + _describe_result(answer)
+    if objection:
+        reasons = (objection, *reasons)
     if confidence is None:
         return replace(answer.trust, reasons=reasons)
     chance = 0.0 if objection else confidence.estimate({**answer.signs, **doubts.signs})
@@ -40,9 +42,13 @@ def rate_answer(
     return replace(rated, basis="this is only a best guess", reasons=reasons or (_describe_sources(answer),))
 
 
-def _describe_result(answer: VotedAnswer) -> list[str]:
-    empty = all(cell is None for row in answer.execution.rows for cell in row)
-    return ["the query finds nothing"] * empty + ["the model's query had to be repaired"] * answer.repaired
+def _describe_result(answer: VotedAnswer) -> tuple[str, ...]:
+    reasons = []
+    if all(cell is None for row in answer.execution.rows for cell in row):
+        reasons.append("the query finds nothing")
+    if answer.repaired:
+        reasons.append("the model's query had to be repaired")
+    return tuple(reasons)
 
 
 def _describe_sources(answer: VotedAnswer) -> str:

@@ -1,0 +1,60 @@
+"""What a question gets: a query with its result and its trust, or the reason why there is none."""
+
+from dataclasses import dataclass, field
+
+from conf.errors import QuorumError
+from rewards.carriers import Execution
+from selection.confidence.chance import Signs
+from selection.confidence.trust import Trust
+
+FROM_LOOKUP = "the query comes from that of the known question"
+"""Begins a note."""
+
+
+class NoAnswer(QuorumError):
+    """The model gave no query that runs. The message says why in detail, and `sentence` in short."""
+
+    def __init__(self, message: str, sentence: str = "") -> None:
+        super().__init__(message)
+        self.sentence = sentence or message
+        self.trust = Trust()
+
+
+class ReplyWithoutQuery(NoAnswer):
+    """The model asks back or declines. `reply` is its act (rewards/acts.py)."""
+
+    def __init__(self, message: str, reply: str = "") -> None:
+        super().__init__(message)
+        self.reply = reply
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class VotedAnswer:
+    """The query that won the vote.
+
+    >>> ran = Execution(status="ok", rows=((1,),))
+    >>> VotedAnswer(sql="SELECT 1", execution=ran, agreeing=3, ran=4, candidates=4).repaired
+    False
+    """
+
+    sql: str
+    execution: Execution
+    agreeing: int
+    """Number of the model's candidates with the same result."""
+    ran: int
+    """Number of candidates that ran, as written or repaired."""
+    candidates: int
+    changes: tuple[str, ...] = ()
+    """What the repair changed, in words."""
+    written_sql: str | None = None
+    """The query as the model wrote it, if it was repaired."""
+    notes: tuple[str, ...] = ()
+    """Sentences for the user about the prompt, the database, and where the query comes from."""
+    dialect: str = "sqlite"
+    trust: Trust = field(default_factory=Trust)
+    signs: Signs = field(default_factory=dict)
+    """What the choice among the candidates shows of its chance to be right; empty after a vote."""
+
+    @property
+    def repaired(self) -> bool:
+        return self.written_sql is not None

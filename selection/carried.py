@@ -1,0 +1,67 @@
+"""The settings with which a model is asked. records/carried.py reads and writes them."""
+
+from typing import Any, Literal
+
+from pydantic import FiniteFloat, NonNegativeInt, SerializerFunctionWrapHandler, model_serializer
+
+from conf.schema.base import Section
+from conf.schema.data import Denotation, Observations
+from conf.schema.environment import EnvironmentConfig, PlainAnswer
+from conf.schema.reward import BudgetConfig, FormatReward
+from conf.schema.rollout import PromptConfig, SamplingConfig
+from conf.schema.stages import EvaluationConfig
+from selection.confidence.chance import Confidence
+
+
+class Carried(Section):
+    """The content of quorum.json. A setting that the file lacks has its default.
+
+    >>> Carried.model_validate({"prompt": {"schema_format": "qualified"}}).prompt.schema_format
+    'qualified'
+    """
+
+    prompt: PromptConfig = PromptConfig()
+    sampling: SamplingConfig = SamplingConfig()
+    """How candidates are sampled. A greedy answer uses only `max_tokens`."""
+    repair: bool = True
+    """Whether a query that fails is repaired."""
+    candidates: NonNegativeInt = EvaluationConfig().n
+    """Sampled candidates for each question of the run's evaluations; 0: they were greedy."""
+    voter: Literal["value_aware", "majority", "first", "log_probability"] = "value_aware"
+    """The voter that chooses among the candidates."""
+    denotation: Denotation = "value"
+    """When two results are equal."""
+    format: FormatReward = FormatReward()
+    """How the query is found in a completion."""
+    budget: BudgetConfig = BudgetConfig()
+    """The limits of one query."""
+    environment: EnvironmentConfig = PlainAnswer()
+    history: Observations | None = None
+    """For a model that was trained on conversations: what a comment behind each earlier query says."""
+    weights: dict[str, FiniteFloat] | None = None
+    """For a model with a look-up of known questions beside it: how their results are weighed, in place of `voter`."""
+    lookup_leads: bool = False
+    """The look-up is much better than the model, so its queries also answer where none of the model's runs."""
+    confidence: Confidence | None = None
+    """For a model with a look-up: how its answers are rated."""
+    tables: tuple[str, ...] = ()
+    """For a model with a look-up and no prompt.database: the tables of the database that the look-up is about."""
+
+    @property
+    def usual_candidates(self) -> int:
+        """Candidates for a question, unless the user asks for another number."""
+        return self.candidates or EvaluationConfig().n
+
+    @property
+    def takes_likeliest(self) -> bool:
+        """Whether the likeliest replies may stand in for samples. With thoughts they would differ in their wording, and
+        hardly in their queries.
+        """
+        return not self.prompt.thinking
+
+    @model_serializer(mode="wrap")
+    def _omit_unused_weights(self, dump: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        """Earlier releases then still read the file of a model without a look-up."""
+        unused: tuple[str, ...] = ("weights", "lookup_leads", "confidence") if self.weights is None else ()
+        unused += () if self.tables else ("tables",)
+        return {name: value for name, value in dump(self).items() if name not in unused}

@@ -1,0 +1,171 @@
+"""From the replies and the look-up's proposals for one question to its answer: executes, repairs and chooses."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from conf.schema.reward import BudgetConfig
+from conf.terminal import visible
+from rewards.acts import act_of
+from rewards.carriers import SqlTask
+from rewards.components.format import extract
+from rewards.prose import find_query
+from rewards.sql.executor import ExecutorPool
+from rollout.semantic.language import compile_completion, explain_failure
+from rollout.short.learned import seen_joins
+from selection.answer import FROM_LOOKUP, NoAnswer, ReplyWithoutQuery, VotedAnswer
+from selection.ballots import Ballot, Entry, cast_ballots
+from selection.candidate import Context
+from selection.carried import Carried
+from selection.confidence.chance import Signs, list_signs
+from selection.confidence.trust import Trust
+from selection.lookup import Proposal
+from selection.replies import Sampled
+from selection.voters import VOTERS, weigh_results
+from selection.weighing import Option, best_place, list_options
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Choice:
+    """An answer that is not rated yet, and what it was chosen from."""
+
+    answer: VotedAnswer | NoAnswer
+    ballots: Sequence[Ballot] = ()
+    options: Sequence[Option] = ()
+    """The different results that were weighed; none after a vote."""
+
+
+def choose(
+    task: SqlTask,
+    sampled: Sampled,
+    proposals: Sequence[Proposal],
+    *,
+    carried: Carried,
+    executors: ExecutorPool,
+    budget: BudgetConfig,
+) -> Choice:
+    """The model's voter chooses, or its coefficients if it carries some. Only then do the `proposals` compete. The
+    task's gold queries are not read.
+
+    Raises DatabaseUnreadable if the database or an executor is lost.
+    """
+    if sampled.refusal:
+        return Choice(answer=NoAnswer(f"the question cannot be put to the model: {sampled.refusal}"))
+    written = _read_replies(task, sampled, carried)
+    if declined := _find_act(written):
+        return Choice(answer=declined)
+
+    entries = written + [_enter_proposal(proposal) for proposal in proposals]
+    joins = seen_joins(carried.prompt.database)
+    ballots = cast_ballots(entries, task=task, budget=budget, executors=executors, repair=carried.repair, seen=joins)
+
+    winner: Ballot | None = None
+    signs: Signs = {}
+    options: list[Option] = []
+    if carried.weights is None:
+        winner = _vote(list_model_ballots(ballots), task, carried.voter)
+    elif options := list_options(ballots, task, lookup_leads=carried.lookup_leads):
+        best = options[best_place([option.signals for option in options], carried.weights)]
+        winner = best.ballot
+        signs = list_signs(best, options)
+
+    if winner is None:
+        return Choice(answer=_explain_no_answer(task, sampled, ballots, carried), ballots=ballots)
+    answer = _build_answer(task, winner, ballots, signs, candidates=len(written))
+    return Choice(answer=answer, ballots=ballots, options=options)
+
+
+def list_model_ballots(ballots: Sequence[Ballot]) -> list[Ballot]:
+    """Those that the model has written, and not the look-up."""
+    return [ballot for ballot in ballots if ballot.entry.known is None]
+
+
+def _read_replies(task: SqlTask, sampled: Sampled, carried: Carried) -> list[Entry]:
+    """The SQL of each completion. A reply in the short form or the metric language is compiled."""
+    entries = []
+    for completion in sampled.completions:
+        text = sampled.opened + completion.text
+        sql = compile_completion(text, task, carried.prompt.language, carried.prompt.database)
+        if not sql:
+            sql = find_query(extract(text, carried.format).sql or "")
+        entries.append(Entry(sql=sql, logprob=completion.logprob, distinct=sampled.distinct))
+    return entries
+
+
+def _enter_proposal(proposal: Proposal) -> Entry:
+    return Entry(
+        sql=proposal.sql, known=proposal.known.question, probability=proposal.probability, likeness=proposal.likeness
+    )
+
+
+def _find_act(written: Sequence[Entry]) -> ReplyWithoutQuery | None:
+    """The model's likeliest act, if it more likely asks back or declines than it writes a query."""
+    acts = [entry for entry in written if act_of(entry.sql) != "sql"]
+    if 2 * _count_votes(acts) <= _count_votes(written):
+        return None
+    by_text: dict[str, list[Entry]] = {}
+    for entry in acts:
+        by_text.setdefault(entry.sql, []).append(entry)
+    act = max(by_text, key=lambda text: _count_votes(by_text[text]))
+    return ReplyWithoutQuery(f"{len(acts)} of {len(written)} candidates ask back or decline: {act[:200]!r}", act)
+
+
+def _count_votes(entries: Sequence[Entry]) -> float:
+    """A sample counts once, and one of the likeliest replies by its probability."""
+    return math.fsum(math.exp(entry.logprob or 0.0) if entry.distinct else 1.0 for entry in entries)
+
+
+def _vote(ballots: Sequence[Ballot], task: SqlTask, voter: str) -> Ballot | None:
+    rows = {ballot.candidate.index: ballot.execution.rows for ballot in ballots if not ballot.candidate.failed}
+    if not rows:
+        return None
+    candidates = [ballot.candidate for ballot in ballots]
+    if ballots[0].entry.distinct and voter in ("value_aware", "majority"):  # the other voters count no votes
+        return ballots[weigh_results(candidates, skip_trivial=voter == "value_aware")]
+    return ballots[VOTERS[voter](candidates, Context(question=task.question, rows=rows))]
+
+
+def _explain_no_answer(task: SqlTask, sampled: Sampled, ballots: Sequence[Ballot], carried: Carried) -> NoAnswer:
+    count = len(sampled.completions)
+    if not count:
+        return NoAnswer(f"no query of the look-up runs ({ballots[0].execution.error}); --n 1 asks the model")
+    written = list_model_ballots(ballots)
+    if not written:
+        said = sampled.completions[0].text[:200]
+        message = f"none of {count} candidates holds a query; the first said: {said!r}"
+        return NoAnswer(message, "the model wrote no query")
+    sql = written[0].entry.sql
+    reason = explain_failure(sql, task, carried.prompt.language, carried.prompt.database) or written[0].execution.error
+    first_line = (reason or "").partition("\n")[0][:200]
+    message = f"none of {count} candidates ran; {sql!r} failed: {reason}"
+    return NoAnswer(message, f"the model wrote no query that runs ({first_line})")
+
+
+def _build_answer(
+    task: SqlTask, winner: Ballot, ballots: Sequence[Ballot], signs: Signs, *, candidates: int
+) -> VotedAnswer:
+    written = list_model_ballots(ballots)
+    ran = [ballot for ballot in written if not ballot.candidate.failed]
+    agreeing = [ballot for ballot in ran if ballot.candidate.digest == winner.candidate.digest]
+
+    notes = []
+    # A slow query may be the right one, so an answer says that it was chosen without it.
+    if timeouts := [ballot.execution.error for ballot in written if ballot.execution.error_kind == "timeout"]:
+        notes.append(f"not every candidate could vote: {len(timeouts)} {timeouts[0]}")
+    known = winner.entry.known
+    if known is not None:
+        notes.append(visible(f"{FROM_LOOKUP} {known!r}"))
+
+    return VotedAnswer(
+        sql=winner.candidate.sql,
+        execution=winner.execution,
+        agreeing=len(agreeing),
+        ran=len(ran),
+        candidates=candidates,
+        changes=winner.changes,
+        written_sql=winner.entry.sql if winner.changes else None,
+        notes=tuple(notes),
+        dialect=task.dialect,
+        trust=Trust(author="model" if known is None else "lookup"),
+        signs=signs,
+    )

@@ -1,0 +1,233 @@
+"""The one loop from a question to its answer, behind `quorum ask`, the service, the chat, Python and a run's fit.
+
+1. `run_verified`: a question that the user has verified gets that query, and needs no model.
+2. `gather`: for any other, the look-up proposes queries. The surer it is, the fewer replies the model adds.
+3. `choose`: all are executed, and the best result answers (choice.py).
+4. `rate`: the checks and the confidence say how sure that answer is (confidence/).
+
+The loop is handed its replies and its known questions. It starts no engine, and reads no gold query. A run's fit takes
+the first three steps as they are, and fits the coefficients that the last two use.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Protocol
+
+from conf.schema.learned import read_learned
+from conf.schema.reward import BudgetConfig
+from conf.schema.rollout import SamplingConfig
+from conf.terminal import visible
+from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_of
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.probe import Probe
+from rewards.sql.query import Query
+from rollout.short.learned import describe_difference, lacks_tables
+from selection.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer
+from selection.carried import Carried
+from selection.choice import Choice, choose
+from selection.confidence.doubts import Doubts, find_doubts
+from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_verified
+from selection.confidence.trust import Trust
+from selection.lookup import LOOKUP, NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
+from selection.replies import Sampled, Sampler, find_candidates
+from selection.weighing import PROPOSALS, count_replies
+
+
+class UserVerdicts(Protocol):
+    """What the user has said of questions and of queries.
+
+    >>> verdicts.verify(task).sql  # doctest: +SKIP
+    "SELECT age FROM dog WHERE name = 'Ace'"
+    """
+
+    def verify(self, task: SqlTask) -> Verified | None:
+        """The user's query for a question that stands alone. Raises DatabaseUnreadable."""
+
+    def is_unanswerable(self, task: SqlTask) -> bool:
+        """Whether the user has said so of this very question."""
+
+    def is_withdrawn(self, task: SqlTask, sql: str, known: KnownQuestion | None = None) -> bool:
+        """Whether the user has called this query wrong for the question, or taken back the line that it comes from."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Gathered:
+    """What competes for one question."""
+
+    task: SqlTask
+    proposals: Sequence[Proposal]
+    sampled: Sampled
+    count: int
+    """The replies that the model was asked for; 0 if the look-up answers alone."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Answerer:
+    """Threads may share it if they may share the sampler. It closes nothing.
+
+    Its methods raise DatabaseUnreadable if the database or an executor is lost, and what the sampler raises.
+    """
+
+    carried: Carried
+    sampler: Sampler
+    lookup: Lookup | None
+    verdicts: UserVerdicts
+    executors: ExecutorPool
+    budget: Callable[[SqlTask], BudgetConfig]
+    """The limits of the queries for a question."""
+
+    def answer_each(self, tasks: Sequence[SqlTask], n: int | None = None) -> Iterator[VotedAnswer | NoAnswer]:
+        """The answers in order. The model writes for all the questions at once.
+
+        `n` is the number of samples. None means the likeliest replies, or as many samples as the model carries if
+        those give no answer or its engine cannot search.
+        """
+        verified = [self.run_verified(task) for task in tasks]
+        others = [task for task, own in zip(tasks, verified, strict=True) if not isinstance(own, VotedAnswer)]
+        waiting = iter(self.gather(others, n))
+        for own in verified:
+            if isinstance(own, VotedAnswer):
+                yield own
+                continue
+            gathered, choice = self.choose(next(waiting))
+            yield _add_notes(self.rate(gathered, choice), own)
+
+    def run_verified(self, task: SqlTask) -> VotedAnswer | tuple[str, ...]:
+        """The user's own query with its result, or else the notes on why there is none."""
+        verified = self.verdicts.verify(task)
+        if verified is None or self._is_other_database(task):
+            return ()
+        [execution] = self._probe(task, verified.sql).run([verified.sql])
+        if execution.status != "ok":
+            return (visible(f"your own query for {verified.known.question!r} fails here: {execution.error}"),)
+        return VotedAnswer(
+            sql=verified.sql,
+            execution=execution,
+            agreeing=0,
+            ran=0,
+            candidates=0,
+            notes=self._list_remarks(task),
+            dialect=task.dialect,
+            trust=rate_verified(verified),
+        )
+
+    def gather(self, tasks: Sequence[SqlTask], n: int | None = None) -> list[Gathered]:
+        """The look-up's proposals and the model's replies for each question."""
+        proposed = [self.propose(task) for task in tasks]
+        counts = [self.count_replies(proposals, n) for proposals in proposed]
+        search = n is None and self.carried.takes_likeliest
+
+        replies = [Sampled()] * len(tasks)
+        for count in dict.fromkeys(counts):
+            if count == 0:
+                continue
+            places = [place for place, own in enumerate(counts) if own == count]
+            written = self._sample([tasks[place] for place in places], count, search=search)
+            for place, sampled in zip(places, written, strict=True):
+                replies[place] = sampled
+
+        return [
+            Gathered(task=task, proposals=proposals, sampled=sampled, count=count)
+            for task, proposals, sampled, count in zip(tasks, proposed, replies, counts, strict=True)
+        ]
+
+    def choose(self, gathered: Gathered) -> tuple[Gathered, Choice]:
+        """The choice, and what has competed in the end."""
+        choice = self._choose_once(gathered)
+        nothing_ran = isinstance(choice.answer, NoAnswer) and not isinstance(choice.answer, ReplyWithoutQuery)
+        if nothing_ran and gathered.sampled.distinct:
+            # Samples cost more than the likeliest replies, but one of them may still run.
+            [sampled] = self._sample([gathered.task], gathered.count, search=False)
+            gathered = replace(gathered, sampled=sampled)
+            choice = self._choose_once(gathered)
+        return gathered, choice
+
+    def rate(self, gathered: Gathered, choice: Choice) -> VotedAnswer | NoAnswer:
+        """The chosen answer with its trust and its notes."""
+        task, sampled, answer = gathered.task, gathered.sampled, choice.answer
+        # The confidence was fitted on single questions about one database, with the look-up beside the model.
+        is_measured = self.lookup is not None and not task.earlier and not self._is_other_database(task)
+        confidence = self.carried.confidence if is_measured else None
+        notes = () if sampled.refusal else sampled.notes + self._list_remarks(task)
+        if isinstance(answer, NoAnswer):
+            answer.trust = Trust(confidence=0.0 if confidence else None, basis=answer.sentence)
+            return _add_notes(answer, notes)
+
+        doubts = self.find_doubts(task, answer.sql)
+        objection = self._find_objection(task, answer.sql)
+        hasty = not sampled.distinct and answer.candidates < self.count_replies(gathered.proposals)
+        trust = rate_answer(answer, doubts, confidence, objection=objection, hasty=hasty)
+        if self.carried.confidence and self.lookup and not is_measured:
+            trust = replace(trust, basis="no confidence is measured for a follow-up, or for another database")
+        return _add_notes(replace(answer, trust=trust), notes)
+
+    def propose(self, task: SqlTask) -> list[Proposal]:
+        """The look-up's queries that the user has not withdrawn; none for a follow-up."""
+        if self.lookup is None or task.earlier:
+            return []
+        return [
+            proposal
+            for proposal in self.lookup.propose(task, PROPOSALS)
+            if not self.verdicts.is_withdrawn(task, proposal.sql, proposal.known)
+        ]
+
+    def count_replies(self, proposals: Sequence[Proposal], n: int | None = None) -> int:
+        """How many replies the model adds to these proposals, if the user has asked for `n`."""
+        chances = [proposal.probability for proposal in proposals]
+        count = n or count_replies(chances, self.carried.usual_candidates, lookup_leads=self.carried.lookup_leads)
+        # Without a temperature all candidates would be the same, which vLLM refuses.
+        return count if self.carried.sampling.temperature else min(count, 1)
+
+    def find_doubts(self, task: SqlTask, sql: str) -> Doubts:
+        """What speaks against a query as the answer."""
+        return find_doubts(task, self.lookup or NO_LOOKUP, self._probe(task, sql))
+
+    def _sample(self, tasks: Sequence[SqlTask], count: int, *, search: bool) -> list[Sampled]:
+        sampling = self.carried.sampling
+        if count == 1:
+            greedy = SamplingConfig(temperature=0.0, max_tokens=sampling.max_tokens)
+            return self.sampler.sample(tasks, n=1, sampling=greedy)
+        if search:
+            return find_candidates(self.sampler, tasks, n=count, sampling=sampling)
+        return self.sampler.sample(tasks, n=count, sampling=sampling)
+
+    def _choose_once(self, gathered: Gathered) -> Choice:
+        task, budget = gathered.task, self.budget(gathered.task)
+        return choose(
+            task, gathered.sampled, gathered.proposals, carried=self.carried, executors=self.executors, budget=budget
+        )
+
+    def _find_objection(self, task: SqlTask, sql: str) -> str:
+        if self.verdicts.is_unanswerable(task):
+            return DECLINED
+        if self.verdicts.is_withdrawn(task, sql):
+            return REJECTED
+        return ""
+
+    def _probe(self, task: SqlTask, sql: str) -> Probe:
+        query = Query(database=task.databases[0], sql=sql, budget=self.budget(task), dialect=task.dialect)
+        return Probe(query=query, executors=self.executors)
+
+    def _is_other_database(self, task: SqlTask) -> bool:
+        learned = self.carried.prompt.database
+        tables = read_learned(learned).tables if learned else self.carried.tables
+        return bool(tables) and lacks_tables(tables, dialect_of(task).schema(task.databases[0]))
+
+    def _list_remarks(self, task: SqlTask) -> tuple[str, ...]:
+        remarks = []
+        if (learned := self.carried.prompt.database) is not None:
+            schema = dialect_of(task).schema(task.databases[0])
+            if difference := describe_difference(read_learned(learned), schema):
+                remarks.append(difference)
+        if self.carried.weights is not None and self.lookup is None:
+            remarks.append(f"the model answers without its known questions, because its {LOOKUP} is not here")
+        return tuple(remarks)
+
+
+def _add_notes(answer: VotedAnswer | NoAnswer, notes: tuple[str, ...]) -> VotedAnswer | NoAnswer:
+    if isinstance(answer, VotedAnswer):
+        return replace(answer, notes=notes + answer.notes)
+    answer.args = ("; ".join((str(answer), *notes)),)
+    answer.trust = replace(answer.trust, reasons=notes + answer.trust.reasons)
+    return answer
