@@ -6,6 +6,7 @@ from pathlib import Path
 from conf.buckets import bucket_key
 from conf.errors import QuorumError
 from conf.paths import split_checkpoint
+from records.bucket.reading import copy_policy, copy_run
 from records.checkpoint import check_newest, check_whole, step_of
 from records.files import Json, RecordsDamaged, read_rows
 from records.index.collect import best_checkpoint, checkpoints
@@ -57,8 +58,6 @@ def trained_run(run: Path, which: str | None = "last") -> TrainedRun:
         run, named = current.run, str(current.step)
     key = bucket_key(run)
     if key is not None:
-        from records.bucket.reading import copy_policy, copy_run  # only a job in a bucket is sent its code
-
         run = copy_run(key)
     config, chosen = run_config(run), choose_checkpoint(run, which if named is None else named)
     if key is not None:

@@ -72,7 +72,7 @@ def open_scorer(config: RewardConfig) -> Iterator[Scorer]:
     with ExecutorPool(config.server.executors) as pool:
         memory = None
         if config.memory.enabled:
-            from rewards.components.memory.component import MemoryComponent  # only a job with it is sent its code
+            from rewards.components.memory.component import MemoryComponent  # it imports numpy
 
             memory = MemoryComponent(config.memory)
         yield Scorer(config, pool, memory)

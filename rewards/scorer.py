@@ -19,7 +19,6 @@ from rewards.components.execution import ExecutionVerdict, agreed_digests
 from rewards.components.format import format_fault, format_reward, read_answer
 from rewards.components.list import PUBLISHED, components
 from rewards.components.memory.trace import VerifiedTrace
-from rewards.gold_check import GoldCheck
 from rewards.outcomes import earned
 from rewards.sql.completion import MAX_COMPLETION_CHARS, Extraction
 from rewards.sql.executor import ExecutorPool
@@ -88,10 +87,6 @@ class Scorer:
         """A number that grows during a call. Other threads may read it."""
         embedded = 0 if self._memory is None else self._memory.progress()
         return self._pool.events + self._verdicts.compared + self._tasks + embedded
-
-    def check_gold(self, task: SqlTask) -> GoldCheck:
-        """Whether at least one gold query of the task runs within its limits on every instance that decides."""
-        return self._verdicts.check(task)
 
     def commit(self) -> None:
         """Ends a batch: adds the traces that were verified since the last commit to the memory."""

@@ -12,11 +12,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from hashlib import blake2b
-from typing import TYPE_CHECKING
 
 from conf.schema.reward import RewardConfig
 from rewards.answers.written import said_in
 from rewards.carriers import SqlTask
+from rewards.components.atomic.comparer import AtomicComparer, AtomicScore
 from rewards.components.execution import Candidate, ExecutionComparer, ExecutionVerdict
 from rewards.gold_check import GoldCheck, checked_task
 from rewards.sql.constants import is_constant
@@ -26,9 +26,6 @@ from rewards.sql.gold import GoldRequest, GoldStore
 from rewards.sql.gold_answer import Gold
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseUnreadable
-
-if TYPE_CHECKING:
-    from rewards.components.atomic.comparer import AtomicComparer, AtomicScore
 
 CHECKED_TOGETHER = 64
 """Tasks whose golds are executed in one batch where no candidates are asked for."""
@@ -89,7 +86,7 @@ class Comparison:
         return len(self.valid_golds) < len(self.task.gold_sqls)
 
 
-Similarities = Mapping[str, "AtomicScore"]
+Similarities = Mapping[str, AtomicScore]
 """Of one candidate to each gold query."""
 NewQueries = Mapping[bytes, tuple[Comparison, str]]
 """Queries without a verdict, by cache key, each with the first comparison that asks for it."""
@@ -115,12 +112,8 @@ class Verdicts:
         self.compared = 0
         """Tasks opened and candidates compared so far, also within a batch."""
 
-    def check(self, task: SqlTask) -> GoldCheck:
-        """Whether at least one gold of the task runs within its limits on every instance that decides."""
-        return self.check_many([task])[0]
-
     def check_many(self, tasks: Sequence[SqlTask]) -> list[GoldCheck]:
-        """Like `check` for several tasks, CHECKED_TOGETHER at a time."""
+        """For each task: whether at least one gold runs within its limits on every instance that decides."""
         found = []
         for start in range(0, len(tasks), CHECKED_TOGETHER):
             comparisons = [self._opened(task, ()) for task in tasks[start : start + CHECKED_TOGETHER]]
@@ -278,12 +271,10 @@ class Verdicts:
             if key in executed:
                 comparison.verdicts[key] = new[key][0].verdicts[key]
 
-    def _comparer(self, task: SqlTask) -> "AtomicComparer":
+    def _comparer(self, task: SqlTask) -> AtomicComparer:
         key = f"{task.dialect} {dialect_of(task).content_key(task.databases[0])}"
         comparer = self._comparers.get(key)
         if comparer is None:
-            from rewards.components.atomic.comparer import AtomicComparer  # only a job with it is sent its code
-
             comparer = AtomicComparer.of(task)
             self._comparers.put(key, comparer)
         return comparer

@@ -3,7 +3,6 @@
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from conf.schema.data import Taught
 from conf.schema.root import TrainConfig
@@ -16,15 +15,13 @@ from trainer.batch.batcher import Batcher
 from trainer.data import PreparedData
 from trainer.learner.agreement import difference_limit
 from trainer.pipeline.buffer import GroupBuffer
+from trainer.pipeline.conversations import Conversations
 from trainer.pipeline.fresh import FreshCheck
 from trainer.pipeline.loop import TrainingLoop
 from trainer.pipeline.producer import Produced, Producer, score
 from trainer.preemption import Preemption
 from trainer.services import Services
 from trainer.timing import StageClock
-
-if TYPE_CHECKING:
-    from trainer.pipeline.conversations import Conversations
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -67,13 +64,11 @@ class Assembly:
             states=partial(describe_states, self.services),
         )
 
-    def _conversations(self) -> "Conversations | None":
+    def _conversations(self) -> Conversations | None:
         """None for single questions, and for conversations on gold queries."""
         config, renderer = self.config, self.data.renderer
         if not config.reads_own_answers or renderer is None:
             return None
-        from trainer.pipeline.conversations import Conversations  # only a job on conversations is sent its code
-
         kind = config.data.observed if isinstance(config.data, Taught) else "none"
         observe = partial(observed, kind=kind, pool=self.executors, budget=config.reward.execution.budget)
         return Conversations(

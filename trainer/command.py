@@ -12,6 +12,8 @@ from conf.own_files import CommandLine
 from conf.paths import absolute
 from conf.schema.root import TrainConfig
 from conf.schema.stages import RunConfig
+from conf.verbs import LEFT_OUT
+from trainer.saved_settings import with_saved_settings
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,8 +32,6 @@ class TrainingCommand:
 
             fetch_run(config)
         if config.resume == "auto":
-            from trainer.saved_settings import with_saved_settings  # only a resumed job is sent its code
-
             config = with_saved_settings(config, line.settings)
         config = with_written_fixed(config, line.settings)
         if self.module == "trainer.sft":
@@ -80,8 +80,6 @@ def check_sft_alone(config: TrainConfig, typed: Sequence[str]) -> None:
     """Raises ConfigError if there is no SFT stage, or if the user typed a setting of a later stage. A file may hold
     such settings, as an experiment does, because it serves `quorum train` too.
     """
-    from conf.verbs import LEFT_OUT  # no job runs `quorum sft`, so none is sent this
-
     for argument in typed:
         if argument.lstrip("+").partition("=")[0].partition(".")[0] in LEFT_OUT["trainer.sft"]:
             raise ConfigError(

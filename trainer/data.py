@@ -36,6 +36,7 @@ from trainer.earlier_readers import TRAINING_FACTS, adapt_stream
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.sft.arms import taught
 from trainer.sft.corpus import build_corpus
+from trainer.sft.episodes import worked_episodes
 from trainer.sft.plain import plain, unify_style
 
 logger = logging.getLogger(__name__)
@@ -132,8 +133,6 @@ def _play_episodes(
 ) -> tuple[dict[str, WorkedEpisode], tuple[Dropped, ...]]:
     if config.environment.type == "none":
         return {}, ()
-    from trainer.sft.episodes import worked_episodes  # only a job with an environment is sent its code
-
     return worked_episodes(tasks, config)
 
 

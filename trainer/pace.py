@@ -39,7 +39,7 @@ def evaluates_natively(config: TrainConfig, policy: Path) -> bool:
     if not config.evaluation.lookup or config.cluster.accelerator != "cpu" or config.cluster.address is not None:
         return False
     from rollout.cpu.compiler import NotCompiled
-    from rollout.native.engine import find_obstacle  # no job is sent its code
+    from rollout.native.engine import find_obstacle  # slow to import
     from rollout.native.library import load_library
 
     if os.environ.get(ENGINE) or find_obstacle(policy) is not None:

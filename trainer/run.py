@@ -40,6 +40,7 @@ from records.sinks.wandb_sink import WandbSink, open_wandb
 from records.summary import Status
 from rollout.cluster import local_ray
 from rollout.tasks import TaskSet
+from trainer.bucket import fetch_run, uploading
 from trainer.data import PreparedData, check_heldout, checked, rendered, restore
 from trainer.ending import has_ended
 from trainer.evaluation.known_questions import build_lookup
@@ -53,6 +54,7 @@ from trainer.plan.machine import with_choices
 from trainer.preemption import Preempted, Preemption
 from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders, remove_if_refused
+from trainer.search.stage import with_found_queries
 from trainer.searchable import can_search
 from trainer.sft.cache import left_out, may_hold
 from trainer.sft.record import SftRecord
@@ -72,8 +74,6 @@ def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
     """
     path = Path(config.run.dir) / config.run.name
     if in_bucket := key_of(path) is not None:
-        from trainer.bucket import fetch_run, uploading  # only a job in a bucket is sent its code
-
         fetch_run(config)
     missing = missing_folders(path)
     resume = config.resume == "auto"
@@ -241,8 +241,6 @@ class _Session:
             if searches or (config.sft.enabled and tasks.sft):
                 prepare_stage(config, searches=searches)
         if searches:
-            from trainer.search.stage import with_found_queries  # only a job that may search is sent its code
-
             with console.stage("searching for queries"), self._clock.stage("check"):
                 tasks = with_found_queries(config, tasks, self._folder.path, again=self._before is None)
             if not tasks.sft:

@@ -16,6 +16,7 @@ from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint
 from rewards.actor import ray_actors
 from rewards.client import RewardClient
+from rollout.environments.builder import open_multi_turn
 from rollout.episodes import MultiTurn
 from rollout.launch import ray_workers
 from rollout.placement import reserve_device
@@ -155,8 +156,6 @@ def hold_shared_device(config: TrainConfig) -> None:
 def _multi_turn(config: TrainConfig, policy: Path) -> AbstractContextManager[MultiTurn | None]:
     if config.environment.type == "none":
         return nullcontext()
-    from rollout.environments.builder import open_multi_turn  # only a job with an environment is sent its code
-
     budget, thinking = config.reward.execution.budget, config.prompt.thinking
     return open_multi_turn(config.environment, budget, policy, thinking=thinking)
 

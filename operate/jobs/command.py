@@ -68,7 +68,6 @@ def _run(arguments: argparse.Namespace) -> int:
         name=settings.name,
         folder=settings.folder,
         starter=settings.starter,
-        parts=settings.parts,
     )
     sys.stdout.write(f"{identity}\n")
     sys.stderr.write(f"results: {settings.folder}; watch with: quorum jobs logs {identity} --follow\n")

@@ -7,7 +7,6 @@ from pathlib import Path
 from conf.errors import ConfigError
 from conf.own_files import read_command_line
 from operate.improve.settings import read_settings
-from operate.jobs.imports import PARTS
 from operate.jobs.settings import KINDS, JobSettings, prepare, take_address
 from records.project_paths import SETTINGS
 from records.versions import current_version
@@ -31,6 +30,4 @@ def prepare_round(words: Sequence[str], typed: Sequence[str], base: Path | None)
     read_settings(project, [*own, *added])
     arguments = (str(project), *own, *added)
     name = f"{project.resolve().name}-improve"
-    return address, replace(
-        training, arguments=arguments, name=name, folder=str(project), starter=None, parts=tuple(PARTS)
-    )
+    return address, replace(training, arguments=arguments, name=name, folder=str(project), starter=None)

@@ -19,7 +19,6 @@ from conf.schema.benchmark import (
     SpiderBenchmark,
 )
 from conf.schema.root import TrainConfig
-from operate.jobs.imports import choose_parts
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -52,8 +51,6 @@ class JobSettings:
     """CPUs that its actors request from Ray."""
     starter: str | None = None
     """The setting model.starter of a training."""
-    parts: tuple[str, ...] = ()
-    """The PARTS of the source that it needs."""
 
 
 def take_address(overrides: Sequence[str]) -> tuple[str | None, list[str]]:
@@ -109,7 +106,6 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSetti
         folder=_folder(final),
         cpus=_cpus(final),
         starter=find_starter(final),
-        parts=choose_parts(final),
     )
 
 

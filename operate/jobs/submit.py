@@ -1,8 +1,8 @@
 """Packs the source and submits a job to Ray.
 
-The package is the source of this checkout that the job can import (imports.py), without runs, caches, environments,
+The package is the source of the job's own Python package and of those below it, without runs, caches, environments,
 data or weights. It is refused above MAX_BYTES, so that a large file is noticed here and not on the cluster. The same
-source and parts give the same package, which Ray uploads once.
+source gives the same package, which Ray uploads once.
 
 No environment variable of this shell is sent. Put secrets (a wandb key, a hosted model's key) into the environment of
 the cluster's nodes, never into a job, because the dashboard shows a job's environment.
@@ -20,15 +20,17 @@ from collections.abc import Callable, Sequence
 from datetime import datetime
 from pathlib import Path
 
+from conf import PACKAGES
 from conf.errors import QuorumError
 from conf.options import FOLDER as CONF
 from operate.jobs.client import ARGUMENTS, CODE, FOLDER, JobsClient, JobsUnavailable, JobUnknown
-from operate.jobs.imports import PARTS, find_modules
 from records.index.register import CODE_VERSION, JOB_ID, code_version
 from rollout.models.starter import SHIPPED, starter_file
 
-SUFFIXES = (".c", ".h", ".yaml", ".j2", ".css", ".js")
-"""Of the files that modules read. They go with the package in whose folder they lie."""
+SUFFIXES = (".py", ".c", ".h", ".yaml", ".j2", ".css", ".js")
+"""Of the modules, and of the files that they read."""
+SIDE_BY_SIDE = ("curation", "trainer", "benchmarks")
+"""The packages of one layer, which do not import each other."""
 MAX_BYTES = 20 * 2**20
 
 
@@ -36,23 +38,25 @@ class PackageTooLarge(QuorumError):
     """The package is too large to be only source code."""
 
 
-def source_files(root: Path, module: str = "trainer", parts: Sequence[str] = ()) -> list[Path]:
-    """The files to send for a job that runs `module` with these PARTS, relative to `root`, in order."""
-    found = set(find_modules(root, module, parts).values())
-    for package in [file.parent for file in found if file.name == "__init__.py"]:
+def source_files(root: Path, module: str = "trainer") -> list[Path]:
+    """The files to send for a job that runs `module`, relative to `root`, in order."""
+    own = module.partition(".")[0]
+    below = list(PACKAGES[: PACKAGES.index(own)])
+    if own in SIDE_BY_SIDE:
+        below = [package for package in below if package not in SIDE_BY_SIDE]
+    found: list[Path] = []
+    for package in (*below, own):
         for folder, folders, names in os.walk(root / package):
-            folders[:] = [one for one in folders if one[0] != "." and not Path(folder, one, "__init__.py").is_file()]
-            found.update(Path(folder, name).relative_to(root) for name in names if name.endswith(SUFFIXES))
+            folders[:] = [name for name in folders if not name.startswith(".")]
+            found += [Path(folder, name).relative_to(root) for name in names if name.endswith(SUFFIXES)]
     return sorted(found)
 
 
-def stage(
-    root: Path, folder: Path, module: str = "trainer", starter: str | None = None, parts: Sequence[str] = ()
-) -> int:
+def stage(root: Path, folder: Path, module: str = "trainer", starter: str | None = None) -> int:
     """Copies the source into the empty `folder`, and the adapters of model.starter if they come with Quorum. Returns
     the size in bytes. Raises PackageTooLarge.
     """
-    files = source_files(root, module, parts)
+    files = source_files(root, module)
     if starter is not None and (adapters := starter_file(starter)).parent == SHIPPED:
         files.append(adapters.relative_to(SHIPPED.parents[2]))
     sizes = {file: (root / file).stat().st_size for file in files}
@@ -91,7 +95,6 @@ def submit(
     name: str,
     folder: str,
     starter: str | None = None,
-    parts: Sequence[str] = tuple(PARTS),
 ) -> str:
     """Submits `python -m module arguments`. Returns the job's id. Raises SubmitFailed, PackageTooLarge."""
     # Ray puts the id into addresses and into names of files.
@@ -100,7 +103,7 @@ def submit(
     code = code_version(CONF.parent)
     variables = {CODE_VERSION: code, JOB_ID: identity, "RAY_JOB_STOP_WAIT_TIME_S": str(STOP_WAIT_S)}
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as package:
-        stage(CONF.parent, Path(package), module, starter, parts)
+        stage(CONF.parent, Path(package), module, starter)
         job = {
             "entrypoint": shlex.join([python, "-m", module, *arguments]),
             "submission_id": identity,

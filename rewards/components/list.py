@@ -7,6 +7,7 @@ from conf.schema.reward import RewardConfig
 from rewards.components.component import Component, Facts, Measured, RemoteComponent, Role
 from rewards.components.format import format_reward
 from rewards.components.outcome import Outcome
+from rewards.components.remote import HttpComponent
 from rewards.components.repetition import repeated_share
 
 AnyComponent = Component | RemoteComponent
@@ -64,15 +65,13 @@ def _outcome(name: str, config: RewardConfig) -> AnyComponent | None:
 def _remote(name: str, config: RewardConfig) -> AnyComponent | None:
     if config.remote.url is None:
         return None
-    from rewards.components.remote import HttpComponent  # only a job with it is sent its code
-
     return HttpComponent(name, config.remote)
 
 
 def _judge(name: str, config: RewardConfig) -> AnyComponent | None:
     if config.judge.api is None:
         return None
-    from rewards.components.judge import JudgeComponent  # only a job with it is sent its code
+    from rewards.components.judge import JudgeComponent  # slow to import, and few runs have a judge
 
     return JudgeComponent(name, config.judge)
 

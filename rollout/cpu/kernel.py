@@ -165,10 +165,6 @@ class Matrix:
         self._strips: torch.Tensor | None = None
         self.reload()
 
-    @property
-    def halved(self) -> bool:
-        return self._strips is not None
-
     def reload(self) -> None:
         """Must be called after the weights have changed."""
         if self.weight.dtype != torch.float32:

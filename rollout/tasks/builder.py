@@ -10,10 +10,12 @@ from types import MappingProxyType
 from typing import Any
 
 from conf.schema.algo import ByDatabaseSampler, DifficultySampler, SamplerConfig, UniformSampler
-from conf.schema.data import DataConfig, DemoData, MixData
+from conf.schema.data import DataConfig, MixData
 from rewards.carriers import SqlTask
+from rollout.tasks import dialogs
 from rollout.tasks.by_database import ByDatabaseStream
 from rollout.tasks.carriers import DataError, TaskSet
+from rollout.tasks.demo import load_demo
 from rollout.tasks.difficulty import DifficultyStream
 from rollout.tasks.jsonl import load_jsonl
 from rollout.tasks.mix import MixedStream, joined
@@ -21,15 +23,7 @@ from rollout.tasks.published import load_bird, load_spider
 from rollout.tasks.stream import Stream, TaskStream
 
 
-def _load_demo(config: DemoData) -> TaskSet:
-    from rollout.tasks.demo import load_demo  # only a job on the demo is sent its code
-
-    return load_demo(config)
-
-
 def _load_dialogs(config: Any) -> TaskSet:
-    from rollout.tasks import dialogs  # only a job on conversations is sent their code
-
     own: dict[str, Callable[[Any], TaskSet]] = {"dialogs": dialogs.load_own, "demo_dialogs": dialogs.load_made}
     return own[config.type](config) if config.type in own else dialogs.load_published(config)
 
@@ -39,7 +33,7 @@ def _load_mix(config: MixData) -> TaskSet:
 
 
 LOADERS: dict[str, Callable[[Any], TaskSet]] = {
-    "demo": _load_demo,
+    "demo": load_demo,
     "spider": load_spider,
     "bird": load_bird,
     "jsonl": load_jsonl,

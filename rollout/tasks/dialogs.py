@@ -28,6 +28,7 @@ from rewards.carriers import Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import instance_files
 from rollout.tasks.carriers import DataError, TaskSet
+from rollout.tasks.demo.dialogs import demo_dialogs
 from rollout.tasks.heldout import choose_heldout
 from rollout.tasks.interact import User
 from rollout.tasks.jsonl import read_question_records, read_tasks
@@ -66,8 +67,6 @@ def load_made(config: DemoDialogsData) -> TaskSet:
 
 def made_dialogs(config: MadeDialogs, count: int) -> list[Dialog]:
     """The first `count` of the demo's conversations. Raises DataError."""
-    from rollout.tasks.demo.dialogs import demo_dialogs  # only a job on the demo is sent its code
-
     with ExecutorPool(1) as pool:
         return [Dialog(name=own[0].dialog, turns=tuple(own)) for own in islice(demo_dialogs(config, pool), count)]
 

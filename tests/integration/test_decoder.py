@@ -183,10 +183,10 @@ def test_weights_in_half_the_bytes_give_the_same_products(library: ctypes.CDLL, 
     for last, halved in ((1.0, True), (-2.5, True), (1.0 + 2**-20, False), (0.5, True)):
         weight[-1, -1] = last
         matrix.reload()
-        assert matrix.halved is halved
+        assert bool(matrix.place.strips) is halved
         found = project(library, hidden, matrix, None)
         torch.testing.assert_close(found.double(), hidden.double() @ weight.double().T, rtol=0, atol=2e-5)
-    assert not Matrix(library, weight[:-1]).halved
+    assert not Matrix(library, weight[:-1]).place.strips
 
 
 @torch.no_grad()

@@ -9,9 +9,8 @@ from conf.load import load
 from conf.schema.reward import BudgetConfig, ExecutionReward, RewardConfig, SqliteBudget
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
-from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
-from rewards.verdicts import CHECKED_TOGETHER
+from rewards.verdicts import CHECKED_TOGETHER, Verdicts
 from rollout.carriers import Prompt
 from rollout.prompt import PromptTooLong
 from rollout.tasks.check import check_golds, check_prompts
@@ -106,9 +105,9 @@ def test_golds_that_hang_on_scan_order_are_dropped_where_the_reward_does_not_sco
     with ExecutorPool(1) as pool:
         published = check_golds(tasks, pool=pool, reward=reward())
         ours = check_golds(tasks, pool=pool, reward=ranked())
-        scorer = Scorer(ranked(), pool)
-        asked = {one.id: scorer.check_gold(one) for one in tasks}
-        kept = [scorer.check_gold(one) for one in ours.tasks]
+        verdicts = Verdicts(ranked(), pool)
+        asked = {one.id: check for one, check in zip(tasks, verdicts.check_many(tasks), strict=True)}
+        kept = verdicts.check_many(ours.tasks)
     assert [t.id for t in published.tasks] == ["steady", "unordered", "half", "none"]
     assert [(t.id, len(t.gold_sqls)) for t in ours.tasks] == [("steady", 1), ("half", 1)]
     assert [(d.id, d.reason) for d in ours.dropped] == [

@@ -15,7 +15,7 @@ import duckdb
 import pytest
 
 from conf.errors import QuorumError
-from conf.schema.reward import BudgetConfig, RewardConfig
+from conf.schema.reward import BudgetConfig
 from rewards.carriers import KnownAnswer, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
@@ -24,7 +24,7 @@ from rewards.sql.schema import DatabaseUnreadable
 from selection.lookup import LOOKUP, KnownQuestion, Lookup, query_shape, read_lookup, texts, write_lookup
 from selection.lookup.mentions import Wording
 from tests.postgres import server_or_skip, write_script
-from trainer.search.known import find_by_lookup
+from tests.searching import find_by_lookup
 
 LONG = "A Very Long Account of the Tides, the Winds (and the Birds) of the North Sea"
 LIBRARY = f"""
@@ -300,9 +300,8 @@ def test_queries_are_found_for_answers_but_not_by_chance(library: str, pool: Exe
         answered(library, "Was it raining in 07/2021?", 1),
         answered(library, "How many pages does Glass Rivers by Ada Quill have in 1999?", 340),
     ]
-    assert find_by_lookup(KNOWN, tasks, pool, RewardConfig(), seconds=60) == {
+    assert find_by_lookup(KNOWN, tasks, pool) == {
         tasks[0].id: "SELECT name FROM author WHERE city = 'Cork'",
         tasks[1].id: "SELECT count(*) FROM book WHERE bought LIKE '2021-06%'",
     }
-    assert find_by_lookup(KNOWN, tasks, pool, RewardConfig(), seconds=0) == {}
-    assert find_by_lookup([], tasks, pool, RewardConfig(), seconds=60) == {}
+    assert find_by_lookup([], tasks, pool) == {}

@@ -23,6 +23,7 @@ from rewards.carriers import Answer, RewardResult, ScoreRequest, SqlTask, plain_
 from rewards.components.memory.component import MemoryComponent
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
+from rewards.verdicts import Verdicts
 from tests.dogs import write_dogs
 from tests.unit.counting_pool import CountingPool
 from tests.unit.losing_pool import LosingPool
@@ -223,7 +224,7 @@ def test_a_broken_gold_is_unscorable_also_for_an_empty_answer(
     assert (result.status, result.total, result.components["execution"]) == ("unscorable", None, None)
     assert result.cause == "data"
     assert str(result.error).startswith("gold: ")
-    assert not Scorer(config(), pool).check_gold(task(databases, gold)).usable
+    assert not Verdicts(config(), pool).check_many([task(databases, gold)])[0].usable
 
 
 def test_a_missing_database_is_unscorable(pool: CountingPool, tmp_path: Path) -> None:
@@ -260,7 +261,7 @@ def test_a_gold_whose_order_cannot_be_found_out_is_no_infrastructure_failure(
     scorer = Scorer(config(execution=execution), pool)
     asked = task(databases, "SELECT DISTINCT name FROM dog ORDER BY age")
     (result,) = scorer.score(asked, plain_answers([THINK + "SELECT DISTINCT name FROM dog ORDER BY age"]))
-    check = scorer.check_gold(asked)
+    check = Verdicts(config(execution=execution), pool).check_many([asked])[0]
     assert (check.usable, check.infrastructure, check.order_unknown) == (policy == "score", False, True)
     assert (result.correct, result.flags) == ((True, ("gold_order_unknown",)) if policy == "score" else (False, ()))
 
@@ -293,7 +294,7 @@ def test_a_lost_gold_leaves_its_task_unscorable(databases: tuple[str, str]) -> N
         (lost,) = scorer.score(asked, plain_answers([THINK + "SELECT age, 1 FROM dog"]))
         assert (lost.status, lost.total, lost.error) == ("unscorable", None, "gold: lost")
         assert lost.cause == "infrastructure"
-        assert scorer.check_gold(asked).infrastructure
+        assert Verdicts(config(), pool).check_many([asked])[0].infrastructure
         pool.loses = lambda query: False
         (right,) = scorer.score(asked, plain_answers([THINK + "SELECT age FROM dog"]))
         assert right.correct
@@ -308,7 +309,9 @@ def test_a_gold_whose_order_could_not_be_probed(databases: tuple[str, str], poli
         pool.loses = lambda query: query.reverse_unordered
         (result,) = scorer.score(asked, plain_answers([THINK + "SELECT name FROM dog"]))
         assert result.status == {"score": "scored", "unscorable": "unscorable"}[policy]
-        assert scorer.check_gold(asked).infrastructure is (policy == "unscorable")
+        assert Verdicts(config(execution=execution), pool).check_many([asked])[0].infrastructure is (
+            policy == "unscorable"
+        )
         assert scorer.stats().cache_entries == 0
 
 

@@ -9,7 +9,7 @@ import duckdb
 import pytest
 
 from conf.load import load
-from conf.schema.reward import BudgetConfig, RewardConfig
+from conf.schema.reward import BudgetConfig
 from conf.schema.root import TrainConfig
 from measure import search as measure
 from rewards.answers.reader import read_known_answer
@@ -20,10 +20,10 @@ from rewards.sql.reader import Reader
 from rollout.tasks import load_tasks
 from selection.lookup import KnownQuestion
 from tests.postgres import server_or_skip, write_script
+from tests.searching import find_by_lookup
 from trainer.search import labels
 from trainer.search.databases import Databases
 from trainer.search.find import find_queries
-from trainer.search.known import find_by_lookup
 from trainer.search.stage import with_found_queries
 from trainer.search.turns import Worker, take_turns
 
@@ -154,7 +154,7 @@ def test_the_look_up_drops_a_query_without_a_named_value(tmp_path, pool):
     known = [KnownQuestion(f"{start} the highest profit of a trip", sql) for start in ("what is", "show", "give")]
     endings = ("", " to cork", " in august", " last year")
     tasks = [ask(database, f"show the highest profit of a trip{ending}?", 980.5) for ending in endings]
-    found = [find_by_lookup(known, [task], pool, RewardConfig(), seconds=60).get(task.id) for task in tasks]
+    found = [find_by_lookup(known, [task], pool).get(task.id) for task in tasks]
     assert found == [sql, None, None, None]
 
 

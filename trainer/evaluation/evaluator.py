@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from conf.notice import warn
 from conf.schema.root import TrainConfig
@@ -21,12 +20,12 @@ from rollout.episodes import Episodes
 from rollout.errors import NotEnoughMemory
 from rollout.tasks.records import evenly_spaced
 from selection.likeliest import temper
+from selection.lookup import Lookup, write_lookup
 from trainer.ending import LESSON_STEPS, TEACHING_SHARE
 from trainer.evaluation.answering import Answering, Services
 from trainer.evaluation.evaluate import GreedyAnswer, evaluate, record_answers
-
-if TYPE_CHECKING:
-    from selection.lookup import Lookup
+from trainer.evaluation.native_replies import open_natively
+from trainer.evaluation.weigh import weigh
 
 
 @dataclass(kw_only=True)
@@ -40,7 +39,7 @@ class Evaluator:
     """Those of questions that the database cannot answer."""
     run: Path
     heldout: HeldoutHistory
-    lookup: "Lookup | None"
+    lookup: Lookup | None
     native: bool = False
     """Whether trainer/evaluation/native_replies.py answers, in place of the services."""
 
@@ -69,8 +68,6 @@ class Evaluator:
             yield answering
 
     async def _open_natively(self, policy: Path, executors: ExecutorPool, opened: AsyncExitStack) -> Answering:
-        from trainer.evaluation.native_replies import open_natively  # no job is sent its code
-
         known = self.lookup.replies if self.lookup else ()
         return await opened.enter_async_context(open_natively(self.config, policy, known, executors))
 
@@ -79,8 +76,6 @@ class Evaluator:
         metrics, answers = await self._answer(self.prompts, answering, self.config.evaluation)
         self.heldout.add(record_answers(step, answers))
         if self.lookup is not None and self.heldout.best_step == step:
-            from trainer.evaluation.weigh import weigh  # only a job with a look-up is sent its code
-
             asked = list(zip(self.prompts, answers, strict=True))
             tokens = metrics["eval/tokens_mean"]
             weighed = await weigh(
@@ -110,8 +105,6 @@ class Evaluator:
         """A look-up goes with the weights of the latest evaluation that fitted some."""
         carried = carried_by_training(self.config)
         if self.lookup is not None:
-            from selection.lookup import write_lookup  # only a job with a look-up is sent its code
-
             write_lookup(policy, self.lookup)
             if fitted := [one for one in read_weighed(self.run).values() if one.step <= step]:
                 carried = carried.model_copy(update=fitted[-1].carried)

@@ -2,18 +2,15 @@
 
 from collections.abc import Container, Iterable
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rollout.tasks import TaskSet
 from rollout.tasks.jsonl import GROWN
-
-if TYPE_CHECKING:
-    from selection.lookup import KnownQuestion, Lookup
+from selection.lookup import KnownQuestion, Lookup
 
 
-def known_questions(tasks: Iterable[SqlTask], found: Container[str] = ()) -> "list[KnownQuestion]":
+def known_questions(tasks: Iterable[SqlTask], found: Container[str] = ()) -> list[KnownQuestion]:
     """The user's own questions with their gold queries, or those that a search found for the ids `found`. Made
     questions are not what the user verified.
     """
@@ -30,12 +27,10 @@ def _list_own(tasks: Iterable[SqlTask]) -> list[SqlTask]:
     return [task for task in known.values() if not task.earlier]
 
 
-def build_lookup(config: TrainConfig, tasks: TaskSet) -> "Lookup | None":
+def build_lookup(config: TrainConfig, tasks: TaskSet) -> Lookup | None:
     """The look-up of the training questions; None unless evaluation.lookup is on. No held-out question is in it."""
     if not config.evaluation.lookup:
         return None
-    from selection.lookup import Lookup  # only a job with a look-up is sent its code
-
     own = _list_own((*tasks.train, *tasks.sft))
     return Lookup(
         known_questions(own, {task.id for task in tasks.train if task.answer_only}),

@@ -5,7 +5,6 @@ A query may give the answer by chance. So it must use every value that its quest
 the answer, the likelier the query must have been beforehand.
 """
 
-import time
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -76,25 +75,6 @@ class LookupSearcher:
         proposals, needs = lookup.propose(task, 4 * STEPS[-1]), self._databases.needs_of(task)
         likely = (one for one in proposals if one.complete and one.probability >= self._least[task.id])
         return [one for one in likely if not needs.missing(one.sql)]
-
-
-def find_by_lookup(
-    known: Sequence[KnownQuestion],
-    tasks: Sequence[SqlTask],
-    pool: ExecutorPool,
-    reward_config: RewardConfig,
-    *,
-    seconds: float,
-) -> dict[str, str]:
-    """Runs a `LookupSearcher` to its end, or until soon after `seconds`: only then does the result depend on the
-    machine. Raises DatabaseUnreadable.
-    """
-    deadline, found = time.monotonic() + seconds, dict[str, str]()
-    databases = Databases(tasks, pool, reward_config.execution.budget, known=known)
-    steps = LookupSearcher(known, tasks, databases, pool, reward_config).steps()
-    while time.monotonic() < deadline and (more := next(steps, None)) is not None:
-        found |= more
-    return found
 
 
 def list_least_chances(tasks: Sequence[SqlTask]) -> dict[str, float]:

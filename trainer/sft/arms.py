@@ -10,6 +10,7 @@ from conf.schema.data import Conversational, Observations, Taught
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rewards.combine import RIGHT
+from rewards.instances.mutants import mutants, spelled_like
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import ParseFailure
@@ -23,6 +24,8 @@ from rollout.tasks.carriers import TaskSet
 from rollout.tasks.notes import notes_of
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.sft.corpus import trace_of
+from trainer.sft.own_answers import wrong_histories
+from trainer.sft.plans import with_plans
 from trainer.sft.short import short_answers
 
 logger = logging.getLogger(__name__)
@@ -86,8 +89,6 @@ def _recovery(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     """SFT shows each follow-up twice: after the gold queries, and after a mistake. That is the policy's own where
     data.own_answers has one, and otherwise a mutant of the last query.
     """
-    from trainer.sft.own_answers import wrong_histories  # only a job on conversations is sent its code
-
     folder = config.data.own_answers if isinstance(config.data, Conversational) else None
     own = wrong_histories(Path(folder), tasks.sft) if folder and tasks.sft else {}
     if folder:
@@ -146,8 +147,6 @@ def _compared(tasks: Sequence[SqlTask], config: TrainConfig) -> Iterator[tuple[S
 
 def _mistakes(task: SqlTask) -> list[str]:
     """A few mutants of the gold query, all of one kind. The choice is random, and always the same."""
-    from rewards.instances.mutants import mutants, spelled_like  # only a job on conversations is sent its code
-
     gold, schema, rng = task.gold_sqls[0], dialect_of(task).schema(task.databases[0]), random.Random(task.gold_sqls[0])
     try:
         for kind in rng.sample(MISTAKES, len(MISTAKES)):
@@ -175,8 +174,6 @@ def taught(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     if config.prompt.language != "sql":
         tasks = _translate(tasks, config)
     if config.writes_plans:
-        from trainer.sft.plans import with_plans  # only a job with plans is sent its code
-
         return with_plans(tasks, config)
     if not isinstance(config.data, Taught):
         return tasks

@@ -9,7 +9,6 @@ import os
 import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from records.carried import Carried, write_carried
 from records.checkpoint import RunState
@@ -18,13 +17,11 @@ from records.heldout import SFT_HELDOUT, write_evaluations
 from records.identity import Identity
 from records.metrics import Sinks, StepMetrics
 from records.run_folder import SFT_METRICS
+from selection.lookup import Lookup, write_lookup
 from trainer.sft.cache import HISTORY, has_history, history_of
 from trainer.sft.progress import SftProgress, choose_step, replay_history
 from trainer.sft.task import show
 from trainer.step_metrics import MemoryWatch
-
-if TYPE_CHECKING:
-    from selection.lookup import Lookup
 
 logger = logging.getLogger(__name__)
 
@@ -146,15 +143,11 @@ class SftRecord:
         return RunState(step=step, version=0, consumed=0, seed=self._seed, wall_s=wall_s)
 
 
-async def keep_policy(
-    policy: Path, identity: Identity, carried: Carried, lookup: "Lookup | None", folder: Path
-) -> None:
+async def keep_policy(policy: Path, identity: Identity, carried: Carried, lookup: Lookup | None, folder: Path) -> None:
     """Fills a checkpoint with the files of the cached policy. If the disk supports it, both share the same content."""
     link_policy(policy, folder / "policy")
     write_carried(folder / "policy", carried)  # the run that made the stage may have sampled otherwise
     if lookup is not None:
-        from selection.lookup import write_lookup  # only a job with a look-up is sent its code
-
         write_lookup(folder / "policy", lookup)
     identity.write(folder)
 
