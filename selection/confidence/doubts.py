@@ -13,8 +13,8 @@ from rewards.sql.probe import Probe
 from rewards.sql.query import Token
 from selection.lookup import Lookup
 from selection.lookup.literals import Columns, Literal, find_literals
-from selection.lookup.mentions import Mention, text_key
 from selection.lookup.texts import HELD
+from selection.wording import Mention, text_key
 
 MOST = 3
 """Of each kind, the doubts that are counted and told."""

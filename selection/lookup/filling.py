@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from itertools import combinations
 from math import log
 
-from selection.lookup.mentions import Mention, Wording
 from selection.lookup.reading import Reading, kind_word
 from selection.lookup.slots import Link, Slot, Variable
+from selection.wording import Mention, Wording
 
 BEAM = 6
 UNSTORED = 3.0
@@ -51,7 +51,7 @@ def _digits(number: Mention) -> int:
 
 
 class Roles:
-    """What the known questions show about the roles of values. `shared`: as `StoredTexts.shared` gives it."""
+    """What the known questions show about the roles of values. `shared`: as `StoredTexts.measure_overlaps` gives it."""
 
     def __init__(
         self, known: Iterable[tuple[Wording, Sequence[Link]]], shared: Mapping[tuple[str, str], float]

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from selection.lookup.literals import bare
-from selection.lookup.mentions import text_key
 from selection.lookup.slots import Slot, Variable
 from selection.lookup.tree import Column, Item, Part, Select, key_of
+from selection.wording import text_key
 
 _SILENT = frozenset({"(", ")", ",", "as", "by", "on", "inner", "select", "from", "and"})
 

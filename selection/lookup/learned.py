@@ -11,13 +11,13 @@ from selection.lookup.filling import Roles
 from selection.lookup.fragments import Facts, facts_of
 from selection.lookup.library import Library
 from selection.lookup.literals import Columns, find_literals
-from selection.lookup.mentions import Mention, Wording
 from selection.lookup.phrasings import Phrasings
 from selection.lookup.reading import Habits, Reading, mask
 from selection.lookup.regression import Masked, Regression
 from selection.lookup.slots import Link, Pair, Slot, Variable, link_values, reads_day_first
 from selection.lookup.texts import Source, StoredTexts
 from selection.lookup.tree import Part, parse_parts
+from selection.wording import Mention, Wording
 
 RECENT = 64
 """Questions whose readings are kept. An answer needs its reading several times, and a large column is slow to ask."""
@@ -51,7 +51,7 @@ class Learned:
         seen = [item for own in links for link in own for item in link.mention.stored.items()]
         named = sorted({link.literal.column for own in links for link in own if link.mention.kind == "text"})
         self._texts = StoredTexts(source, {name: columns.declared[name] for name in named}, seen)
-        self.roles = Roles(zip((pair.wording for pair in pairs), links, strict=True), self._texts.shared())
+        self.roles = Roles(zip((pair.wording for pair in pairs), links, strict=True), self._texts.measure_overlaps())
         self._phrasings = Phrasings(pairs, links)
         self._habits = Habits(self._texts.unstored)
         questions = [self._study(*each) for each in zip(pairs, quantities, links, strict=True)]
@@ -82,11 +82,11 @@ class Learned:
 
     def _read(self, question: str, evidence: str) -> Reading:
         wording = Wording(question, evidence)
-        mentions = [*wording.quantities(day_first=self._day_first), *self._texts.named(wording, ask=True)]
+        mentions = [*wording.quantities(day_first=self._day_first), *self._texts.find_mentions(wording, ask=True)]
         return self._habits.read(wording, mentions)
 
     def _study(self, pair: Pair, quantities: Sequence[Mention], links: Sequence[Link]) -> Masked:
-        texts = list(self._texts.named(pair.wording, ask=False))
+        texts = list(self._texts.find_mentions(pair.wording, ask=False))
         used = list(dict.fromkeys(link.mention for link in links))
         self._habits.add(pair.wording, [*quantities, *texts], used)
         # A new question shows all columns that hold its texts, so the known ones must too.

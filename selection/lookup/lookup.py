@@ -12,9 +12,9 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseSchema
 from selection.lookup.carriers import KnownQuestion, Proposal, Verified
-from selection.lookup.mentions import MAX_CHARS, Mention, Wording
 from selection.lookup.shape import query_shape
 from selection.lookup.vocabulary import Vocabulary
+from selection.wording import MAX_CHARS, Mention, Wording
 
 if TYPE_CHECKING:
     from selection.lookup.learned import Learned

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 
 from rewards.words import split_words
 from selection.lookup.literals import Literal
-from selection.lookup.mentions import Mention, Wording
 from selection.lookup.reading import kind_word
 from selection.lookup.slots import Link, Pair, Variable
+from selection.wording import Mention, Wording
 
 _TOLD = re.compile(r"\w+|[^\w\s.,;:?!'\"“”‘’`]|!=")
 _NUMBER, _DIGIT = re.compile(r"[0-9]+"), re.compile("[0-9]")

@@ -8,8 +8,8 @@ from functools import cached_property
 from itertools import groupby, pairwise
 
 from rewards.words import split_words
-from selection.lookup.mentions import Mention, Wording, text_key
 from selection.lookup.regression import Masked
+from selection.wording import Mention, Wording, text_key
 
 MAX_MENTIONS = 40
 _QUOTED = re.compile(r"""(?<!\w)(?:"[^"\n]+"|'[^'\n]+'|“[^”\n]+”)(?!\w)""")

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from rewards.quoting import quote_text
 from rewards.sql.query import Token
 from selection.lookup.literals import Literal
-from selection.lookup.mentions import Mention, Wording, text_key
+from selection.wording import Mention, Wording, text_key
 
 _RUN = re.compile(r"[0-9]+(?:\.[0-9]+)?")
 _YEAR_FIRST = re.compile("[12][0-9]{3}-")

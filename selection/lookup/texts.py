@@ -4,9 +4,11 @@ A column with more than HELD different texts is asked for the runs of each quest
 the budget of a query allows. Synonyms, abbreviations and misspellings are not found.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass
+from itertools import product
 
 from conf.schema.reward import BudgetConfig
 from rewards.quoting import quote_text
@@ -14,7 +16,8 @@ from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
-from selection.lookup.mentions import Mention, Wording, text_key
+from selection.text_index import TextIndex
+from selection.wording import Mention, Wording, text_key
 
 HELD = 50_000
 """Most texts of one column in memory."""
@@ -23,8 +26,8 @@ MAX_CHARS = 300
 ASKED_WORDS = 16
 """Most words of a text that a large column is asked for."""
 
-Texts = dict[str, dict[str, list[str]]]
-"""The spellings of a text, by its key and its column."""
+Texts = TextIndex[tuple[str, str]]
+"""An entry is a column with a spelling of the text in it."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,14 +39,28 @@ class Source:
     pool: ExecutorPool | None
     budget: BudgetConfig
 
-    def texts(self, sqls: Sequence[str]) -> list[list[str] | None]:
+    def read_texts(self, sqls: Sequence[str]) -> list[list[str] | None]:
         """The first column of each query's result; None for one that fails. Raises DatabaseUnreadable."""
         queries = [Query(database=self.database, sql=sql, budget=self.budget, dialect=self.dialect) for sql in sqls]
         with nullcontext(self.pool) if self.pool else ExecutorPool(1) as pool:
             runs = pool.run(queries)
         if lost := next((run for run in runs if run.lost), None):
             raise DatabaseUnreadable(f"{self.database}: its stored texts cannot be read: {lost.error}")
-        return [sorted(str(row[0]) for row in run.rows) if run.status == "ok" else None for run in runs]
+        results: list[list[str] | None] = []
+        for run in runs:
+            texts = sorted(str(row[0]) for row in run.rows)
+            results.append(texts if run.status == "ok" else None)
+        return results
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _TextColumn:
+    table: str
+    cell: str
+    """The column as a text. Both are SQL."""
+
+    def select(self, condition: str, limit: int) -> str:
+        return f"SELECT DISTINCT {self.cell} FROM {self.table} WHERE {condition} LIMIT {limit}"
 
 
 class StoredTexts:
@@ -51,85 +68,100 @@ class StoredTexts:
     (column, text) pairs of known queries, which count even where no row holds them.
     """
 
-    def __init__(self, source: Source, columns: Mapping[str, tuple[str, str]], seen: Iterable[tuple[str, str]]) -> None:
-        quoted = dialect_named(source.dialect).quoted
+    def __init__(self, source: Source, columns: Mapping[str, tuple[str, str]], seen: Sequence[tuple[str, str]]) -> None:
         self._source = source
-        self._texts: Texts = {}
-        self._large: dict[str, tuple[str, str]] = {}
-        selects = {}
-        for name, (table, column) in columns.items():
-            text = f"CAST({quoted(column)} AS TEXT)"
-            selects[name] = f"SELECT DISTINCT {text} FROM {quoted(table)} WHERE", text
-        sqls = [f"{select} length({text}) <= {MAX_CHARS} LIMIT {HELD + 1}" for select, text in selects.values()]
-        for name, texts in zip(selects, source.texts(sqls), strict=True):
-            if texts is None or len(texts) > HELD:
-                self._large[name] = selects[name]
-            else:
-                _add(self._texts, ((name, text) for text in texts))
-        keyed = [(column, text, text_key(text)) for column, text in seen]
-        self.unstored = {key for column, _, key in keyed if key not in self._texts and column not in self._large}
+        self._index = Texts()
+        self._large: dict[str, _TextColumn] = {}
+        self._read_columns(columns)
+
+        self.unstored: set[str] = set()
         """The keys of the known queries' texts that no row holds, such as the parts that LIKE looks for."""
-        _add(self._texts, ((column, text) for column, text, _ in keyed))
-        self._longest: dict[str, int] = {}
-        for key in self._texts:
-            first = key.partition(" ")[0]
-            self._longest[first] = max(self._longest.get(first, 0), key.count(" ") + 1)
+        for name, text in seen:
+            if name not in self._large and (key := text_key(text)) not in self._index:
+                self.unstored.add(key)
+        for name, text in seen:
+            _add_texts(self._index, name, [text])
 
-    def shared(self) -> dict[tuple[str, str], float]:
+    def measure_overlaps(self) -> dict[tuple[str, str], float]:
         """For two columns, the share of the first's texts that the second holds too."""
-        both: dict[tuple[str, str], int] = {}
-        for columns in self._texts.values():
-            for one in columns:
-                for other in columns:
-                    both[one, other] = both.get((one, other), 0) + 1
-        return {(one, other): count / both[one, one] for (one, other), count in both.items()}
+        in_both: Counter[tuple[str, str]] = Counter()
+        for entries in self._index.list_entries():
+            names = {name for name, _ in entries}
+            for pair in product(names, names):
+                in_both[pair] += 1
+        return {(first, second): count / in_both[first, first] for (first, second), count in in_both.items()}
 
-    def named(self, wording: Wording, *, ask: bool) -> Iterator[Mention]:
+    def find_mentions(self, wording: Wording, *, ask: bool) -> Iterator[Mention]:
         """Each run of words that is a stored text. `ask`: also look into the large columns."""
-        asked = self._asked(wording) if ask and self._large else {}
-        words = wording.words
-        for start, word in enumerate(words):
-            longest = max(self._longest.get(word, 0), ASKED_WORDS if asked else 0)
-            for end in range(start + 1, min(start + longest, len(words)) + 1):
-                key = " ".join(words[start:end])
-                if key in self._texts or key in asked:
-                    found = self._texts.get(key, {}) | asked.get(key, {})
-                    stored = {column: _nearest(texts, wording.text) for column, texts in found.items()}
-                    written = wording.written(start, end)
-                    yield Mention(start=start, end=end, kind="text", value=key, written=written, stored=stored)
+        asked = self._ask_large_columns(wording) if ask and self._large else Texts()
+        runs = {*self._index.find(wording.words), *asked.find(wording.words)}
+        for start, end in sorted(runs):
+            key = " ".join(wording.words[start:end])
+            spellings = _group_by_column(self._index.get(key)) | _group_by_column(asked.get(key))
+            stored = {name: _choose_spelling(texts, wording.text) for name, texts in spellings.items()}
+            written = wording.written(start, end)
+            yield Mention(start=start, end=end, kind="text", value=key, written=written, stored=stored)
 
-    def _asked(self, wording: Wording) -> Texts:
-        count = len(wording.words)
-        runs = (wording.written(at, at + n) for n in range(1, ASKED_WORDS + 1) for at in range(count - n + 1))
-        listed, room = [], self._source.budget.sql_chars - 1_000
-        # SQLite's lower() changes ASCII letters only, so a run is also asked for as it was typed.
-        for run in dict.fromkeys(form for typed in runs for form in (typed.lower(), typed) if typed.isprintable()):
-            listed.append(quote_text(run))
-            if (room := room - len(listed[-1]) - 10) < 0:
-                listed.pop()
-                break
-        if not listed:
-            return {}
-        among = ", ".join(one if one == one.lower() else f"lower({one})" for one in listed)
-        sqls = [f"{select} lower({text}) IN ({among}) LIMIT {HELD}" for select, text in self._large.values()]
-        found: Texts = {}
-        for name, texts in zip(self._large, self._source.texts(sqls), strict=True):
-            _add(found, ((name, text) for text in texts or ()))
+    def _read_columns(self, columns: Mapping[str, tuple[str, str]]) -> None:
+        quoted = dialect_named(self._source.dialect).quoted
+        by_name = {
+            name: _TextColumn(table=quoted(table), cell=f"CAST({quoted(column)} AS TEXT)")
+            for name, (table, column) in columns.items()
+        }
+        sqls = [column.select(f"length({column.cell}) <= {MAX_CHARS}", HELD + 1) for column in by_name.values()]
+        for name, texts in zip(by_name, self._source.read_texts(sqls), strict=True):
+            if texts is None or len(texts) > HELD:
+                self._large[name] = by_name[name]
+            else:
+                _add_texts(self._index, name, texts)
+
+    def _ask_large_columns(self, wording: Wording) -> Texts:
+        found = Texts()
+        among = ", ".join(_quote_runs(wording, room=self._source.budget.sql_chars - 1_000))
+        if not among:
+            return found
+        sqls = [column.select(f"lower({column.cell}) IN ({among})", HELD) for column in self._large.values()]
+        for name, texts in zip(self._large, self._source.read_texts(sqls), strict=True):
+            _add_texts(found, name, texts or ())
         return found
 
 
-def _add(texts: Texts, pairs: Iterable[tuple[str, str]]) -> None:
-    for column, text in pairs:
+def _quote_runs(wording: Wording, *, room: int) -> Iterator[str]:
+    """The runs of a question's words as SQL in lower case: the shortest first, and as many as fit `room` characters."""
+    runs: list[str] = []
+    for length in range(1, ASKED_WORDS + 1):
+        for start in range(len(wording.words) - length + 1):
+            typed = wording.written(start, start + length)
+            if typed.isprintable():
+                # SQLite's lower() changes ASCII letters only, so a run is also asked for as it was typed.
+                runs += [typed.lower(), typed]
+    for run in dict.fromkeys(runs):
+        literal = quote_text(run)
+        room -= len(literal) + 10
+        if room < 0:
+            return
+        yield literal if literal == literal.lower() else f"lower({literal})"
+
+
+def _add_texts(index: Texts, column: str, texts: Iterable[str]) -> None:
+    for text in texts:
         key = text_key(text)
         if key and not key.replace(" ", "").isdigit():  # those are numbers and dates
-            spellings = texts.setdefault(key, {}).setdefault(column, [])
-            if text not in spellings:
-                spellings.append(text)
+            index.add(key, (column, text))
 
 
-def _nearest(spellings: Sequence[str], question: str) -> str:
+def _group_by_column(entries: Iterable[tuple[str, str]]) -> dict[str, list[str]]:
+    spellings: dict[str, list[str]] = {}
+    for column, text in entries:
+        spellings.setdefault(column, []).append(text)
+    return spellings
+
+
+def _choose_spelling(spellings: Sequence[str], question: str) -> str:
     """Of texts with the same words, the longest that the question has letter for letter, or else the first."""
-    if len(spellings) == 1:
-        return spellings[0]
-    lower = question.lower()
-    return max(spellings, key=lambda text: (len(text) * (text.lower() in lower), text in question))
+
+    def rank(text: str) -> tuple[int, bool]:
+        typed_length = len(text) if text.lower() in question.lower() else 0
+        return typed_length, text in question
+
+    return spellings[0] if len(spellings) == 1 else max(spellings, key=rank)

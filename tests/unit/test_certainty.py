@@ -2,6 +2,7 @@
 
 import json
 import math
+import sqlite3
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -157,6 +158,24 @@ def test_the_terminal_says_how_sure_an_answer_is_before_it_shows_it(run_ask):
 
     _, out, err = run_ask("What colour is Rex?", "--format", "csv")
     assert "Unsure (0 %): this is only a best guess; you have marked this question" in err
+
+
+def test_a_word_that_only_looks_like_a_filler_keeps_an_answer_from_being_sure(model):
+    with closing(sqlite3.connect(DB)) as database:
+        database.executescript("CREATE TABLE lamp (city TEXT, cost INT); INSERT INTO lamp VALUES ('Lima', 70);")
+    count = "SELECT count(*) FROM lamp WHERE city = 'Lima' AND cost > {}"
+    known = [KnownQuestion(f"How many lamps in Lima cost more than {cost}?", count.format(cost)) for cost in range(40)]
+    known += [KnownQuestion("State the cost of each lamp.", "SELECT cost FROM lamp")]
+    write_lookup(model, Lookup(known))
+    write_carried(
+        model, open_model("model").carried.model_copy(update={"confidence": SURE.model_copy(update={"threshold": 0.9})})
+    )
+    counting = [Sampled(completions=(as_completion(count.format(60), "stop", [-0.01]),))]
+    with open_asker(lambda *_, **__: counting) as asker:
+        lamps = ask(asker, "Please state how many lamps in Lima cost more than 60.").trust
+        states = ask(asker, "How many states in Lima have lamps that cost more than 60?").trust
+    assert (lamps.certainty, states.certainty) == ("sure", "unsure")
+    assert states.reasons == ("no known question and no name in the database has 'states'",)
 
 
 def test_a_failure_is_one_sentence_and_json_has_the_details(run_ask):

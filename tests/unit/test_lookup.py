@@ -22,7 +22,7 @@ from rewards.sql.files import engine_of
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseUnreadable
 from selection.lookup import LOOKUP, KnownQuestion, Lookup, query_shape, read_lookup, texts, write_lookup
-from selection.lookup.mentions import Wording
+from selection.wording import Wording
 from tests.postgres import server_or_skip, write_script
 from tests.searching import find_by_lookup
 

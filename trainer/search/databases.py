@@ -10,7 +10,7 @@ from rewards.sql.keys import Key
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from selection.lookup import KnownQuestion
-from selection.lookup.mentions import text_key
+from selection.wording import text_key
 from trainer.search.mentions import Mentions
 from trainer.search.needs import NeedReader, Needs
 from trainer.search.tables import Tables

@@ -15,7 +15,7 @@ from rewards.answers.lists import find_readings
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key
-from selection.lookup.mentions import text_key
+from selection.wording import text_key
 from trainer.search.databases import MAX_CELLS as MAX_CELLS
 from trainer.search.databases import Databases
 from trainer.search.lexicon import Lexicon, Reading

@@ -1,6 +1,6 @@
 """The stored texts, numbers and dates that a question names, and the comparison that it asks for with each.
 
-The look-up's reader finds numbers and dates. The words for comparisons and months are English.
+selection/wording.py finds numbers and dates. The words for comparisons and months are English.
 """
 
 import re
@@ -10,18 +10,9 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from rewards.words import name_stem
-from selection.lookup.mentions import Mention, Wording, text_key
-from trainer.search.tables import MAX_VALUE_WORDS, Field, Tables
+from selection.wording import MONTHS, Mention, Wording
+from trainer.search.tables import Field, Tables
 
-FUNCTION_WORDS = frozenset(
-    text_key(
-        "a all also am among an and any are as at be been but by can did do does e each for from give had has have he "
-        "her his how i if in is it its list many me much my not of on one or our out please s she show so t tell than "
-        "that the their them there these they this those to up us was we were what when where which who whose will "
-        "with you"
-    ).split()
-)
-MONTHS = "january february march april may june july august september october november december".split()
 _QUOTED = re.compile(r"""(?<!\w)(?:"[^"\n]+"|'[^'\n]+'|“[^”\n]+”|\u2018[^\u2019\n]+\u2019)(?!\w)""")
 _SENTENCE = re.compile(r"(?:^|[.?!;:]\s|\n)\W*\w")
 _STATED = re.compile(r"""([<>!] ?=|<>|[<>=]) ?['"]?-?\w""")
@@ -89,20 +80,26 @@ class Mentions:
         """Whether a word is written like a value."""
         return place in self.quoted or place in self.capitals or place in self.stated
 
+    def is_wording(self, place: int) -> bool:
+        """Whether a word serves the sentence, so that it is no value by itself."""
+        return self.wording.is_filler(place) or self.words[place] in ("not", "one")
+
     def _find_texts(self, tables: Tables) -> Iterator[StoredText]:
-        seen: set[tuple[str, ...]] = set()
-        for start in range(len(self.words)):
-            last = self.asked if start < self.asked else len(self.words)
-            for end in range(start + 1, min(start + MAX_VALUE_WORDS, last) + 1):
-                run = tuple(self.words[start:end])
-                if run not in tables.by_words or (start >= self.asked and run in seen):
-                    continue
-                if self.is_marked(start) or (start < self.asked and not FUNCTION_WORDS.issuperset(run)):
-                    seen.add(run)
-                    for field, code in tables.by_words[run]:
-                        # Without its marks, the path /1/ would be the number 1.
-                        if not "".join(run).isdigit() or str(tables.values[code]).strip() in self.wording.text:
-                            yield StoredText(range(start, end), field, code)
+        seen: set[str] = set()
+        for start, end in tables.texts.find(self.words):
+            key, places = " ".join(self.words[start:end]), range(start, end)
+            if start < self.asked:
+                is_meant = end <= self.asked and (self.is_marked(start) or not all(map(self.is_wording, places)))
+            else:
+                is_meant = key not in seen and self.is_marked(start)
+            if not is_meant:
+                continue
+            seen.add(key)
+            is_number = key.replace(" ", "").isdigit()
+            for field, code in tables.texts.get(key):
+                # Without its marks, the path /1/ would be the number 1.
+                if not is_number or str(tables.values[code]).strip() in self.wording.text:
+                    yield StoredText(places, field, code)
 
     def _find_quantities(self) -> Iterator[Quantity]:
         found = [one for one in self.wording.quantities(day_first=False) if self._is_quantity(one)]

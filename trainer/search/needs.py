@@ -13,9 +13,9 @@ from typing import NamedTuple
 from rewards.sql.dialect import Dialect
 from rewards.words import name_stem, spoken
 from selection.lookup import KnownQuestion
-from selection.lookup.mentions import text_key
+from selection.wording import MONTHS, text_key
 from trainer.search.lexicon import OPERATIONS
-from trainer.search.mentions import FUNCTION_WORDS, MONTHS, Mentions, Quantity, StoredText
+from trainer.search.mentions import Mentions, Quantity, StoredText
 from trainer.search.tables import Tables
 
 MANY_TEXTS = 100
@@ -96,7 +96,7 @@ class NeedReader:
         places |= set(self._find_names(mentions)) - {at for text in mentions.texts for at in text.places}
         for at in sorted(places - counted):
             word = mentions.words[at]
-            is_plain = not mentions.is_marked(at) and (word in FUNCTION_WORDS or word in self._tables.names)
+            is_plain = not mentions.is_marked(at) and (mentions.is_wording(at) or word in self._tables.names)
             if not is_plain:
                 yield Need(word, words=frozenset((word,)))
         yield from (need_of(one, mentions) for one in mentions.quantities)
@@ -124,7 +124,7 @@ class NeedReader:
     def _find_names(self, mentions: Mentions) -> Iterator[int]:
         """The words that are written like values. No row may hold them, or only as a part of a longer text."""
         for at, word in enumerate(mentions.words[: mentions.asked]):
-            if word not in FUNCTION_WORDS and not self._is_name_of_column(mentions.wording.written(at, at + 1)):
+            if not mentions.is_wording(at) and not self._is_name_of_column(mentions.wording.written(at, at + 1)):
                 if at in mentions.quoted or (at in mentions.capitals and self._asked[word] < USUAL):
                     yield at
 

@@ -16,7 +16,8 @@ from rewards.sql.keys import Key, read_keys
 from rewards.sql.probe import Probe
 from rewards.sql.schema import Table, fold
 from rewards.words import name_stem, spoken
-from selection.lookup.mentions import text_key
+from selection.text_index import TextIndex
+from selection.wording import text_key
 from trainer.search.periods import Dates, read_dates
 from trainer.search.words import stems_of_name
 
@@ -116,7 +117,7 @@ class Tables:
                 self.cells += self._read(table, probe, (room - self.cells) // max(1, len(table.columns)))
         self.keys = frozenset(one.key for one in self._named.values())
         self.values: list[Value] = list(self._codes)
-        self.by_words: dict[tuple[str, ...], list[tuple[Field, int]]] = defaultdict(list)
+        self.texts = TextIndex[tuple[Field, int]]()
         """The columns and codes of the texts that a question can name."""
         self._link_texts()
         if len(self.sheets) > 1 and not late():
@@ -178,8 +179,9 @@ class Tables:
         for one in self._named.values():
             texts = [code for code in np.unique(one.codes).tolist() if isinstance(self.values[code], str)]
             for code in texts:
-                if 0 < len(words := tuple(text_key(str(self.values[code])).split())) <= MAX_VALUE_WORDS:
-                    self.by_words[words].append((one, code))
+                key = text_key(str(self.values[code]))
+                if 0 < len(key.split()) <= MAX_VALUE_WORDS:
+                    self.texts.add(key, (one, code))
             if one.order is None and len(texts) >= SHARED_TEXTS:
                 names[one] = set(texts)
                 if len(texts) < len(one.codes):  # "the others in the same town"
