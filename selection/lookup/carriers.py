@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass
 
+from selection.lookup.ranking import Features
+
 
 @dataclass(frozen=True, slots=True)
 class KnownQuestion:
@@ -50,3 +52,5 @@ class Proposal:
     """Parts of the known query were exchanged, added or dropped, and not only its values."""
     complete: bool = True
     """It uses every value that the question names, and none as a guess or in a place that it does not fit."""
+    features: Features | None = None
+    """What its probability comes from; None for the query of the very same question."""

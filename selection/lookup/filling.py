@@ -133,6 +133,10 @@ class Filler:
             self._options[variable] = sorted(possible, key=lambda option: option[0])[:BEAM]
         return self._options[variable]
 
+    def can_fill(self, variable: Variable) -> bool:
+        """Whether the question has a value of its kind."""
+        return bool(self.options(variable))
+
     def fill(self, variables: frozenset[Variable]) -> Filling | None:
         """The cheapest values for all variables; None if the question has too few."""
         if variables not in self._filled:

@@ -12,6 +12,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseSchema
 from selection.lookup.carriers import KnownQuestion, Proposal, Verified
+from selection.lookup.ranking import COEFFICIENTS, Features
 from selection.lookup.shape import query_shape
 from selection.lookup.vocabulary import Vocabulary
 from selection.wording import MAX_CHARS, Mention, Wording
@@ -31,7 +32,8 @@ class Lookup:
     `pool` reads the stored texts, and must stay open while the look-up is used. Without one, the look-up starts an
     executor for each reading and ends it again. Texts are read once: later changes of a database are not noticed.
     `unanswerable` are questions of which the user has said that the database cannot answer them. `replies` are the
-    known queries as the model was taught to write them, from which an engine drafts.
+    known queries as the model was taught to write them, from which an engine drafts. Only a fit gives other
+    `coefficients`.
 
     >>> lookup = Lookup([KnownQuestion("How old is Rex?", "SELECT age FROM dog WHERE name = 'Rex'")])
     >>> lookup.propose(task, 4)[0].sql  # doctest: +SKIP
@@ -45,11 +47,13 @@ class Lookup:
         pool: ExecutorPool | None = None,
         unanswerable: Sequence[str] = (),
         replies: Sequence[str] = (),
+        coefficients: Features = COEFFICIENTS,
     ) -> None:
         self.known, self.unanswerable, self.replies = tuple(known), tuple(unanswerable), tuple(replies)
         self._declined = frozenset(map(fold_question, unanswerable))
         self.vocabulary = lru_cache(KEPT_DATABASES)(self._learn_words)
         self._pool = pool
+        self._coefficients = coefficients
         self._learning = threading.Lock()
         self._learned: BoundedCache[tuple[str, str], Learned] = BoundedCache(KEPT_DATABASES)
         self._by_words: dict[str, list[KnownQuestion]] = {}
@@ -119,7 +123,7 @@ class Lookup:
     def _search(self, task: SqlTask) -> Iterator[Proposal]:
         from selection.lookup.search import find_proposals
 
-        yield from find_proposals(self._learn(task), task.question, task.evidence)
+        yield from find_proposals(self._learn(task), task.question, task.evidence, self._coefficients)
 
     def _learn(self, task: SqlTask) -> "Learned":
         # numpy and scipy are slow to import, and most commands never ask.

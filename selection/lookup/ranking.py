@@ -1,7 +1,8 @@
-"""Turns what is known about each candidate into the probability that it is right.
+"""Turns the features of each query into the probability that it is right.
 
-The model is a softmax over the candidates and "none of them". Its weights are the same for every database: they were
-fitted by maximum likelihood to held-out training questions of four databases, with 30 to 1,200 known questions.
+The model is a softmax over the queries and "none of them". Its coefficients are the same for every database. They come
+from held-out training questions of four databases, with 30 to 1,200 known questions. `python -m measure.priors` fits
+such coefficients by maximum likelihood.
 """
 
 from collections.abc import Sequence
@@ -9,8 +10,8 @@ from math import exp
 from typing import NamedTuple
 
 
-class Signs(NamedTuple):
-    """What speaks for or against a candidate."""
+class Features(NamedTuple):
+    """What speaks for or against a query. A fragment is a fact about a query, such as that it shows dog.age."""
 
     missing: float
     """How far the fragments that it lacks were expected."""
@@ -27,9 +28,13 @@ class Signs(NamedTuple):
     support: float
     """The logarithm of the number of known questions with this query."""
     composed: float
+    """1 if it is no known query."""
     changes: float
+    """The number of changes that made it from a known query."""
     misfit: float
+    """The cost of putting the question's values into its slots."""
     unused: float
+    """The sum of the chances of the question's values that it leaves out."""
     strangeness: float
     """The share of the question's words that no known question has."""
     skill: float
@@ -39,7 +44,7 @@ class Signs(NamedTuple):
     constant: float = 1.0
 
 
-WEIGHTS = Signs(
+COEFFICIENTS = Features(
     missing=-0.2,
     surplus=-1.43,
     agreement=2.68,
@@ -58,17 +63,18 @@ WEIGHTS = Signs(
 )
 
 
-def score(signs: Signs) -> float:
-    """The logarithm of the odds of a candidate against none."""
-    return sum(weight * sign for weight, sign in zip(WEIGHTS, signs, strict=True))
+def score_features(features: Features, coefficients: Features) -> float:
+    """The logarithm of the odds of a query against none."""
+    return sum(coefficient * feature for coefficient, feature in zip(coefficients, features, strict=True))
 
 
-def probabilities(scores: Sequence[float]) -> list[float]:
-    """They sum to less than 1.
+def to_probabilities(scores: Sequence[float]) -> list[float]:
+    """They sum to less than 1. The rest is the chance that no query is right.
 
-    >>> probabilities([0.0, 0.0, 0.0])
+    >>> to_probabilities([0.0, 0.0, 0.0])
     [0.25, 0.25, 0.25]
     """
-    top = max([0.0, *scores])
-    total = exp(-top) + sum(exp(one - top) for one in scores)
-    return [exp(one - top) / total for one in scores]
+    top = max([0.0, *scores])  # taken from each, so that none overflows
+    odds = [exp(score - top) for score in scores]
+    total = exp(-top) + sum(odds)
+    return [own / total for own in odds]

@@ -1,4 +1,9 @@
-"""Answers one question: takes the known queries that fit best, changes them in a few rounds, and ranks all."""
+"""Finds the queries for one question, by a beam search that starts from the known queries.
+
+The regression predicts which fragments the query should have. The known queries that fit these best get the question's
+values, and a score. In each round the best ones are changed in one part, and their variants are scored too. The scores
+of all then become probabilities.
+"""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -12,13 +17,15 @@ from selection.lookup.compose import Composer
 from selection.lookup.filling import Filler, Filling
 from selection.lookup.fragments import facts_of
 from selection.lookup.learned import Learned
-from selection.lookup.ranking import Signs, probabilities, score
+from selection.lookup.ranking import Features, score_features, to_probabilities
 from selection.lookup.reading import Reading
 from selection.lookup.regression import Regression
 from selection.lookup.tree import Part, flatten, join_tokens
 
 KNOWN = 24
-"""Known queries that are weighed, of those whose slots the question can fill."""
+"""Known queries that are scored, of those whose slots the question can fill."""
+LIKENESS_WEIGHT = 6
+"""In the choice of these: what a question with the same words counts, in the worth of fragments."""
 BEAMS = (5, 3, 2)
 """Queries that are changed in each round."""
 HOPELESS = 6.0
@@ -27,136 +34,168 @@ KEPT = 32
 """Most proposals."""
 EXPECTED = 0.4
 """A fragment with a higher prediction is worth having. The regression shrinks rare ones, so this is below a half."""
+UNFILLED_MISFIT = 2.0
+"""The misfit of a query for which the question lacks a value."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Candidate:
+class ScoredQuery:
     query: Part
     origin: int
     """The place of the template that it was made from."""
     likeness: float
+    """Of the question to that of this template."""
     changes: int
     filling: Filling | None
     """None: the question lacks a value for it, which a further change may mend."""
-    signs: Signs
+    features: Features
     score: float
 
 
-def find_proposals(learned: Learned, question: str, evidence: str) -> Iterator[Proposal]:
+def find_proposals(learned: Learned, question: str, evidence: str, coefficients: Features) -> Iterator[Proposal]:
     """At most KEPT queries, the likeliest first. Two may have the same text."""
     if learned.regression is None:
         return
-    search = Search(learned, learned.regression, learned.read(question, evidence))
-    candidates = search.run()
-    for one, chance in zip(candidates, probabilities([one.score for one in candidates]), strict=True):
+    search = BeamSearch(learned, learned.regression, learned.read(question, evidence), coefficients)
+    best = search.run()
+    probabilities = to_probabilities([scored.score for scored in best])
+    for scored, probability in zip(best, probabilities, strict=True):
         yield Proposal(
-            search.write(one),
-            likeness=one.likeness,
-            probability=chance,
-            known=learned.templates[one.origin].known,
-            composed=one.changes > 0,
-            complete=one.filling is not None and one.filling.complete,
+            search.write_sql(scored),
+            likeness=scored.likeness,
+            probability=probability,
+            known=learned.templates[scored.origin].known,
+            composed=scored.changes > 0,
+            complete=scored.filling is not None and scored.filling.complete,
+            features=scored.features,
         )
 
 
-class Search:
+class BeamSearch:
     """The state of one question."""
 
-    def __init__(self, learned: Learned, regression: Regression, reading: Reading) -> None:
-        masked = reading.masked()
+    def __init__(self, learned: Learned, regression: Regression, reading: Reading, coefficients: Features) -> None:
         self._learned = learned
+        self._regression = regression
+        self._coefficients = coefficients
         self._facts = dict(learned.facts)  # a copy, since other threads search too
         self._filler = Filler(learned.roles, reading)
+
+        masked = reading.masked()
         predicted, self._likeness = regression.predict(masked)
-        self._expected = dict(zip(regression.numbers, predicted.tolist(), strict=True))
-        self._worths = dict(zip(regression.numbers, (predicted - EXPECTED).tolist(), strict=True))
+        self._predicted = dict(zip(regression.numbers, predicted.tolist(), strict=True))
+        self._predicted_squares = float(predicted @ predicted)
+
+        # A fragment's worth is positive if it is expected, and negative if it is not.
+        worths = predicted - EXPECTED
+        self._worths = dict(zip(regression.numbers, worths.tolist(), strict=True))
         self._wanted = {fragment: worth for fragment, worth in self._worths.items() if worth > 0}
-        self._all_wanted = fsum(self._wanted.values())
-        self._fit = regression.matrix @ (predicted - EXPECTED)
-        self._squares = float(predicted @ predicted)
-        self._numbers, self._told = regression.numbers, regression.telling(masked)
-        self._skill = regression.skill
-        self._most_told = self._told.max(axis=0, initial=0.0)
+        self._wanted_total = fsum(self._wanted.values())
+        self._template_worths = regression.matrix @ worths
+
+        self._telling = regression.telling(masked)
+        self._best_telling = self._telling.max(axis=0, initial=0.0)
         self._strangeness = regression.strangeness(masked)
 
-    def run(self) -> list[Candidate]:
-        """The best candidates that can be filled, the best first."""
-        found = {candidate.query.key: candidate for candidate in self._known()}
-        composer = Composer(
-            self._learned.library, self._facts, self._worth, lambda one: bool(self._filler.options(one))
-        )
+    def run(self) -> list[ScoredQuery]:
+        """The best queries that can be filled, the best first."""
+        found = {scored.query.key: scored for scored in self._score_known()}
+        composer = Composer(self._learned.library, self._facts, self._sum_worth, self._filler.can_fill)
         changed: set[str] = set()
         for beam in BEAMS:
-            waiting = sorted((one for key, one in found.items() if key not in changed), key=lambda one: -one.score)
-            best = max((one.score for one in found.values() if one.filling), default=-inf)
-            for parent in (one for one in waiting[:beam] if one.score > best - HOPELESS):
+            best_score = max((scored.score for scored in found.values() if scored.filling), default=-inf)
+            waiting = _best_first(scored for key, scored in found.items() if key not in changed)
+            for parent in waiting[:beam]:
+                if parent.score <= best_score - HOPELESS:
+                    break
                 changed.add(parent.query.key)
-                for query in composer.variants(parent.query):
-                    if query.key not in found:
-                        found[query.key] = self._weigh(query, parent.origin, parent.changes + 1)
-        return sorted((one for one in found.values() if one.filling), key=lambda one: -one.score)[:KEPT]
+                for variant in composer.variants(parent.query):
+                    if variant.key not in found:
+                        found[variant.key] = self._score(variant, parent.origin, parent.changes + 1)
+        return _best_first(scored for scored in found.values() if scored.filling)[:KEPT]
 
-    def write(self, candidate: Candidate) -> str:
-        """Its SQL. A known query keeps its author's spelling."""
-        assert candidate.filling is not None
-        pieces = (
-            flatten(candidate.query.items) if candidate.changes else self._learned.templates[candidate.origin].pieces
-        )
-        texts = self._learned.write(pieces, candidate.filling.values)
-        return join_tokens(texts) if candidate.changes else "".join(texts)
+    def write_sql(self, scored: ScoredQuery) -> str:
+        """A known query keeps its author's spelling."""
+        assert scored.filling is not None
+        values = scored.filling.values
+        if scored.changes:
+            return join_tokens(self._learned.write(flatten(scored.query.items), values))
+        return "".join(self._learned.write(self._learned.templates[scored.origin].pieces, values))
 
-    def _worth(self, fragments: Iterable[str]) -> float:
+    def _sum_worth(self, fragments: Iterable[str]) -> float:
         # fsum does not depend on the order of a set, which differs between processes.
         return fsum(map(self._worths.get, fragments, repeat(-EXPECTED)))
 
-    def _known(self) -> Iterator[Candidate]:
+    def _score_known(self) -> Iterator[ScoredQuery]:
+        """The KNOWN most promising known queries, and further ones until so many can be filled."""
+        promise = self._template_worths + LIKENESS_WEIGHT * self._likeness
         seen: set[str] = set()
         filled = 0
-        for origin in np.argsort(-(self._fit + 6 * self._likeness), kind="stable").tolist():
+        for origin in np.argsort(-promise, kind="stable").tolist():
             query = self._learned.templates[origin].query
-            if query.key not in seen:
-                seen.add(query.key)
-                fits = self._filler.fill(self._facts[query.key].variables) is not None
-                if fits or len(seen) <= KNOWN:
-                    yield self._weigh(query, origin, 0)
-                if (filled := filled + fits) == KNOWN:
-                    return
+            if query.key in seen:
+                continue
+            seen.add(query.key)
+            can_fill = self._filler.fill(self._facts[query.key].variables) is not None
+            if can_fill or len(seen) <= KNOWN:
+                yield self._score(query, origin, 0)
+            if can_fill:
+                filled += 1
+            if filled == KNOWN:
+                return
 
-    def _weigh(self, query: Part, origin: int, changes: int) -> Candidate:
-        same = self._learned.by_query.get(query.key, [])
-        if same:
-            origin, changes = same[int(self._likeness[same].argmax())], 0
+    def _score(self, query: Part, origin: int, changes: int) -> ScoredQuery:
+        # Changes may lead to a known query. It then counts as that of its likest question.
+        same_query = self._learned.by_query.get(query.key, [])
+        if same_query:
+            origin = same_query[int(self._likeness[same_query].argmax())]
             query = self._learned.templates[origin].query
-        fragments, variables, _, _ = facts_of(query, self._facts)
-        filling = self._filler.fill(variables)
-        had = fsum(map(self._wanted.get, fragments, repeat(0.0)))
+            changes = 0
         likeness = float(self._likeness[origin])
-        told = self._told[[self._numbers[one] for one in fragments if one in self._numbers]]
-        missing, surplus = self._all_wanted - had, had - self._worth(fragments)
-        signs = Signs(
+        facts = facts_of(query, self._facts)
+        filling = self._filler.fill(facts.variables)
+
+        wanted_present = fsum(map(self._wanted.get, facts.fragments, repeat(0.0)))
+        missing = self._wanted_total - wanted_present
+        surplus = wanted_present - self._sum_worth(facts.fragments)
+        skill = self._regression.skill
+        features = Features(
             missing=missing,
             surplus=surplus,
-            agreement=2
-            * fsum(map(self._expected.get, fragments, repeat(0.0)))
-            / (len(fragments) + self._squares + 1e-9),
-            unexplained=float((self._most_told**2 - told.max(axis=0, initial=0.0) ** 2).sum()),
-            sameness=likeness**4 * bool(same),
-            identity=float(likeness == 1 and bool(same)),
-            support=log(len(same) or 1),
-            composed=float(changes > 0),
+            agreement=self._measure_agreement(facts.fragments),
+            unexplained=self._measure_unexplained(facts.fragments),
+            sameness=likeness**4 if same_query else 0.0,
+            identity=1.0 if same_query and likeness == 1 else 0.0,
+            support=log(len(same_query) or 1),
+            composed=1.0 if changes else 0.0,
             changes=changes,
-            misfit=filling.misfit if filling else 2.0,
+            misfit=filling.misfit if filling else UNFILLED_MISFIT,
             unused=filling.unused if filling else 0.0,
             strangeness=self._strangeness,
-            skill=self._skill,
-            trusted=(missing + surplus) * self._skill**2,
+            skill=skill,
+            trusted=(missing + surplus) * skill**2,
         )
-        return Candidate(
+        return ScoredQuery(
             query=query,
             origin=origin,
             likeness=likeness,
             changes=changes,
             filling=filling,
-            signs=signs,
-            score=score(signs),
+            features=features,
+            score=score_features(features, self._coefficients),
         )
+
+    def _measure_agreement(self, fragments: frozenset[str]) -> float:
+        overlap = fsum(map(self._predicted.get, fragments, repeat(0.0)))
+        return 2 * overlap / (len(fragments) + self._predicted_squares + 1e-9)
+
+    def _measure_unexplained(self, fragments: frozenset[str]) -> float:
+        """Summed over the words: how much better each tells some other fragment than any of these."""
+        numbers = self._regression.numbers
+        rows = [numbers[fragment] for fragment in fragments if fragment in numbers]
+        own_telling = self._telling[rows].max(axis=0, initial=0.0)
+        return float((self._best_telling**2 - own_telling**2).sum())
+
+
+def _best_first(queries: Iterable[ScoredQuery]) -> list[ScoredQuery]:
+    return sorted(queries, key=lambda scored: -scored.score)
