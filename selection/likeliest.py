@@ -36,10 +36,12 @@ def list_likeliest(
 ) -> list[tuple[Completion, ...]]:
     """For each prompt, the replies that take the place of `n` samples. Raises QuorumError."""
     found = engine.likeliest(prompts, most=min(n, MOST_REPLIES), max_tokens=sampling.max_tokens)
-    return [
-        tuple(replace(one, logprobs=tuple(temper(each, sampling.temperature) for each in one.logprobs)) for one in own)
-        for own in found
-    ]
+
+    def at_temperature(reply: Completion) -> Completion:
+        logprobs = tuple(temper(logprob, sampling.temperature) for logprob in reply.logprobs)
+        return replace(reply, logprobs=logprobs)
+
+    return [tuple(map(at_temperature, replies)) for replies in found]
 
 
 def temper(logprob: float, temperature: float) -> float:

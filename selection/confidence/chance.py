@@ -33,11 +33,17 @@ SIGNS: Signs = {
 
 model, lookup: the log odds that each gives to the result. margin: those of the result against the other options.
 likeness: of the nearest known question whose query gives the result. trivial: no row, or only NULL and zeros. missed,
-unstored, unknown: the findings of selection/confidence/doubts.py."""
+unstored, unknown: the findings of doubts.py."""
 LED_SIGNS: Signs = {
     **SIGNS,
-    **{"constant": 1.1, "model": 0.05, "lookup": 0.72, "margin": 0.0, "likeness": 1.3},
-    **{"trivial": -0.8, "missed": -0.5, "unknown": -0.8},
+    "constant": 1.1,
+    "model": 0.05,
+    "lookup": 0.72,
+    "margin": 0.0,
+    "likeness": 1.3,
+    "trivial": -0.8,
+    "missed": -0.5,
+    "unknown": -0.8,
 }
 """In their place, where the look-up leads. These come from a fourth database."""
 EXCHANGED = 0.98
@@ -92,14 +98,17 @@ class Confidence(Section):
 
 
 def list_signs(chosen: Option, options: Sequence[Option]) -> dict[str, float]:
-    """The signs of the result that was chosen among `options`, except those of selection/confidence/doubts.py."""
+    """The signs of the result that was chosen among `options`, except those of doubts.py."""
     own = chosen.signals
-    sums = [math.fsum(SIGNALS[name] * (value - own[name]) for name, value in one.signals.items()) for one in options]
+    odds_against = []  # of each option against the chosen one, which is among them
+    for option in options:
+        lead = math.fsum(SIGNALS[name] * (value - own[name]) for name, value in option.signals.items())
+        odds_against.append(math.exp(lead))
     return {
         "constant": 1.0,
         "model": _log_odds(math.exp(own["model"]) - LEAST_MODEL, 0.01),
         "lookup": _log_odds(math.exp(own["lookup"]) - LEAST_LOOKUP, 0.02),
-        "margin": _log_odds(1 / math.fsum(map(math.exp, sums)), 0.02),
+        "margin": _log_odds(1 / math.fsum(odds_against), 0.02),
         "likeness": chosen.likeness,
         "trivial": max(own["empty"], own["zero"]),
         "repaired": own["repaired"],
@@ -114,8 +123,11 @@ def _log_odds(chance: float, least: float) -> float:
 def estimate_chance(signs: Signs, weights: Signs) -> float:
     """To four decimals."""
     odds = math.fsum(weights.get(name, 0.0) * value for name, value in signs.items())
-    ceilings = (most for name, (least, most) in CEILINGS.items() if signs.get(name, 0.0) >= least)
-    return min(round(1 / (1 + math.exp(-max(-30.0, odds))), 4), *ceilings, 1.0)
+    chance = round(1 / (1 + math.exp(-max(-30.0, odds))), 4)
+    for name, (least_sign, ceiling) in CEILINGS.items():
+        if signs.get(name, 0.0) >= least_sign:
+            chance = min(chance, ceiling)
+    return chance
 
 
 def count_needed(target: float) -> int:
@@ -132,11 +144,15 @@ def set_threshold(weights: Signs, answers: Sequence[tuple[float, bool]], target:
     whose own chance is below the target is never sure, however good the others are: later questions are harder than
     held-out ones.
     """
-    likely = sorted((one for one in answers if one[0] >= target), reverse=True)
-    found = {"threshold": None, "right": sum(right for _, right in likely), "of": len(likely)}
-    taken: list[bool] = []
-    for chance, equal in groupby(likely, key=lambda one: one[0]):
-        taken += [right for _, right in equal]
-        if len(taken) >= count_needed(target) and sum(taken) >= target * len(taken) - 1e-9:
-            found = {"threshold": chance, "right": sum(taken), "of": len(taken)}
-    return Confidence.model_validate({"weights": dict(weights), "target": target} | found)
+    likely = [(chance, right) for chance, right in answers if chance >= target]
+    likely.sort(reverse=True)
+    threshold = None
+    supporting = [right for _, right in likely]
+    so_far: list[bool] = []
+    for chance, tied in groupby(likely, key=lambda answer: answer[0]):
+        so_far = so_far + [right for _, right in tied]
+        if len(so_far) >= count_needed(target) and sum(so_far) >= target * len(so_far) - 1e-9:
+            threshold, supporting = chance, so_far
+    return Confidence(
+        weights=dict(weights), target=target, threshold=threshold, right=sum(supporting), of=len(supporting)
+    )

@@ -3,7 +3,7 @@
 The checks compare words, so they know no synonyms. Each is a sign for chance.py, and a reason to show.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
 
@@ -63,58 +63,77 @@ class Doubts:
 
     @property
     def sentences(self) -> tuple[str, ...]:
-        found = [one.sentence for one in self.unstored]
-        found += [f"the query does not use {', '.join(map(repr, self.missed))}"] * bool(self.missed)
-        words = ", ".join(map(repr, self.unknown[:MOST]))
-        return (*found, *[f"no known question and no name in the database has {words}"] * bool(self.unknown))
+        sentences = [text.sentence for text in self.unstored]
+        if self.missed:
+            sentences.append(f"the query does not use {_list_quoted(self.missed)}")
+        if self.unknown:
+            sentences.append(f"no known question and no name in the database has {_list_quoted(self.unknown[:MOST])}")
+        return tuple(sentences)
+
+
+def _list_quoted(texts: Sequence[str]) -> str:
+    return ", ".join(map(repr, texts))
 
 
 def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe) -> Doubts:
     """For the query of `probe`. A look-up without known questions finds no unknown words, and no missed texts. Raises
     DatabaseUnreadable.
     """
-    schema, tokens = probe.dialect.schema(probe.query.database), probe.dialect.lex(probe.query.sql) or []
+    schema = probe.dialect.schema(probe.query.database)
+    tokens = probe.dialect.lex(probe.query.sql) or []
     columns = Columns(schema)
     literals = find_literals(tokens, task.dialect, columns)
-    used = {word for one in literals for word in _words(one.text)}
-    named = lookup.find_values(task)
-    in_query = used | {word for kind, text in tokens if kind in ("word", "quoted") for word in _words(text)}
-    # A number may be said in other ways: "top 1" is max, and the end of a range is a day or a year later.
-    missed = [one.written for one in named if one.value not in ("0", "1") and not _is_used(one, in_query)]
-    explained = used | {word for one in named for word in _words(one.written)}
+    literal_words = _collect_words(literal.text for literal in literals)
+    name_words = _collect_words(token.text for token in tokens if token.kind in ("word", "quoted"))
+
+    values = lookup.find_values(task)
+    missed = [value.written for value in values if _is_missed(value, literal_words | name_words)]
+
     vocabulary = lookup.vocabulary(schema)
+    explained = literal_words | _collect_words(value.written for value in values)
+    unknown = vocabulary.find_unknown(task.question, task.evidence, explained)
     return Doubts(
         missed=tuple(dict.fromkeys(missed))[:MOST],
         unstored=tuple(_find_unstored(tokens, literals, columns, probe)),
-        unknown=(unknown := vocabulary.find_unknown(task.question, task.evidence, explained)),
+        unknown=unknown,
         surprise=vocabulary.measure_surprise(len(unknown)),
     )
 
 
-def _words(text: str) -> list[str]:
-    return [word.lstrip("0") or "0" for word in text_key(text).split()]
+def _collect_words(texts: Iterable[str]) -> set[str]:
+    """Numbers lose their leading zeros, so that 03 is 3."""
+    return {word.lstrip("0") or "0" for text in texts for word in text_key(text).split()}
 
 
-def _is_used(value: Mention, in_query: set[str]) -> bool:
-    return set(_words(value.value)) - {"0"} <= in_query
+def _is_missed(value: Mention, query_words: set[str]) -> bool:
+    if value.value in ("0", "1"):  # a query may say these in other ways: "top 1" is max
+        return False
+    needed = _collect_words([value.value]) - {"0"}
+    return not needed <= query_words
 
 
 def _find_unstored(
     tokens: Sequence[Token], literals: Sequence[Literal], columns: Columns, probe: Probe
 ) -> Iterator[Unstored]:
-    """A look into the database that fails, as by its time limit, finds nothing."""
-    compared = {
-        (one.column, one.text): None
-        for one in literals
-        if one.is_text and one.column and not one.is_pattern and tokens[one.at - 1].text in _EQUAL
-        if any(map(str.isalpha, one.text))
-    }
-    for name, text in list(compared)[:MOST]:
+    """It asks the database itself, since a query may name any column, and rows may be new. A look that fails, as by
+    its time limit, finds nothing.
+    """
+    sought = [(literal.column, literal.text) for literal in literals if _is_sought_text(literal, tokens)]
+    for name, text in list(dict.fromkeys(sought))[:MOST]:
         table, column = columns.declared[name]
-        source, cell = probe.dialect.quoted(table), f"CAST({probe.dialect.quoted(column)} AS TEXT)"
+        source = probe.dialect.quoted(table)
+        cell = f"CAST({probe.dialect.quoted(column)} AS TEXT)"
         [held] = probe.run([f"SELECT 1 FROM {source} WHERE lower({cell}) = lower({quote_text(text)}) LIMIT 1"])
-        if held.status == "ok" and not held.rows:
-            [stored] = probe.run([f"SELECT DISTINCT {cell} FROM {source} WHERE length({cell}) < 200 LIMIT {HELD}"])
-            spellings = {str(value).casefold(): str(value) for (value,) in stored.rows}
-            near = get_close_matches(text.casefold(), spellings, 1, LEAST_LIKENESS)
-            yield Unstored(column=f"{table}.{column}", text=text, nearest=spellings[near[0]] if near else None)
+        if held.status != "ok" or held.rows:
+            continue
+        [stored] = probe.run([f"SELECT DISTINCT {cell} FROM {source} WHERE length({cell}) < 200 LIMIT {HELD}"])
+        spellings = {str(value).casefold(): str(value) for (value,) in stored.rows}
+        near = get_close_matches(text.casefold(), spellings, n=1, cutoff=LEAST_LIKENESS)
+        yield Unstored(column=f"{table}.{column}", text=text, nearest=spellings[near[0]] if near else None)
+
+
+def _is_sought_text(literal: Literal, tokens: Sequence[Token]) -> bool:
+    """Whether a column is tested for being this very text, which is no number and no date."""
+    if not literal.is_text or not literal.column or literal.is_pattern:
+        return False
+    return tokens[literal.at - 1].text in _EQUAL and any(map(str.isalpha, literal.text))

@@ -1,7 +1,7 @@
 """What a fit has found: the coefficients that a model carries, and how each held-out question was answered."""
 
 import math
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 
 from selection.confidence.chance import Certainty, Confidence
 
@@ -79,11 +79,15 @@ class Weighed:
     @property
     def right(self) -> dict[str, int]:
         """The number of right answers of "both", "model" and "lookup"."""
-        return {name: sum(asdict(one)[name] for one in self.verdicts) for name in ("both", "model", "lookup")}
+        return {
+            "both": sum(verdict.both for verdict in self.verdicts),
+            "model": sum(verdict.model for verdict in self.verdicts),
+            "lookup": sum(verdict.lookup for verdict in self.verdicts),
+        }
 
     def by_shape(self, known: bool) -> tuple[int, int]:
         """The right answers and the questions whose shape occurs in training, or does not."""
-        own = [one.both for one in self.verdicts if one.known_shape is known]
+        own = [verdict.both for verdict in self.verdicts if verdict.known_shape is known]
         return sum(own), len(own)
 
     @property
@@ -93,14 +97,15 @@ class Weighed:
             f"Right on {right['both']} of {count} held-out questions ({100 * right['both'] / count:.1f} %); the floor, "
             f"a look-up of known questions, has {right['lookup']}, and the model alone {right['model']}."
         )
-        known, others = self.by_shape(True), self.by_shape(False)
-        if not known[1] and not others[1]:
+        known_right, known = self.by_shape(True)
+        others_right, others = self.by_shape(False)
+        if not known and not others:
             return found
-        if not known[1]:
+        if not known:
             return f"{found} None of their queries has a shape that occurs in training."
-        if not others[1]:
+        if not others:
             return f"{found} All their queries have a shape that occurs in training."
         return (
-            f"{found} Right on {known[0]} of the {known[1]} whose query has a shape that occurs in training, and on "
-            f"{others[0]} of the {others[1]} others."
+            f"{found} Right on {known_right} of the {known} whose query has a shape that occurs in training, and on "
+            f"{others_right} of the {others} others."
         )

@@ -1,10 +1,28 @@
-"""The look-up of known questions: answers a question with the query of a like one, with its values exchanged.
+"""The look-up (retrieval of known questions): answers a question from the queries of like ones, without a model.
 
-No language model is involved. mentions.py and texts.py find the values that a question names, and slots.py their places
-in a known query. tree.py splits queries into parts, and regression.py learns which words predict which parts.
-compose.py exchanges parts for those of library.py, filling.py puts the new values in, and ranking.py weighs the
-results. learned.py holds what is learned for one database, and search.py answers one question with it.
-phrasings.py finds known questions with the very same words, and vocabulary.py the words that none has.
+Say these are known:
+
+    How old is Rex?            SELECT age FROM dog WHERE name = 'Rex'
+    How many dogs are there?   SELECT count(*) FROM dog
+    Which dogs live in Leeds?  SELECT name FROM dog WHERE city = 'Leeds'
+
+Once for each database (learned.py), a literal that its question names becomes a slot (slots.py): 'Leeds' is now any
+text of dog.city. Each query is split into parts (tree.py), and described by fragments such as "select has count"
+(fragments.py). A regression learns which words predict which fragments (regression.py).
+
+Now "How many dogs are there in York?" is asked (search.py):
+
+1. reading.py finds the values that it names, among numbers, dates and stored texts (texts.py): 'York' is a dog.city.
+2. The regression expects the count for "how many", and a condition on dog.city for "in <text>".
+3. The second known query has the count, and leaves 'York' unused. The third uses it, and shows names.
+4. compose.py changes both with the parts of library.py. The second gets the condition of the third, and filling.py
+   puts 'York' into its slot.
+5. ranking.py gives each query a probability. The first proposal is
+
+    SELECT count(*) FROM dog WHERE dog.city = 'York'
+
+"How old is Ace?" has the very words of a known question, so phrasings.py gives it that query with 'Ace' as a verified
+one. vocabulary.py finds the words that no known question has.
 """
 
 from selection.lookup.carriers import KnownQuestion, Proposal, Verified

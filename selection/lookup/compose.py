@@ -7,7 +7,7 @@ from selection.lookup.fragments import Facts, facts_of
 from selection.lookup.library import Library, Place, places_in, selects_in
 from selection.lookup.literals import bare
 from selection.lookup.slots import Variable
-from selection.lookup.tree import Part, Select
+from selection.lookup.tree import QueryPart, Select
 
 OFFERED = 5
 """Parts that are tried in one clause of one SELECT."""
@@ -18,9 +18,19 @@ LEAST_GAIN = -1.5
 
 
 class Change(NamedTuple):
+    """In one SELECT, a part takes the place of another. Without `old` it is added, and without `new` one is dropped."""
+
     select: Select
-    old: Part | None
-    new: Part | None
+    old: QueryPart | None
+    new: QueryPart | None
+
+
+class _Effect(NamedTuple):
+    change: Change
+    added: frozenset[str]
+    """The fragments that it brings."""
+    lost_worth: float
+    """The worth of those that it takes."""
 
 
 class Composer:
@@ -33,102 +43,141 @@ class Composer:
         worth: Callable[[Iterable[str]], float],
         can_fill: Callable[[Variable], bool],
     ) -> None:
-        self._library, self._facts, self._worth, self._can_fill = library, facts, worth, can_fill
-        self._offers: dict[Place, list[Part]] = {}
-        self._possible: dict[Select, list[tuple[Change, frozenset[str], float]]] = {}
+        self._library = library
+        self._facts = facts
+        self._worth = worth
+        self._can_fill = can_fill
+        self._offers: dict[Place, list[QueryPart]] = {}
+        self._effects: dict[Select, list[_Effect]] = {}
 
-    def variants(self, query: Part) -> Iterator[Part]:
+    def variants(self, query: QueryPart) -> Iterator[QueryPart]:
         """The queries after each of the most promising changes."""
-        present = self._fragments(query)
+        present = self._fragments_of(query)
         selects = list(selects_in(query))
-        # An estimate: other parts may have the old one's fragments too.
-        gains = [
-            (self._worth(added - present) - lost, change)
-            for select in selects
-            for change, added, lost in self._weighed(select)
-        ]
-        for _, change in sorted((one for one in gains if one[0] > LEAST_GAIN), key=lambda one: -one[0])[:TRIED]:
-            yield _apply(query, {id(change.select): change})
-            if len(alike := self._alike(change, selects)) > 1:
-                yield _apply(query, alike)
+        gains = []
+        for select in selects:
+            for change, added, lost_worth in self._list_effects(select):
+                # An estimate: other parts may have the old one's fragments too.
+                gain = self._worth(added - present) - lost_worth
+                if gain > LEAST_GAIN:
+                    gains.append((gain, change))
+        gains.sort(key=lambda gain_and_change: -gain_and_change[0])
 
-    def _fragments(self, part: Part | None) -> frozenset[str]:
+        for _, change in gains[:TRIED]:
+            yield _change_part(query, {change.select: change})
+            everywhere = self._repeat_everywhere(change, selects)
+            if len(everywhere) > 1:
+                yield _change_part(query, everywhere)
+
+    def _fragments_of(self, part: QueryPart | None) -> frozenset[str]:
         return frozenset() if part is None else facts_of(part, self._facts).fragments
 
-    def _weighed(self, select: Select) -> list[tuple[Change, frozenset[str], float]]:
-        """Each change with the fragments that it brings, and the worth of those that it takes."""
-        if select not in self._possible:
-            pairs = ((one, self._fragments(one.old), self._fragments(one.new)) for one in self._changes(select))
-            self._possible[select] = [(one, new - old, self._worth(old - new)) for one, old, new in pairs]
-        return self._possible[select]
+    def _form_of(self, part: QueryPart) -> str:
+        return facts_of(part, self._facts).form
 
-    def _offered(self, place: Place) -> list[Part]:
-        if place not in self._offers:
-            parts = self._library.parts.get(place, {}).values()
-            usable = [part for part in parts if all(map(self._can_fill, self._facts[part.key].variables))]
-            usable.sort(key=lambda part: -self._worth(self._fragments(part)))
-            # Conditions with subqueries have many fragments, and would crowd out the others.
-            flat, nested = ([part for part in usable if bool(part.inner) is kind] for kind in (False, True))
-            self._offers[place] = flat[:OFFERED] + nested[: OFFERED - 1]
-        return self._offers[place]
+    def _list_effects(self, select: Select) -> list[_Effect]:
+        if select not in self._effects:
+            effects = []
+            for change in self._list_changes(select):
+                old, new = self._fragments_of(change.old), self._fragments_of(change.new)
+                effects.append(_Effect(change, added=new - old, lost_worth=self._worth(old - new)))
+            self._effects[select] = effects
+        return self._effects[select]
 
-    def _changes(self, select: Select) -> Iterator[Change]:
-        keys = {part.key for part in select.parts}
+    def _list_changes(self, select: Select) -> Iterator[Change]:
+        present = {part.key for part in select.parts}
         for clause in ("select", "where", "group", "order"):
             own = [part for part in select.parts if part.clause == clause]
-            if clause != "select":
-                yield from (Change(select, old, None) for old in own if not _joins(old))
-            for new in (part for place in places_in(select, clause) for part in self._offered(place)):
-                if new.key in keys:
+            for old in own:
+                if clause != "select" and not _is_join(old):
+                    yield Change(select, old, None)
+            for new in self._offer_parts(select, clause):
+                if new.key in present:
                     continue
+                # A condition replaces one on the same column. Any other clause has only one part.
                 rivals = [old for old in own if clause != "where" or old.columns.keys() & new.columns.keys()]
-                yield from (Change(select, old, new) for old in rivals if not _joins(old) or _joins(new))
+                for old in rivals:
+                    if _is_join(new) or not _is_join(old):
+                        yield Change(select, old, new)
                 if not rivals or (clause == "where" and not new.inner):
                     yield Change(select, None, new)
 
-    def _alike(self, change: Change, selects: Sequence[Select]) -> dict[int, Change]:
+    def _offer_parts(self, select: Select, clause: str) -> Iterator[QueryPart]:
+        """The library's best parts for a clause of a SELECT, of those that the question can fill."""
+        for place in places_in(select, clause):
+            if place not in self._offers:
+                self._offers[place] = self._choose_offers(place)
+            yield from self._offers[place]
+
+    def _choose_offers(self, place: Place) -> list[QueryPart]:
+        parts = self._library.parts.get(place, {}).values()
+        usable = [part for part in parts if all(map(self._can_fill, self._facts[part.key].variables))]
+        usable.sort(key=lambda part: -self._worth(self._fragments_of(part)))
+        # Conditions with subqueries have many fragments, and would crowd out the others.
+        flat = [part for part in usable if not part.inner]
+        nested = [part for part in usable if part.inner]
+        return flat[:OFFERED] + nested[: OFFERED - 1]
+
+    def _repeat_everywhere(self, change: Change, selects: Sequence[Select]) -> dict[Select, Change]:
         """The same change in every SELECT where it fits, since one phrase often speaks for all."""
-        found = {id(change.select): change}
-        old, new = (None if part is None else facts_of(part, self._facts).form for part in change[1:])
-        for select in (select for select in selects if select is not change.select):
-            same = [part for part in select.parts if facts_of(part, self._facts).form == old]
-            if change.old is not None and change.old.inner:
-                same = [part for part in same if part.key == change.old.key]
-            if old is not None and not same:
-                continue
-            if change.new is None:
-                found[id(select)] = Change(select, same[0], None)
-                continue
-            clause = change.new.clause
-            if old is None and clause != "where" and any(part.clause == clause for part in select.parts):
-                continue
-            for part in (part for place in places_in(select, clause) for part in self._offered(place)):
-                fits = part.key == change.new.key or (not part.inner and self._facts[part.key].form == new)
-                if fits and all(part.key != other.key for other in select.parts):
-                    found.setdefault(id(select), Change(select, same[0] if same else None, part))
-        return found
+        changes = {change.select: change}
+        for select in selects:
+            if select is not change.select and (repeated := self._repeat_in(select, change)):
+                changes[select] = repeated
+        return changes
+
+    def _repeat_in(self, select: Select, change: Change) -> Change | None:
+        old = None
+        if change.old is not None:
+            old = self._find_counterpart(change.old, select)
+            if old is None:
+                return None
+        if change.new is None:
+            return Change(select, old, None)
+
+        clause = change.new.clause
+        if old is None and clause != "where" and any(part.clause == clause for part in select.parts):
+            return None
+        present = {part.key for part in select.parts}
+        for new in self._offer_parts(select, clause):
+            has_same_form = not new.inner and self._form_of(new) == self._form_of(change.new)
+            if (new.key == change.new.key or has_same_form) and new.key not in present:
+                return Change(select, old, new)
+        return None
+
+    def _find_counterpart(self, part: QueryPart, select: Select) -> QueryPart | None:
+        """The part of another SELECT with the same form. One with a subquery must be the very same."""
+        for other in select.parts:
+            if self._form_of(other) == self._form_of(part) and (not part.inner or other.key == part.key):
+                return other
+        return None
 
 
-def _joins(part: Part) -> bool:
+def _is_join(part: QueryPart) -> bool:
     """Without such a condition, a query would read a cross product."""
-    return (
-        part.clause == "where"
-        and len(part.columns) > 1
-        and len({bare(column.table) for column in part.columns.values()}) > 1
-    )
+    if part.clause != "where" or len(part.columns) < 2:
+        return False
+    return len({bare(column.table) for column in part.columns.values()}) > 1
 
 
-def _apply(part: Part, changes: Mapping[int, Change]) -> Part:
+def _change_part(part: QueryPart, changes: Mapping[Select, Change]) -> QueryPart:
+    """The part with the changes in its SELECTs; the same object if none applies."""
     if not part.inner:
         return part
-    inner = {id(select): _changed(select, changes) for select in part.inner}
-    if all(inner[id(select)] is select for select in part.inner):
+    changed = {select: _change_select(select, changes) for select in part.inner}
+    if all(new is old for old, new in changed.items()):
         return part
-    return Part(part.clause, [inner.get(id(item), item) for item in part.items])
+    return QueryPart(part.clause, [changed[item] if isinstance(item, Select) else item for item in part.items])
 
 
-def _changed(select: Select, changes: Mapping[int, Change]) -> Select:
-    _, old, new = changes.get(id(select), (select, None, None))
-    parts = [new if part is old else _apply(part, changes) for part in select.parts] + [new] * (old is None)
-    kept = tuple(part for part in parts if part is not None)
-    return select if kept == select.parts else Select(kept, select.tables)
+def _change_select(select: Select, changes: Mapping[Select, Change]) -> Select:
+    _, old, new = changes.get(select, Change(select, None, None))
+    parts = []
+    for part in select.parts:
+        if part is not old:
+            parts.append(_change_part(part, changes))
+        elif new is not None:
+            parts.append(new)
+    if old is None and new is not None:
+        parts.append(new)
+    return select if tuple(parts) == select.parts else Select(parts, select.tables)

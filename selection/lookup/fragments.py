@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from selection.lookup.literals import bare
 from selection.lookup.slots import Slot, Variable
-from selection.lookup.tree import Column, Item, Part, Select, key_of
+from selection.lookup.tree import Column, Item, QueryPart, Select, key_of
 from selection.wording import text_key
 
 _SILENT = frozenset({"(", ")", ",", "as", "by", "on", "inner", "select", "from", "and"})
@@ -24,32 +24,41 @@ class Facts(NamedTuple):
     fragments: frozenset[str]
     variables: frozenset[Variable]
     form: str
+    """Its text with @ for each column, and ... for each SELECT."""
     column: str
     """Its own first one."""
 
 
-def facts_of(part: Part, kept: dict[str, Facts]) -> Facts:
+def facts_of(part: QueryPart, kept: dict[str, Facts]) -> Facts:
     """`kept` has the facts of other parts by their keys, and gets the new ones."""
-    if (facts := kept.get(part.key)) is None:
-        form = " ".join("@" if isinstance(item, Column) else _outline(item) for item in part.items)
-        column = next(iter(part.columns), "")
-        fragments = set(_own(part, form))
-        variables = {item.variable for item in part.items if isinstance(item, Slot)}
-        for number, select in enumerate(part.inner):
-            for inner in select.parts:
-                below = facts_of(inner, kept)
-                fragments |= below.fragments
-                variables |= below.variables
-                if inner.clause == "where" and len(select.tables) > 1 and below.column:
-                    fragments.add(f"{' '.join(sorted(select.tables))} by {below.column}")
-                if len(part.inner) > 1 and inner.clause != "from":  # sets alone would not say which of two has what
-                    fragments.add(f"{number} of {part.clause}: {below.form}")
-                elif inner.clause in ("select", "order"):
-                    fragments.add(f"in {part.clause}: {below.form}")
-                if part.clause == "query" and inner.clause == "select":
-                    fragments.update(f"shows {key_of(item)}" for item in inner.items if isinstance(item, Column))
-        facts = kept[part.key] = Facts(frozenset(fragments), frozenset(variables), form, column)
+    if (facts := kept.get(part.key)) is not None:
+        return facts
+    form = " ".join("@" if isinstance(item, Column) else _outline(item) for item in part.items)
+    fragments = set(_list_own_fragments(part, form))
+    variables = {item.variable for item in part.items if isinstance(item, Slot)}
+    for number, select in enumerate(part.inner):
+        for inner in select.parts:
+            inner_facts = facts_of(inner, kept)
+            fragments |= inner_facts.fragments
+            fragments.update(_list_nesting_fragments(part, number, inner, inner_facts))
+            variables |= inner_facts.variables
+    first_column = next(iter(part.columns), "")
+    kept[part.key] = facts = Facts(frozenset(fragments), frozenset(variables), form, first_column)
     return facts
+
+
+def _list_nesting_fragments(outer: QueryPart, number: int, inner: QueryPart, inner_facts: Facts) -> Iterator[str]:
+    """What it says that `inner` stands in the SELECT with this number of `outer`."""
+    tables = outer.inner[number].tables
+    if inner.clause == "where" and len(tables) > 1 and inner_facts.column:
+        yield f"{' '.join(sorted(tables))} by {inner_facts.column}"
+    if len(outer.inner) > 1 and inner.clause != "from":  # sets alone would not say which of two has what
+        yield f"{number} of {outer.clause}: {inner_facts.form}"
+    elif inner.clause in ("select", "order"):
+        yield f"in {outer.clause}: {inner_facts.form}"
+    if outer.clause == "query" and inner.clause == "select":
+        for column in inner.columns:
+            yield f"shows {column}"
 
 
 def name_words(fragment: str) -> list[str]:
@@ -68,13 +77,14 @@ def _outline(item: Item) -> str:
     return item.outline if isinstance(item, Slot) else key_of(item)
 
 
-def _own(part: Part, form: str) -> Iterator[str]:
+def _list_own_fragments(part: QueryPart, form: str) -> Iterator[str]:
     if part.clause == "query":
         return
     if part.clause == "from":
         names = [key_of(item) for item in part.items if isinstance(item, str)]
         yield from (f"from {name}" for name in names if name not in _SILENT and name != "=")
-        yield " ".join(["reads", *sorted({bare(item.table) for item in part.items if isinstance(item, Column)})])
+        joined_tables = {bare(column.table) for column in part.columns.values()}
+        yield " ".join(["reads", *sorted(joined_tables)])
         return
     yield f"form {form}"
     yield " ".join(map(_outline, part.items))

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
+from itertools import chain
 
 from rewards.quoting import quote_text
 from rewards.sql.dialect import dialect_named
@@ -12,11 +13,11 @@ from selection.lookup.fragments import Facts, facts_of
 from selection.lookup.library import Library
 from selection.lookup.literals import Columns, find_literals
 from selection.lookup.phrasings import Phrasings
-from selection.lookup.reading import Habits, Reading, mask
+from selection.lookup.reading import Habits, Reading, mask_values
 from selection.lookup.regression import Masked, Regression
 from selection.lookup.slots import Link, Pair, Slot, Variable, link_values, reads_day_first
 from selection.lookup.texts import Source, StoredTexts
-from selection.lookup.tree import Part, parse_parts
+from selection.lookup.tree import QueryPart, parse_parts
 from selection.wording import Mention, Wording
 
 RECENT = 64
@@ -30,7 +31,7 @@ class Template:
     known: KnownQuestion
     pieces: tuple[str | Slot, ...]
     """The query as it was written, cut at its slots."""
-    query: Part
+    query: QueryPart
 
 
 class Learned:
@@ -40,38 +41,47 @@ class Learned:
         dialect = dialect_named(source.dialect)
         columns = Columns(dialect.schema(source.database))
         usable, pairs = [], []
-        for one in dict.fromkeys(known):
-            if tokens := dialect.lex(one.sql):
+        for question in dict.fromkeys(known):
+            if tokens := dialect.lex(question.sql):
+                wording = Wording(question.question, question.evidence)
                 literals = find_literals(tokens, source.dialect, columns)
-                usable.append(one)
-                pairs.append(Pair(wording=Wording(one.question, one.evidence), tokens=tokens, literals=literals))
+                usable.append(question)
+                pairs.append(Pair(wording=wording, tokens=tokens, literals=literals))
+
+        # The values: which literals the questions name, and what the columns of these hold.
         self._day_first = reads_day_first(pairs)
         quantities = [pair.wording.quantities(day_first=self._day_first) for pair in pairs]
         links = link_values(pairs, quantities)
-        seen = [item for own in links for link in own for item in link.mention.stored.items()]
-        named = sorted({link.literal.column for own in links for link in own if link.mention.kind == "text"})
-        self._texts = StoredTexts(source, {name: columns.declared[name] for name in named}, seen)
-        self.roles = Roles(zip((pair.wording for pair in pairs), links, strict=True), self._texts.measure_overlaps())
+        self._texts = _read_stored_texts(source, columns, chain.from_iterable(links))
+        wordings = [pair.wording for pair in pairs]
+        self.roles = Roles(zip(wordings, links, strict=True), self._texts.measure_overlaps())
         self._phrasings = Phrasings(pairs, links)
         self._habits = Habits(self._texts.unstored)
-        questions = [self._study(*each) for each in zip(pairs, quantities, links, strict=True)]
-        parsed: dict[tuple[str | Slot, ...], Part] = {}
-        self.templates = [_template(*each, columns, parsed) for each in zip(usable, pairs, links, strict=True)]
-        self.facts: dict[str, Facts] = {}
-        fragments = [facts_of(template.query, self.facts).fragments for template in self.templates]
-        self.library = Library(parsed.values(), self.facts, columns, dialect.quoted)
-        possible = {fragment for facts in self.facts.values() for fragment in facts.fragments}
-        self.regression = Regression(questions, fragments, possible) if questions else None
+        masked = list(map(self._study, pairs, quantities, links))
+
+        # The queries: their parts, and the fragments that describe them.
+        parsed: dict[tuple[str | Slot, ...], QueryPart] = {}
+        self.templates = [
+            _make_template(question, pair, own_links, columns, parsed)
+            for question, pair, own_links in zip(usable, pairs, links, strict=True)
+        ]
         self.by_query: dict[str, list[int]] = {}
         """The places in `templates` of each query's questions."""
         for number, template in enumerate(self.templates):
             self.by_query.setdefault(template.query.key, []).append(number)
+        self.facts: dict[str, Facts] = {}
+        fragments = [facts_of(template.query, self.facts).fragments for template in self.templates]
+        self.library = Library(parsed.values(), self.facts, columns, dialect.quoted)
+
+        possible = {fragment for facts in self.facts.values() for fragment in facts.fragments}
+        self.regression = Regression(masked, fragments, possible) if masked else None
         self.read = lru_cache(RECENT)(self._read)
         """A new question and its evidence with the values that they may name. Raises DatabaseUnreadable."""
 
     def write(self, pieces: Iterable[str | Slot], values: Mapping[Variable, Mention]) -> Iterator[str]:
         """The pieces of a query, with these values in its slots."""
-        return (self.roles.write(one, values[one.variable]) if isinstance(one, Slot) else one for one in pieces)
+        for piece in pieces:
+            yield self.roles.write(piece, values[piece.variable]) if isinstance(piece, Slot) else piece
 
     def exchange_values(self, question: str, evidence: str) -> Iterator[Verified]:
         """The queries of the known questions with the same words, with the new values. Raises DatabaseUnreadable."""
@@ -86,38 +96,56 @@ class Learned:
         return self._habits.read(wording, mentions)
 
     def _study(self, pair: Pair, quantities: Sequence[Mention], links: Sequence[Link]) -> Masked:
+        """Counts the habits of a known question, and returns it without its values."""
         texts = list(self._texts.find_mentions(pair.wording, ask=False))
         used = list(dict.fromkeys(link.mention for link in links))
         self._habits.add(pair.wording, [*quantities, *texts], used)
         # A new question shows all columns that hold its texts, so the known ones must too.
         stored = {text.value: text.stored for text in texts}
-        return mask(pair.wording, [replace(one, stored=stored.get(one.value, one.stored)) for one in used])
+        values = [replace(mention, stored=stored.get(mention.value, mention.stored)) for mention in used]
+        return mask_values(pair.wording, values)
 
 
-def _template(
+def _read_stored_texts(source: Source, columns: Columns, links: Iterable[Link]) -> StoredTexts:
+    """Those of the columns of which a known question names a text."""
+    text_links = [link for link in links if link.mention.kind == "text"]
+    names = sorted({link.literal.column for link in text_links})
+    seen = [column_and_text for link in text_links for column_and_text in link.mention.stored.items()]
+    return StoredTexts(source, {name: columns.declared[name] for name in names}, seen)
+
+
+def _make_template(
     known: KnownQuestion,
     pair: Pair,
     links: Sequence[Link],
     columns: Columns,
-    parsed: dict[tuple[str | Slot, ...], Part],
+    parsed: dict[tuple[str | Slot, ...], QueryPart],
 ) -> Template:
-    tokens: list[str | Slot] = [token.text for token in pair.tokens]
+    """`parsed` has the queries that are parsed already, by their tokens, and gets this one."""
+    items: list[str | Slot] = [token.text for token in pair.tokens]
     for literal in pair.literals:
         if literal.is_text:
-            tokens[literal.at] = quote_text(literal.text)
+            items[literal.at] = quote_text(literal.text)
     for link in links:
-        tokens[link.literal.at] = link.slot
-    if (key := tuple(tokens)) not in parsed:
+        items[link.literal.at] = link.slot
+    if (key := tuple(items)) not in parsed:
         parsed[key] = parse_parts(key, columns.of_table)
+    return Template(known=known, pieces=_cut_at_slots(known.sql, pair, items), query=parsed[key])
+
+
+def _cut_at_slots(sql: str, pair: Pair, items: Sequence[str | Slot]) -> tuple[str | Slot, ...]:
+    """`items` has each token of the query, or the slot in its place."""
+    has_comment = "--" in sql or "/*" in sql
     pieces: list[str | Slot] = []
-    start = end = 0
-    commented = "--" in known.sql or "/*" in known.sql
-    for token, item in zip(pair.tokens, tokens, strict=True):
-        at = known.sql.find(token.text, end)
-        if commented and known.sql[end : at + 2].lstrip().startswith(("--", "/*")):  # a comment may repeat the token
-            return Template(known=known, pieces=tuple(x for one in tokens for x in (one, " "))[:-1], query=parsed[key])
-        end = at + len(token.text)
+    piece_start = token_end = 0
+    for token, item in zip(pair.tokens, items, strict=True):
+        token_start = sql.find(token.text, token_end)
+        if has_comment and sql[token_end : token_start + 2].lstrip().startswith(("--", "/*")):
+            # A comment may repeat the token, so its place is unknown. The query is written anew, without comments.
+            spaced = [piece for each in items for piece in (each, " ")]
+            return tuple(spaced[:-1])
+        token_end = token_start + len(token.text)
         if isinstance(item, Slot):
-            pieces += [known.sql[start:at], item]
-            start = end
-    return Template(known=known, pieces=(*pieces, known.sql[start:]), query=parsed[key])
+            pieces += [sql[piece_start:token_start], item]
+            piece_start = token_end
+    return (*pieces, sql[piece_start:])

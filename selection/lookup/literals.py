@@ -39,11 +39,15 @@ class Columns:
         if name in self.of_table.get(owner, ()):
             return f"{owner}.{name}"
         fitting = []
-        for place in (*range(at - 1, -1, -1), *range(at + 1, len(tokens))):
-            if name in self.of_table.get(table := bare(tokens[place].text), ()):
-                if not owner or owner in (bare(token.text) for token in tokens[place + 1 : place + 3]):
-                    return f"{table}.{name}"
-                fitting.append(table)
+        backwards, forwards = range(at - 1, -1, -1), range(at + 1, len(tokens))
+        for place in (*backwards, *forwards):
+            table = bare(tokens[place].text)
+            if name not in self.of_table.get(table, ()):
+                continue
+            aliases = [bare(token.text) for token in tokens[place + 1 : place + 3]]  # with and without AS
+            if not owner or owner in aliases:
+                return f"{table}.{name}"
+            fitting.append(table)
         return f"{fitting[0]}.{name}" if fitting else ""
 
 
@@ -69,7 +73,7 @@ def is_literal(tokens: Sequence[Token], at: int, dialect: str, columns: Containe
         return kind in ("string", "number")
     if dialect != "sqlite" or text[0] != '"' or bare(text) in columns:
         return False
-    return _compared(tokens, at) is not None and not (at + 1 < len(tokens) and tokens[at + 1].text == ".")
+    return _find_compared(tokens, at) is not None and not (at + 1 < len(tokens) and tokens[at + 1].text == ".")
 
 
 def find_literals(tokens: Sequence[Token], dialect: str, columns: Columns) -> list[Literal]:
@@ -82,7 +86,7 @@ def find_literals(tokens: Sequence[Token], dialect: str, columns: Columns) -> li
             text = text[1:-1].replace(text[0] * 2, text[0])
         elif not text.replace(".", "", 1).isdecimal():
             continue
-        left = _compared(tokens, at)
+        left = _find_compared(tokens, at)
         column = "" if left is None else columns.find(tokens, left)
         before = " ".join(token.text.lower() for token in tokens[max(0, at - 2) : at] if token.kind == "op")
         context = column or before or tokens[at - 1].text.lower()
@@ -93,7 +97,7 @@ def find_literals(tokens: Sequence[Token], dialect: str, columns: Columns) -> li
     return found
 
 
-def _compared(tokens: Sequence[Token], at: int) -> int | None:
+def _find_compared(tokens: Sequence[Token], at: int) -> int | None:
     """The place of the last token of what a literal is compared with, through lists, BETWEEN, lower() and upper()."""
     place = at - 1
     while place > 1 and tokens[place].text == "," and tokens[place - 1].kind in ("string", "number", "quoted"):
@@ -107,5 +111,6 @@ def _compared(tokens: Sequence[Token], at: int) -> int | None:
     place -= 2 if tokens[place - 1].text.lower() == "not" else 1
     if tokens[place].text == ")":
         around = {token.text.lower() for token in tokens[max(0, place - 5) : place]}
-        place -= bool(around & {"lower", "upper", "trim"})
+        if around & {"lower", "upper", "trim"}:
+            place -= 1
     return place

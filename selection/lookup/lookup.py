@@ -57,8 +57,8 @@ class Lookup:
         self._learning = threading.Lock()
         self._learned: BoundedCache[tuple[str, str], Learned] = BoundedCache(KEPT_DATABASES)
         self._by_words: dict[str, list[KnownQuestion]] = {}
-        for one in self.known:
-            self._by_words.setdefault(fold_question(one.question), []).append(one)
+        for pair in self.known:
+            self._by_words.setdefault(fold_question(pair.question), []).append(pair)
 
     def propose(self, task: SqlTask, count: int) -> list[Proposal]:
         """At most `count` different queries for the task's question and evidence, the likeliest first.
@@ -68,7 +68,7 @@ class Lookup:
         """
         if count <= 0 or not self.known or not task.databases:
             return []
-        own = [Proposal(one.sql, 1.0, 1.0, one) for one in self._find_same(task)]
+        own = [Proposal(known.sql, likeness=1.0, probability=1.0, known=known) for known in self._find_same(task)]
         distinct: dict[str, Proposal] = {}
         for proposal in chain(own, self._search(task)):
             distinct.setdefault(proposal.sql, proposal)
@@ -80,12 +80,17 @@ class Lookup:
         """The user's own query for this question, or for its words with other values. None also if the known questions
         with these words disagree, as for a name of both a city and a state. Raises DatabaseUnreadable.
         """
-        if own := next((one for one in self._find_same(task) if not one.found), None):
-            return Verified(own.sql, own)
-        if all(one.found for one in self.known) or max(len(task.question), len(task.evidence)) > MAX_CHARS:
+        for known in self._find_same(task):
+            if not known.found:
+                return Verified(known.sql, known)
+        if all(known.found for known in self.known):
             return None
-        like = [one for one in self._learn(task).exchange_values(task.question, task.evidence) if not one.known.found]
-        return like[-1] if len({query_shape(one.sql, task.dialect) for one in like}) == 1 else None
+        if max(len(task.question), len(task.evidence)) > MAX_CHARS:  # the rest would not be compared
+            return None
+        exchanged = self._learn(task).exchange_values(task.question, task.evidence)
+        own = [verified for verified in exchanged if not verified.known.found]
+        shapes = {query_shape(verified.sql, task.dialect) for verified in own}
+        return own[-1] if len(shapes) == 1 else None
 
     def is_unanswerable(self, task: SqlTask) -> bool:
         """Whether the user has said so of this very question."""
@@ -95,27 +100,31 @@ class Lookup:
         """The likest questions with the user's own query, the likest first. Raises DatabaseUnreadable."""
         if not self.known or (learned := self._learn(task)).regression is None:
             return []
-        _, likeness = learned.regression.predict(learned.read(task.question, task.evidence).masked())
-        ranked = (at for at in (-likeness).argsort(kind="stable") if likeness[at] >= LEAST_LIKENESS)
-        distinct: dict[str, KnownQuestion] = {}
-        for template in (learned.templates[at] for at in ranked):
-            if not template.known.found and len(distinct) < count:
-                distinct.setdefault(template.query.key, template.known)
-        return list(distinct.values())
+        reading = learned.read(task.question, task.evidence)
+        _, likeness = learned.regression.predict(reading.masked())
+        by_query: dict[str, KnownQuestion] = {}
+        for number in (-likeness).argsort(kind="stable"):
+            if likeness[number] < LEAST_LIKENESS or len(by_query) >= count:
+                break
+            template = learned.templates[number]
+            if not template.known.found:
+                by_query.setdefault(template.query.key, template.known)
+        return list(by_query.values())
 
     def find_values(self, task: SqlTask) -> list[Mention]:
         """The numbers, dates and stored texts that the question likely means as values. Raises DatabaseUnreadable."""
         if not self.known:
-            return [one for one in Wording(task.question).quantities(day_first=False) if one.written[-1].isdigit()]
+            quantities = Wording(task.question).quantities(day_first=False)
+            return [mention for mention in quantities if mention.written[-1].isdigit()]
         reading = self._learn(task).read(task.question, task.evidence)
-        return [one for one in reading.named if reading.chances[one] >= 0.5 and one.kind != "free"]
+        return [mention for mention in reading.likely if mention.kind != "free"]
 
     def _find_same(self, task: SqlTask) -> list[KnownQuestion]:
-        same = sorted(
-            reversed(self._by_words.get(fold_question(task.question), [])),  # a later line corrects an earlier one
-            key=lambda one: (one.evidence != task.evidence, one.question != task.question),
-        )
-        return [one for one in same if task.evidence in ("", one.evidence)]  # other evidence may name other values
+        """The known questions with these very words, the best first."""
+        same = self._by_words.get(fold_question(task.question), [])
+        # Other evidence may name other values, and a later line corrects an earlier one.
+        fitting = [known for known in reversed(same) if task.evidence in ("", known.evidence)]
+        return sorted(fitting, key=lambda known: (known.evidence != task.evidence, known.question != task.question))
 
     def _learn_words(self, schema: DatabaseSchema) -> Vocabulary:
         return Vocabulary(self.known, schema)
@@ -133,7 +142,9 @@ class Lookup:
         key = (task.dialect, task.databases[0])
         with self._learning:
             if (learned := self._learned.get(key)) is None:
-                source = Source(database=key[1], dialect=key[0], pool=self._pool, budget=BudgetConfig())
+                source = Source(
+                    database=task.databases[0], dialect=task.dialect, pool=self._pool, budget=BudgetConfig()
+                )
                 learned = Learned(self.known, source)
                 self._learned.put(key, learned)
         return learned

@@ -7,6 +7,7 @@ column of its slot, and a number stays fixed if the query computes with it, or a
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 
 from rewards.words import split_words
 from selection.lookup.literals import Literal
@@ -20,29 +21,33 @@ _LAST_DAY = re.compile(r"-(2[89]|3[01])")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class _Place:
-    """One value of a known question."""
+class _Blank:
+    """One value of a known question, for which a new question may have another."""
 
     known: Mention
     variables: frozenset[Variable]
     fixed: bool
+    """The query may be wrong with any other value."""
     copied: bool
     """The query has the value as a text in the question's own form, so another must have the same form."""
 
     def takes(self, mention: Mention, wording: Wording) -> bool:
-        if kind_word(mention) != kind_word(self.known) or (self.fixed and mention.value != self.known.value):
+        if kind_word(mention) != kind_word(self.known):
+            return False
+        if self.fixed and mention.value != self.known.value:
             return False
         if self.known.kind == "text":
-            return all(_is_typed(mention.stored.get(one.role), mention, wording) for one in self.variables)
+            return all(_is_typed(mention.stored.get(variable.role), mention, wording) for variable in self.variables)
         return not self.copied or _DIGIT.sub("0", mention.written) == _DIGIT.sub("0", self.known.written)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Phrasing:
     number: int
-    places: tuple[_Place, ...]
+    """That of its known question."""
+    blanks: tuple[_Blank, ...]
     gaps: tuple[str, ...]
-    """The words before each place, and after the last."""
+    """The words before each blank, and after the last."""
 
 
 def plain_words(text: str) -> str:
@@ -58,39 +63,49 @@ class Phrasings:
     """`pairs` and `links` have one entry for each known question."""
 
     def __init__(self, pairs: Sequence[Pair], links: Sequence[Sequence[Link]]) -> None:
-        self._by_start: dict[str, list[_Phrasing]] = {}
-        for number, (pair, own) in enumerate(zip(pairs, links, strict=True)):
-            places = _find_places(pair, own)
-            ends = [None, *(place.known for place in places), None]
-            gaps = tuple(_gap(pair.wording, *ends[at : at + 2]) for at in range(len(places) + 1))
-            if not any(one.known.overlaps(other.known) for one, other in zip(places, places[1:], strict=False)):
-                self._by_start.setdefault(gaps[0], []).append(_Phrasing(number=number, places=places, gaps=gaps))
+        self._by_first_gap: dict[str, list[_Phrasing]] = {}
+        for number, (pair, own_links) in enumerate(zip(pairs, links, strict=True)):
+            blanks = _find_blanks(pair, own_links)
+            values = [blank.known for blank in blanks]
+            if any(first.overlaps(second) for first, second in pairwise(values)):
+                continue
+            gaps = tuple(_read_gap(pair.wording, before, after) for before, after in pairwise([None, *values, None]))
+            self._by_first_gap.setdefault(gaps[0], []).append(_Phrasing(number=number, blanks=blanks, gaps=gaps))
 
     def match(self, wording: Wording, mentions: Sequence[Mention]) -> Iterator[tuple[int, dict[Variable, Mention]]]:
         """The number of each known question with these words, and the new values of its variables."""
-        for start in dict.fromkeys(_gap(wording, None, one) for one in (*mentions, None)):
-            for phrasing in self._by_start.get(start, ()):
-                for chosen in _align(phrasing, wording, mentions, ()):
-                    taken = zip(phrasing.places, chosen, strict=True)
-                    yield phrasing.number, {variable: one for place, one in taken for variable in place.variables}
+        first_gaps = dict.fromkeys(_read_gap(wording, None, first) for first in (*mentions, None))
+        for first_gap in first_gaps:
+            for phrasing in self._by_first_gap.get(first_gap, ()):
+                for chosen in _fill_blanks(phrasing, wording, mentions, ()):
+                    values: dict[Variable, Mention] = {}
+                    for blank, mention in zip(phrasing.blanks, chosen, strict=True):
+                        values |= dict.fromkeys(blank.variables, mention)
+                    yield phrasing.number, values
 
 
-def _align(
+def _fill_blanks(
     phrasing: _Phrasing, wording: Wording, mentions: Sequence[Mention], chosen: tuple[Mention, ...]
 ) -> Iterator[tuple[Mention, ...]]:
-    at, last = len(chosen), chosen[-1] if chosen else None
-    if at == len(phrasing.places):
-        yield from [chosen] * (_gap(wording, last, None) == phrasing.gaps[at])
+    """Each way to go on from the values `chosen` for the first blanks, so that all gaps are the known ones."""
+    last = chosen[-1] if chosen else None
+    gap = phrasing.gaps[len(chosen)]
+    if len(chosen) == len(phrasing.blanks):
+        if _read_gap(wording, last, None) == gap:
+            yield chosen
         return
-    for one in mentions:
-        follows = last is None or last.end <= one.start
-        if follows and phrasing.places[at].takes(one, wording) and _gap(wording, last, one) == phrasing.gaps[at]:
-            yield from _align(phrasing, wording, mentions, (*chosen, one))
+    blank = phrasing.blanks[len(chosen)]
+    for mention in mentions:
+        follows = last is None or last.end <= mention.start
+        if follows and blank.takes(mention, wording) and _read_gap(wording, last, mention) == gap:
+            yield from _fill_blanks(phrasing, wording, mentions, (*chosen, mention))
 
 
-def _gap(wording: Wording, before: Mention | None, after: Mention | None) -> str:
+def _read_gap(wording: Wording, before: Mention | None, after: Mention | None) -> str:
     gap = wording.between(before, after)
-    return plain_words(gap) + "." * (after is not None and gap.endswith((".", ",")))  # .5 is not 5
+    if after is not None and gap.endswith((".", ",")):  # .5 is not 5
+        return plain_words(gap) + "."
+    return plain_words(gap)
 
 
 def _is_typed(stored: str | None, mention: Mention, wording: Wording) -> bool:
@@ -100,19 +115,26 @@ def _is_typed(stored: str | None, mention: Mention, wording: Wording) -> bool:
     return split_words(stored, names=False) == split_words(mention.written, names=False)
 
 
-def _find_places(pair: Pair, links: Sequence[Link]) -> tuple[_Place, ...]:
+def _find_blanks(pair: Pair, links: Sequence[Link]) -> tuple[_Blank, ...]:
     linked = {link.literal.at for link in links}
-    others = [one for one in pair.literals if one.at not in linked]
-    places = []
-    for mention in sorted({link.mention for link in links}, key=lambda one: one.start):
+    unnamed = [literal for literal in pair.literals if literal.at not in linked]
+
+    def is_fixed(link: Link) -> bool:
+        return _is_bound(link, pair) or any(_may_follow(literal, link) for literal in unnamed)
+
+    blanks = []
+    for mention in sorted({link.mention for link in links}, key=lambda mention: mention.start):
         own = [link for link in links if link.mention is mention]
-        fixed = any(_is_bound(link, pair) or any(_may_follow(other, link) for other in others) for link in own)
-        copied = any(
-            link.slot.form == "written" or (link.slot.form == "padded" and link.literal.text[0] != "0") for link in own
-        )
         variables = frozenset(link.slot.variable for link in own)
-        places.append(_Place(known=mention, variables=variables, fixed=fixed, copied=copied))
-    return tuple(places)
+        fixed = any(map(is_fixed, own))
+        copied = any(map(_is_copied, own))
+        blanks.append(_Blank(known=mention, variables=variables, fixed=fixed, copied=copied))
+    return tuple(blanks)
+
+
+def _is_copied(link: Link) -> bool:
+    """A known '12' does not show whether the 3 is stored as '3' or as '03'."""
+    return link.slot.form == "written" or (link.slot.form == "padded" and link.literal.text[0] != "0")
 
 
 def _is_bound(link: Link, pair: Pair) -> bool:

@@ -12,7 +12,14 @@ from selection.lookup.regression import Masked
 from selection.wording import Mention, Wording, text_key
 
 MAX_MENTIONS = 40
+LIKELY = 0.5
+"""From this chance on, a mention counts as a value."""
+POSSIBLE = 0.25
+"""From this chance on, a query is worse for leaving a mention out."""
+IN_EVIDENCE, QUOTED, CAPITALISED = 0.3, 0.8, 0.45
+"""The chance of a value that the evidence names, of words in quotes, and of unknown words with capitals."""
 _QUOTED = re.compile(r"""(?<!\w)(?:"[^"\n]+"|'[^'\n]+'|“[^”\n]+”)(?!\w)""")
+_YEAR = re.compile("(1[89]|2[01])[0-9]{2}")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -25,111 +32,165 @@ class Reading:
     named: tuple[Mention, ...]
     """The longest mentions. They do not overlap."""
 
+    @property
+    def likely(self) -> list[Mention]:
+        """Those of `named` that count as values."""
+        return [mention for mention in self.named if self.chances[mention] >= LIKELY]
+
     def masked(self) -> Masked:
-        return mask(self.wording, [one for one in self.named if self.chances[one] >= 0.5])
+        return mask_values(self.wording, self.likely)
 
 
 def kind_word(mention: Mention) -> str:
     """What stands for a value among the words of a question."""
-    if mention.kind != "number":
-        return "<text>" if mention.kind == "free" else f"<{mention.kind}>"
-    return "<year>" if re.fullmatch("(1[89]|2[01])[0-9]{2}", mention.value) else "<number>"
+    if mention.kind == "free":
+        return "<text>"
+    if mention.kind == "number" and _YEAR.fullmatch(mention.value):
+        return "<year>"
+    return f"<{mention.kind}>"
 
 
-def mask(wording: Wording, values: Iterable[Mention]) -> Masked:
-    """The question without these values."""
+def mask_values(wording: Wording, values: Iterable[Mention]) -> Masked:
+    """The question with one `kind_word` in place of each of these values."""
     words = list(wording.words)
     columns: set[str] = set()
     for value in values:
-        words[value.start : value.end] = [kind_word(value)] + [""] * (value.end - value.start - 1)
+        for place in value.places:
+            words[place] = ""
+        words[value.start] = kind_word(value)
         columns.update(value.stored)
-    hints = [text_key(word) for word in split_words(wording.text.rpartition("\n")[2])]
-    return Masked(words=[word for word in words[: wording.asked] if word], columns=columns, evidence=hints)
+    question_words = [word for word in words[: wording.asked] if word]
+    # Evidence names columns, so its words are split as names are.
+    evidence = wording.text.rpartition("\n")[2]
+    evidence_words = [text_key(word) for word in split_words(evidence)]
+    return Masked(words=question_words, columns=columns, evidence=evidence_words)
 
 
-def longest(mentions: Iterable[Mention]) -> list[Mention]:
-    """The mentions that overlap no longer one."""
+def keep_longest(mentions: Iterable[Mention]) -> list[Mention]:
+    """The mentions that overlap no longer one. Of two with the same length, a stored text wins."""
     kept: list[Mention] = []
-    for one in sorted(mentions, key=lambda one: (one.start - one.end, one.kind != "text", one.start)):
-        if not any(one.overlaps(other) for other in kept):
-            kept.append(one)
+    for mention in sorted(mentions, key=lambda mention: (-len(mention.places), mention.kind != "text", mention.start)):
+        if not any(map(mention.overlaps, kept)):
+            kept.append(mention)
     return kept
 
 
+def list_covered(mentions: Iterable[Mention]) -> set[int]:
+    """The places of all their words."""
+    return {place for mention in mentions for place in mention.places}
+
+
 class Habits:
-    """How often the known questions mean a phrase as a value."""
+    """How often the known questions mean a phrase as a value. `unstored`: as `StoredTexts.unstored`."""
 
     def __init__(self, unstored: Container[str]) -> None:
         self._unstored = unstored
-        self._free_words = 0
-        self._seen: Counter[str] = Counter()
-        self._used: Counter[str] = Counter()
-        self._plain: Counter[str] = Counter()
+        self._unstored_words = 0
+        """The number of words in values that no row holds."""
+        self._times_seen: Counter[str] = Counter()
+        self._times_used: Counter[str] = Counter()
+        self._plain_uses: Counter[str] = Counter()
+        """For a word or a pair of words: the questions that have it outside of values."""
 
     def add(self, wording: Wording, mentions: Sequence[Mention], used: Sequence[Mention]) -> None:
         """Counts a known question, of whose `mentions` the query has `used`."""
-        for one in (*used, *(one for one in longest(mentions) if not any(map(one.overlaps, used)))):
-            if one.start < wording.asked:
-                self._seen[phrase := _phrase(wording, one)] += 1
-                self._used[phrase] += one in used
-        covered = {at for one in used for at in range(one.start, one.end)}
-        plain = ["" if at in covered else word for at, word in enumerate(wording.words[: wording.asked])]
-        self._plain.update({*plain, *map(" ".join, pairwise(plain))})
-        self._free_words += sum(one.end - one.start for one in used if one.value in self._unstored)
+        unused = [mention for mention in keep_longest(mentions) if not any(map(mention.overlaps, used))]
+        for mention in (*used, *unused):
+            if mention.start >= wording.asked:
+                continue
+            phrase = _phrase_of(wording, mention)
+            self._times_seen[phrase] += 1
+            if mention in used:
+                self._times_used[phrase] += 1
 
-    @cached_property
-    def _novelty(self) -> float:
-        """How likely an unknown word is part of a value. Words seen once stand for the unknown ones (Good-Turing)."""
-        once = sum(count == 1 and " " not in word for word, count in self._plain.items())
-        return (self._free_words + 0.5) / (self._free_words + once + 5)
+        covered = list_covered(used)
+        plain = ["" if place in covered else wording.words[place] for place in range(wording.asked)]
+        self._plain_uses.update({*plain, *_list_pairs(plain)})
+        self._unstored_words += sum(len(mention.places) for mention in used if mention.value in self._unstored)
 
     def read(self, wording: Wording, mentions: Sequence[Mention]) -> Reading:
-        """Weighs the mentions, and adds quoted and unknown words as free texts."""
-        first = {(one.kind, one.value): one for one in sorted(mentions, key=lambda one: -one.start)}
-        mentions = [one for one in mentions if one.start < wording.asked or first[one.kind, one.value] is one]
-        chances = {one: self._chance(wording, one) for one in mentions[:MAX_MENTIONS]}
-        named = longest(one for one, chance in chances.items() if chance >= 0.25)
-        for one, chance in self._free(wording, named):
-            if len(chances) < MAX_MENTIONS:
-                chances[one] = chance
-                named += [one] * (not any(map(one.overlaps, named)))
+        """Gives each mention its chance, and adds quoted and unknown words as free texts."""
+        mentions = _drop_repeats_in_evidence(wording, mentions)[:MAX_MENTIONS]
+        chances = {mention: self._estimate_chance(wording, mention) for mention in mentions}
+        named = keep_longest(mention for mention in mentions if chances[mention] >= POSSIBLE)
+        for mention, chance in self._find_free_texts(wording, list_covered(named)):
+            if len(chances) >= MAX_MENTIONS:
+                break
+            chances[mention] = chance
+            if not any(map(mention.overlaps, named)):
+                named.append(mention)
         return Reading(wording=wording, chances=chances, named=tuple(named))
 
-    def _chance(self, wording: Wording, mention: Mention) -> float:
-        prior = 0.95
-        if mention.start >= wording.asked:
-            return 0.3
-        if mention.kind == "text":
-            words = mention.value.split()
-            plain = min(self._plain[run] for run in [*map(" ".join, pairwise(words))] or words)
-            if len(mention.value) <= 2 or all(self._plain[word] for word in words):
-                prior = (0.4 if len(mention.value) <= 2 else 0.8) / (1 + plain)
-        elif mention.written.lower() == "one":
-            prior = 0.3
-        phrase = _phrase(wording, mention)
-        return (self._used[phrase] + prior) / (self._seen[phrase] + 1)
+    @cached_property
+    def _unknown_word_chance(self) -> float:
+        """How likely an unknown word is part of a value. Words seen once stand for the unknown ones (Good-Turing)."""
+        seen_once = sum(count == 1 and " " not in word for word, count in self._plain_uses.items())
+        return (self._unstored_words + 0.5) / (self._unstored_words + seen_once + 5)
 
-    def _free(self, wording: Wording, named: Sequence[Mention]) -> Iterator[tuple[Mention, float]]:
-        covered = {at for one in named for at in range(one.start, one.end)}
-        runs = {}
+    def _estimate_chance(self, wording: Wording, mention: Mention) -> float:
+        """The share of the known questions with this phrase that use it. The prior counts as one more question."""
+        if mention.start >= wording.asked:
+            return IN_EVIDENCE
+        phrase = _phrase_of(wording, mention)
+        return (self._times_used[phrase] + self._estimate_prior(mention)) / (self._times_seen[phrase] + 1)
+
+    def _estimate_prior(self, mention: Mention) -> float:
+        """Most mentions are values. Not so "one", very short texts, and texts of words that are used plainly."""
+        if mention.kind != "text":
+            return 0.3 if mention.written.lower() == "one" else 0.95
+        words = mention.value.split()
+        plain_uses = min(self._plain_uses[run] for run in _list_pairs(words) or words)
+        if len(mention.value) <= 2:
+            return 0.4 / (1 + plain_uses)
+        if all(self._plain_uses[word] for word in words):
+            return 0.8 / (1 + plain_uses)
+        return 0.95
+
+    def _find_free_texts(self, wording: Wording, covered: set[int]) -> Iterator[tuple[Mention, float]]:
+        """Words in quotes and runs of unknown words, each with its chance."""
+        runs: dict[tuple[int, int], tuple[str, float]] = {}
         for match in _QUOTED.finditer(wording.text):
             start, end = wording.places(match)
             if start < end <= wording.asked and not covered.issuperset(range(start, end)):
-                runs[start, end] = match[0][1:-1], 0.8
-        for novel, group in groupby(
-            range(wording.asked), lambda at: at not in covered and not self._plain[wording.words[at]]
-        ):
-            if novel:
-                places = list(group)
-                written = wording.written(places[0], places[-1] + 1)
-                is_name = places[0] > 0 and written.istitle()
-                runs.setdefault((places[0], places[-1] + 1), (written, max(0.45 * is_name, self._novelty)))
+                runs[start, end] = match[0][1:-1], QUOTED
+
+        def is_unknown(place: int) -> bool:
+            return place not in covered and not self._plain_uses[wording.words[place]]
+
+        for unknown, group in groupby(range(wording.asked), is_unknown):
+            if not unknown:
+                continue
+            places = list(group)
+            start, end = places[0], places[-1] + 1
+            written = wording.written(start, end)
+            chance = self._unknown_word_chance
+            if start > 0 and written.istitle():
+                chance = max(chance, CAPITALISED)
+            runs.setdefault((start, end), (written, chance))
+
         for (start, end), (written, chance) in runs.items():
             yield Mention(start=start, end=end, kind="free", value=text_key(written), written=written), chance
 
 
-def _phrase(wording: Wording, mention: Mention) -> str:
+def _drop_repeats_in_evidence(wording: Wording, mentions: Sequence[Mention]) -> list[Mention]:
+    """A value counts in the evidence only where it stands for the first time."""
+    first: dict[tuple[str, str], Mention] = {}
+    for mention in sorted(mentions, key=lambda mention: -mention.start):
+        first[mention.kind, mention.value] = mention
+    return [
+        mention
+        for mention in mentions
+        if mention.start < wording.asked or first[mention.kind, mention.value] is mention
+    ]
+
+
+def _list_pairs(words: Sequence[str]) -> list[str]:
+    return [f"{first} {second}" for first, second in pairwise(words)]
+
+
+def _phrase_of(wording: Wording, mention: Mention) -> str:
     """Whether a number is a value shows in the words after it."""
-    if mention.kind == "number":
-        return " ".join([mention.value, *wording.words[mention.end : mention.end + 2]])
-    return mention.value
+    if mention.kind != "number":
+        return mention.value
+    following = wording.words[mention.end : mention.end + 2]
+    return " ".join([mention.value, *following])

@@ -76,6 +76,10 @@ class Space:
         lengths = np.sqrt(weighted.power(2).sum(axis=1))
         self.matrix = weighted.multiply(1 / np.maximum(lengths, 1e-9)[:, None]).tocsr()
 
+    def cosines_of_rows(self) -> Vector:
+        """(rows, rows)."""
+        return (self.matrix @ self.matrix.T).toarray()
+
     def cosines(self, terms: Iterable[str]) -> Vector:
         """With each row."""
         vector, unseen = np.zeros(len(self._numbers)), 0
@@ -97,6 +101,11 @@ def _correlations(terms: csr_array, fragments: csr_array) -> coo_array:
     return both
 
 
+def _spread_evenly(count: int, most: int) -> NDArray[np.int_]:
+    """At most so many places among `count`."""
+    return np.unique(np.linspace(0, count - 1, min(count, most)).astype(int))
+
+
 def _kernel(words: Vector, runs: Vector, columns: Vector, evidence: Vector) -> Vector:
     said = 0.8 * words + 0.2 * runs + 0.25 * columns + 0.4 * evidence
     return said + 0.6 * said * said + 0.1  # the square learns what two terms say together
@@ -113,14 +122,16 @@ class Regression:
         """(known questions, fragments), with the fragments in the order of `numbers`."""
         terms = [question.terms() for question in questions]
         self._plain = Space([[*words, *runs] for words, runs, _, _ in terms])
-        taught = np.unique(np.linspace(0, len(questions) - 1, min(len(questions), MAX_TAUGHT)).astype(int))
+        taught = _spread_evenly(len(questions), MAX_TAUGHT)
         targets = self.matrix[taught]
-        self._spaces = [Space(rows, targets) for rows in zip(*(terms[at] for at in taught), strict=True)]
+        taught_terms = [terms[at] for at in taught]
+        # One space for each sort of terms.
+        self._spaces = [Space(rows, targets) for rows in zip(*taught_terms, strict=True)]
         self._targets = targets.T.tocsr()
-        kernel = _kernel(*((space.matrix @ space.matrix.T).toarray() for space in self._spaces))
+        kernel = _kernel(*(space.cosines_of_rows() for space in self._spaces))
         kernel[np.diag_indices_from(kernel)] += RIDGE
         self._factor = cho_factor(kernel, overwrite_a=True, check_finite=False)
-        self.skill = self._skill()
+        self.skill = self._measure_skill()
         """The share of the fragments' variance that it predicts for a question that is left out, from 0 to 1."""
         self._words, matrix = incidence([question.words for question in questions])
         self._told = _correlations(matrix, self.matrix).tocsr()
@@ -131,9 +142,9 @@ class Regression:
             for word in name:
                 self._naming.setdefault(word, []).append(number)
 
-    def _skill(self) -> float:
+    def _measure_skill(self) -> float:
         count = self._targets.shape[1]
-        sample = np.unique(np.linspace(0, count - 1, min(count, CHECKED)).astype(int))
+        sample = _spread_evenly(count, CHECKED)
         units = np.zeros((count, len(sample)))
         units[sample, np.arange(len(sample))] = 1
         inverse = cho_solve(self._factor, units, check_finite=False)
@@ -164,7 +175,8 @@ class Regression:
             told[self._naming.get(word, []), at] = NAMED
             if (row := self._words.get(word)) is not None:
                 own = slice(*self._told.indptr[row : row + 2])
-                told[self._told.indices[own], at] = np.maximum(told[self._told.indices[own], at], self._told.data[own])
+                fragments, correlations = self._told.indices[own], self._told.data[own]
+                told[fragments, at] = np.maximum(told[fragments, at], correlations)
         return told
 
     def strangeness(self, question: Masked) -> float:

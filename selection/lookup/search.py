@@ -20,7 +20,7 @@ from selection.lookup.learned import Learned
 from selection.lookup.ranking import Features, score_features, to_probabilities
 from selection.lookup.reading import Reading
 from selection.lookup.regression import Regression
-from selection.lookup.tree import Part, flatten, join_tokens
+from selection.lookup.tree import QueryPart, flatten, join_tokens
 
 KNOWN = 24
 """Known queries that are scored, of those whose slots the question can fill."""
@@ -40,7 +40,7 @@ UNFILLED_MISFIT = 2.0
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ScoredQuery:
-    query: Part
+    query: QueryPart
     origin: int
     """The place of the template that it was made from."""
     likeness: float
@@ -144,7 +144,7 @@ class BeamSearch:
             if filled == KNOWN:
                 return
 
-    def _score(self, query: Part, origin: int, changes: int) -> ScoredQuery:
+    def _score(self, query: QueryPart, origin: int, changes: int) -> ScoredQuery:
         # Changes may lead to a known query. It then counts as that of its likest question.
         same_query = self._learned.by_query.get(query.key, [])
         if same_query:

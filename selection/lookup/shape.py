@@ -1,10 +1,14 @@
 """The shape of a query: what stays of it when its values are masked."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, groupby
 
 from rewards.sql.dialect import dialect_named
+from rewards.sql.query import Token
 from selection.lookup.literals import bare, is_literal
 from selection.lookup.tree import Column, Item, Select, key_of, parse_parts
+
+_SAME_OPERATOR = {"<>": "!=", "==": "="}
 
 
 def query_shape(sql: str, dialect_name: str) -> str:
@@ -18,31 +22,51 @@ def query_shape(sql: str, dialect_name: str) -> str:
     tokens = dialect_named(dialect_name).lex(sql)
     if tokens is None:
         return " ".join(sql.lower().split())
+    query = parse_parts(_mask_literals(tokens, dialect_name), {})
+    words = [word for word in _write_items(query.items, frozenset()) if word not in ("inner", "asc")]
+    return " ".join(_number_aliases(words))
+
+
+def _mask_literals(tokens: Sequence[Token], dialect_name: str) -> list[str]:
     masked: list[str] = []
     for at, token in enumerate(tokens):
         if not is_literal(tokens, at, dialect_name):
-            masked.append({"<>": "!=", "==": "="}.get(token.text, token.text))
+            masked.append(_SAME_OPERATOR.get(token.text, token.text))
             continue
-        if masked[-1:] == ["-"] and tokens[at - 2].kind == "op" and tokens[at - 2].text != ")":
+        is_negative = masked[-1:] == ["-"] and tokens[at - 2].kind == "op" and tokens[at - 2].text != ")"
+        if is_negative:
             masked.pop()
         masked.append("?")
-    words = [word for word in _words(parse_parts(masked, {}).items, frozenset()) if word not in ("inner", "asc")]
-    given = (words[at + 1] for at in range(len(words) - 1) if words[at] == "as" and words[at + 2 : at + 3] != [")"])
-    names = {name: f"a{number}" for number, name in enumerate(dict.fromkeys(given), 1)}
-    return " ".join(".".join(names.get(piece, piece) for piece in word.split(".")) for word in words)
+    return masked
 
 
-def _words(items: Iterable[Item], tables: frozenset[str]) -> Iterator[str]:
+def _number_aliases(words: list[str]) -> Iterator[str]:
+    numbered: dict[str, str] = {}
+    for at, word in enumerate(words[:-1]):
+        is_cast = words[at + 2 : at + 3] == [")"]
+        if word == "as" and not is_cast:
+            numbered.setdefault(words[at + 1], f"a{len(numbered) + 1}")
+    for word in words:
+        yield ".".join(numbered.get(name, name) for name in word.split("."))
+
+
+def _write_items(items: Iterable[Item], tables: frozenset[str]) -> Iterator[str]:
+    """A column loses its table if that is the only one of `tables`."""
     for item in items:
         if isinstance(item, Select):
-            conditions = sorted(list(_words(part.items, item.tables)) for part in item.parts if part.clause == "where")
-            for part in item.parts:
-                if part.clause != "where":
-                    yield from _words(part.items, item.tables)
-                while part.clause == "where" and conditions:
-                    yield "and" if len(conditions) < sum(one.clause == "where" for one in item.parts) else "where"
-                    yield from conditions.pop(0)
+            yield from _write_select(item)
         elif isinstance(item, Column) and tables == {bare(item.table)}:
             yield bare(item.name)
         else:
             yield key_of(item)
+
+
+def _write_select(select: Select) -> Iterator[str]:
+    for clause, parts in groupby(select.parts, key=lambda part: part.clause):
+        written = [list(_write_items(part.items, select.tables)) for part in parts]
+        if clause != "where":
+            yield from chain.from_iterable(written)
+            continue
+        for number, condition in enumerate(sorted(written)):
+            yield "and" if number else "where"
+            yield from condition

@@ -6,7 +6,7 @@ LIMIT 1 is. So it counts only where most known queries with this number in this 
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import NamedTuple
@@ -18,6 +18,11 @@ from selection.wording import Mention, Wording, text_key
 
 _RUN = re.compile(r"[0-9]+(?:\.[0-9]+)?")
 _YEAR_FIRST = re.compile("[12][0-9]{3}-")
+_YEAR_LAST = re.compile(r"\b([0-9]{1,2})[-/.]([0-9]{1,2})[-/.][0-9]{4}")
+_EITHER_ORDER = re.compile(r"\b(0?[1-9]|1[012])[-/.](0?[1-9]|1[012])[-/.][0-9]{4}")
+LEAST_RATE, LEAST_OF_BEST = 0.3, 0.7
+"""For a number or date to be a slot: the least share of the queries with this literal in this place whose question
+names it. The second is relative to the best literal for the same words."""
 
 
 class Variable(NamedTuple):
@@ -47,6 +52,11 @@ class Slot:
     """lower or upper: the case of a text. padded: a number has two digits. written: a date is as it was typed."""
     plus: int = 0
     """Added to a number: the end of a range whose start is named."""
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether the value is only a part of the literal, as in '%Rex%'."""
+        return bool(self.before or self.after)
 
     def write(self, value: str) -> str:
         """The literal for a value."""
@@ -81,6 +91,8 @@ class Pair:
 
 
 class Link(NamedTuple):
+    """A literal of a known query, the slot that it becomes, and the words of the question that name it."""
+
     literal: Literal
     slot: Slot
     mention: Mention
@@ -88,124 +100,175 @@ class Link(NamedTuple):
 
 def reads_day_first(pairs: Sequence[Pair]) -> bool:
     """Whether the known questions mean the third of June by 03/06, and not the sixth of March."""
-    votes = 0
+    day_first = month_first = 0
     for pair in pairs:
-        for first, second in re.findall(r"\b([0-9]{1,2})[-/.]([0-9]{1,2})[-/.][0-9]{4}", pair.wording.text):
-            votes += (int(first) > 12) - (int(second) > 12)
-        if re.search(r"\b(0?[1-9]|1[012])[-/.](0?[1-9]|1[012])[-/.][0-9]{4}", pair.wording.text):
-            for day_first in (True, False):
-                days = [one.value for one in pair.wording.quantities(day_first=day_first) if one.kind != "number"]
-                votes += (1 if day_first else -1) * any(day in one.text for day in days for one in pair.literals)
-    return votes > 0
+        for first, second in _YEAR_LAST.findall(pair.wording.text):
+            day_first += int(first) > 12
+            month_first += int(second) > 12
+        if _EITHER_ORDER.search(pair.wording.text):
+            day_first += _has_date(pair, day_first=True)
+            month_first += _has_date(pair, day_first=False)
+    return day_first > month_first
+
+
+def _has_date(pair: Pair, *, day_first: bool) -> bool:
+    """Whether the query has a date of the question, if that is read in this order."""
+    dates = [mention.value for mention in pair.wording.quantities(day_first=day_first) if mention.kind != "number"]
+    return any(date in literal.text for date in dates for literal in pair.literals)
 
 
 def link_values(pairs: Sequence[Pair], quantities: Sequence[Sequence[Mention]]) -> list[list[Link]]:
     """The slots of each pair. `quantities` has the numbers and dates of each question."""
-    possible = [list(_possible(pair, named)) for pair, named in zip(pairs, quantities, strict=True)]
-    seen = Counter(place for pair in pairs for place in {(one.context, one.text) for one in pair.literals})
-    named = Counter(place for links in possible for place in {(one.context, one.text) for one, _, _ in links})
+    possible = [_find_possible_links(pair, own) for pair, own in zip(pairs, quantities, strict=True)]
+    times_seen: Counter[tuple[str, str]] = Counter()
+    times_named: Counter[tuple[str, str]] = Counter()
+    for pair, links in zip(pairs, possible, strict=True):
+        times_seen.update({(literal.context, literal.text) for literal in pair.literals})
+        times_named.update({(link.literal.context, link.literal.text) for link in links})
+
+    def rate(literal: Literal) -> float:
+        place = literal.context, literal.text
+        share = (times_named[place] + 1) / (times_seen[place] + 1)
+        # The 1 that keeps the first row is nearly never a value, however few queries show that.
+        return share / 2 if literal.text in ("0", "1") else share
+
     linked = []
     for pair, links in zip(pairs, possible, strict=True):
-        rates = [(named[one.context, one.text] + 1) / (seen[one.context, one.text] + 1) for one, _, _ in links]
-        # The 1 that keeps the first row is nearly never a value, however few queries show that.
-        rates = [rate / 2 if link.literal.text in ("0", "1") else rate for link, rate in zip(links, rates, strict=True)]
-        best: dict[Mention, float] = {}
-        for link, rate in zip(links, rates, strict=True):
-            best[link.mention] = max(rate, best.get(link.mention, 0.0))
-        kept = [
-            link
-            for link, rate in zip(links, rates, strict=True)
-            if link.mention.kind == "text" or rate >= max(0.3, 0.7 * best[link.mention])
-        ]
-        linked.append(_ranked([*kept, *_range_ends(pair, kept)]))
+        kept = []
+        for link in links:
+            best = max(rate(rival.literal) for rival in links if rival.mention is link.mention)
+            if link.mention.kind == "text" or rate(link.literal) >= max(LEAST_RATE, LEAST_OF_BEST * best):
+                kept.append(link)
+        linked.append(_assign_ranks([*kept, *_link_range_ends(pair, kept)]))
     return linked
 
 
-def _possible(pair: Pair, quantities: Sequence[Mention]) -> Iterator[Link]:
+def _find_possible_links(pair: Pair, quantities: Sequence[Mention]) -> list[Link]:
+    """Long texts get their words first. Numbers and dates get what is left."""
+    links = []
     texts: dict[str, Mention] = {}
-    rest = []
-    for literal in sorted(pair.literals, key=lambda one: -len(one.text)):
-        if link := _text_link(pair, literal, texts):
-            yield link
+    other_literals = []
+    for literal in sorted(pair.literals, key=lambda literal: -len(literal.text)):
+        if link := _link_text(pair, literal, texts):
+            links.append(link)
         else:
-            rest.append(literal)
-    free = [one for one in quantities if not any(one.overlaps(text) for text in texts.values())]
-    free.sort(key=lambda one: (one.kind == "number", one.start))
-    taken: dict[Mention, str] = {}
-    for literal in sorted(rest, key=lambda one: one.at):
-        links = [Link(literal, slot, one) for one in free if (slot := _quantity_slot(literal, one))]
-        if links:
-            # A question that has a number twice may mean two values.
-            asked = [link for link in links if link.mention.start < pair.wording.asked] or links
-            link = min(asked, key=lambda one: taken.get(one.mention, literal.context) != literal.context)
-            taken.setdefault(link.mention, literal.context)
-            yield link
+            other_literals.append(literal)
+
+    free = [mention for mention in quantities if not any(map(mention.overlaps, texts.values()))]
+    free.sort(key=lambda mention: (mention.kind == "number", mention.start))
+    contexts: dict[Mention, str] = {}
+    for literal in sorted(other_literals, key=lambda literal: literal.at):
+        if link := _link_quantity(pair, literal, free, contexts):
+            contexts.setdefault(link.mention, literal.context)
+            links.append(link)
+    return links
 
 
-def _text_link(pair: Pair, literal: Literal, texts: dict[str, Mention]) -> Link | None:
+def _link_text(pair: Pair, literal: Literal, texts: dict[str, Mention]) -> Link | None:
+    """`texts` has the mentions of the pair's other texts by their keys, and gets this one."""
     if not (literal.is_text and literal.column):
         return None
     core = literal.text.strip("%") if literal.is_pattern else literal.text
     key = text_key(core)
     if not key or key.replace(" ", "").isdigit() or (literal.is_pattern and "%" in core):
         return None
-    words, run = pair.wording.words, key.split()
-    for start in (at for at, word in enumerate(words) if word == run[0] and words[at : at + len(run)] == run):
-        end = start + len(run)
-        written = pair.wording.written(start, end)
-        mention = Mention(start=start, end=end, kind="text", value=key, written=written, stored={literal.column: core})
-        if key not in texts and not any(mention.overlaps(other) for other in texts.values()):
-            texts[key] = mention
     if key not in texts:
-        return None
+        for start, end in _find_run(pair.wording.words, key.split()):
+            written, stored = pair.wording.written(start, end), {literal.column: core}
+            mention = Mention(start=start, end=end, kind="text", value=key, written=written, stored=stored)
+            if not any(map(mention.overlaps, texts.values())):
+                texts[key] = mention
+                break
+        else:
+            return None
     before, _, after = literal.text.partition(core)
-    near = {token.text.lower() for token in pair.tokens[max(0, literal.at - 7) : literal.at]}
-    form = next((case for case in ("lower", "upper") if case in near), "")
-    return Link(
-        literal, Slot(variable=Variable("text", literal.column), before=before, after=after, form=form), texts[key]
-    )
+    slot = Slot(variable=Variable("text", literal.column), before=before, after=after, form=_read_case(pair, literal))
+    return Link(literal, slot, texts[key])
 
 
-def _quantity_slot(literal: Literal, mention: Mention) -> Slot | None:
+def _find_run(words: list[str], run: list[str]) -> Iterator[tuple[int, int]]:
+    for start, word in enumerate(words):
+        end = start + len(run)
+        if word == run[0] and words[start:end] == run:
+            yield start, end
+
+
+def _read_case(pair: Pair, literal: Literal) -> str:
+    """lower or upper, if that function stands shortly before the literal; else ''."""
+    before = {token.text.lower() for token in pair.tokens[max(0, literal.at - 7) : literal.at]}
+    for case in ("lower", "upper"):
+        if case in before:
+            return case
+    return ""
+
+
+def _link_quantity(
+    pair: Pair, literal: Literal, mentions: Sequence[Mention], contexts: Mapping[Mention, str]
+) -> Link | None:
+    """`contexts` has the mentions that other literals have taken, each with the context of the first of these."""
+    links = []
+    for mention in mentions:
+        make_slot = _make_number_slot if mention.kind == "number" else _make_date_slot
+        if slot := make_slot(literal, mention):
+            links.append(Link(literal, slot, mention))
+    links = [link for link in links if link.mention.start < pair.wording.asked] or links
+    # A question that has a number twice may mean two values.
+    for link in links:
+        if contexts.get(link.mention, literal.context) == literal.context:
+            return link
+    return links[0] if links else None
+
+
+def _make_date_slot(literal: Literal, date: Mention) -> Slot | None:
+    for form, value in (("", date.value), ("written", date.written)):
+        before, found, after = literal.text.partition(value)
+        if found and literal.is_text and not before.strip("%"):
+            return Slot(variable=Variable(date.kind, literal.column), after=after, before=before, form=form)
+    return None
+
+
+def _make_number_slot(literal: Literal, number: Mention) -> Slot | None:
+    """The number must be the only one of the literal, as in '-3 year', or the year of its date."""
     text = literal.text
-    if mention.kind != "number":
-        for form, value in (("", mention.value), ("written", mention.written)):
-            before, found, after = text.partition(value)
-            if found and literal.is_text and not before.strip("%"):
-                return Slot(variable=Variable(mention.kind, literal.column), after=after, before=before, form=form)
-        return None
     runs = list(_RUN.finditer(text))
-    if not (len(runs) == 1 or _YEAR_FIRST.match(text)) or Decimal(runs[0][0]) != Decimal(mention.value):
+    if len(runs) != 1 and not _YEAR_FIRST.match(text):
         return None
-    before, after = text[: runs[0].start()], text[runs[0].end() :]
-    if before[-1:].isalpha():
+    digits = runs[0]
+    before, after = text[: digits.start()], text[digits.end() :]
+    if Decimal(digits[0]) != Decimal(number.value) or before[-1:].isalpha():
         return None
-    padded = literal.is_text and len(text) == 2 and text.isdigit()
-    role = literal.column or (
-        f"{before}#{after}" if before or after else f"{literal.context} {len(text) * literal.is_text}"
-    )
-    variable = Variable("number", role)
-    return Slot(variable=variable, quoted=literal.is_text, before=before, after=after, form="padded" * padded)
+
+    if literal.column:
+        role = literal.column
+    elif before or after:
+        role = f"{before}#{after}"
+    else:
+        role = f"{literal.context} {len(text) if literal.is_text else 0}"  # '2021' is a year, and '03' a month
+    is_padded = literal.is_text and len(text) == 2 and text.isdigit()
+    form = "padded" if is_padded else ""
+    return Slot(variable=Variable("number", role), quoted=literal.is_text, before=before, after=after, form=form)
 
 
-def _range_ends(pair: Pair, links: Sequence[Link]) -> Iterator[Link]:
+def _link_range_ends(pair: Pair, links: Sequence[Link]) -> Iterator[Link]:
     """In BETWEEN 40 AND 49 for "in their 40s", the end moves with the start."""
     by_place = {link.literal.at: link for link in links}
     for end in pair.literals:
         start = by_place.get(end.at - 2)
-        if start and end.at not in by_place and pair.tokens[end.at - 3].text.lower() == "between":
-            if start.literal.text.isdecimal() and end.text.isdecimal() and start.mention.kind == "number":
-                yield Link(end, replace(start.slot, plus=int(end.text) - int(start.literal.text)), start.mention)
+        if start is None or end.at in by_place or pair.tokens[end.at - 3].text.lower() != "between":
+            continue
+        if start.mention.kind == "number" and start.literal.text.isdecimal() and end.text.isdecimal():
+            width = int(end.text) - int(start.literal.text)
+            yield Link(end, replace(start.slot, plus=width), start.mention)
 
 
-def _ranked(links: Sequence[Link]) -> list[Link]:
-    starts: dict[Variable, list[int]] = {}
+def _assign_ranks(links: Sequence[Link]) -> list[Link]:
+    """Numbers the values that have the same kind and role, in the order of the question."""
+    starts: dict[Variable, set[int]] = {}
     ranked = []
-    for link in sorted(links, key=lambda one: one.mention.start):
-        earlier = starts.setdefault(link.slot.variable, [])
-        if link.mention.start not in earlier:
-            earlier.append(link.mention.start)
-        if len(earlier) > 1:
-            link = link._replace(slot=replace(link.slot, variable=link.slot.variable._replace(rank=len(earlier) - 1)))
-        ranked.append(link)
+    for literal, slot, mention in sorted(links, key=lambda link: link.mention.start):
+        so_far = starts.setdefault(slot.variable, set())
+        so_far.add(mention.start)
+        if len(so_far) > 1:
+            slot = replace(slot, variable=slot.variable._replace(rank=len(so_far) - 1))
+        ranked.append(Link(literal, slot, mention))
     return ranked
