@@ -24,15 +24,15 @@ _SENTENCE_END = re.compile(r"[.?!;:]\s|\n")
 
 _FILLERS = frozenset(
     "a about all also am among an and any are as at be been but by called can could did do does e each find for from "
-    "get give had has have he her his how i if in indicate into is it its know let many me much my named of on or our "
-    "out please provide s she so t tell than that the their them there these they this those to up us want was we were "
-    "what when where which who whom whose will with would you".split()
+    "get gets give gives had has have he her his how i if in indicate indicates into is it its know let many me much "
+    "my named of on or our out please provide provides s she so t tell tells than that the their them there these "
+    "they this those to up us want was we were what when where which who whom whose will with would you".split()
 )
 """Words that say nothing about the subject, as they are typed: "can" is one, and "cans" is none."""
 _REQUESTS = frozenset("display like list name need show state".split())
 """Fillers where they ask for something, as in "State the price". Elsewhere they are things: "in which state"."""
 _BEFORE_REQUEST = frozenset("please kindly you i we would d".split())
-_AFTER_REQUEST = frozenset("the its their his her all me us out down whether".split())
+_AFTER_REQUEST = frozenset("the its their his her all any me us out down whether".split())
 _AFTER_THING = frozenset("with where that whose having in".split())
 
 _BELOW_TWENTY = (
@@ -168,6 +168,8 @@ class Wording:
         if word not in _REQUESTS:
             return word in _FILLERS
         following = "" if self._begins_sentence(place + 1) else self._lower_word(place + 1)
+        if (word, following) == ("list", "of"):
+            return True
         if self._begins_sentence(place):
             return following not in _AFTER_THING
         return self._lower_word(place - 1) in _BEFORE_REQUEST or following in _AFTER_REQUEST

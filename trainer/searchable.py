@@ -1,4 +1,4 @@
-"""For which questions a run searches queries. It is apart from trainer/search, which most runs never import."""
+"""For which questions a run searches queries. It is apart from trainer/search, which is slow to import."""
 
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask

@@ -16,6 +16,7 @@ from selection.wording import Wording
         ("What is its city and state? The first.", "city state first"),
         ("State with the most lamps?", "state most lamp"),
         ("Can you show cans that are not on the list?", "can not list"),
+        ("Give a list of the list prices that Ann gives", "list price ann"),
         ("Does Doe have shows?", "doe show"),
     ],
 )
