@@ -9,6 +9,8 @@ from rollout.container import free_memory
 from rollout.errors import ContextTooSmall, ModelFolderMissing, NotEnoughMemory, TokenizerMismatch
 
 GIB = 2**30
+_LONGEST_HEADER = 100_000_000
+"""Bytes; the limit of the safetensors format."""
 _HEADROOM = 1.15
 """Memory for activations and the loader's temporary copies, as a share of weights and cache."""
 
@@ -67,6 +69,19 @@ def list_shards(folder: Path) -> list[Path]:
     if not (isinstance(named, dict) and all(isinstance(file, str) for file in named.values())):
         raise ModelFolderMissing(f"the weight_map of {index} is damaged: download it again")
     return sorted({folder / file for file in named.values()})
+
+
+def read_header(file: Path) -> tuple[dict[str, Any], int, int]:
+    """The header, the offset of the data, and the size of the file. Raises ModelFolderMissing."""
+    try:
+        with file.open("rb") as opened:
+            length, size = int.from_bytes(opened.read(8), "little"), file.stat().st_size
+            header = json.loads(opened.read(length)) if length <= min(size - 8, _LONGEST_HEADER) else None
+    except (OSError, ValueError, RecursionError) as error:
+        raise ModelFolderMissing(f"{file} cannot be read as safetensors: {error}") from error
+    if not isinstance(header, dict):
+        raise ModelFolderMissing(f"{file} cannot be read as safetensors: it has no header")
+    return header, 8 + length, size
 
 
 def _check_weights(folder: Path) -> None:

@@ -12,7 +12,7 @@ from pathlib import Path
 import numpy as np
 from safetensors import safe_open
 
-from rollout.native.tensors import read_header
+from rollout.preflight import read_header
 
 UP, DOWN = ".up", ".down"
 _ALIGNMENT = 8

@@ -1,6 +1,5 @@
 """Finds a model's tensors in its safetensors files. Each has the shape that the config says, and lies in its file."""
 
-import json
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -11,13 +10,11 @@ import numpy as np
 
 from rollout.errors import ModelFolderMissing
 from rollout.native.shape import Shape, Unsupported
-from rollout.preflight import list_weight_files
+from rollout.preflight import list_weight_files, read_header
 
 FORMATS = {"F32": "<f4", "BF16": "<u2", "F16": "<f2"}
 """How numpy reads each, in the order of `enum format` in weights.h."""
 EMBEDDING, OUTPUT, FINAL_NORM = "model.embed_tokens.weight", "lm_head.weight", "model.norm.weight"
-_LONGEST_HEADER = 100_000_000
-"""Bytes; the limit of the format."""
 _COMPARED_BYTES = 2**20
 
 
@@ -108,19 +105,6 @@ def _list_tensors(shape: Shape) -> Iterator[tuple[str, tuple[int, ...]]]:
             yield f"model.layers.{layer}.{name}.weight", sizes
             if name.partition(".")[2] in shape.biased:
                 yield f"model.layers.{layer}.{name}.bias", sizes[:1]
-
-
-def read_header(file: Path) -> tuple[dict[str, Any], int, int]:
-    """The header, the offset of the data, and the size of the file. Raises ModelFolderMissing."""
-    try:
-        with file.open("rb") as opened:
-            length, size = int.from_bytes(opened.read(8), "little"), file.stat().st_size
-            header = json.loads(opened.read(length)) if length <= min(size - 8, _LONGEST_HEADER) else None
-    except (OSError, ValueError, RecursionError) as error:
-        raise ModelFolderMissing(f"{file} cannot be read as safetensors: {error}") from error
-    if not isinstance(header, dict):
-        raise ModelFolderMissing(f"{file} cannot be read as safetensors: it has no header")
-    return header, 8 + length, size
 
 
 def _locate(name: str, sizes: tuple[int, ...], file: Path, entry: Any, start: int, size: int) -> Tensor:
