@@ -34,8 +34,8 @@ from tests.dogs import write_dogs
 from trainer.batch.batcher import Batcher
 from trainer.data import checked, rendered
 from trainer.pipeline.conversations import Conversations
-from trainer.plan.advice import build_or_advise
 from trainer.plan.build import Plan
+from trainer.plan.choice import checked_plan
 from trainer.plan.machine import assumed
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.corpus import build_corpus
@@ -202,7 +202,7 @@ def test_credit_that_cannot_work_is_refused(settings: str, message: str) -> None
 def test_the_plan_refuses_shared_rows_for_linear_attention() -> None:
     def planned(*settings: str) -> Plan:
         config = load(TrainConfig, "train", ["experiment=dialog_9b", "data.root=x", *settings])
-        return build_or_advise(config, shape_of(config.model), assumed)
+        return checked_plan(config, shape_of(config.model), assumed)
 
     assert planned().nodes == 1
     for stage in ("learner", "sft"):

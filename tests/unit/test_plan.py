@@ -21,9 +21,9 @@ from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from rollout.shape import PUBLISHED, ModelShape, ShapeUnknown, from_config, shape_of, to_config
 from rollout.tasks import load_tasks
-from trainer.plan.advice import advice, applied, build_or_advise
+from trainer.plan.advice import advice, applied, describe_advice
 from trainer.plan.build import build, rollout_of
-from trainer.plan.choice import choose
+from trainer.plan.choice import checked_plan, choose
 from trainer.plan.estimate import (
     GIB,
     Device,
@@ -265,13 +265,11 @@ def with_its_choice(settings: TrainConfig) -> TrainConfig:
 
 def advised(settings: TrainConfig) -> list[str] | None:
     """The settings that a refusal names; None: nothing is refused. Raises AssertionError for a refusal without."""
-    said = refusal(settings)
-    if said is None:
+    if refusal(settings) is None:
         return None
-    named = re.search(r"it fits with ((?:[\w.]+=\S+ ?)+); as it is, it needs a device of (\d+) GiB$", said)
+    said = describe_advice(settings, shape_of(settings.model), assumed)
+    named = re.fullmatch(r"it fits with ((?:[\w.]+=\S+ ?)+)", said)
     assert named, said
-    larger = on_devices_of(settings, int(named[2]))
-    build(larger, shape_of(larger.model), assumed(larger))
     return named[1].split()
 
 
@@ -282,7 +280,7 @@ def build_with(settings: TrainConfig, change: dict[str, object]) -> None:
 
 def refusal(settings: TrainConfig) -> str | None:
     try:
-        build_or_advise(settings, shape_of(settings.model), assumed)
+        build_with(settings, {})
     except PlanImpossible as error:
         return str(error)
     return None
@@ -339,11 +337,11 @@ def test_advice_costs_speed_before_devices_and_devices_before_what_is_learned() 
 def test_a_machine_that_no_setting_fits_is_said_so() -> None:
     settings = load(TrainConfig, "train", ["experiment=quickstart", "plan.process_gib=1e6"])
     with pytest.raises(PlanImpossible, match="none of the changes that were tried fits this machine$"):
-        build_or_advise(settings, shape_of(settings.model), assumed)
+        checked_plan(settings, shape_of(settings.model), assumed)
     small = Machine(nodes=1, gpus_per_node=0, gpu_bytes=0.0, host_bytes=9.5 * GIB, source="s")
     cache = load(TrainConfig, "train", ["experiment=quickstart", "rollout.engine.kv_cache_gib=4"])
     with pytest.raises(PlanImpossible, match=r"it fits with rollout\.engine\.kv_cache_gib=(\S+)$") as told:
-        build_or_advise(cache, shape_of(cache.model), lambda _: small)
+        checked_plan(cache, shape_of(cache.model), lambda _: small)
     fitting = load(TrainConfig, "train", ["experiment=quickstart", str(told.value).split()[-1]])
     build(fitting, shape_of(fitting.model), small)
 

@@ -46,18 +46,6 @@ class Lever:
     """Alternatives, from the smallest change to the largest."""
 
 
-def build_or_advise(config: TrainConfig, shape: ModelShape, machine_of: MachineOf) -> Plan:
-    """The plan. Raises PlanImpossible with the sums and with a change that would fit."""
-    check_layers(config, shape)
-    machine = machine_of(config)
-    try:
-        return build(config, shape, machine)
-    except PlanImpossible as error:
-        least = _least_device(config, shape, machine)
-        larger = f"; as it is, it needs a device of {least} GiB" if least else ""
-        raise PlanImpossible(f"{error}; {describe_advice(config, shape, machine_of)}{larger}") from error
-
-
 def check_layers(config: TrainConfig, shape: ModelShape) -> None:
     """Raises PlanImpossible if the settings do not suit the model's layers, on any machine."""
     if shape.linear_layers and config.shares_prefixes:
@@ -293,15 +281,6 @@ def _option(name: str) -> dict[str, Any]:
 def shown(change: Change) -> list[str]:
     """The change as overrides."""
     return [f"{name}={str(value).lower() if isinstance(value, bool) else value}" for name, value in change.items()]
-
-
-def _least_device(config: TrainConfig, shape: ModelShape, machine: Machine) -> int | None:
-    """Memory of the smallest device for the plan as it is, GiB; None when device memory is not the problem."""
-
-    def fits(gib: int) -> bool:
-        return _builds(config, shape, dataclasses.replace(machine, gpu_bytes=float(gib * GIB)))
-
-    return find_least(fits, 0, LARGEST_GIB) if config.cluster.accelerator == "gpu" else None
 
 
 def find_least(fits: Callable[[int], bool], low: int, high: int) -> int | None:

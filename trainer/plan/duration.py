@@ -9,6 +9,10 @@ from conf.schema.root import TrainConfig
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.shape import ModelShape
 from rollout.tasks import TaskSet, load_tasks
+from rollout.tasks.practice import load_practice
+from trainer.plan.minutes import estimate_minutes
+from trainer.plan.probe import probe_core
+from trainer.plan.tokens import count_tokens
 from trainer.searchable import can_search
 
 
@@ -24,11 +28,6 @@ def describe_duration(config: TrainConfig, shape: ModelShape, policy: Path | Non
         return "no minutes: they need a pretrained model that is on this machine"
     if config.environment.type != "none" or config.reads_own_answers:
         return "no minutes: they are not modelled for episodes of several turns"
-    # A job runs on a cluster, and is not sent their code.
-    from trainer.plan.minutes import estimate_minutes
-    from trainer.plan.probe import probe_core
-    from trainer.plan.tokens import count_tokens
-
     try:
         tasks = tasks or load_tasks(config.data)
         if can_search(config, tasks):
@@ -46,6 +45,4 @@ def describe_duration(config: TrainConfig, shape: ModelShape, policy: Path | Non
 
 
 def _with_practice(tasks: TaskSet, config: TrainConfig) -> TaskSet:
-    from rollout.tasks.practice import load_practice  # only a job with plans is sent its code
-
     return replace(tasks, sft=load_practice(Path(config.sft.cache)))
