@@ -102,10 +102,12 @@ class BudgetConfig(Section):
     sqlite: SqliteBudget = SqliteBudget()
     duckdb: DuckdbBudget = DuckdbBudget()
     postgres: PostgresBudget = PostgresBudget()
-    retries: ClassVar[bool] = True
-    """Whether a query that has used up `cpu_s` gets a second try."""
     keeps_months: ClassVar[bool] = False
     """Whether an interval with months or years becomes the engine's text, and not a number of days that it is not."""
+
+    def for_second_try(self) -> "BudgetConfig | None":
+        """The limits of a query that has used up `cpu_s`, before they are doubled. None: it gets no second try."""
+        return self
 
     def describe_timeout(self) -> str:
         """The error of a query that has used up `cpu_s` for the last time."""

@@ -13,10 +13,8 @@ from fastapi import HTTPException, Request
 from operate.ask.engine import STOP
 
 T = TypeVar("T")
-FEWEST_WAITING, MOST_WAITING = 12, 48
-"""So many requests may always wait, and no more than so many."""
-LONGEST_WAIT_S = 10.0
-"""Between the two, a request is refused if it would likely wait longer."""
+MOST_WAITING = 256
+"""A program may send all its questions at once, so they wait however long that takes."""
 BUSY, CLIENT_LEFT = 429, 499
 
 
@@ -51,8 +49,8 @@ class Admission:
     def _admit(self) -> None:
         with self._counting:
             waiting = self.under_way - self._workers
-            wait_s = waiting * self._usual_s / self._workers
-            if waiting >= MOST_WAITING or (waiting >= FEWEST_WAITING and wait_s > LONGEST_WAIT_S):
+            if waiting >= MOST_WAITING:
+                wait_s = waiting * self._usual_s / self._workers
                 retry = {"Retry-After": str(max(1, round(wait_s / 2)))}
                 raise HTTPException(BUSY, "the server is busy: try again in a few seconds", retry)
             self.under_way += 1

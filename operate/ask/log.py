@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from conf.errors import QuorumError
-from conf.schema.data import JsonlData
+from conf.schema.data import DialogsData, JsonlData
 from conf.terminal import say
 from curation.single_table.schema import create_table
 from operate.ask.asker import Question, task_of
@@ -22,6 +22,7 @@ from operate.ask.model import AskedModel
 from operate.ask.training_file import TrainingFile
 from records.files import Json
 from rewards.sql.dialect import dialect_named
+from rollout.tasks.carriers import DatabasesMissing
 from selection.answer import VotedAnswer
 
 SUFFIX = ".jsonl"
@@ -43,7 +44,16 @@ def open_log(arguments: Namespace, model: AskedModel) -> TrainingFile | None:
     if data is not None and not all(os.path.exists(one) for one in (data.train, data.heldout) if one):
         say(f"warning: the questions of {model.name} are not here, so {arguments.log} may get one that it holds out")
         data = None
-    log = TrainingFile(data or JsonlData(train=str(file), database=locate_database(arguments.db)), file=file)
+    if data is not None:
+        try:
+            return _open_checked(data, file)
+        except DatabasesMissing:
+            say(f"warning: the database of {model.name} has moved, so {arguments.log} may get a held-out question")
+    return _open_checked(JsonlData(train=str(file), database=locate_database(arguments.db)), file)
+
+
+def _open_checked(data: JsonlData | DialogsData, file: Path) -> TrainingFile:
+    log = TrainingFile(data, file=file)
     log.check()
     return log
 

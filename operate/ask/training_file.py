@@ -29,7 +29,7 @@ from rewards.carriers import SqlTask
 from rewards.record_keys import parse_cells, read_keyed
 from rewards.sql.files import on_server
 from rewards.tables.records import RECORD_SUFFIXES
-from rollout.tasks.carriers import TaskSet
+from rollout.tasks.carriers import DatabasesMissing, TaskSet
 from rollout.tasks.dialogs import PLACE, load_own
 from rollout.tasks.jsonl import FIELDS, load_jsonl, read_question_records
 
@@ -241,7 +241,16 @@ class TrainingFile:
             return load_own(self._data.model_copy(update=alone))
         whole = dict.fromkeys(("sft", "train_size", "heldout_size"))
         unsplit = dict.fromkeys(("heldout_share", "heldout_databases") if self._is_other else ())
-        return load_jsonl(self._data.model_copy(update=alone | whole | unsplit))
+        data = self._data.model_copy(update=alone | whole | unsplit)
+        try:
+            return load_jsonl(data)
+        except DatabasesMissing:
+            is_split = data.heldout_share or data.heldout_databases
+            is_unread = data.database and not on_server(data.database) and not os.path.isfile(data.database)
+            if is_split or is_unread:
+                raise
+            # A log may outlive the databases of its lines.
+            return TaskSet(sft=(), train=(), heldout=())
 
     def _replace(self, content: bytes) -> None:
         """Unlike `write_atomically`, this keeps a link and who may read the user's file."""

@@ -12,6 +12,7 @@ from conf.schema.reward import BudgetConfig
 from rewards.sql.files import on_server
 from rewards.sql.growth import DEFAULT, MIB_PER_S, fit_memory_mib, grow_budget, measure_file_mib
 from rewards.sql.growth import MIB as MIB
+from rewards.sql.processes.dispatch import CPU_AGAIN
 
 LEAST_S = {"sqlite": 1.0}
 """The time limit on an empty database. Most wrong candidates that reach it are joins without a condition."""
@@ -33,10 +34,22 @@ _MEMORY = {"sqlite": "sqlite.heap_mib", "duckdb": "duckdb.memory_mib", "postgres
 
 
 class TimeLimit(BudgetConfig):
-    """The budget of a question that somebody waits for. No verdict depends on it, so there is no second try."""
+    """The budget of a question that somebody waits for.
 
-    retries: ClassVar[bool] = False
+    Its short time ends a join that multiplies rows. A query that is slow for another reason, such as long texts, gets a
+    second try with the limits of training, which count its steps.
+    """
+
+    trained: BudgetConfig | None = None
+    """None: there is no second try."""
     keeps_months: ClassVar[bool] = True
+
+    def for_second_try(self) -> BudgetConfig | None:
+        if self.trained is None:
+            return None
+        sqlite = self.sqlite.model_copy(update={"vm_steps": self.trained.sqlite.vm_steps})
+        postgres = self.postgres.model_copy(update={"cost": self.trained.postgres.cost})
+        return self.model_copy(update={"cpu_s": self.trained.cpu_s, "sqlite": sqlite, "postgres": postgres})
 
     def describe_timeout(self) -> str:
         return (
@@ -45,6 +58,8 @@ class TimeLimit(BudgetConfig):
 
     def describe_excess(self, error: str, dialect: str) -> str:
         name = _find_limit(error, dialect)
+        if name in ("sqlite.vm_steps", "postgres.cost"):  # only a second try counts them
+            return self.describe_timeout()
         if name not in ("rows", "bytes", "sql_chars", _MEMORY.get(dialect, "rows")):
             return error
         # Not in a checkpoint, which an edited file would damage.
@@ -69,7 +84,7 @@ def name_limit(error: str, budget: BudgetConfig, database: str, dialect: str) ->
 def answering_budget(trained: BudgetConfig, database: str, dialect: str, timeout: float | None = None) -> BudgetConfig:
     """The budget of all queries for one question: they see this moment as now, and have a limit of time but none of
     steps. Without `timeout` (seconds) it follows the size of the database, and is no less than a limit that was raised
-    for training. Raises DatabaseUnreadable.
+    for training. A query that training's limits allow then always runs. Raises DatabaseUnreadable.
     """
     size_mib = measure_mib(database)
     seconds = min(MOST_S, LEAST_S.get(dialect, OTHER_LEAST_S) + size_mib // MIB_PER_S)
@@ -77,7 +92,9 @@ def answering_budget(trained: BudgetConfig, database: str, dialect: str, timeout
         seconds = max(seconds, trained.cpu_s)
     seconds = timeout or seconds
     memory = fit_memory_mib(size_mib)
+    has_second_try = timeout is None and seconds < CPU_AGAIN * trained.cpu_s
     own = {
+        "trained": trained if has_second_try else None,
         "clock": datetime.now(UTC).replace(tzinfo=None).isoformat(" ", "milliseconds"),
         "follows_size": False,
         "cpu_s": seconds,

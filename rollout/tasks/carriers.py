@@ -13,6 +13,11 @@ from rewards.carriers import SqlTask
 NEW = "improve:new"
 """The `source` of the lines that a round of `quorum improve` learns first."""
 
+
+class DatabasesMissing(DataError):
+    """data.database is not there, or the database of no line is."""
+
+
 DropReason = Literal[
     "database missing",
     "database unreadable",

@@ -19,7 +19,7 @@ from rewards.outcomes import is_bare
 from rewards.record_keys import parse_cells, read_keyed
 from rewards.sql.files import SERVER, SUFFIXES, engine_of, instance_files, on_server
 from rewards.words import split_words
-from rollout.tasks.carriers import NEW, DataError, Dropped, TaskSet, Trace
+from rollout.tasks.carriers import NEW, DatabasesMissing, DataError, Dropped, TaskSet, Trace
 from rollout.tasks.heldout import hold_out, hold_out_share
 from rollout.tasks.messages import MESSAGE_FIELDS, MessageRow, read_message_row
 from rollout.tasks.records import Loaded, Record, evenly_spaced, with_databases
@@ -120,7 +120,7 @@ def read_split(
     no gold and no database. Raises DataError.
     """
     if config.database is not None and not on_server(config.database) and not os.path.isfile(config.database):
-        raise DataError(f"data.database={config.database}: there is no such file")
+        raise DatabasesMissing(f"data.database={config.database}: there is no such file")
     records = evenly_spaced(read_question_records(file, config.columns), size)
     loaded, traces = read_tasks(config, file, records, split, imitates=imitates)
     places = {_task_id(record, split): record.where for record in records}

@@ -7,7 +7,7 @@ from typing import TypeVar
 from rewards.carriers import SqlTask
 from rewards.tables.records import Record, read_json_lines, read_json_list, read_parquet
 from rewards.tables.records import read_records as read_questions
-from rollout.tasks.carriers import DataError, Dropped
+from rollout.tasks.carriers import DatabasesMissing, Dropped
 
 __all__ = [
     "Loaded",
@@ -32,9 +32,9 @@ class Loaded:
 
 
 def with_databases(found: Loaded, advice: str) -> Loaded:
-    """The loaded tasks, if at least one of their databases exists. Otherwise raises DataError with `advice`."""
+    """The loaded tasks, if at least one of their databases exists. Otherwise raises DatabasesMissing with `advice`."""
     if found.dropped and not found.tasks:
-        raise DataError(
+        raise DatabasesMissing(
             f"not one database of {len(found.dropped)} questions is there: {advice} (first: {found.dropped[0].detail})"
         )
     return found

@@ -14,6 +14,7 @@ from conf.terminal import cell
 from operate.ask.many import format_table, json_value
 from operate.ask.model import open_model
 from rewards.carriers import SqlTask
+from rewards.sql import budgets
 from rewards.sql.budgets import answering_budget, fit_budget
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.growth import DEFAULT, MIB
@@ -90,6 +91,16 @@ def test_a_question_has_a_limit_of_time_and_none_of_steps(pool, tmp_path):
     stopped = run(pool, small, FAR.format(10**12), answering_budget(DEFAULT, small, "sqlite", 0.2))
     assert stopped.error.startswith("over the time limit of 0.2 s: raise it with --timeout SECONDS")
     assert pool.restarts == restarts + 1
+
+
+def test_a_slow_query_of_few_steps_gets_the_second_try_of_training(pool, tmp_path, monkeypatch):
+    monkeypatch.setitem(budgets.LEAST_S, "sqlite", 0.02)
+    small = write_dogs(tmp_path / "dogs.sqlite", [])
+    texts = FAR.format(2000) + " WHERE replace(printf('%.50000c', 'a') || i, 'a', 'bb') != ''"
+    assert run(pool, small, texts, answering_budget(DEFAULT, small, "sqlite", 0.02)).error_kind == "timeout"
+    assert run(pool, small, texts, answering_budget(DEFAULT, small, "sqlite")).rows == ((2000,),)
+    endless = run(pool, small, FAR.format(10**12), answering_budget(DEFAULT, small, "sqlite"))
+    assert endless.error.startswith("over the time limit of 0.02 s")
 
 
 @pytest.mark.parametrize(("mib", "seconds", "steps"), [(1, 1, 20e6), (10, 2, 20e6), (50, 7, 220e6), (9000, 600, 2e9)])

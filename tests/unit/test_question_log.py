@@ -64,6 +64,17 @@ def test_a_table_outside_the_logs_folder_gets_made_rows(ask, tmp_path: Path) -> 
     assert build(config(tmp_path, f"input={log}", "valid=0", "test=0")).made == (1, 1)
 
 
+def test_a_log_goes_on_after_the_database_of_its_lines_has_moved(ask, tmp_path: Path) -> None:
+    write_dogs(tmp_path / "dogs.sqlite", [("rex", 3)])
+    log = tmp_path / "accepted.jsonl"
+    earlier = json.dumps({"question": "How many?", "database": "last_month.sqlite", "sql": "SELECT count(*) FROM dog"})
+    log.write_text(f"{earlier}\n")
+    words = ("--db", str(tmp_path / "dogs.sqlite"), "--log", str(log), "How old?")
+    assert ask(*words, reply="y\n", sql="SELECT age FROM dog") == 0
+    first, second = log.read_text().splitlines()
+    assert (first, json.loads(second)["sql"]) == (earlier, "SELECT age FROM dog")
+
+
 def test_accepted_questions_about_a_database_are_tasks(ask, tmp_path: Path) -> None:
     write_dogs(tmp_path / "dogs.sqlite", [("rex", 3)])
     log = tmp_path / "accepted.jsonl"

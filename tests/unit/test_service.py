@@ -120,6 +120,14 @@ def test_a_new_model_that_cannot_answer_leaves_the_former_serving(project, serve
     assert (served.ask("How many dogs?")["version"], served.service.current.problem) == (3, "")
 
 
+def test_a_hundred_questions_at_once_all_wait_and_are_answered(served):
+    with ThreadPoolExecutor(100) as threads:
+        waiting = [threads.submit(served.call, "ask", {"question": SLOW}) for _ in range(100)]
+        wait_until(lambda: served.metric("questions_under_way") == 100)
+        served.model.go.set()
+        assert [one.result().status_code for one in waiting] == [200] * 100
+
+
 def test_too_many_questions_are_refused_at_once_and_feedback_still_comes_in(served, monkeypatch):
     monkeypatch.setattr(admission, "MOST_WAITING", 2)
     id, room = served.ask("How many dogs?")["id"], LOCAL_WORKERS + 2

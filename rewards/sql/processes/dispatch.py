@@ -190,7 +190,7 @@ class QueryBatch:
         for answer in answers:
             pending = slot.sent.popleft()
             made = _execution(answer, self._engine) if pending.blamed is None else _own_doing(pending.blamed, answer)
-            if made.error_kind == "too_large" and made.error:
+            if made.error_kind in ("too_large", "timeout") and made.error:
                 made = replace(made, error=pending.query.budget.describe_excess(made.error, pending.query.dialect))
             self._outcome.put(pending.index, made)
         self._counts.events += len(answers)
@@ -222,8 +222,9 @@ class QueryBatch:
             return
         if code == -signal.SIGPROF:
             pending.cpu_tries += 1
-            if pending.cpu_tries == 1 and pending.query.budget.retries:
-                pending.request = self._engine.request(pending.query, pending.request[0], cpu_budgets=CPU_AGAIN)
+            if pending.cpu_tries == 1 and (second := pending.query.budget.for_second_try()) is not None:
+                again = replace(pending.query, budget=second)
+                pending.request = self._engine.request(again, pending.request[0], cpu_budgets=CPU_AGAIN)
                 self._waiting.append(pending)
                 return
             message = pending.query.budget.describe_timeout()
