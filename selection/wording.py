@@ -100,6 +100,8 @@ class Mention:
     written: str
     stored: Mapping[str, str] = field(default_factory=dict)
     """For a text: its spelling in each column that holds it."""
+    ambiguous: frozenset[str] = frozenset()
+    """The columns that hold several spellings, such as MW and mW, of which the question has none exactly."""
 
     @property
     def places(self) -> range:

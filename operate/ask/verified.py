@@ -64,10 +64,18 @@ class VerifiedQuestions:
         """The user's query for a question that stands alone. Raises DatabaseUnreadable."""
         if task.earlier:
             return None
-        found = [one.verify(task) for one in self._list_added(task)]
-        if self._lookup and (own := self._lookup.verify(task)) and self._is_kept(own.known):
-            found.append(own)
-        usable = (one for one in found if one and not self._is_rejected(task, one.sql))
+        sources = [*self._list_added(task), self._lookup or NO_LOOKUP]
+        usable = []
+        for place, source in enumerate(sources):
+            found = source.verify(task)
+            if found is None or self._is_rejected(task, found.sql):
+                continue
+            if source is self._lookup and not self._is_kept(found.known):
+                continue
+            # A correction ends what the earlier line stood for, also where it takes no other values itself.
+            is_corrected = any(newer.has_question(found.known.question) for newer in sources[:place])
+            if not (found.exchanged and (is_corrected or self._is_rejected(found.known, found.known.sql))):
+                usable.append(found)
         best = min(usable, key=lambda one: one.exchanged, default=None)
         return None if best and best.exchanged and self.is_unanswerable(task) else best
 
@@ -159,7 +167,8 @@ class _File:
         tasks = [one for one in lines if one.has_gold and (self._lookup or one.id.startswith(CONFIRMED))]
         learned = {(one.question, one.sql) for one in (self._lookup or NO_LOOKUP).known if not one.found}
         added: dict[str, list[KnownQuestion]] = {}
-        for task in tasks:
+        newest = {(task.question, task.evidence, _place(task)): task for task in tasks}
+        for task in newest.values():
             if not any((task.question, sql) in learned for sql in task.gold_sqls):
                 known = KnownQuestion(task.question, task.gold_sqls[0], task.evidence)
                 added.setdefault(_place(task), []).append(known)

@@ -22,7 +22,7 @@ Now "How many dogs are there in York?" is asked (search.py):
     SELECT count(*) FROM dog WHERE dog.city = 'York'
 
 "How old is Ace?" has the very words of a known question, so phrasings.py gives it that query with 'Ace' as a verified
-one. vocabulary.py finds the words that no known question has.
+one, by the rules of exchange.py. vocabulary.py finds the words that no known question has.
 """
 
 from selection.lookup.carriers import KnownQuestion, Proposal, Verified

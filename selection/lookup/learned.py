@@ -83,12 +83,15 @@ class Learned:
         for piece in pieces:
             yield self.roles.write(piece, values[piece.variable]) if isinstance(piece, Slot) else piece
 
-    def exchange_values(self, question: str, evidence: str) -> Iterator[Verified]:
-        """The queries of the known questions with the same words, with the new values. Raises DatabaseUnreadable."""
+    def exchange_values(self, question: str, evidence: str) -> Iterator[tuple[Verified, bool]]:
+        """The queries of the known questions with the same words, with the new values, and whether each is proven
+        (exchange.py). Raises DatabaseUnreadable.
+        """
         reading = self.read(question, evidence)
-        for number, values in self._phrasings.match(reading.wording, list(reading.chances)):
+        for number, values, is_proven in self._phrasings.match(reading.wording, list(reading.chances)):
             template = self.templates[number]
-            yield Verified("".join(self.write(template.pieces, values)), template.known, exchanged=True)
+            sql = "".join(self.write(template.pieces, values))
+            yield Verified(sql, template.known, exchanged=True), is_proven
 
     def _read(self, question: str, evidence: str) -> Reading:
         wording = Wording(question, evidence)

@@ -1,5 +1,6 @@
 """The look-up as its callers see it. It learns from the known questions when a database is first asked about."""
 
+import re
 import threading
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
@@ -24,6 +25,7 @@ KEPT_DATABASES = 4
 """Databases whose stored texts stay in memory."""
 LEAST_LIKENESS = 0.1
 """Of a known question that is shown as a similar one."""
+_TEXT = re.compile(r"""['"]([^'"]+)['"]""")
 
 
 class Lookup:
@@ -82,15 +84,20 @@ class Lookup:
         """
         for known in self._find_same(task):
             if not known.found:
-                return Verified(known.sql, known)
+                return self._respell(known, task)
         if all(known.found for known in self.known):
             return None
         if max(len(task.question), len(task.evidence)) > MAX_CHARS:  # the rest would not be compared
             return None
         exchanged = self._learn(task).exchange_values(task.question, task.evidence)
-        own = [verified for verified in exchanged if not verified.known.found]
-        shapes = {query_shape(verified.sql, task.dialect) for verified in own}
-        return own[-1] if len(shapes) == 1 else None
+        own = [(verified, is_proven) for verified, is_proven in exchanged if not verified.known.found]
+        shapes = {query_shape(verified.sql, task.dialect) for verified, _ in own}
+        proven = [verified for verified, is_proven in own if is_proven]
+        return proven[-1] if proven and len(shapes) == 1 else None
+
+    def has_question(self, question: str) -> bool:
+        """Whether a known question has these very words."""
+        return fold_question(question) in self._by_words
 
     def is_unanswerable(self, task: SqlTask) -> bool:
         """Whether the user has said so of this very question."""
@@ -118,6 +125,19 @@ class Lookup:
             return [mention for mention in quantities if mention.written[-1].isdigit()]
         reading = self._learn(task).read(task.question, task.evidence)
         return [mention for mention in reading.likely if mention.kind != "free"]
+
+    def _respell(self, known: KnownQuestion, task: SqlTask) -> Verified | None:
+        """The query of a question with the same words. Their letter case counts where a column holds both MW and mW."""
+        texts = _TEXT.findall(known.sql)
+        if all(text in task.question for text in texts if text in known.question):
+            return Verified(known.sql, known)
+        learned = self._learn(task)
+        if any(mention.ambiguous for mention in learned.read(task.question, task.evidence).likely):
+            return None
+        for verified, is_proven in learned.exchange_values(task.question, task.evidence):
+            if verified.known == known and not set(_TEXT.findall(verified.sql)) <= set(texts):
+                return verified if is_proven else None
+        return Verified(known.sql, known)
 
     def _find_same(self, task: SqlTask) -> list[KnownQuestion]:
         """The known questions with these very words, the best first."""

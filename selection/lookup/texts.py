@@ -100,7 +100,12 @@ class StoredTexts:
             spellings = _group_by_column(self._index.get(key)) | _group_by_column(asked.get(key))
             stored = {name: _choose_spelling(texts, wording.text) for name, texts in spellings.items()}
             written = wording.written(start, end)
-            yield Mention(start=start, end=end, kind="text", value=key, written=written, stored=stored)
+            ambiguous = frozenset(
+                name for name, texts in spellings.items() if _is_ambiguous(stored[name], texts, wording.text)
+            )
+            yield Mention(
+                start=start, end=end, kind="text", value=key, written=written, stored=stored, ambiguous=ambiguous
+            )
 
     def _read_columns(self, columns: Mapping[str, tuple[str, str]]) -> None:
         quoted = dialect_named(self._source.dialect).quoted
@@ -155,6 +160,11 @@ def _group_by_column(entries: Iterable[tuple[str, str]]) -> dict[str, list[str]]
     for column, text in entries:
         spellings.setdefault(column, []).append(text)
     return spellings
+
+
+def _is_ambiguous(chosen: str, spellings: Sequence[str], question: str) -> bool:
+    rivals = [text for text in spellings if text != chosen and text.casefold() == chosen.casefold()]
+    return bool(rivals) and chosen not in question
 
 
 def _choose_spelling(spellings: Sequence[str], question: str) -> str:

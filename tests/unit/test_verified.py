@@ -123,10 +123,14 @@ def test_the_training_file_counts_from_the_moment_it_changes(lookup, asking, tmp
     write_lines(file, database, tricks)
     assert (verified.verify(asking("How many tricks")).sql, verified.verify(old)) == (tricks["sql"], None)
 
-    months = "SELECT 12 * age FROM dog WHERE name = '{}'"
+    highest = "SELECT max(age) FROM dog WHERE name = '{}'"
     first = {"question": "How old is Rex?", "sql": AGE.format("Rex")}
-    write_lines(file, database, first, first | {"sql": months.format("Rex")})
-    assert verified.verify(old).sql == months.format("Bo")
+    write_lines(file, database, first, first | {"sql": highest.format("Rex")})
+    assert verified.verify(old).sql == highest.format("Bo")
+    write_lines(file, database, first, first | {"sql": "SELECT 12 * age FROM dog WHERE name = 'Rex'"})
+    assert verified.verify(old) is None  # 12 may depend on the dog, and the first line is corrected
+    write_lines(file, database, first, first | {"sql": "SELECT 12345"}, first)
+    assert verified.verify(asking("How old is Rex?")).sql == first["sql"]
     assert verified.verify(asking("How old is Rex?", earlier=(("Who is Rex?", "SELECT 1"),))) is None
 
 
@@ -143,6 +147,16 @@ def test_a_model_without_a_look_up_takes_only_what_a_chat_has_added(asking, tmp_
         Verified("SELECT 2", KnownQuestion("Dogs?", "SELECT 2"))
     ] * 2
     assert capsys.readouterr().err.count("do not count for verified answers") == 1
+
+
+def test_a_line_that_was_called_wrong_verifies_no_other_value(asking, tmp_path, lookup):
+    file, database = tmp_path / "train.jsonl", asking("").databases[0]
+    line = {"question": "Who lives in Leeds?", "sql": "SELECT name FROM owner WHERE city = 'Leeds'"}
+    write_lines(file, database, line)
+    verified = VerifiedQuestions(lookup, JsonlData(train=str(file)))
+    assert verified.verify(asking("Who lives in Hull?")).exchanged
+    verified.judge(asking(line["question"]), right=None, wrong=line["sql"])
+    assert [verified.verify(asking(f"Who lives in {town}?")) for town in ("Hull", "'Leeds'")] == [None, None]
 
 
 def test_a_verdict_counts_at_once_and_can_be_taken_back(lookup, asking):
