@@ -16,9 +16,13 @@ from conf.schema.benchmark import (
     DemoBenchmark,
     DialogBenchmark,
     JsonlBenchmark,
+    ModelSource,
     SpiderBenchmark,
 )
+from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
+from conf.shipped import SHIPPED
+from records.model_folder import read_choice
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -50,7 +54,7 @@ class JobSettings:
     cpus: int
     """CPUs that its actors request from Ray."""
     starter: str | None = None
-    """The setting model.starter of a training."""
+    """See `find_starter`."""
 
 
 def take_address(overrides: Sequence[str]) -> tuple[str | None, list[str]]:
@@ -110,8 +114,13 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSetti
 
 
 def find_starter(config: BaseModel) -> str | None:
-    """The setting model.starter of a training."""
-    return config.model.starter if isinstance(config, TrainConfig) and config.model.type == "pretrained" else None
+    """The adapters that a job needs: those of model.starter, or of the shipped model that model.path names."""
+    model = dict(config).get("model")
+    if isinstance(model, PretrainedModel) and model.starter is not None:
+        return model.starter
+    if isinstance(model, PretrainedModel | ModelSource) and model.path in SHIPPED:
+        return read_choice(model.path).starter
+    return None
 
 
 def _name(config: BaseModel) -> str:

@@ -41,6 +41,8 @@ class PackageTooLarge(QuorumError):
 def source_files(root: Path, module: str = "trainer") -> list[Path]:
     """The files to send for a job that runs `module`, relative to `root`, in order."""
     own = module.partition(".")[0]
+    if own not in PACKAGES:  # a module of the cluster's own may import any of ours
+        own = PACKAGES[-1]
     below = list(PACKAGES[: PACKAGES.index(own)])
     if own in SIDE_BY_SIDE:
         below = [package for package in below if package not in SIDE_BY_SIDE]

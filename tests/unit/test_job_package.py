@@ -42,6 +42,11 @@ def test_no_job_is_a_sweep(tmp_path, flag):
         prepare(KINDS["train",], ["experiment=quickstart", flag], tmp_path)
 
 
+def test_a_benchmark_of_the_shipped_model_is_sent_its_adapters(tmp_path):
+    settings = prepare(KINDS["bench", "demo"], ["model.path=smollm2_135m_sql", "output=out"], tmp_path)
+    assert settings.starter == "smollm2_135m"
+
+
 def test_a_resumed_job_gets_its_starter_again(monkeypatch):
     given = {}
     monkeypatch.setattr(submit, "submit", lambda address, **keywords: given.update(keywords))
