@@ -6,7 +6,7 @@ from functools import partial
 
 from measure.hosts.network import Host, Network, wait_for
 
-HEAD = "ray start --head --block --port=6379 --dashboard-host=0.0.0.0 --disable-usage-stats"
+HEAD = "python -m rewards.ray_quiet start --head --block --port=6379 --dashboard-host=0.0.0.0 --disable-usage-stats"
 WORKER = "ray start --block --address=head:6379 --disable-usage-stats"
 HEALTH = "ray health-check --address 127.0.0.1:6379"
 VARIABLES = {"RAY_USAGE_STATS_ENABLED": "0", "VLLM_NO_USAGE_STATS": "1", "RAY_AUTH_MODE": "token"}

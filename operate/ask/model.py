@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal
 
+from conf.errors import ConfigError
 from conf.installation import device_of, installed
 from conf.processes import ENGINE
 from conf.processor import choose_dtype
@@ -167,7 +168,7 @@ def choose_source(named: str | None, *, has_database: bool) -> str:
     if named is not None:
         return named
     if not has_database:
-        raise NotUsable("name a project, or a database with --db FILE")
+        raise ConfigError("a project is required, or a database with --db FILE")
     return SHIPPED[0]
 
 

@@ -6,7 +6,7 @@ import logging
 import re
 import sqlite3
 import sys
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import cache
 from pathlib import Path
 
@@ -265,7 +265,8 @@ def with_its_choice(settings: TrainConfig) -> TrainConfig:
 
 def advised(settings: TrainConfig) -> list[str] | None:
     """The settings that a refusal names; None: nothing is refused. Raises AssertionError for a refusal without."""
-    if refusal(settings) is None:
+    with suppress(PlanImpossible):
+        build_with(settings, {})
         return None
     said = describe_advice(settings, shape_of(settings.model), assumed)
     named = re.fullmatch(r"it fits with ((?:[\w.]+=\S+ ?)+)", said)
@@ -280,7 +281,7 @@ def build_with(settings: TrainConfig, change: dict[str, object]) -> None:
 
 def refusal(settings: TrainConfig) -> str | None:
     try:
-        build_with(settings, {})
+        checked_plan(settings, shape_of(settings.model), assumed)
     except PlanImpossible as error:
         return str(error)
     return None
@@ -476,5 +477,6 @@ def test_too_few_devices_and_too_little_host_memory_are_mended_by_their_own_sett
 def test_host_memory_that_a_rank_lacks_is_not_blamed_on_its_device() -> None:
     said = refusal(experiment("finer_3b_bird", "plan.node_memory_gib=2"))
     assert said is not None
-    assert "take a machine with more host memory; none of the changes that were tried fits" in said
+    assert said.startswith("on a device of 80 GiB the run needs 26 GiB of host memory, and the machine has 2.0")
+    assert said.endswith("none of the changes that were tried fits this machine")
     assert "micro_batch" not in said

@@ -9,6 +9,7 @@ from safetensors.torch import load_file, save_file
 
 from benchmarks.carried import carried_by
 from conf.arguments import parser
+from conf.errors import ConfigError
 from conf.options import FOLDER
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import PromptConfig
@@ -17,7 +18,6 @@ from operate.ask.model import choose_source, open_model
 from operate.models import main
 from records.carried import Carried, read_carried, write_carried
 from records.model_folder import model_folder
-from records.trained_run import NotUsable
 from rollout.models.starter import SHIPPED, StarterUnfit, read_about
 from rollout.models.summed import write_sum
 
@@ -136,5 +136,5 @@ def test_the_shipped_model_opens_by_its_name_and_says_how_to_teach_it(made, monk
 
 
 def test_without_a_model_a_database_is_needed():
-    with pytest.raises(NotUsable, match="name a project, or a database with --db FILE"):
+    with pytest.raises(ConfigError, match="a project is required, or a database with --db FILE"):
         choose_source(None, has_database=False)
