@@ -1,4 +1,4 @@
-"""The only module that knows how to construct vLLM's engine (`vllm>=0.26,<0.33`): settings go in, a ready LLMEngine
+"""The only module that knows how to construct vLLM's engine (0.32, as pinned): settings go in, a ready LLMEngine
 comes out.
 
 On a CPU, and on a single GPU, the engine runs in the calling process. So it starts in seconds and needs no second
