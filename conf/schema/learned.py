@@ -3,8 +3,9 @@ exports and servers carry it with the prompt.
 """
 
 from functools import lru_cache
+from typing import Self
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic import BaseModel, ConfigDict, Field, ValidationError, model_validator
 
 
 class LearnedJoin(BaseModel):
@@ -15,6 +16,8 @@ class LearnedJoin(BaseModel):
     child: str
     parent: str
     columns: tuple[tuple[str, str], ...] = Field(min_length=1)
+    period: tuple[tuple[str, str], ...] = ()
+    """The folded (table, column) pairs by which gold queries choose among the rows that the key finds."""
 
 
 class LearnedDatabase(BaseModel):
@@ -30,6 +33,15 @@ class LearnedDatabase(BaseModel):
     """The columns of each table."""
     joins: tuple[LearnedJoin, ...]
     """The most used first."""
+    ways: tuple[tuple[int, tuple[int, ...]], ...] | None = None
+    """How many of the user's gold queries make each set of joins, and the places of these in `joins`. None for a model
+    that was taught to join over any shared parent."""
+
+    @model_validator(mode="after")
+    def _check_ways(self) -> Self:
+        if any(not 0 <= place < len(self.joins) for _, places in self.ways or () for place in places):
+            raise ValueError("a way names a join that is not there")
+        return self
 
 
 @lru_cache(maxsize=16)

@@ -4,7 +4,7 @@ A key is declared in the schema, stated in the semantic model beside the databas
 inferred from names and contents. None of them proves that every reference finds a row.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass
 from functools import lru_cache
 
@@ -12,7 +12,7 @@ from rewards.sql.dialect import Dialect
 from rewards.sql.glossary import Join, stated, undeclared
 from rewards.sql.inference import find_references
 from rewards.sql.probe import Probe
-from rewards.sql.schema import DatabaseSchema, fold
+from rewards.sql.schema import DatabaseSchema, ForeignKey, fold
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -31,6 +31,10 @@ class Key:
 
     def other(self, table: str) -> str:
         return self.parent if table == self.child else self.child
+
+    def columns_of(self, table: str) -> frozenset[str]:
+        """The folded columns of one of its tables; the parent's, if the table refers to itself."""
+        return frozenset(fold(other if table == self.parent else own) for own, other in self.columns)
 
     @property
     def equalities(self) -> frozenset[frozenset[tuple[str, str]]]:
@@ -57,7 +61,7 @@ def read_keys(
 
 @lru_cache(maxsize=16)  # each reply in the short form asks
 def declared_keys(schema: DatabaseSchema) -> tuple[Key, ...]:
-    """The foreign keys whose tables and columns exist. Columns that together refer to a primary key are one key."""
+    """The foreign keys whose tables and columns exist. A key of several columns is one key."""
     return tuple(dict.fromkeys(_keep_existing(map(_to_key, declared_joins(schema)), schema)))
 
 
@@ -76,19 +80,50 @@ def infer_keys(schema: DatabaseSchema, probe: Probe) -> tuple[Key, ...]:
 
 
 def declared_joins(schema: DatabaseSchema) -> Iterator[Join]:
-    """The foreign keys as they are written, also those that lead nowhere. A schema lists them column by column, and
-    neighbours that together cover a primary key are one join.
+    """The foreign keys as they are written, also those that lead nowhere. Neighbours that are declared apart, and
+    together cover a primary key, are one join.
     """
     primary = {fold(one.name): {fold(c.name) for c in one.columns if c.primary_key} for one in schema.tables}
     for table in schema.tables:
         keys = list(table.foreign_keys)
         while keys:
             other = keys[0].other_table
-            wanted = primary.get(fold(other), set())
-            covered = {fold(key.other_column) for key in keys[: len(wanted)] if key.other_table == other}
-            width = len(wanted) if wanted and covered == wanted else 1
+            width = _count_columns(keys, primary.get(fold(other), set()))
             yield Join(table=table.name, to=other, columns={key.column: key.other_column for key in keys[:width]})
             del keys[:width]
+
+
+def _count_columns(keys: Sequence[ForeignKey], primary: set[str]) -> int:
+    """How many of these columns belong to the first key. `primary` is the primary key of the table that it names."""
+    first = keys[0]
+    declared = 1
+    for key in keys[1:]:
+        if not key.continues and (key.number is None or key.number != first.number):
+            break
+        declared += 1
+    if declared > 1:
+        return declared
+    covered = {fold(key.other_column) for key in keys[: len(primary)] if key.other_table == first.other_table}
+    splits_next = any(key.continues for key in keys[len(primary) : len(primary) + 1])
+    return len(primary) if primary and covered == primary and not splits_next else 1
+
+
+def is_unique(schema: DatabaseSchema, table: str, columns: Set[str]) -> bool:
+    """Whether the schema says that no two rows agree in these columns: they cover the primary key, or what a foreign
+    key refers to. Names are folded.
+    """
+    return any(one <= columns for one in _list_unique(schema).get(table, ()))
+
+
+@lru_cache(maxsize=16)
+def _list_unique(schema: DatabaseSchema) -> dict[str, list[frozenset[str]]]:
+    found: dict[str, list[frozenset[str]]] = {}
+    for table in schema.tables:
+        primary = frozenset(fold(column.name) for column in table.columns if column.primary_key)
+        referred = [key.columns_of(key.parent) for key in declared_keys(schema) if key.parent == fold(table.name)]
+        # SQLite also accepts a foreign key to a part of the primary key.
+        found[fold(table.name)] = [one for one in (primary, *referred) if one and not one < primary]
+    return found
 
 
 def _to_key(join: Join) -> Key:

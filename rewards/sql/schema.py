@@ -72,6 +72,8 @@ class ForeignKey:
     other_column: str
     number: int | None = field(default=None, compare=False)
     """The same for the columns of one key. None for SQLite, whose keys trained models know column by column."""
+    continues: bool = field(default=False, repr=False)
+    """For SQLite: it belongs to the same key as the column before it."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

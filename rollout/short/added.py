@@ -13,6 +13,7 @@ from rewards.sql.repair.repeats import JoinedSelect, repeats_rows
 from rewards.sql.repair.scopes import Catalog, Source, SourceColumn, owners
 from rewards.sql.schema import Table, fold
 from rollout.short.graph import JoinGraph
+from rollout.short.periods import reads_period
 from rollout.short.tokens import NotShort
 
 
@@ -20,8 +21,10 @@ def add_tables(
     select: exp.Select, sources: Sequence[Source], keys: Sequence[Key], catalog: Catalog, graph: JoinGraph
 ) -> list[Table]:
     """The tables of the keys that are none of the SELECT's sources. Raises NotShort if one of them has several roles,
-    or would repeat rows under an aggregate.
+    or would repeat rows under an aggregate, and if the SELECT leaves out a period that a key needs.
     """
+    for key in keys:
+        _check_period(key, select, sources, graph)
     by_name = {fold(one.table.name): one for one in reversed(sources) if one.table is not None}
     missing = dict.fromkeys(name for key in keys for name in (key.child, key.parent) if name not in by_name)
     if not missing:
@@ -35,6 +38,13 @@ def add_tables(
         names = " and ".join(tables[name].name for name in added)
         raise NotShort(f"its tables need {names} between them, which would repeat rows under an aggregate")
     return [tables[name] for name in added]
+
+
+def _check_period(key: Key, select: exp.Select, sources: Sequence[Source], graph: JoinGraph) -> None:
+    period = graph.periods.get(key)
+    if period and not reads_period(select, sources, period):
+        columns = " and ".join(".".join(place) for place in period)
+        raise NotShort(f"{describe_key(key)} is not the whole join: the known queries also use {columns}")
 
 
 def _check_role(key: Key, graph: JoinGraph) -> None:

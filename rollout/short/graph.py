@@ -1,17 +1,19 @@
 """Joins a list of tables along the graph of keys.
 
 Two tables get the join that gold queries use most, or else their only key. Tables without a key between them are
-joined over the shortest path. Where two ways are equally good, nothing is guessed.
+joined over the shortest path. If that leads over a shared parent, the way of the gold queries comes first (ways.py).
+Where two ways are equally good, nothing is guessed.
 """
 
-from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 
 from rewards.sql.gold_joins import Place
 from rewards.sql.keys import Key
 from rewards.sql.repair.keys import describe_key
 from rewards.sql.schema import fold
 from rollout.short.tokens import NotShort
+from rollout.short.ways import Way, choose_ways, find_shared_child, find_siblings, skips_parent
 
 MOST_ADDED = 4
 """Most tables on the path between two listed ones."""
@@ -31,11 +33,40 @@ class JoinGraph:
     keys: tuple[Key, ...]
     seen: int = 0
     """So many of the first keys are joins of gold queries, the most used first."""
+    ways: tuple[Way, ...] | None = None
+    """Those of the user's gold queries. With None, the shortest path always holds."""
+    periods: Mapping[Key, tuple[Place, ...]] = field(default_factory=dict)
+    """The columns that a key needs beside its own (periods.py)."""
 
     def connect(self, tables: Sequence[str]) -> list[Key]:
         """The keys that join the tables, each of which adds one table to the first and those before. Raises
         NotShort.
         """
+        keys = self._connect_nearest(tables)
+        if self.ways is None:
+            return keys
+        if not any(find_siblings(keys)) and not any(skips_parent(key, self.keys) for key in keys):
+            return keys
+        usual = choose_ways(self.ways, tables)
+        if not usual:
+            self._check_added_parents(keys, tables)
+        if not usual or frozenset(keys) in usual:
+            return keys
+        if len(usual) > 1:
+            ways = " or on ".join(" and ".join(sorted(map(describe_key, way))) for way in usual[:2])
+            raise NotShort(f"{', '.join(tables)} can be joined on {ways}")
+        return _in_order(tables[0], [key for key in self.keys if key in usual[0]])
+
+    def _check_added_parents(self, keys: Sequence[Key], tables: Collection[str]) -> None:
+        """No unlisted parent joins two tables that no gold joins so, if the golds' keys give them a shared child."""
+        for first, second in find_siblings(keys):
+            if first.parent in tables or any(first in way.keys and second in way.keys for way in self.ways or ()):
+                continue
+            others = [key for key in self.keys[: self.seen] if first.parent not in (key.child, key.parent)]
+            if child := find_shared_child(first.child, second.child, others):
+                raise NotShort(f"{first.child} can be joined with {second.child} over {first.parent} or over {child}")
+
+    def _connect_nearest(self, tables: Sequence[str]) -> list[Key]:
         inside, joins = [tables[0]], list[Key]()
         while outside := [table for table in tables if table not in inside]:
             for key in self._path(inside, outside):
@@ -72,6 +103,15 @@ class JoinGraph:
         shared_parents = len(path) - len({self.keys[rank].parent for rank in path})
         unseen = sum(rank >= self.seen for rank in path)
         return len(path), unseen, shared_parents, sum(rank for rank in path if rank < self.seen)
+
+
+def _in_order(first: str, keys: Sequence[Key]) -> list[Key]:
+    """The keys of a tree, so that each adds one table to the first and those before."""
+    inside, ordered = {first}, list[Key]()
+    while key := next((key for key in keys if (key.child in inside) != (key.parent in inside)), None):
+        inside |= {key.child, key.parent}
+        ordered.append(key)
+    return ordered
 
 
 def equated(pairs: Iterable[tuple[Place, Place]]) -> set[frozenset[Place]]:

@@ -1,33 +1,69 @@
 """What a model of one database learns of it (prompt.database), and how another database differs from that."""
 
+from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from conf.schema.learned import LearnedDatabase, LearnedJoin, read_learned
 from conf.terminal import visible
 from rewards.sql.dialect import Dialect
-from rewards.sql.gold_joins import seen_keys
-from rewards.sql.keys import Key
+from rewards.sql.gold_joins import rank_keys, read_selects
+from rewards.sql.keys import Key, read_keys
 from rewards.sql.schema import DatabaseSchema, fold
+from rollout.short.graph import JoinGraph
+from rollout.short.periods import learn_period
+from rollout.short.ways import Way
 
 SHOWN = 5
 """Most names in a sentence."""
 
 
 def learn_database(schema: DatabaseSchema, dialect: Dialect, *golds: Sequence[str]) -> LearnedDatabase:
-    """The joins of each group of `golds` rank before those that only later groups make."""
-    keys: dict[object, Key] = {}
-    for key in (key for group in golds for key in seen_keys(group, schema, dialect)):
-        keys.setdefault(key.equalities, key)
+    """The first group of `golds` are the user's own. The joins of each group rank before those that only later groups
+    make.
+    """
+    groups = [read_selects(group, schema, dialect) for group in golds]
+    joins: dict[Key, LearnedJoin] = {}
+    for selects in groups:
+        for key in rank_keys(selects):
+            if key not in joins:
+                period = learn_period(key, selects, schema)
+                joins[key] = LearnedJoin(child=key.child, parent=key.parent, columns=key.columns, period=period)
+    places = {key: place for place, key in enumerate(joins)}
+    own = groups[0] if groups else []
+    ways = Counter(tuple(sorted(places[key] for key in gold.keys)) for gold in own)
     return LearnedDatabase(
         tables={str(table.name): tuple(column.name for column in table.columns) for table in schema.tables},
-        joins=tuple(LearnedJoin(child=key.child, parent=key.parent, columns=key.columns) for key in keys.values()),
+        joins=tuple(joins.values()),
+        ways=tuple((count, way) for way, count in ways.most_common()),
     )
 
 
 def seen_joins(learned: str | None) -> tuple[Key, ...]:
-    """The joins of the gold queries, the most used first. `learned` is the setting prompt.database."""
+    """The joins of the gold queries that need nothing but their key, the most used first. `learned` is the setting
+    prompt.database.
+    """
     joins = () if learned is None else read_learned(learned).joins
-    return tuple(Key(child=one.child, parent=one.parent, columns=one.columns) for one in joins)
+    return tuple(_to_key(join) for join in joins if not join.period)
+
+
+def read_graph(learned: str | None, database: str, dialect: Dialect) -> JoinGraph:
+    """The keys of a database, with what gold queries have shown of them. Raises QuorumError."""
+    if learned is None:
+        return JoinGraph(keys=read_keys(database, dialect))
+    known = read_learned(learned)
+    seen = [_to_key(join) for join in known.joins]
+    unseen = {key.equalities: key for key in read_keys(database, dialect, seen=seen)}
+    present = {place: found for place, key in enumerate(seen) if (found := unseen.pop(key.equalities, None))}
+    ways = None
+    if known.ways is not None:
+        whole = ((count, places) for count, places in known.ways if all(place in present for place in places))
+        ways = tuple(Way(count=count, keys=tuple(present[place] for place in places)) for count, places in whole)
+    periods = {key: known.joins[place].period for place, key in present.items() if known.joins[place].period}
+    return JoinGraph(keys=(*present.values(), *unseen.values()), seen=len(present), ways=ways, periods=periods)
+
+
+def _to_key(join: LearnedJoin) -> Key:
+    return Key(child=join.child, parent=join.parent, columns=join.columns)
 
 
 def describe_difference(learned: LearnedDatabase, schema: DatabaseSchema) -> str:

@@ -5,11 +5,10 @@ All functions raise QuorumError for a database or a semantic model that cannot b
 
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
-from rewards.sql.keys import read_keys
 from rewards.sql.repair.scopes import Catalog
 from rollout.short.expand import expand
 from rollout.short.graph import JoinGraph
-from rollout.short.learned import seen_joins
+from rollout.short.learned import read_graph
 from rollout.short.shorten import shorten
 from rollout.short.tokens import NotShort
 
@@ -42,8 +41,4 @@ def write_reply(sql: str, task: SqlTask, learned: str | None, *, keep_conditions
 
 def _read_source(task: SqlTask, learned: str | None) -> tuple[Catalog, JoinGraph]:
     database, dialect = task.databases[0], dialect_of(task)
-    seen = seen_joins(learned)
-    ranks = {key.equalities: rank for rank, key in enumerate(seen)}
-    keys = sorted(read_keys(database, dialect, seen=seen), key=lambda key: ranks.get(key.equalities, len(seen)))
-    graph = JoinGraph(keys=tuple(keys), seen=sum(key.equalities in ranks for key in keys))
-    return Catalog(schema=dialect.schema(database), dialect=dialect), graph
+    return Catalog(schema=dialect.schema(database), dialect=dialect), read_graph(learned, database, dialect)

@@ -119,19 +119,35 @@ class _Shortener:
         if self._graph is None or len(sources) < 2 or not plain or not inner:
             return
         found = list(join_equalities(scope.select, sources))
+        if not self._leave_out(scope, found) and (keys := self._drop_filters(sources, found)) != found:
+            self._leave_out(scope, keys)
+
+    def _drop_filters(self, sources: Sequence[Source], found: Sequence[Equality]) -> list[Equality]:
+        """The equalities that the graph gives for these tables. The others can stay in WHERE."""
+        assert self._graph is not None
+        try:
+            same = equated_by(self._graph.connect([fold(one.table.name) for one in sources if one.table]))
+        except NotShort:
+            return list(found)
+        return [one for one in found if any({one.left, one.right} <= places for places in same)]
+
+    def _leave_out(self, scope: _Scope, found: Sequence[Equality]) -> bool:
+        """Writes the list in place of these equalities; False if it does not stand for them."""
+        sources, joins = scope.sources, scope.select.args.get("joins") or ()
         left_out = {id(one.node) for one in found}
         ons = (part for join in joins for part in conjuncts(join.args.get("on")) if part != exp.true())
         if any(id(part) not in left_out for part in ons):
-            return
+            return False
         same = equated((one.left, one.right) for one in found)
         listed = self._fewest(scope.select, self._in_order_of_use(scope, left_out), self._used(scope, left_out), same)
         span = self._text.from_clause(_span(_table_of(sources[0]).parts[0])[0])
         if listed is None or span is None:
-            return
+            return False
         self._pieces.replace(span, f" {BETWEEN_TABLES} ".join(map(self._called, listed)))
         for one in found:
             self._remove_from_where(one, span)
         scope.sources, scope.same, scope.is_list = listed, same, True
+        return True
 
     def _used(self, scope: _Scope, left_out: set[int]) -> list[int]:
         """The ids of the nodes of the sources that columns read, apart from the joins, in the order of the text. A

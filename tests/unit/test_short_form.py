@@ -1,5 +1,6 @@
 """The short form of queries: what a policy is taught, and which SQL its replies stand for."""
 
+import json
 from dataclasses import replace
 
 import pytest
@@ -12,7 +13,7 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rollout.carriers import Completion, Group, Prompt
-from rollout.short.learned import describe_difference, learn_database
+from rollout.short.learned import describe_difference, learn_database, seen_joins
 from rollout.short.replies import compile_reply, find_fault, write_reply
 from rollout.tasks.carriers import Trace
 from tests.kennel import write_kennel
@@ -222,6 +223,104 @@ def test_the_graph_learns_the_joins_of_gold_queries(task, pool):
         assert run(compile_reply(reply, task, learned), task, pool).rows == rows
     assert write_reply(bought, task, learned) == "SELECT 1 FROM sale AND owner"
     assert "ON sale . seller_id = owner . owner_id" in write_reply(sold, task, learned)
+
+
+BRANCHES = """
+CREATE TABLE branch (id INTEGER {}, seat TEXT); CREATE TABLE clerk (home TEXT, branch_id INTEGER {});
+INSERT INTO branch VALUES (1, 'York'); INSERT INTO clerk VALUES ('York', 1), ('Hull', 1);
+"""
+
+
+@pytest.mark.parametrize(
+    ("declared", "word"),
+    [(("PRIMARY KEY", "REFERENCES branch"), "AND"), (("PRIMARY KEY", ""), "AND"), (("", ""), "WHERE")],
+)
+def test_a_filter_of_gold_queries_is_no_part_of_their_key(declared, word, tmp_path, pool):
+    task = write_kennel(tmp_path, more=BRANCHES.format(*declared))
+    gold = "SELECT count(*) FROM clerk JOIN branch ON branch_id = branch.id {} home = seat"
+    learned = learn(task, [gold.format(word)])
+    assert run(compile_reply("SELECT count(*) FROM clerk AND branch", task, learned), task, pool).rows == ((2,),)
+    short = write_reply(gold.format("WHERE"), task, learned)
+    assert short == "SELECT count(*) FROM clerk AND branch WHERE home = seat"
+    assert run(compile_reply(short, task, learned), task, pool).rows == ((1,),)
+
+
+@pytest.mark.parametrize("declared", ["", "REFERENCES pay (id)"])
+@pytest.mark.parametrize(
+    "period",
+    ["AND day BETWEEN since AND until", "WHERE since <= day AND (until IS NULL OR day <= until)"],
+)
+def test_a_list_of_tables_does_not_lose_the_period_of_its_join(period, declared, tmp_path, pool):
+    more = f"""
+    CREATE TABLE pay (id INTEGER, day INTEGER); CREATE TABLE rate (kind INTEGER {declared}, since, until, factor);
+    INSERT INTO pay VALUES (1, 5); INSERT INTO rate VALUES (1, 1, 3, 10), (1, 4, 6, 20);
+    """
+    task = write_kennel(tmp_path, more=more)
+    gold = f"SELECT sum(factor) FROM pay JOIN rate ON pay.id = kind {period}"
+    learned = learn(task, [gold])
+    fault = find_fault("SELECT sum( factor) FROM pay AND rate WHERE day > 1", task, learned)
+    assert fault.endswith("is not the whole join: the known queries also use rate.since and rate.until")
+    assert run(compile_reply(write_reply(gold, task, learned), task, learned), task, pool).rows == ((20,),)
+    assert seen_joins(learned) == ()  # nor does a repair
+    mostly_whole = learn(task, [gold, *["SELECT factor FROM pay JOIN rate ON pay.id = kind"] * 2])
+    assert find_fault("SELECT factor FROM pay AND rate", task, mostly_whole) is None
+
+
+def test_a_comparison_beside_a_foreign_key_is_a_filter(task):
+    learned = learn(task, [f"SELECT 1 FROM {OWNED} WHERE T1.name > T2.city"])
+    assert find_fault("SELECT age FROM dog AND owner", task, learned) is None
+
+
+SHOP = """
+CREATE TABLE land (id INTEGER PRIMARY KEY);
+CREATE TABLE client (id INTEGER PRIMARY KEY, home INTEGER REFERENCES land);
+CREATE TABLE ware (id INTEGER PRIMARY KEY, label TEXT, origin INTEGER REFERENCES land);
+CREATE TABLE cart (id INTEGER PRIMARY KEY, client_id INTEGER REFERENCES client);
+CREATE TABLE item (cart_id INTEGER REFERENCES cart, ware_id INTEGER REFERENCES ware);
+INSERT INTO land VALUES (1), (2); INSERT INTO client VALUES (1, 1); INSERT INTO cart VALUES (1, 1);
+INSERT INTO ware VALUES (1, 'local', 1), (2, 'bought', 2); INSERT INTO item VALUES (1, 2);
+"""
+CARTS = "SELECT label FROM client JOIN cart ON client_id = client.id"
+ITEMS = "JOIN item ON cart_id = cart.id JOIN ware ON ware_id = ware.id"
+LOCAL = "SELECT label FROM client JOIN land ON home = land.id JOIN ware ON origin = land.id"
+
+
+def test_two_tables_are_joined_over_a_shared_parent_only_as_gold_queries_do(tmp_path, pool):
+    task, reply, bought = write_kennel(tmp_path, more=SHOP), "SELECT label FROM ware AND client", f"{CARTS} {ITEMS}"
+    direct = "SELECT label FROM client JOIN ware ON home = origin"
+    for golds, label in (
+        ([[bought], [LOCAL] * 3], "bought"),
+        ([[bought, bought, LOCAL]], "bought"),
+        ([[bought, bought, direct]], "bought"),
+        ([[bought, LOCAL, LOCAL]], "local"),
+        ([[]], "local"),
+    ):
+        learned = learn(task, *golds)
+        assert run(compile_reply(reply, task, learned), task, pool).rows == ((label,),)
+        for gold in (bought, LOCAL):
+            short = write_reply(gold, task, learned)
+            assert run(compile_reply(short, task, learned), task, pool).rows == run(gold, task, pool).rows
+    in_parts = learn(task, [CARTS, f"SELECT 1 FROM cart {ITEMS}"])
+    assert find_fault(reply, task, in_parts) == "ware can be joined with client over land or over item"
+
+
+def test_a_stored_model_keeps_the_joins_that_it_was_taught(tmp_path, pool):
+    task = write_kennel(tmp_path, more=SHOP)
+    stored = json.loads(learn(task, [f"{CARTS} {ITEMS}"]))
+    del stored["ways"]
+    sql = compile_reply("SELECT label FROM ware AND client", task, json.dumps(stored))
+    assert run(sql, task, pool).rows == (("local",),)
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb"])
+def test_a_foreign_key_to_a_unique_pair_is_one_join(engine, tmp_path, pool):
+    more = """
+    CREATE TABLE bay (id INTEGER PRIMARY KEY, site INTEGER, slot INTEGER, UNIQUE (site, slot));
+    CREATE TABLE box (site INTEGER, slot INTEGER, FOREIGN KEY (site, slot) REFERENCES bay (site, slot));
+    INSERT INTO bay VALUES (1, 1, 1), (2, 1, 2), (3, 2, 1); INSERT INTO box VALUES (1, 1);
+    """
+    task = write_kennel(tmp_path, engine, more)
+    assert run(compile_reply("SELECT id FROM box AND bay", task, None), task, pool).rows == ((1,),)
 
 
 def test_rewards_get_the_expanded_query(task):

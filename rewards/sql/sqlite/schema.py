@@ -162,6 +162,7 @@ def _foreign_keys(
     found = connection.execute(listed, (table,)).fetchall()
     sizes = Counter(row[0] for row in found)
     keys: list[ForeignKey] = []
+    last_number = None
     for number, position, *raw_names in found:
         column, other, other_column = (None if raw is None else _decoded(raw) for raw in raw_names)
         if column is None or other is None:
@@ -172,7 +173,9 @@ def _foreign_keys(
             other_column = primary[position] if len(primary) == sizes[number] else None
         if other_column is not None:
             spelled = other if parent is None else parent.name
-            keys.append(ForeignKey(column=column, other_table=spelled, other_column=other_column))
+            continues = number == last_number
+            keys.append(ForeignKey(column=column, other_table=spelled, other_column=other_column, continues=continues))
+            last_number = number
     return tuple(keys)
 
 
