@@ -8,8 +8,19 @@ from typing import Any
 from sqlglot import exp
 
 from curation.grow.english import make_plural
+from operate.ask.meaning_names import (
+    find_definition,
+    find_ordinal,
+    find_source,
+    is_id_of,
+    list_sources,
+    say_noun,
+    split_equality,
+)
 from rewards.sql.dialect import dialect_named
 from rewards.sql.query import ParseFailure
+from rewards.sql.repair.scopes import conjuncts_of
+from rewards.sql.schema import fold
 from rewards.words import spoken
 
 MAX_CHARS = 400
@@ -85,6 +96,7 @@ class _Teller:
 
     def __init__(self, dialect: str, depth: int) -> None:
         self._dialect, self._depth = dialect, depth
+        self._defined: dict[int, str] = {}
         self._by_kind: dict[type[exp.Expr], Callable[[Any], str]] = {
             exp.Select: self._select,
             exp.Column: self._column,
@@ -110,7 +122,19 @@ class _Teller:
             return f"{self.tell(node.this)} {verb} {self.tell(node.expression)}{self._order(node)}"
         if type(node) in self._by_kind:
             return self._by_kind[type(node)](node)
-        return self._call(node) if isinstance(node, exp.Func) else node.sql(self._dialect, comments=False)
+        return self._call(node) if isinstance(node, exp.Func) else self._quote(node)
+
+    def _quote(self, node: exp.Expr) -> str:
+        """As SQL, with its columns and subqueries in words."""
+
+        def is_worded(part: exp.Expr) -> bool:
+            return isinstance(part, exp.Column | exp.Subquery)
+
+        copy = node.copy()
+        for part, copied in list(zip(node.dfs(prune=is_worded), copy.dfs(prune=is_worded), strict=True)):
+            if is_worded(part):
+                copied.replace(exp.Var(this=self.tell(part)))
+        return copy.sql(self._dialect, comments=False)
 
     def _select(self, select: exp.Select) -> str:
         if not (outputs := [self.tell(one) for one in select.expressions]):  # PostgreSQL allows that
@@ -139,27 +163,56 @@ class _Teller:
         return said + self._order(select) + (f", where {_list(named)}" if named else "")
 
     def _rows(self, select: exp.Select) -> str:
-        """What FROM reads. Equal columns of a join go without saying, and any other condition is told."""
+        """What FROM reads. A join without a condition combines every row with every other."""
         first = select.args.get("from_")
+        said = self._source(first.this, []) if first else ""
         joined, combined = list[str](), list[str]()
         for join in select.args.get("joins") or ():
-            on = join.args.get("on")
-            parts = (on.flatten() if isinstance(on, exp.And) else [on]) if on and on != exp.true() else []
-            more = [self.tell(one) for one in parts if not _joins_columns(one)]
-            told = self._source(join.this) + " (if any)" * bool(join.side) + (f" where {_list(more)}" if more else "")
-            is_joined = any(map(_joins_columns, parts)) or join.args.get("using") or join.method
-            (joined if is_joined else combined).append(told)
-        said = self._source(first.this) if first else ""
-        return (
-            said + f" joined to {_list(joined)}" * bool(joined) + f" combined with {_list(combined)}" * bool(combined)
-        )
+            conditions = conjuncts_of(join.args.get("on"))
+            told = self._source(join.this, self._tell_join(join, conditions))
+            if conditions or join.args.get("using") or join.method or _is_joined_in_where(join.this, select):
+                joined.append(told)
+            else:
+                combined.append(told)
+        if joined:
+            said += f" joined to {_list(joined)}"
+        if combined:
+            said += f" combined with {_list(combined)}"
+        return said
 
-    def _source(self, node: exp.Expr) -> str:
-        return (
-            make_plural(spoken(node.name))
-            if isinstance(node, exp.Table) and node.name
-            else f"rows of {self.tell(node)}"
-        )
+    def _tell_join(self, join: exp.Join, conditions: Sequence[exp.Expr]) -> list[str]:
+        """All that a join says beside its table. Only a key that is named after its table goes without saying."""
+        notes = ["if any"] if join.side else []
+        if join.method:
+            notes.append("on all columns of the same name")
+        nouns = [say_noun(source) for source in list_sources(join.parent_select)] if join.parent_select else []
+        same = [
+            spoken(one.name)
+            for one in join.args.get("using") or ()
+            if not any(is_id_of(one.name, own) for own in nouns)
+        ]
+        roles, others = list[str](), list[str]()
+        for condition in conditions:
+            sides = split_equality(condition)
+            if sides is not None and _is_plain_key(*sides):
+                continue
+            if sides is not None and (shared := _say_shared(*sides, join.this, len(nouns))):
+                same.append(shared)
+            elif sides is not None and (role := _find_role(*sides, join.this)):
+                roles.append(self._column(role) if find_ordinal(find_source(role) or role) else spoken(role.name))
+            else:
+                told = self.tell(condition)
+                others.append(f"({told})" if isinstance(condition, exp.Or) and len(conditions) > 1 else told)
+        for start, parts in (("by", roles), ("with the same", same), ("where", others)):
+            if parts:
+                notes.append(f"{start} {_list(parts)}")
+        return notes
+
+    def _source(self, node: exp.Expr, notes: Sequence[str]) -> str:
+        is_table = isinstance(node, exp.Table) and node.name
+        said = make_plural(spoken(node.name)) if is_table else f"rows of {self.tell(node)}"
+        remarks = ", ".join(filter(None, (find_ordinal(node), *notes)))
+        return f"{said} ({remarks})" if remarks else said
 
     def _order(self, query: exp.Expr) -> str:
         order, limit, offset = (query.args.get(name) for name in ("order", "limit", "offset"))
@@ -179,16 +232,30 @@ class _Teller:
         return self.tell(key)
 
     def _column(self, column: exp.Column) -> str:
-        """With its table's name if the SELECT has several tables, and the name does not say so already."""
-        name, select = "all columns" if column.is_star else spoken(column.name), column.parent_select
-        if select is None or not select.args.get("joins") or not column.table:
+        """With its table if that is not the only one of its SELECT, and the name does not say so already."""
+        select, source = column.parent_select, find_source(column)
+        definition = find_definition(column)
+        if definition is not None and len(name := self._define(definition)) <= MAX_CHARS:
+            name = f"({name})" if isinstance(definition, exp.Binary) and isinstance(column.parent, exp.Binary) else name
+        else:
+            name = "all columns" if column.is_star else spoken(column.name)
+        if select is None or source is None:
             return name
-        tables = [one for one in select.find_all(exp.Table) if one.parent_select is select]
-        own = next((one for one in tables if one.alias_or_name.casefold() == column.table.casefold()), None)
-        if own is None:
+        is_outer = source.parent_select is not select
+        if not is_outer and not select.args.get("joins"):
             return name
-        owner = spoken(own.name if sum(one.name == own.name for one in tables) == 1 else own.alias_or_name)
-        return f"{name} of {owner}" if column.is_star else name if name.startswith(owner) else f"{owner} {name}"
+        owner = " ".join(filter(None, ("that" if is_outer else "", find_ordinal(source), say_noun(source))))
+        if column.is_star:
+            return f"{name} of {owner}"
+        if owner != say_noun(source):
+            return f"{owner}'s {name}"
+        return name if name.startswith(owner) or not isinstance(source, exp.Table) else f"{owner} {name}"
+
+    def _define(self, definition: exp.Expr) -> str:
+        """Told once: aliases that each use the one before twice would double the work at every level."""
+        if id(definition) not in self._defined:
+            self._defined[id(definition)] = self.tell(definition)
+        return self._defined[id(definition)]
 
     def _not(self, node: exp.Not) -> str:
         inner = node.this
@@ -216,14 +283,54 @@ class _Teller:
             return f"{_AGGREGATES[name]} {self.tell(given[0])}"
         if name == "strftime" and len(given) == 2 and given[0].name in _PERIODS:
             return f"{_PERIODS[given[0].name]} of {self.tell(given[1])}"
-        return f"{name}({', '.join(map(self.tell, given))})" if anonymous else call.sql(self._dialect, comments=False)
+        return f"{name}({', '.join(map(self.tell, given))})" if anonymous else self._quote(call)
 
 
-def _joins_columns(condition: exp.Expr) -> bool:
-    left, right = condition.args.get("this"), condition.args.get("expression")
-    if not (isinstance(condition, exp.EQ) and isinstance(left, exp.Column) and isinstance(right, exp.Column)):
-        return False
-    return not left.table or left.table != right.table
+def _is_plain_key(left: exp.Column, right: exp.Column) -> bool:
+    """As `dog.owner_id = owner.id`: a column that is named after the other one's table refers to that table's id."""
+    for own, other in ((left, right), (right, left)):
+        child, parent = find_source(own), find_source(other)
+        if parent is None or (child is not None and say_noun(child) == say_noun(parent)):
+            continue
+        if child is not None and find_ordinal(child):  # it matters which of them refers
+            continue
+        noun = say_noun(parent)
+        if is_id_of(own.name, noun) and (fold(other.name) == "id" or is_id_of(other.name, noun)):
+            return True
+    return False
+
+
+def _say_shared(left: exp.Column, right: exp.Column, joined: exp.Expr, tables: int) -> str:
+    """The name of two columns that have the same. With three tables, also the one that `joined` is compared with."""
+    if fold(left.name) != fold(right.name):
+        return ""
+    if tables == 2:
+        return spoken(left.name)
+    others = [source for source in map(find_source, (left, right)) if source is not joined]
+    if len(others) != 1 or others[0] is None:
+        return ""
+    owner = " ".join(filter(None, (find_ordinal(others[0]), say_noun(others[0]))))
+    return f"{spoken(left.name)} as the {owner}"
+
+
+def _find_role(left: exp.Column, right: exp.Column, joined: exp.Expr) -> exp.Column | None:
+    """The column that refers to the other side's id, as `sale.buyer_id` does to `owner.id`. With three tables, that is
+    only clear for the id of the table that is `joined`.
+    """
+    for own, other in ((left, right), (right, left)):
+        parent = find_source(other)
+        if parent is None or parent.parent_select is None:
+            continue
+        is_clear = parent is joined or len(list_sources(parent.parent_select)) == 2
+        if is_clear and (fold(other.name) == "id" or is_id_of(other.name, say_noun(parent))):
+            return own
+    return None
+
+
+def _is_joined_in_where(source: exp.Expr, select: exp.Select) -> bool:
+    where = select.args.get("where")
+    equalities = filter(None, map(split_equality, conjuncts_of(where and where.this)))
+    return any(find_source(column) is source for sides in equalities for column in sides)
 
 
 def _depth_of(select: exp.Expr | None) -> int:

@@ -52,6 +52,57 @@ def test_a_text_that_would_change_its_meaning_stays(sql):
         ),
         ("SELECT count(*) FROM dog, vet", "the number of dogs combined with vets"),
         (
+            "SELECT count(*) FROM clerk c JOIN branch b ON c.branch_id = b.id AND c.home = b.seat",
+            "the number of clerks joined to branches (where clerk home is branch seat)",
+        ),
+        (
+            "SELECT count(*) FROM pay JOIN rate r ON pay.currency = r.currency AND day BETWEEN r.since AND r.until",
+            "the number of pays joined to rates (with the same currency, where day is between rate since and rate "
+            "until)",
+        ),
+        (
+            "SELECT count(*) FROM orders JOIN depot ON orders.sent_from = depot.id WHERE town = 'Dover'",
+            "the number of orders joined to depots (by sent from) whose town is 'Dover'",
+        ),
+        (
+            "SELECT T2.name FROM employee T1 JOIN employee T2 ON T1.office_id = T2.office_id WHERE T1.name = 'Carl'",
+            "the second employee's name of the employees (first) joined to employees (second, with the same office id) "
+            "whose first employee's name is 'Carl'",
+        ),
+        (
+            "SELECT b.name FROM employees a LEFT JOIN employees b ON a.boss = b.id",
+            "the second employee's name of the employees (first) joined to employees (second, if any, by first "
+            "employee's boss)",
+        ),
+        (
+            "SELECT count(*) FROM dog d, owner o WHERE d.walker = o.id",
+            "the number of dogs joined to owners whose dog walker is owner id",
+        ),
+        (
+            "SELECT count(*) FROM vet JOIN owner USING (city)",
+            "the number of vets joined to owners (with the same city)",
+        ),
+        (
+            "SELECT name FROM dog t1 WHERE age = (SELECT max(age) FROM dog WHERE owner_id = t1.owner_id)",
+            "the name of the dogs whose age is (the highest age of the dogs whose owner id is that dog's owner id)",
+        ),
+        (
+            "SELECT max(t.c) FROM (SELECT count(*) AS c FROM dog GROUP BY age) AS t",
+            "the highest number of rows of the rows of (the number of dogs, for each age)",
+        ),
+        (
+            "SELECT sum(age) AS s FROM dog GROUP BY name ORDER BY s DESC",
+            "the total age of the dogs, for each name, with the highest total age first",
+        ),
+        (
+            "SELECT CASE WHEN T1.age > 3 THEN 1 END FROM dog AS T1",
+            "the CASE WHEN age > 3 THEN 1 END of the dogs",
+        ),
+        (
+            "SELECT count(*) FROM dog d JOIN owner o ON d.owner_id = o.id JOIN vet v ON v.city = o.city",
+            "the number of dogs joined to owners and vets (with the same city as the owner)",
+        ),
+        (
             "SELECT name FROM dog EXCEPT SELECT name FROM owner",
             "the name of the dogs without the name of the owners",
         ),
