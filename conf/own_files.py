@@ -10,25 +10,22 @@ of the user's changes the group's present option instead of replacing it. ${here
 file.
 """
 
-import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from types import NoneType
-from typing import Any, get_args
+from typing import get_args
 
 from conf.errors import ConfigError
 from conf.explain import fields_at
 from conf.load import Config, load
-from conf.options import FOLDER, groups
+from conf.own_values import Option, OwnFiles, Setting, find_option, with_ending
 from conf.paths import HERE as HERE
 from conf.schema.base import Section
-from conf.settings_file import NAME, read_yaml, settings
+from conf.settings_file import NAME, settings
 
 FOLDER_FLAGS = ("--config-dir", "-cd", "--config-path", "-cp")
 NAME_FLAGS = ("--config-name", "-cn")
-SELF = "_self_"
-_PACKAGE = re.compile(r"^#\s*@package\s+(\S+)", re.MULTILINE)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -73,15 +70,15 @@ def read_command_line(arguments: Sequence[str], primary: str) -> CommandLine:
     folder = Path(folders[-1]).expanduser() if folders else None
     if folder is not None and not folder.is_dir():
         raise ConfigError(f"--config-dir {folder}: no such folder")
-    files = [(folder or Path()) / _with_ending(name) for name in names[-1:]]
+    files = [(folder or Path()) / with_ending(name) for name in names[-1:]]
     files = [file for file in files if file.stem != primary or file.is_file()]
     files += [Path(one.removeprefix(NAME)).expanduser() for one in rest if one.startswith(NAME)]
-    found = [one for file in files for one in _Files(folder or file.parent, primary).read(file)]
+    found = [one for file in files for one in _write(OwnFiles(folder or file.parent, primary).read(file))]
     typed = []
     for one in (one for one in rest if not one.startswith(NAME)):
         group, _, option = one.lstrip("+").partition("=")
-        if folder is not None and _option_file(folder, group, option):
-            found += _Files(folder, primary).choose(group, option)
+        if folder is not None and find_option(folder, group, option):
+            found += _write(OwnFiles(folder, primary).choose(group, option))
         else:
             typed.append(one)
     return CommandLine(from_files=tuple(found), typed=tuple(typed))
@@ -102,81 +99,9 @@ def _take(arguments: Sequence[str], flags: Sequence[str]) -> tuple[list[str], li
     return rest, values
 
 
-def _with_ending(name: str) -> str:
-    return name if name.endswith((".yaml", ".yml")) else f"{name}.yaml"
-
-
-def _option_file(folder: Path, group: str, option: str) -> Path | None:
-    if not re.fullmatch(r"\w+", group) or not re.fullmatch(r"[\w.-]{1,200}", option):
-        return None
-    file = folder / group / _with_ending(option)
-    return file if file.is_file() and folder.resolve() != FOLDER else None
-
-
-class _Files:
-    """The files of one folder of the user's."""
-
-    def __init__(self, folder: Path, primary: str) -> None:
-        self._folder = folder
-        self._primary = primary
-        self._open: list[Path] = []
-
-    def choose(self, group: str, option: str) -> list[str]:
-        """The settings of the user's option, or the choice of ours. An option that extends its own name extends
-        ours.
-        """
-        file = _option_file(self._folder, group, option)
-        if file is None or (file.resolve() in self._open and option in groups().get(group, ())):
-            return [f"{group}={option}"]
-        return self.read(file, group)
-
-    def read(self, file: Path, group: str = "") -> list[str]:
-        """The settings of a file, and of those in its `defaults`."""
-        if file.resolve() in self._open:
-            raise ConfigError(f"{file} extends itself, through its `defaults`")
-        values = _fill_here(read_yaml(file, resolve=False), file.absolute().parent)
-        if "hydra" in values:
-            raise ConfigError(f"{file}: `hydra` is not a setting: run.dir and run.name say where a run goes")
-        defaults = values.pop("defaults", None) or []
-        if not isinstance(defaults, list):
-            raise ConfigError(f"{file}: `defaults` must be a list, with lines such as `- experiment: quickstart`")
-        own = [one for name, value in values.items() for one in self._setting(name, value, _prefix(file, group))]
-        self._open.append(file.resolve())
-        entries = defaults if SELF in defaults else [*defaults, SELF]
-        found = [one for entry in entries for one in (own if entry == SELF else self._entry(entry, file, group))]
-        self._open.pop()
-        return found
-
-    def _setting(self, name: str, value: Any, prefix: str) -> Iterator[str]:
-        if not prefix and name in groups() and isinstance(value, str):
-            yield from self.choose(name, value)
-        else:
-            yield from settings({name: value}, prefix, references=True)
-
-    def _entry(self, entry: Any, file: Path, group: str) -> list[str]:
-        """The settings of one line of `defaults`."""
-        if isinstance(entry, dict) and len(entry) == 1 and isinstance(option := next(iter(entry.values())), str):
-            return self.choose(re.sub(r"^((override|optional) +)*/?", "", str(next(iter(entry)))), option)
-        if not isinstance(entry, str):
-            raise ConfigError(f"{file}: `defaults` takes lines such as `- experiment: quickstart`, not {entry}")
-        named, _, option = entry.lstrip("/").rpartition("/")
-        if named or (group and not entry.startswith("/")):
-            return self.choose(named or group, option)
-        other = file.with_name(_with_ending(option))
-        ours = option == self._primary and (not other.is_file() or other.resolve() in self._open)
-        return [] if ours else self.read(other)
-
-
-def _fill_here(value: Any, folder: Path) -> Any:
-    if isinstance(value, dict):
-        return {name: _fill_here(one, folder) for name, one in value.items()}
-    if isinstance(value, list):
-        return [_fill_here(one, folder) for one in value]
-    return value.replace(HERE, str(folder).replace("${", "\\${")) if isinstance(value, str) else value
-
-
-def _prefix(file: Path, group: str) -> str:
-    """What stands before the names of a file: its group, unless `# @package` names another section or the root."""
-    named = _PACKAGE.search(file.read_text(encoding="utf-8"))
-    package = named[1] if named and named[1] != "_group_" else group
-    return "" if package in ("", "_global_", "experiment") else f"{package}."
+def _write(found: Sequence[Setting]) -> list[str]:
+    """As a command line has them."""
+    written: list[str] = []
+    for name, value in found:
+        written += [f"{name}={value.name}"] if isinstance(value, Option) else settings({name: value}, references=True)
+    return written

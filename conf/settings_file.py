@@ -2,27 +2,15 @@
 
 import json
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from math import isfinite
 from pathlib import Path
 from typing import Any
 
-import yaml
 from hydra.core.override_parser.types import Quote, QuotedString
-from omegaconf import OmegaConf
-from omegaconf.errors import OmegaConfBaseException
 
-from conf.errors import ConfigError
 from conf.load import quoted
-
-NAME = "config="
-
-
-@dataclass(frozen=True, slots=True)
-class _Typed:
-    """A number or a truth value as the file writes it, such as 2024.10 or no. A text setting takes this text."""
-
-    text: str
+from conf.own_values import NAME as NAME
+from conf.own_values import Spelled
+from conf.own_values import read_yaml as read_yaml
 
 
 def expanded(arguments: Sequence[str], *, lists: Collection[str]) -> list[str]:
@@ -59,7 +47,7 @@ def settings(values: Mapping[str, Any], prefix: str = "", *, references: bool = 
 
 
 def _written(value: Any, references: bool) -> str:
-    if isinstance(value, _Typed):
+    if isinstance(value, Spelled):
         return value.text
     if isinstance(value, list):
         return f"[{','.join(_written(one, references) for one in value)}]"
@@ -68,31 +56,3 @@ def _written(value: Any, references: bool) -> str:
     if references and isinstance(value, str) and "${" in value:
         return QuotedString(value, Quote.single).with_quotes()
     return quoted(value) if isinstance(value, str) else json.dumps(value)
-
-
-def read_yaml(file: Path, *, resolve: bool) -> dict[str, Any]:
-    """The content of a file of settings. `resolve` replaces ${...} by values of the same file. Raises ConfigError."""
-    try:
-        # OmegaConf reads 2e-4 as a number and a date as text, as the command line does.
-        values = OmegaConf.to_container(OmegaConf.load(file), resolve=resolve)
-        values = _keep_spelling(values, yaml.compose(file.read_text(encoding="utf-8"), yaml.SafeLoader))
-    except OSError as error:
-        raise ConfigError(f"{NAME}{file} cannot be read: {error.strerror or error}") from error
-    except (yaml.YAMLError, OmegaConfBaseException, UnicodeDecodeError) as error:
-        raise ConfigError(f"{NAME}{file} is no YAML that can be read: {' '.join(str(error).split())}") from error
-    if not isinstance(values, dict) or not values:
-        raise ConfigError(f"{NAME}{file}: lines of the form `name: value` expected")
-    return {str(name): value for name, value in values.items()}
-
-
-def _keep_spelling(value: Any, node: yaml.Node | None) -> Any:
-    """`value` with what YAML has converted as it stands in `node`. Only the schema knows which settings are texts."""
-    if isinstance(value, dict) and isinstance(node, yaml.MappingNode):
-        nodes = {key.value: inner for key, inner in node.value}
-        return {name: _keep_spelling(one, nodes.get(name)) for name, one in value.items()}
-    if isinstance(value, list) and isinstance(node, yaml.SequenceNode):
-        return [_keep_spelling(one, inner) for one, inner in zip(value, node.value, strict=True)]
-    converted = isinstance(value, int) or (isinstance(value, float) and isfinite(value))
-    if converted and isinstance(node, yaml.ScalarNode) and "${" not in node.value and node.value != json.dumps(value):
-        return _Typed(node.value)
-    return value

@@ -18,15 +18,14 @@ from datetime import UTC, datetime
 from functools import lru_cache
 from pathlib import Path
 
-import yaml
 from pydantic import TypeAdapter, ValidationError
 
-from conf.errors import QuorumError, first_line
-from conf.paths import HERE
+from conf.errors import ConfigError, QuorumError, first_line
 from records.checkpoint import MANIFEST, step_of
 from records.files import RecordsDamaged, write_atomically
 from records.index.collect import best_checkpoint, checkpoints
 from records.project_paths import SETTINGS, find_project
+from records.project_settings import locate_path, read_section
 from records.run_folder import CHECKPOINTS, SUMMARY, read_summary
 
 VERSIONS = "versions.json"
@@ -119,17 +118,15 @@ def list_kept(run: Path) -> list[Path]:
 
 def find_runs(project: Path) -> tuple[Path, str | None]:
     """The folder of a project's runs, and the name that quorum.yaml gives its training. Raises QuorumError."""
+    if not is_project(project):
+        raise NoVersion(f"{project} is no project: it has no {SETTINGS}; `quorum new` makes one")
     try:
-        values = yaml.load((project / SETTINGS).read_bytes(), yaml.BaseLoader)
-    except OSError as error:
-        raise NoVersion(f"{project} is no project: it has no {SETTINGS}; `quorum new` makes one") from error
-    except yaml.YAMLError as error:
-        raise RecordsDamaged(f"{project / SETTINGS} is no YAML: {' '.join(str(error).split())}") from error
-    values = values if isinstance(values, dict) else {}
-    run = values["run"] if isinstance(values.get("run"), dict) else {}
-    folder, name = run.get("dir", values.get("run.dir", "runs")), run.get("name", values.get("run.name"))
-    place = os.path.expanduser(str(folder).replace(HERE, "."))
-    return Path(os.path.abspath(project / place)), name if isinstance(name, str) else None
+        run = read_section(project, "run")
+    except ConfigError as error:
+        raise RecordsDamaged(str(error)) from error
+    name = None if run.get("name") is None else str(run["name"])
+    folder = project / "runs" if run.get("dir") is None else locate_path(project, str(run["dir"]), holding=name or "")
+    return Path(os.path.abspath(folder)), name
 
 
 def _find(project: Path, record: _Record, number: int) -> Version:

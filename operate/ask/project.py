@@ -1,15 +1,15 @@
-"""What a project's quorum.yaml says of its questions and database. It is read without Hydra, whose import is slow."""
+"""What a project's quorum.yaml says of its questions and database."""
 
 import os
+from collections.abc import Mapping
 from pathlib import Path
 
-import yaml
 from pydantic import ValidationError
 
 from conf.errors import QuorumError, first_line
-from conf.paths import HERE
 from conf.schema.data import JsonlData
 from records.project_paths import SETTINGS
+from records.project_settings import locate_path, read_section
 from records.versions import is_project
 from rewards.sql.files import on_server
 
@@ -23,17 +23,18 @@ def find_named_project(source: str) -> Path | None:
 
 def read_project_data(project: Path) -> JsonlData:
     """The section `data`, with absolute paths. Raises QuorumError."""
-    file = project / SETTINGS
+    data = read_section(project, "data")
     try:
-        values = yaml.safe_load(file.read_bytes())
-        values = values if isinstance(values, dict) else {}
-        data = dict(values["data"]) if isinstance(values.get("data"), dict) else {}
-        data |= {name[5:]: value for name, value in values.items() if str(name).startswith("data.")}
-        places = {name: _locate(project, data[name]) for name in _PATHS if isinstance(data.get(name), str)}
-        return JsonlData.model_validate(data | places)
-    except (OSError, yaml.YAMLError, ValidationError) as error:
+        return JsonlData.model_validate(data | locate_data(project, data))
+    except ValidationError as error:
         reason = first_line(error, otherwise="it cannot be read")
-        raise QuorumError(f"{file} does not name its questions as `quorum new` does ({reason}): name a run") from error
+        advice = f"does not name its questions as `quorum new` does ({reason}): name a run"
+        raise QuorumError(f"{project / SETTINGS} {advice}") from error
+
+
+def locate_data(project: Path, data: Mapping[str, object]) -> dict[str, str]:
+    """The paths in a project's section `data`, from the root. Raises QuorumError."""
+    return {name: _locate(project, str(data[name])) for name in _PATHS if data.get(name) is not None}
 
 
 def find_database(source: str) -> Path:
@@ -50,5 +51,5 @@ def find_database(source: str) -> Path:
 def _locate(project: Path, path: str) -> str:
     if on_server(path):
         return path
-    place = project / os.path.expanduser(path.replace(HERE, str(project)))
+    place = Path(locate_path(project, path))
     return str(place.parent.resolve() / place.name)

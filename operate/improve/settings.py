@@ -1,6 +1,8 @@
 """The settings of a round: the project's own, from the current model and on a snapshot of its questions."""
 
+import os
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TypeVar
 
@@ -8,11 +10,14 @@ from pydantic import BaseModel
 
 from conf.buckets import key_of
 from conf.errors import ConfigError
+from conf.load import quoted
 from conf.own_files import read_command_line
 from conf.schema.data import JsonlData
 from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
+from operate.ask.project import locate_data
 from records.project_paths import SETTINGS
+from records.project_settings import read_section
 from records.versions import Version, find_runs
 from trainer.command import TrainingCommand
 
@@ -34,6 +39,7 @@ def read_settings(project: Path, typed: Sequence[str]) -> TrainConfig:
         if name in _CHOSEN or name.startswith("model."):
             raise ConfigError(f"{setting}: a round chooses its own folder, and starts from the current model")
     line = read_command_line([f"config={project.absolute() / SETTINGS}", *typed], "train")
+    line = replace(line, from_files=(*line.from_files, *_locate_files(project)))
     config = TrainingCommand("trainer").configure(line, Path.cwd())
     data = config.data
     if not isinstance(data, JsonlData) or data.sft is not None or data.heldout_databases is not None:
@@ -45,6 +51,13 @@ def read_settings(project: Path, typed: Sequence[str]) -> TrainConfig:
     if not config.checkpoint.last:
         raise ConfigError("checkpoint.last=false would leave no model to compare")
     return config
+
+
+def _locate_files(project: Path) -> list[str]:
+    """Settings for the relative paths of quorum.yaml, so that a round reads the file that feedback has extended."""
+    data = read_section(project, "data")
+    relative = {name: path for name, path in data.items() if not os.path.isabs(str(path))}
+    return [f"data.{name}={quoted(path)}" for name, path in locate_data(project, relative).items()]
 
 
 def configure_round(config: TrainConfig, start: Version, run: Path, number: int, minutes: float | None) -> TrainConfig:
