@@ -76,7 +76,7 @@ class TrainingFile:
         self._data, self.source = data, file or Path(data.train)
         self._is_other = os.path.realpath(self.source) != os.path.realpath(data.train)
         own_format = self.source.suffix.lower() == SUFFIX and not _holds_other_format(self.source)
-        self.target = self.source if own_format else self.source.with_name(f"{self.source.stem}.chat{SUFFIX}")
+        self.target = self.source if own_format else find_copy(self.source)
         self.journal = find_journal(self.source)
         self._loaded: tuple[bytes, TaskSet] | None = None
         folders = dict.fromkeys((self.source.parent, Path(data.train).parent))
@@ -89,7 +89,7 @@ class TrainingFile:
             return f"Right answers extend {self.target}."
         return (
             f"{self.source.name} is no JSON lines in UTF-8, and stays as it is. Right answers extend a copy of it: "
-            f"train with data.train={self.target}"
+            f"`quorum improve` reads that too, or train with data.train={self.target}"
         )
 
     def check(self) -> None:
@@ -258,6 +258,11 @@ class TrainingFile:
         original = next(filter(os.path.exists, (file, self.source)), None)
         with replace_file(file, sync=True, mode_of=original) as stream:
             stream.write(content)
+
+
+def find_copy(file: Path) -> Path:
+    """Where the questions go that a training file in another format cannot take."""
+    return file.with_name(f"{file.stem}.chat{SUFFIX}")
 
 
 @contextmanager

@@ -1,6 +1,8 @@
 """Gathers what verdict.py decides on. Queries are judged by the rule of evaluations."""
 
+import re
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from conf.schema.root import TrainConfig
 from operate.improve.answers import Reply
@@ -13,7 +15,7 @@ from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import CHECKED_TOGETHER, Verdicts
 from rollout.tasks.check import check_golds
 from rollout.tasks.records import evenly_spaced
-from selection.lookup import KnownQuestion, Lookup
+from selection.lookup import KnownQuestion, Lookup, Verified
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.evaluation.known_questions import known_questions
 
@@ -62,7 +64,7 @@ class Examiner:
                 for new in (False, True)
             )
             lookup = Lookup(known_questions(earlier), pool=self._pool)
-            like = {task.id: verified for task in new if (verified := lookup.verify(task))}
+            like = {task.id: verified for task in new if (verified := _find_alike(task, lookup))}
             tasks = self.keep_scorable([task for task in new if task.id in like])
             agree = self.judge(tasks, [like[task.id].sql for task in tasks])
             found += [(task, like[task.id].known, same) for task, same in zip(tasks, agree, strict=True)]
@@ -91,3 +93,17 @@ class Examiner:
             Outcome(id=task.id, question=task.question, before=first, after=second, sql=sql)
             for task, first, second, sql in zip(tasks, before, after, sqls[1], strict=True)
         ]
+
+
+def _find_alike(task: SqlTask, lookup: Lookup) -> Verified | None:
+    """The earlier line with the task's words. A plural of a stored text verifies no answer, but it is enough to doubt a
+    line.
+    """
+    if verified := lookup.verify(task):
+        return verified
+    question = task.question
+    for mention in lookup.find_values(task):
+        if mention.kind == "text" and len(stored := set(mention.stored.values())) == 1:
+            written = rf"(?<!\w){re.escape(mention.written)}(?!\w)"
+            question = stored.pop().join(re.split(written, question))
+    return None if question == task.question else lookup.verify(replace(task, question=question))

@@ -8,7 +8,10 @@ from typing import Any
 
 from conf.errors import DataError
 from conf.schema.data import JsonlData
+from conf.terminal import say
 from curation.folders import write_lines
+from operate.ask.training_file import TrainingFile, find_copy
+from operate.ask.verified import CONFIRMED
 from records.questions import digest_task
 from rewards.carriers import SqlTask
 from rewards.sql.files import on_server
@@ -31,9 +34,29 @@ class Line:
 
 
 def read_lines(data: JsonlData) -> list[Line]:
-    """Those of the training file, then those of the held-out one. Raises DataError."""
+    """Those of the training file with its accepted feedback, then those of the held-out one. Raises DataError."""
     heldout = _read_file(data, Path(data.heldout), "heldout") if data.heldout else []
-    return [*_read_file(data, Path(data.train), "train"), *heldout]
+    own = _read_file(data, Path(data.train), "train")
+    return [*own, *_read_feedback(data, own), *heldout]
+
+
+def _read_feedback(data: JsonlData, own: Sequence[Line]) -> list[Line]:
+    """What feedback has added to the copy of a training file that is no JSON lines. The copy's other lines may have
+    been changed in the file since.
+    """
+    copy = find_copy(Path(data.train))
+    if not copy.is_file():
+        return []
+    lines = _read_file(data, copy, "train", label=copy.name)
+    added = [one for one in lines if str(one.fields.get("id")).startswith(CONFIRMED)]
+    present = {name_question(one.task) for one in (*own, *added)}
+    if lost := sum(name_question(one.task) not in present for one in lines):
+        say(f"{lost} lines of {copy.name} are left out: they are no feedback, and {Path(data.train).name} lacks them")
+    if TrainingFile(data).target == copy:
+        return added
+    # The file has become JSON lines, and takes the later feedback itself.
+    later = {str(one.fields.get("id")) for one in own}
+    return [one for one in added if one.fields["id"] not in later]
 
 
 def keep_latest(lines: Iterable[Line]) -> list[Line]:
@@ -53,13 +76,13 @@ def write_snapshot(file: Path, lines: Sequence[Line], first: Collection[str] = (
     write_lines(file, (_move(one, file.parent) | ({"source": NEW} if one.task.id in first else {}) for one in lines))
 
 
-def _read_file(data: JsonlData, file: Path, split: Split) -> list[Line]:
+def _read_file(data: JsonlData, file: Path, split: Split, label: str = "") -> list[Line]:
     lines = []
     for record in read_question_records(file, data.columns):
         loaded, _ = read_tasks(data, file, [record], split, imitates=True)
         if loaded.dropped:
             raise DataError(loaded.dropped[0].detail)
-        name = f"{split}:{record.line or record.index + 1}"
+        name = f"{label or split}:{record.line or record.index + 1}"
         lines.append(Line(task=replace(loaded.tasks[0], id=name), fields=record.fields))
     return lines
 

@@ -120,8 +120,9 @@ class _Round:
         alike = self._examiner.check_lines(plan)
         against = [(task, known) for task, known, agrees in alike if not agrees]
         for task, known in against[:SHOWN]:
-            told = f"warning: line {task.id.partition(':')[2]}, {task.question!r}, contradicts {known.question!r}"
-            say(visible(told))
+            file, _, number = task.id.rpartition(":")
+            place = f"line {number}" if file == "train" else f"line {number} of {file}"
+            say(visible(f"warning: {place}, {task.question!r}, contradicts {known.question!r}"))
         return None if self._trust else object_to_lines(len(against), len(alike), len(plan.new))
 
     def _choose_heldout(self, plan: Plan) -> list[SqlTask]:

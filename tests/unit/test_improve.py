@@ -12,6 +12,8 @@ import pytest
 
 from conf.errors import ConfigError, QuorumError
 from conf.schema.root import TrainConfig
+from operate.ask.project import read_project_data
+from operate.ask.training_file import TrainingFile
 from operate.improve import round as rounds
 from operate.improve.__main__ import describe_versions, go_back
 from operate.improve.answers import Reply
@@ -205,6 +207,39 @@ def test_lines_that_contradict_earlier_ones_are_refused_before_a_training(projec
     assert "nothing was trained: 4 of the 4 new lines" in last
     add_lines(project / "train.jsonl", map(age_of, NAMES[10:14]))
     assert improve(project, monkeypatch)[-1].startswith("Version 2 is now")
+
+
+def test_lines_with_the_plural_of_a_stored_text_contradict_too(project, monkeypatch):
+    def count(name):
+        return {"question": f"How many {name}s are there?", "sql": f"SELECT count(*) FROM dog WHERE name = '{name}'"}
+
+    add_lines(project / "train.jsonl", map(count, ("Roko", "Belko", "Maxen")))
+    train_as(project, "first")
+    wrong = ({"question": count(name)["question"], "answer": 7} for name in ("Luko", "Tobko", "Kirko"))
+    add_lines(project / "train.jsonl", wrong)
+    assert "nothing was trained: 3 of the 3 new lines" in improve(project, monkeypatch, training=None)[-1]
+
+
+@pytest.mark.parametrize("form", ["cp1252", "utf-16", "list", "csv"])
+def test_a_round_reads_accepted_feedback_whatever_the_form_of_the_training_file(project, form, capsys):
+    def write(lines):
+        if form == "csv":
+            (project / "quorum.yaml").write_text(SETTINGS.replace("train.jsonl", "train.csv"))
+            rows = (f"{line['question']},{line['sql']}\n" for line in lines)
+            (project / "train.csv").write_text("question,sql\n" + "".join(rows))
+        elif form == "list":
+            (project / "train.jsonl").write_text(json.dumps(lines))
+        else:
+            text = "".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines)
+            (project / "train.jsonl").write_bytes(text.encode(form))
+
+    write([age_of("Zoë"), age_of("Roa"), age_of("Roko")])
+    task = SqlTask(id="", db_id="", question="Count all", gold_sqls=(), databases=(str(project / "dogs.sqlite"),))
+    TrainingFile(read_project_data(project)).record(task, right="SELECT count(*) FROM dog", source="chat", lasting=True)
+    write([age_of("Zoë"), age_of("Roa"), age_of("Roix")])  # the user goes on editing the file
+    asked = read_sides(project)
+    assert [name in asked for name in ("Count all", "How old is Roix?", "How old is Roko?")] == [True, True, False]
+    assert "1 lines of train.chat.jsonl are left out" in capsys.readouterr().err
 
 
 def test_what_a_training_has_learned_is_never_held_out(project):
