@@ -1,8 +1,9 @@
 """One question of a chat with its reply, as the terminal, the page and MCP show it."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Literal
 
+from conf.terminal import cell
 from operate.ask.formatting import ShownQuery
 from operate.feedback.carriers import Verdict as Verdict
 from rewards.carriers import Execution, Value
@@ -10,6 +11,9 @@ from selection.confidence.trust import Trust
 
 KEPT_ROWS = 200
 """Rows of a result that a chat keeps and shows."""
+CELL_CHARS, PAGE_CHARS = 1000, 2**18
+"""What a page shows of one value, and of one result. Each cell also counts with its markup."""
+_MARKUP_CHARS = 32
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -28,10 +32,28 @@ class Result(ShownQuery):
         rows = execution.rows
         return cls(sql=sql, columns=execution.columns, rows=rows[:KEPT_ROWS], count=len(rows), dialect=dialect)
 
+    def fit_page(self) -> "Result":
+        """With long values cut, and with as many rows as a page then takes."""
+        width = max(1, min(CELL_CHARS, PAGE_CHARS // max(1, len(self.columns))))
+        rows, chars = list[tuple[Value, ...]](), 0
+        for row in self.rows:
+            kept = tuple(_cut(value, width) for value in row)
+            chars += sum(len(cell(value)) + _MARKUP_CHARS for value in kept)
+            if rows and chars > PAGE_CHARS:
+                break
+            rows.append(kept)
+        return replace(self, rows=tuple(rows))
+
     def describe_size(self, shown: int = KEPT_ROWS) -> str:
+        shown = min(shown, len(self.rows))
         if self.count > shown:
             return f"the first {shown} of {self.count:,} rows"
         return {0: "no rows", 1: "1 row"}.get(self.count, f"{self.count} rows")
+
+
+def _cut(value: Value, width: int) -> Value:
+    text = value if isinstance(value, str) else cell(value)
+    return value if len(text) <= width else f"{text[: width - 1]}…"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -109,3 +131,10 @@ class Exchange:
         """The question, or for the answer to a question back, the first question with that answer."""
         asked_back = self.follows is not None and self.follows.reply.outcome == "clarify"
         return f"{self.follows.full_question} ({self.question})" if self.follows and asked_back else self.question
+
+    def keep_page(self) -> None:
+        """Frees what a page does not show of the results."""
+        if self.reply.result is not None:
+            self.reply = replace(self.reply, result=self.reply.result.fit_page())
+        if self.correction is not None:
+            self.correction = self.correction.fit_page()

@@ -1,7 +1,7 @@
-"""The conversations of the visitors. They are kept in memory, and the oldest exchanges make room for new ones."""
+"""The conversations of the visitors. They are kept in memory, and the largest one makes room for new exchanges."""
 
 import threading
-from collections import OrderedDict
+from collections import Counter, OrderedDict
 from collections.abc import Callable
 
 from operate.chat.exchange import Exchange
@@ -38,12 +38,20 @@ class Visitors:
         with self._turn:
             if exchange not in session.exchanges:
                 return
+            exchange.keep_page()
             self._chars += chars - self._sizes.pop(exchange, (session, 0))[1]
             self._sizes[exchange] = session, chars
             for old in session.exchanges[:-MOST_EXCHANGES]:
                 self._forget(old)
             while self._chars > MOST_CHARS and len(self._sizes) > 1:
-                self._forget(next(iter(self._sizes)))
+                self._forget(self._find_oldest_of_largest())
+
+    def _find_oldest_of_largest(self) -> Exchange:
+        by_session = Counter[Session]()
+        for session, chars in self._sizes.values():
+            by_session[session] += chars
+        largest = by_session.most_common(1)[0][0]
+        return next(exchange for exchange, (session, _) in self._sizes.items() if session is largest)
 
     def _forget(self, exchange: Exchange) -> None:
         if exchange in self._sizes:

@@ -81,9 +81,19 @@ def test_each_visitor_has_a_conversation_and_only_the_newest_exchanges_are_kept(
         assert served.call("chat/ask", {"question": "And?", "follows": follows}).status_code == 200
     assert (text := served.call("chat").text).count('class="exchange"') == 2
     assert "secret" not in text
-    monkeypatch.setattr(visitors, "MOST_CHARS", 1)
-    served.call("chat/ask", {"question": "Mine"}, visitor="b")
-    assert [served.call("chat", visitor=name).text.count('class="exchange"') for name in "ab"] == [0, 1]
+
+
+@pytest.mark.parametrize("outputs", ["printf('%.100000c', 'x') || i", "zeroblob(100000)", ", ".join(["i"] * 900)])
+def test_large_results_are_cut_on_the_page_and_erase_no_other_conversation(served, monkeypatch, outputs):
+    monkeypatch.setattr(visitors, "MOST_CHARS", 2**19)
+    served.call("chat/ask", {"question": "Ann's secret"})
+    wide = f"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 200) SELECT {outputs} FROM n"
+    for id in (1, 2, 3):
+        served.call("chat/ask", {"question": "Count"}, visitor="b")
+        shown = served.call("chat/verdict", {"id": id, "verdict": "wrong", "sql": wide}, visitor="b")
+        assert (shown.status_code, len(shown.text) < 2**19) == (200, True)
+    assert "secret" in served.call("chat").text
+    assert 0 < served.call("chat", visitor="b").text.count('class="exchange"') < 3
 
 
 def test_the_csv_has_all_rows_and_no_formula(served):
