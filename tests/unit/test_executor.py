@@ -4,6 +4,8 @@ import hashlib
 import os
 import signal
 import sqlite3
+import subprocess
+import sys
 import threading
 import time
 import tracemalloc
@@ -182,6 +184,20 @@ def test_error_kinds(pool: ExecutorPool, database: str, sql: str, kind: str) -> 
     assert (execution.status, execution.error_kind) == ("error", kind), execution.error
     assert execution.error
     assert execution.rows == ()
+
+
+def test_queries_run_under_a_lower_limit_of_memory_than_the_executors_own(database: str) -> None:
+    program = f"""
+import resource
+from conf.schema.reward import BudgetConfig
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.query import Query
+resource.setrlimit(resource.RLIMIT_AS, (2**30, 2**30))
+with ExecutorPool(1) as pool:
+    query = Query(database={database!r}, sql="SELECT 7", budget=BudgetConfig(), dialect="sqlite")
+    assert pool.run([query])[0].rows == ((7,),)
+"""
+    subprocess.run([sys.executable, "-c", program], check=True)
 
 
 def test_no_query_changes_the_file(pool: ExecutorPool, database: str) -> None:

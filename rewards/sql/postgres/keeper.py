@@ -24,7 +24,8 @@ _PARENT_DEATH = 1
 
 def _bound() -> None:
     ctypes.CDLL(None).prctl(_PARENT_DEATH, signal.SIGQUIT)
-    resource.setrlimit(resource.RLIMIT_AS, (MEMORY_MIB * 2**20,) * 2)
+    space, allowed = MEMORY_MIB * 2**20, resource.getrlimit(resource.RLIMIT_AS)[1]
+    resource.setrlimit(resource.RLIMIT_AS, (space if allowed == resource.RLIM_INFINITY else min(space, allowed),) * 2)
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
 
