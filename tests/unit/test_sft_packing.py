@@ -55,6 +55,17 @@ def test_a_shared_schema_changes_neither_loss_nor_gradients(monkeypatch, budget,
     assert forwarded["shared_prefix"] < 0.6 * forwarded["padded"]
 
 
+def test_prompts_without_a_common_first_token_have_the_loss_of_padded_rows():
+    rng = random.Random(1)
+    examples = [question(rng, 1, schema_first=False) for _ in range(6)]
+    padded, shared = (
+        Policy(tiny_qwen2(attn_implementation=attention), temperature=1.0, chunk=16)
+        for attention in ("sdpa", prefix.NAME)
+    )
+    loss, _ = loss_and_gradients(padded, examples, "padded", 1000)
+    assert loss_and_gradients(shared, examples, "shared_prefix", 1000)[0] == pytest.approx(loss, rel=1e-6)
+
+
 def test_a_prompt_that_asks_before_it_shows_the_schema_shares_nothing():
     rng = random.Random(2)
     steps = [list(range(8))]

@@ -22,7 +22,9 @@ WORTH = 0.9
 
 def packed(examples: Sequence[Example], packing: Packing, *, budget: int) -> list[PackedBatch]:
     """Forward passes over the examples, each with at most `budget` tokens. Raises SequenceTooLong."""
-    groups = by_database(examples) if packing == "shared_prefix" else [[example] for example in examples]
+    groups = [[example] for example in examples]
+    if packing == "shared_prefix":
+        groups = [part for members in by_database(examples) for part in _by_first_token(members)]
     return PACKERS[packing]([s for n, members in enumerate(groups) for s in _sequences(n, members)], budget=budget)
 
 
@@ -31,6 +33,14 @@ def by_database(examples: Sequence[Example]) -> list[list[Example]]:
     groups: dict[tuple[str, int], list[Example]] = {}
     for example in examples:
         groups.setdefault((example.database, example.spelling), []).append(example)
+    return list(groups.values())
+
+
+def _by_first_token(members: Sequence[Example]) -> list[list[Example]]:
+    """A group's prompt needs a token, and a chat template may put nothing before the question."""
+    groups: dict[int, list[Example]] = {}
+    for example in members:
+        groups.setdefault(example.input_ids[0], []).append(example)
     return list(groups.values())
 
 
