@@ -46,6 +46,8 @@ class _Case:
 
 _TieQuery = tuple[_Case, int, TieQuery]
 """A gold, the number of an instance, and the query for its ties there."""
+_Variant = tuple[_Case, int, Query]
+"""A gold, the number of an instance, and a query that must give the gold's result there."""
 
 
 def examined(
@@ -138,29 +140,43 @@ def _take_ties(case: _Case, instance: int, query: TieQuery, execution: Execution
 
 
 def _probe(cases: Sequence[_Case], pool: ExecutorPool, budget: BudgetConfig) -> None:
-    """Runs every case in its variants on every instance, and with reversed scans where the engine has them."""
-    places: list[tuple[_Case, int]] = []
-    queries: list[Query] = []
-    for case in cases:
-        dialect = dialect_named(case.place.dialect)
-        try:
-            known = not case.shown & {"unknown", "lost"}
-            texts = dialect.order_probes(case.gold.sql, case.place.databases[0], sorted_known=known)
-        except OrderUnknown:
-            case.shown.add("unknown")
-            texts = ()
-        for instance in range(len(case.place.databases)):
-            variants = [case.place.query(instance, text, budget) for text in texts]
-            if dialect.reverses_scans:
-                variants.append(replace(case.place.query(instance, case.gold.sql, budget), reverse_unordered=True))
-            queries += variants
-            places += [(case, instance)] * len(variants)
+    """Runs every case with reversed scans where the engine has them, and then in its variants, on every instance. A
+    case ends when its result has moved.
+    """
+    sorted_known = [not case.shown & {"unknown", "lost"} for case in cases]
+    reversed_scans = [
+        (case, instance, replace(case.place.query(instance, case.gold.sql, budget), reverse_unordered=True))
+        for case in cases
+        if dialect_named(case.place.dialect).reverses_scans
+        for instance in range(len(case.place.databases))
+    ]
+    _run_variants(reversed_scans, pool)
+    still_open = [(case, known) for case, known in zip(cases, sorted_known, strict=True) if "moved" not in case.shown]
+    variants = [_list_variants(case, budget, sorted_known=known) for case, known in still_open]
+    # Where an order matters, one of the first two variants mostly shows it.
+    for part in (slice(0, 1), slice(1, 2), slice(2, None)):
+        _run_variants([one for own in variants for one in own[part] if "moved" not in one[0].shown], pool)
 
+
+def _list_variants(case: _Case, budget: BudgetConfig, *, sorted_known: bool) -> list[_Variant]:
+    dialect, variants = dialect_named(case.place.dialect), []
+    try:
+        for instance, database in enumerate(case.place.databases):
+            texts = dialect.order_probes(case.gold.sql, database, sorted_known=sorted_known)
+            variants += [(case, instance, case.place.query(instance, text, budget)) for text in texts]
+    except OrderUnknown:
+        case.shown.add("unknown")
+        return []
+    return variants
+
+
+def _run_variants(variants: Sequence[_Variant], pool: ExecutorPool) -> None:
     def take(index: int, execution: Execution) -> None:
-        case, instance = places[index]
+        case, instance, _ = variants[index]
         if execution.status != "ok":
             case.shown.add("lost" if execution.status == "unscorable" else "unknown")
         elif "moved" not in case.shown and not case.gold.accepts(instance, execution, denotation=case.place.denotation):
             case.shown.add("moved")
 
-    pool.each(queries, take)
+    if variants:
+        pool.each([query for _, _, query in variants], take)

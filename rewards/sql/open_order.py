@@ -8,6 +8,7 @@ and PostgreSQL.
 """
 
 from collections.abc import Sequence
+from functools import lru_cache
 
 from sqlglot import exp
 
@@ -39,6 +40,7 @@ def is_inexact(text: str, language: Language) -> bool:
     return any(behind.text == "(" and name.text.strip('"').lower().startswith(INEXACT) for name, behind in pairs)
 
 
+@lru_cache(maxsize=8)  # each instance of a database asks
 def order_probes(sql: str, language: Language, *, sorted_known: bool) -> tuple[str, ...]:
     """The variants; () for a query whose rows no order changes. Raises OrderUnknown."""
     try:

@@ -7,7 +7,7 @@ from rewards.sql.gold_answer import TieQuery
 from rewards.sql.processes.executor import ProcessExecutor
 from rewards.sql.query import Token
 from rewards.sql.schema import DatabaseSchema, Table
-from rewards.sql.sqlite import declarations, files, order, parse, reads, schema, shown
+from rewards.sql.sqlite import collations, declarations, files, order, parse, reads, schema, shown
 from rewards.sql.sqlite.executor import sqlite_executor
 
 
@@ -55,4 +55,4 @@ class Sqlite:
         )
 
     def order_probes(self, sql: str, database: str, *, sorted_known: bool) -> tuple[str, ...]:
-        return order.order_probes(sql, sorted_known=sorted_known, collated=declarations.collates(database))
+        return order.order_probes(sql, sorted_known=sorted_known, collated=collations.may_merge_texts(sql, database))

@@ -23,6 +23,7 @@ ties.py handles them (`sorted_known`).
 """
 
 from collections.abc import Iterator
+from functools import lru_cache
 from typing import Literal
 
 from sqlglot import exp
@@ -41,10 +42,11 @@ WAYS: tuple[Way, ...] = ("random", "other", "shown")
 _ORDER_WORDS = ("order", "limit", "over", "random", *sorted(LISTING))
 
 
+@lru_cache(maxsize=8)  # each instance of a database asks
 def order_probes(sql: str, *, sorted_known: bool, collated: bool = False) -> tuple[str, ...]:
     """The variants; none for a query without such parts. Raises OrderUnknown.
 
-    `collated`: the database has columns with their own collation.
+    `collated`: a column's collation may merge different texts (collations.py).
     """
     try:
         tree = parse_query(sql)
@@ -56,7 +58,7 @@ def order_probes(sql: str, *, sorted_known: bool, collated: bool = False) -> tup
     # Most queries have no such part, and a tree takes longer to copy than to look at.
     if _open_queries(tree, sorted_known) or _open_windows(tree):
         made += [_shuffle(tree.copy(), way, desc, sorted_known) for way in WAYS for desc in (False, True)]
-    collated = collated or "collate" in sql.lower()
+    collated = collated or ("collate" in sql.lower() and not all(map(_only_filters, tree.find_all(exp.Collate))))
     if any(True for select in tree.find_all(exp.Select) for _ in _bare_parts(select, collated)):
         made += [_fix_bare(tree.copy(), how, collated) for how in ("min", "max", "null")]
     if any(_shows_row_order(select, collated) for select in tree.find_all(exp.Select)):
@@ -64,6 +66,10 @@ def order_probes(sql: str, *, sorted_known: bool, collated: bool = False) -> tup
     if "random" in sql.lower() and _draws(tree):
         made.append(_redrawn(tree.copy()))
     return tuple(variant.sql(dialect="sqlite") for variant in made)
+
+
+def _only_filters(collation: exp.Expr) -> bool:
+    return isinstance(collation.find_ancestor(exp.Where, exp.Join, exp.Select), exp.Where | exp.Join)
 
 
 def _random(way: Way, desc: bool) -> exp.Ordered:
@@ -129,14 +135,22 @@ def _shows_row_order(select: exp.Select, collated: bool) -> bool:
     """Whether the order in which a SELECT reads its rows may be visible in them."""
     if select.args.get("from_") is None:
         return False
-    parts = [part for key in ("expressions", "having", "order") for part in _parts(select, key)]
-    calls = {call.name.lower() for part in parts for call in _calls(part)}
-    if calls & LISTING:
+    if _name_aggregates(select) & LISTING:
         return True
     if _takes_one_row(select) and (select.is_star or any(True for _ in _loose_parts(select, collated))):
         return True
-    one = select.args.get("group") or select.args.get("distinct") or calls & {"min", "max"}
-    return collated and bool(one or isinstance(select.parent, exp.SetOperation))
+    return collated and merges_rows(select)
+
+
+def merges_rows(select: exp.Select) -> bool:
+    """Whether a SELECT may return one of several values that compare as equal."""
+    merges = select.args.get("group") or select.args.get("distinct") or _name_aggregates(select) & {"min", "max"}
+    return bool(merges or isinstance(select.parent, exp.SetOperation))
+
+
+def _name_aggregates(select: exp.Select) -> set[str]:
+    parts = [part for key in ("expressions", "having", "order") for part in _parts(select, key)]
+    return {call.name.lower() for part in parts for call in _calls(part)}
 
 
 def _mix(tree: exp.Expr, way: Way, desc: bool, collated: bool) -> exp.Expr:
