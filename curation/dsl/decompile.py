@@ -13,6 +13,7 @@ from conf.arguments import parser
 from conf.terminal import tell_errors
 from curation.dsl.source import source_of
 from rollout.semantic.metric.decompiler import decompile
+from rollout.semantic.metric.labels import use_labels
 from rollout.semantic.metric.printer import printed
 
 
@@ -20,7 +21,8 @@ from rollout.semantic.metric.printer import printed
 def main() -> int:
     arguments = parser("curation.dsl.decompile").parse_args()
     source = source_of(str(arguments.db), arguments.edited)
-    sys.stdout.write(printed(decompile(arguments.query, source.catalog, source.schema, source.dialect)) + "\n")
+    query = decompile(arguments.query, source.catalog, source.schema, source.dialect)
+    sys.stdout.write(printed(use_labels(query, source.catalog)) + "\n")
     return 0
 
 

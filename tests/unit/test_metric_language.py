@@ -19,6 +19,7 @@ from rollout.semantic.metric import nodes
 from rollout.semantic.metric.catalog import Catalog
 from rollout.semantic.metric.compiler import to_sql
 from rollout.semantic.metric.decompiler import decompile
+from rollout.semantic.metric.labels import use_labels
 from rollout.semantic.metric.nodes import MetricError
 from rollout.semantic.metric.parser import parse
 from rollout.semantic.metric.printer import printed
@@ -230,3 +231,34 @@ def test_coverage_counts_by_reason_and_notices_another_result(
     ]
     monkeypatch.setattr(coverage, "to_sql", lambda query, catalog: to_sql(replace(query, where=None), catalog))
     assert coverage.count(config) == 1
+
+
+@pytest.mark.parametrize(
+    ("short", "whole"),
+    [
+        ("COUNT(sale) BY country", "COUNT(sale) BY customer.country"),
+        ("ROWS Customer_Name WHERE price > 5", "ROWS customer.name WHERE sale.price > 5"),
+        ("COUNT DISTINCT(item) VIA customer", "COUNT DISTINCT(sale.item) VIA customer"),
+    ],
+)
+def test_a_dimension_needs_no_entity_if_its_name_is_the_only_one(short: str, whole: str, source: Source) -> None:
+    assert to_sql(parse(short), source.catalog) == to_sql(parse(whole), source.catalog)
+    with pytest.raises(MetricError, match=r"write city\.name or customer\.name"):
+        to_sql(parse("ROWS name"), source.catalog)
+
+
+def test_a_measure_of_a_hidden_column_is_decompiled_to_its_label(shop: Path, tmp_path: Path) -> None:
+    (edited := tmp_path / "model.yaml").write_text("""
+entities:
+- {table: customer, dimensions: [{column: country, type: text}]}
+- {table: sale, measures: [{aggregate: sum, column: price, label: net revenue}]}
+joins: [{table: sale, to: customer, columns: {buyer: id}}]
+""")
+    own = source_of(str(shop), edited)
+    sql = "SELECT country, sum(price) FROM sale JOIN customer ON buyer = customer.id GROUP BY country"
+    text = printed(use_labels(decompile(sql, own.catalog, own.schema), own.catalog))
+    assert text == "MEASURE(net_revenue) BY customer.country"
+    with closing(sqlite3.connect(shop)) as connection:
+        assert connection.execute(to_sql(parse(text), own.catalog)).fetchall() == [("FR", 22)]
+    with pytest.raises(MetricError, match="no dimension price"):
+        decompile("SELECT price FROM sale", own.catalog, own.schema)

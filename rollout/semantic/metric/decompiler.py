@@ -14,7 +14,7 @@ from rewards.sql.glossary import Join
 from rewards.sql.query import ParseFailure
 from rewards.sql.schema import DatabaseSchema, fold
 from rollout.semantic.metric import nodes
-from rollout.semantic.metric.catalog import Catalog, pairs_of
+from rollout.semantic.metric.catalog import Catalog, name_measure, pairs_of
 from rollout.semantic.metric.compiler import AGGREGATES, COMPOUNDS, OPERATORS, compiled, fanned_out
 from rollout.semantic.metric.nodes import MetricError
 from rollout.semantic.metric.parser import parse
@@ -118,7 +118,7 @@ class _Scope:
             for part in on.flatten() if isinstance(on, exp.And) else [] if on == exp.true() else [on]:
                 if not isinstance(part, exp.EQ):
                     _refuse("join condition", part)
-                sides = map(self._field, (part.this, part.expression))
+                sides = map(self._column, (part.this, part.expression))
                 pairs.add(frozenset((fold(one.entity), fold(one.column)) for one in sides))
         self.joins = [join for join in self.catalog.joins if pairs_of(join) <= pairs]
         if unknown := pairs.difference(*map(pairs_of, self.joins)):
@@ -169,6 +169,11 @@ class _Scope:
         return bool(own or (self.outer and self.outer._knows(column)))
 
     def _field(self, node: exp.Expr) -> nodes.Field:
+        column = self._column(node)
+        return replace(column, column=self.catalog.dimension(column).column)
+
+    def _column(self, node: exp.Expr) -> nodes.Field:
+        """Measures and joins may read a column that is no dimension."""
         node = _bare(node)
         if not isinstance(node, exp.Column):
             _refuse("expression", node)
@@ -176,7 +181,7 @@ class _Scope:
         if len(owners := self._owners(node)) != 1:
             kind = "correlated query" if not owners and self.outer and self.outer._knows(node) else "unknown name"
             raise MetricError(kind, f"{node.sql()} is not a column of exactly one table of its own SELECT")
-        return nodes.Field(owners[0], self.catalog.dimension(nodes.Field(owners[0], node.name)).column)
+        return nodes.Field(owners[0], node.name)
 
     def _numbered(self, node: exp.Expr) -> exp.Expr:
         """The shown expression that a number in GROUP BY or ORDER BY stands for; any other node as it is."""
@@ -212,13 +217,16 @@ class _Scope:
                 raise MetricError("fan-out", "count(*) counts combinations of rows, and not the rows of one entity")
             return nodes.Count(grain)
         if aggregate == "count" and isinstance(inner, exp.Distinct) and len(inner.expressions) == 1:
-            field = self._field(inner.expressions[0])
-            return nodes.CountDistinct(field.entity, field.column)
-        field = self._field(inner or node)
-        measure = nodes.Named(field.entity, f"{aggregate}_{field.column}")
-        if self.catalog.measure(measure).aggregate != aggregate:
+            column = self._column(inner.expressions[0])
+            if any(fold(one.column) == fold(column.column) for one in self.catalog.entity(column.entity).dimensions):
+                return nodes.CountDistinct(column.entity, self.catalog.dimension(column).column)
+            aggregate = "count_distinct"
+        else:
+            column = self._column(inner or node)
+        measure = self.catalog.measure(nodes.Named(column.entity, f"{aggregate}_{column.column}"))
+        if measure.aggregate != aggregate:
             _refuse("expression", node)
-        return measure
+        return nodes.Named(column.entity, name_measure(measure))
 
     def _sort(self, node: exp.Expr) -> nodes.Sort:
         _only(node, "clause", "this", "desc", "nulls_first")

@@ -22,6 +22,7 @@ class MetricError(QuorumError):
 @dataclass(frozen=True, slots=True)
 class Field:
     entity: str
+    """'' if the query leaves it to the model."""
     column: str
     period: str = ""
     """Of a time dimension, such as month (periods.py)."""

@@ -23,14 +23,15 @@ order: "ORDER" "BY" many{sort}
 top: "TOP" NUMBER ["BY" many{sort}]
 ?labels: "AS" "(" many{name} ")"
 sort: key [ASC | DESC]
-?step: name | field
+?step: name | name "." name -> reference
 ?item: key | name "." "*" -> star
 ?key: field | measure
-field: name "." name ["." name]
+field: name "." name ["." name] | name -> bare
 measure: "MEASURE" "(" name "." name ")" -> named
     | "MEASURE" "(" name ")" -> labelled
     | "COUNT" "(" name ")" -> count
     | "COUNT" "DISTINCT" "(" name "." name ")" -> count_distinct
+    | "COUNT" "DISTINCT" "(" name ")" -> count_bare
 ?any: all ("OR" all)*
 ?all: factor ("AND" factor)*
 ?factor: test | "NOT" factor -> negated | "(" any ")"
@@ -71,6 +72,9 @@ MAX_DEPTH = 40
 _PLAIN: dict[str, Any] = {
     "compound": nodes.Compound,
     "field": lambda entity, column, period: nodes.Field(entity, column, (period or "").lower()),
+    "reference": nodes.Field,
+    "bare": lambda name: nodes.Field("", name),
+    "count_bare": lambda name: nodes.CountDistinct("", name),
     "star": nodes.Star,
     "named": nodes.Named,
     "labelled": lambda name: nodes.Named("", name),

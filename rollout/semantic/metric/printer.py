@@ -39,7 +39,7 @@ def term(node: "nodes.Operand | nodes.Star | str") -> str:
         case nodes.Count(entity):
             return f"COUNT({term(entity)})"
         case nodes.CountDistinct(entity, column):
-            return f"COUNT DISTINCT({term(entity)}.{term(column)})"
+            return f"COUNT DISTINCT({term(nodes.Field(entity, column))})"
         case nodes.Number(text):
             return text
         case nodes.Text(text):
