@@ -11,22 +11,45 @@ from typing import Any
 from rewards.carriers import Outcome
 from rollout.tools.calls import BEGIN, after_thoughts
 
+MAX_CHARS = 4000
+"""Of a longer text only the end is read, because a pattern may go through a sentence once for each of its words."""
+_NOT = r"(?:\b(?:no|not|cannot|unable|impossible|nothing|none|never|neither|não|nenhuma?|nada|impossível)\b|n't\b)"
+_SOURCE = (
+    r"\b(?:data(?:base|set)?|schema|tables?|columns?|fields?|information|records?"
+    r"|dados?|banco|base|esquema|tabelas?|colunas?|campos?|informaç\w+|registros?)\b"
+)
+_KEEPS_OR_ANSWERS = (
+    r"\b(?:availab\w+|stor(?:ed|ing)|record(?:ed|s)?|track\w*|kept|keep|captur\w+|contain\w*|includ\w+|cover\w*|hold"
+    r"|looked up|answer\w*|determin\w+|tell|know\w*|find|found|say|comput\w+|calcul\w+|provide|help"
+    r"|disponíve\w+|armazen\w+|guard\w+|registr\w+|cont[éê]m|possu\w+|inclu\w+|const\w+"
+    r"|respond\w+|informar|saber|encontr\w+|dizer|obter|ajudar)\b"
+)
 _REFUSAL = re.compile(
-    r"\b(?:(?:cannot|can't|can not|unable to|not possible to|impossible to) (?:be )?(?:answer|determine|tell)"
-    r"|(?:is|are) ?n[o']t (?:available|stored|recorded|tracked|in (?:the|this) database)|database lacks"
-    r"|no (?:\w+ ){1,3}(?:is|are) (?:available|stored|recorded)|(?:cannot|can't|could ?n[o']t) find"
-    r"|(?:does|do) ?n[o']t (?:contain|have|hold|include|store|record)"
-    r"|(?:there (?:is|are)|has|have|contains) no (?:\w+ )?(?:data|information|columns?|tables?)|unanswerable"
-    r"|não (?:é possível|posso|consigo) (?:responder|determinar|informar)|não pode ser respondida"
-    r"|não (?:contém|contêm|possui|possuem|armazena|registra|inclui)"
-    r"|não (?:há|existem?|tem|tenho|encontrei) (?:\w+ )?(?:dados?|informaç\w+|colunas?|tabelas?))",
+    rf"{_NOT}[^.?!]*(?:{_SOURCE}|{_KEEPS_OR_ANSWERS})|{_SOURCE}[^.?!]*{_NOT}|(?:does|do) ?n[o']t (?:have|store)"
+    r"|\b(?:lacks?|unanswerable|unavailable|(?:is|are) missing|missing from|absent from"
+    r"|(?:outside|beyond) (?:of )?(?:the|this|what)"
+    r"|indisponíve\w+|carece|faltam? (?:dados|informaç\w+)|fora do (?:escopo|banco))\b",
     re.IGNORECASE,
 )
+"""A sentence that denies something of the database, or that it can be told."""
 _REQUEST = re.compile(
-    r"\b(?:(?:please|you) (?:clarify|specify)|do you mean|ambiguous|(?:tell me|let me know) (?:which|what|whether)"
-    r"|especifi(?:que|car)|esclare(?:ça|cer)|quer dizer|ambígu[ao])\b",
+    r"\b(?:(?:please|you) (?:clarify|specify|define|indicate|choose|confirm|pick)|(?:do|did) you mean|ambiguous"
+    r"|(?:tell me|let me know|to know|without knowing|not sure|unsure|not clear|unclear|depends on) "
+    r"(?:\w+ )?(?:which|what|whether|how)|vague|(?:which|what|whether)\b[^.?!]{0,40}\byou (?:mean|want|have in mind)"
+    r"|need (?:\w+ ){0,2}(?:details?|context|clarification)|more specific"
+    r"|(?:could|can|may|might) (?:mean|refer to)"
+    r"|especifi(?:que|car)|esclare(?:ça|cer)|quer dizer|ambígu[ao]|pode (?:significar|se referir)"
+    r"|(?:saber|diga|dizer|(?:está|ficou) claro|depende d[eo]) (?:qual|quais|o que|que|se você)"
+    r"|preciso de mais (?:detalhes?|contexto|informaç\w+))\b"
+    r"|(?:^|[.?!:;,]\s+)(?:please |por favor,? )?"
+    r"(?:clarify|specify|define|choose|provide|give me|say which|informe|indique|defina|escolha|forneça)\b",
     re.IGNORECASE,
 )
+_CHOICE = re.compile(
+    r"\b(?:which|qual|quais)\b[^.?!]*\b(?:you|I|você|devo|deseja|prefere|quer)\b[^.?!]*\?|\b(?:or|ou)\b[^.?!]*\?",
+    re.IGNORECASE,
+)
+"""A question that offers readings, also after the remark that no column has the asked name."""
 _CODE = re.compile(r"\A[\[{<]|```|\bSELECT\b|(?i:\Aselect\b)")
 """A call in another form, or a query."""
 _GOES_ON = re.compile(
@@ -37,8 +60,13 @@ _GOES_ON = re.compile(
 """The agent thinks aloud, and has only forgotten its call."""
 _CONDITION = re.compile(r"\b(?:once|if|tell me|depois|se|diga)\b", re.IGNORECASE)
 """It goes on only after the user has answered."""
+_USER = re.compile(r"\b(?:you|please|tell me|let me know|você|por favor|diga)\b", re.IGNORECASE)
 _QUESTION = re.compile(r"\?(?![^\s*_\"')])")
-_COURTESY = re.compile(r"\b(?:anything else|algo mais|mais alguma coisa)\b[^.?!]*\?", re.IGNORECASE)
+_COURTESY = re.compile(
+    r"(?<![^.?!])[^.?!]*\b(?:(?:anything|something|what) else|(?:another|other) questions?"
+    r"|algo mais|mais alguma coisa|outras? (?:perguntas?|coisa))\b[^.?!]*\?",
+    re.IGNORECASE,
+)
 
 
 def kind_of(text: str) -> Outcome | None:
@@ -50,14 +78,16 @@ def kind_of(text: str) -> Outcome | None:
     said = after_thoughts(text).strip().replace("\N{RIGHT SINGLE QUOTATION MARK}", "'")
     if BEGIN in said or _CODE.search(said):
         return None
-    if _REQUEST.search(said):
+    said = _COURTESY.sub("", said[-MAX_CHARS:])
+    last = re.split(r"[.?!]\s+", said.strip())[-1]
+    goes_on = _GOES_ON.search(last) and not _CONDITION.search(last) and "?" not in last
+    if _REQUEST.search(said) and (not goes_on or _USER.search(said)):
         return "clarify"
-    last = re.split(r"[.?!]\s+", said)[-1]
-    if _GOES_ON.search(last) and not _CONDITION.search(last) and "?" not in last:
+    if goes_on:
         return None
-    if _REFUSAL.search(said):
+    if _REFUSAL.search(said) and not _CHOICE.search(said):
         return "unanswerable"
-    return "clarify" if _QUESTION.search(_COURTESY.sub("", said)) else None
+    return "clarify" if _QUESTION.search(said) else None
 
 
 def plain_response(episode: Mapping[str, Any]) -> Outcome | None:

@@ -67,6 +67,14 @@ def test_the_kind_is_read_under_a_models_own_names(serve: Serve, tmp_path: Path)
         ("Which table has it? Let me look.", None),
         ("The table dog does not contain a weight. I'll check the others.", None),
         ("There are two dogs. Anything else?", None),
+        ("None of the tables mention awards.", "unanswerable"),
+        ("Prices aren't tracked. Would you or your team like something else?", "unanswerable"),
+        ("Desculpe, isso não consta na base.", "unanswerable"),
+        ("There is no 'size' column. Do you want length or weight?", "clarify"),
+        ("I can't tell whether you want gross or net.", "clarify"),
+        ("Por favor, forneça o nome do cliente.", "clarify"),
+        ("I need to know which table has it. Let me look.", None),
+        ("There are no dogs in Lisbon.", None),
     ],
 )
 def test_a_response_is_told_from_thinking_aloud(text: str, kind: str | None) -> None:
