@@ -3,4 +3,5 @@ group_size: 32
 # Lets the engine schedule its next step while one is under way.
 in_flight: wait
 sampling: {temperature: 1.0, max_tokens: 2048}
-engine: {dtype: bfloat16, max_num_seqs: 512, gpu_memory_utilization: 0.5, enforce_eager: false}
+# On a CPU, compiling would take minutes.
+engine: {dtype: bfloat16, max_num_seqs: 512, gpu_memory_utilization: 0.5, enforce_eager: "${by_device:true,false}"}
