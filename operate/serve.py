@@ -3,8 +3,8 @@
 For a project it serves the current model and its database: the chat at /, POST /ask and /feedback, the operator's
 review at /review, and /metrics. It takes a new model of `quorum improve` while it runs. /ask/docs describes the routes.
 
-For any other model it is vLLM's OpenAI server, to which everything after -- is passed. --db adds POST /ask. On a CPU
-without options of vLLM it also adds the chat, and vLLM starts only when a request needs it.
+For any other model it is vLLM's OpenAI server, to which everything after -- is passed. --db adds POST /ask and the
+chat. On a CPU without options of vLLM, vLLM then starts only when a request needs it.
 
 On the loopback address, only requests that name this machine are answered. Any other address needs a key, in
 VLLM_API_KEY or as -- --api-key KEY. Every path except /health then asks for it.
@@ -25,8 +25,6 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from pathlib import Path
-
-from pydantic import TypeAdapter
 
 from conf.arguments import parser
 from conf.events import Lines, listening
@@ -52,8 +50,8 @@ from rollout.vllm_parts import cpu_misfit
 LOOPBACK = "127.0.0.1"
 GUARD, GUARDED = "operate.served.ServedGuard", "QUORUM_SERVED"
 """The class that checks requests in vLLM's process, and the variable with its settings."""
-ASKED = "QUORUM_ASKED"
-"""The variable with the settings of POST /ask."""
+CARRIES = "QUORUM_CARRIES"
+"""The variable with what the model carries, as JSON; empty for a plain model."""
 PARENT = "QUORUM_SERVED_BY"
 """The variable with the process id of our own server, if vLLM runs behind it."""
 SERVER, CPU_SERVER = "vllm.entrypoints.openai.api_server", "rollout.cpu.server"
@@ -150,50 +148,61 @@ def _open_asked(arguments: Namespace, more: Sequence[str]) -> Asked:
     return Asked(model=replace(model, name=served_name(more, model.name)), databases=databases, n=arguments.n)
 
 
-def _answers_itself(asked: Asked, more: Sequence[str]) -> bool:
-    """Whether our own server answers, and not that of vLLM with our routes in it. Raises QuorumError."""
-    model = asked.model
-    if model.project or model.endpoint:
-        return True
+def _needs_vllm_to_answer(model: AskedModel, more: Sequence[str]) -> bool:
+    """vLLM's options may change the model, so it then writes for POST /ask too. Raises QuorumError."""
     from rollout.native.engine import find_obstacle  # it imports numpy
 
-    return bool(asked.databases) and sets_only_keys(more) and not (needs_vllm(model) or find_obstacle(model.policy))
+    return not sets_only_keys(more) or needs_vllm(model) or find_obstacle(model.policy) is not None
 
 
-def _serve_own(asked: Asked, guard: Access, arguments: Namespace) -> int:
-    """Raises QuorumError."""
+def _serve_own(asked: Asked, guard: Access, arguments: Namespace, more: Sequence[str]) -> int:
+    """Our server listens. Unless it serves a project or an endpoint, vLLM's is behind it. Raises QuorumError."""
     from operate.service.app import serve
     from operate.service.keys import find_operator_key
+    from operate.service.listener import take_listener
+    from operate.service.openai import VllmServer
     from operate.service.service import Service
 
-    model, address, key = asked.model, f"http://{authority(guard.host, guard.port)}/", None
+    model, key, vllm = asked.model, None, None
+    listener, of_vllm = take_listener(more)
+    if not model.project and not model.endpoint:
+        launch = partial(_launch_behind, model, guard.port, of_vllm)
+        vllm = VllmServer(launch, model.name, samples=_needs_vllm_to_answer(model, more))
+
+    address = f"{'https' if 'ssl_certfile' in listener.tls else 'http'}://{authority(guard.host, guard.port)}/"
+    say(f"POST /ask will answer questions about {', '.join(asked.databases)}: see {address}ask/docs")
     say(f"the chat: {address}")
     if model.project and arguments.feedback:
         key, place = find_operator_key(model.project, guard.tokens, os.environ)
         say(f"your review of its feedback: {address}review, with the key in {place}")
-    service = Service(model, asked.databases, guard, n=asked.n, operator_key=key, keep_days=arguments.keep_days)
-    return serve(service, None if model.project or model.endpoint else partial(_launch_behind, model, guard.port))
+    engine = vllm if vllm and vllm.samples else None
+    service = Service(
+        model, asked.databases, guard, n=asked.n, operator_key=key, keep_days=arguments.keep_days, engine=engine
+    )
+    return serve(service, vllm, listener)
 
 
-def _launch_behind(model: AskedModel, port: int, socket: str, key: str) -> tuple[list[str], dict[str, str]]:
+def _launch_behind(
+    model: AskedModel, port: int, more: Sequence[str], socket: str, key: str
+) -> tuple[list[str], dict[str, str]]:
     """`_launch` for a vLLM that only our own server can reach."""
     guard = Access(host="0.0.0.0", port=port, tokens=(key,))
-    line, variables = _launch(Asked(model=model, databases={}), guard, (), host=LOOPBACK)
+    line, variables = _launch(model, guard, more, host=LOOPBACK)
     return [*line, "--uds", socket], variables | {KEY: key, PARENT: str(os.getpid())}
 
 
-def _launch(asked: Asked, guard: Access, more: Sequence[str], *, host: str) -> tuple[list[str], dict[str, str]]:
+def _launch(model: AskedModel, guard: Access, more: Sequence[str], *, host: str) -> tuple[list[str], dict[str, str]]:
     """vLLM's command and environment. Raises QuorumError."""
     from rollout.leftovers import check_files_for_vllm  # it imports numpy
 
-    check_files_for_vllm(asked.model.policy)
+    check_files_for_vllm(model.policy)
     # vLLM's own options may name another dtype.
-    check_engines(asked.model.accelerator, None if more else asked.model.engine.dtype)
-    if asked.model.accelerator == "cpu" and (misfit := cpu_misfit()):
+    check_engines(model.accelerator, None if more else model.engine.dtype)
+    if model.accelerator == "cpu" and (misfit := cpu_misfit()):
         say(misfit)
-    line = command(asked.model, host=host, port=guard.port, more=more)
-    variables = os.environ | environment(asked.model)
-    variables |= {GUARDED: json.dumps(asdict(guard)), ASKED: TypeAdapter(Asked).dump_json(asked).decode()}
+    line = command(model, host=host, port=guard.port, more=more)
+    variables = os.environ | environment(model)
+    variables |= {GUARDED: json.dumps(asdict(guard)), CARRIES: "" if model.plain else model.carried.model_dump_json()}
     if KEY in variables:
         variables[KEY] = variables[KEY].strip()
     return line, variables
@@ -208,11 +217,8 @@ def main() -> int:
     check_port(arguments.host, arguments.port, host_setting="--host", port_setting="--port")
     asked = _open_asked(arguments, more)
     if asked.databases:
-        page = f"http://{authority(guard.host, guard.port)}/ask/docs"
-        say(f"POST /ask will answer questions about {', '.join(asked.databases)}: see {page}")
-    if _answers_itself(asked, more):
-        return _serve_own(asked, guard, arguments)
-    line, variables = _launch(asked, guard, more, host=arguments.host)
+        return _serve_own(asked, guard, arguments, more)
+    line, variables = _launch(asked.model, guard, more, host=arguments.host)
     os.execve(line[0], line, variables)
 
 

@@ -13,6 +13,7 @@ from unittest.mock import patch
 
 import httpx
 import uvicorn
+from fastapi.testclient import TestClient
 
 from conf.load import load, to_yaml
 from conf.schema.learned import LearnedDatabase
@@ -127,6 +128,13 @@ class Served:
     def metric(self, name: str) -> float:
         (line,) = [one for one in self.call("metrics").text.splitlines() if one.startswith(f"quorum_{name} ")]
         return float(line.split()[-1])
+
+
+@contextmanager
+def open_client(model, databases) -> Iterator[TestClient]:
+    """The routes of `quorum serve MODEL --db ...`, without a socket."""
+    with closing(Service(model, databases, Access(host="127.0.0.1", port=80))) as service:
+        yield TestClient(build_app(service), base_url="http://127.0.0.1")
 
 
 @contextmanager

@@ -13,7 +13,7 @@ from operate.ask.databases import locate_database
 from operate.ask.engine import choose_engine, needs_vllm, open_vllm
 from operate.ask.fallback import Fallback
 from operate.ask.model import AskedModel
-from operate.ask.samplers import ChatSampler, LateSampler, Loading
+from operate.ask.samplers import ChatSampler, Completer, LateSampler, Loading
 from operate.ask.served import RemoteEngine
 from operate.ask.verified import VerifiedQuestions
 from rewards.carriers import SqlTask
@@ -68,15 +68,21 @@ def task_of(model: AskedModel, question: Question) -> SqlTask:
     )
 
 
-def open_sampler(model: AskedModel, *, seed: int = 0, server: str | None = None) -> LateSampler | ChatSampler:
-    """The model's endpoint, or the `quorum serve` at the address `server`, or an engine in this process. Threads may
-    share it. Nothing is loaded before its `start` or its first question. Raises QuorumError.
+def open_sampler(
+    model: AskedModel, *, seed: int = 0, server: str | Completer | None = None
+) -> LateSampler | ChatSampler:
+    """The model's endpoint, or `server`, or an engine in this process. A text is the address of a `quorum serve`.
+    Threads may share it. Nothing is loaded before its `start` or its first question. Raises QuorumError.
     """
     if server is None and model.endpoint:
         return ChatSampler(model)
     if server is None and not needs_vllm(model):
         return LateSampler(model, partial(choose_engine, model, seed=seed))
-    engine = open_vllm(model, seed=seed) if server is None else RemoteEngine(server, model.name, seed=seed)
+    engine: Completer
+    if isinstance(server, str):
+        engine = RemoteEngine(server, model.name, seed=seed)
+    else:
+        engine = server or open_vllm(model, seed=seed)
     return LateSampler(model, lambda: engine)
 
 

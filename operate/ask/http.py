@@ -4,7 +4,6 @@ A request names a database only by the name that the operator gave it. Access is
 """
 
 from collections.abc import Awaitable, Callable, Iterator, Mapping
-from concurrent.futures import Executor
 from contextlib import contextmanager
 from importlib.metadata import version
 from pathlib import Path
@@ -21,10 +20,9 @@ from conf.lengths import QUESTION_CHARS
 from conf.passwords import without_passwords
 from conf.terminal import say, visible
 from conf.web.errors import describe_error
-from operate.ask.admission import Admission, has_client_left
+from operate.ask.admission import has_client_left
 from operate.ask.api_page import add_api_page
-from operate.ask.asker import Asker, Question
-from operate.ask.many import answer_json
+from operate.ask.asker import Question
 from records.files import Json
 from selection.confidence.chance import Certainty
 from selection.confidence.trust import Author
@@ -146,22 +144,8 @@ Answering = Callable[[Question, AskRequest, Request], Awaitable[Json]]
 """Gives the fields of AskReply, or of Unanswered with `error` in place of `detail`."""
 
 
-def build_app(asker: Asker, databases: Mapping[str, Path], *, n: int | None, threads: Executor) -> FastAPI:
-    """The routes below /ask. `n`: candidates unless a request says otherwise. Questions wait for one of `threads`."""
-    admission = Admission(threads, QUESTIONS_UNDER_WAY)
-
-    async def answer(question: Question, asked: AskRequest, request: Request) -> Json:
-        def work() -> Json:
-            with hide_failure():
-                return answer_json(question, next(asker.ask_each([question], n=asked.n or n, repair=asked.repair)))
-
-        return await admission.run(work, request)
-
-    return open_app(answer, databases)
-
-
 def open_app(answer: Answering, databases: Mapping[str, Path]) -> FastAPI:
-    """An application with the routes below /ask, in which a QuorumError is the client's fault."""
+    """An application with the routes below /ask."""
     names = ", ".join(databases)
     app = FastAPI(
         title="Quorum",
@@ -188,6 +172,14 @@ def open_app(answer: Answering, databases: Mapping[str, Path]) -> FastAPI:
         del found["question"]
         return JSONResponse({"detail": visible(found.pop("error"))} | found, status_code=422)
 
+    add_refusals(app)
+    add_api_page(app, ASK)
+    return app
+
+
+def add_refusals(app: FastAPI) -> None:
+    """Every error gets one sentence as `detail`. A QuorumError is the client's fault."""
+
     @app.exception_handler(RequestValidationError)
     async def refuse(request: Request, error: RequestValidationError) -> JSONResponse:
         """FastAPI's own reply repeats the input, and fails on one that is no UTF-8."""
@@ -203,9 +195,6 @@ def open_app(answer: Answering, databases: Mapping[str, Path]) -> FastAPI:
         """Also for a path without a route, whose error is Starlette's."""
         body = describe_error(request.scope["path"], error.status_code, error.detail)
         return JSONResponse(body, error.status_code, error.headers)
-
-    add_api_page(app, ASK)
-    return app
 
 
 @contextmanager

@@ -12,7 +12,7 @@ from operate.ask.agent import execute_query, open_agent, response
 from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.fallback import Fallback
 from operate.ask.model import AskedModel
-from operate.ask.samplers import ChatSampler, LateSampler
+from operate.ask.samplers import ChatSampler, Completer, LateSampler
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply, Result, Step
 from rewards.acts import act_of
@@ -37,7 +37,7 @@ class Replier:
         *,
         n: int | None,
         repair: bool | None,
-        server: str | None,
+        server: str | Completer | None,
         data: JsonlData | DialogsData | None = None,
         fallback: Fallback | None = None,
     ) -> None:

@@ -1,4 +1,4 @@
-"""The chat as a local web page.
+"""The chat as a local web page. The service has the same routes below /chat.
 
 Guarantees: it listens on the loopback address, and answers neither pages of other sites nor requests under another name
 (conf/web/access.py). The server escapes all HTML, and the page may run only its own script. There is no login.
@@ -7,30 +7,31 @@ Guarantees: it listens on the loopback address, and answers neither pages of oth
 import socket
 import sys
 from collections.abc import Callable
+from typing import Protocol, TypeVar
 
 import uvicorn
 from fastapi import FastAPI, Request
-from fastapi.exceptions import RequestValidationError
-from fastapi.responses import HTMLResponse, JSONResponse, Response
+from fastapi.responses import HTMLResponse, Response
 from pydantic import BaseModel, Field
 
 from conf.arguments import LOOPBACK
-from conf.errors import QuorumError
-from conf.passwords import without_passwords
 from conf.terminal import cell, visible
 from conf.web.access import Access
 from conf.web.address import cannot_listen, check_port
 from conf.web.guard import HttpGuard
-from operate.ask.http import MAX_BODY_BYTES, MOST_CHARS
+from operate.ask.admission import has_client_left
+from operate.ask.http import MAX_BODY_BYTES, MOST_CHARS, add_refusals
 from operate.ask.many import format_table, json_value
 from operate.chat.chart import choose_bars, choose_lines
 from operate.chat.exchange import Exchange, Verdict
 from operate.chat.main_thread import MainThread
 from operate.chat.session import Session
-from operate.feedback.carriers import read_typed_answer
+from operate.feedback.carriers import Outcome, read_typed_answer
+from operate.feedback.desk import name_outcome
 from records.report.page import render, templates
 from records.report.samples import highlighted
 
+T = TypeVar("T")
 PACKAGE = "operate.chat"
 HEADERS = {
     "Cache-Control": "no-store",
@@ -88,12 +89,81 @@ def download_rows(session: Session, id: int) -> Response:
     return Response(text.encode("utf-8-sig"), media_type="text/csv", headers=HEADERS)
 
 
-def build_app(session: Session, main: MainThread) -> FastAPI:
-    """The page, two routes that return the HTML of one exchange, and one for its rows."""
-    app = FastAPI(openapi_url=None)
+class Host(Protocol):
+    """Keeps the conversations of a server, and says when and on which thread their work runs.
 
-    async def fragment(work: Callable[[], Exchange]) -> HTMLResponse:
-        return HTMLResponse(render_exchange(session, await main.call(work)), headers=HEADERS)
+    >>> await host.run(lambda: download_rows(host.find_session(request), 1), request)  # doctest: +SKIP
+    """
+
+    def find_session(self, request: Request) -> Session:
+        """That of the request's sender. Raises HTTPException."""
+
+    async def answer(self, work: Callable[[], tuple[Outcome, T]], request: Request) -> T:
+        """Runs the work on a question."""
+
+    async def run(self, work: Callable[[], T], request: Request) -> T:
+        """Runs any other work."""
+
+    def weigh(self, session: Session, exchange: Exchange, chars: int) -> None:
+        """Learns the size of a new or changed exchange."""
+
+
+def add_exchanges(app: FastAPI, host: Host, *, below: str) -> None:
+    """The routes of chat.js: two that return the HTML of one exchange, and one for its rows."""
+
+    def show(session: Session, exchange: Exchange) -> HTMLResponse:
+        html = render_exchange(session, exchange)
+        host.weigh(session, exchange, len(html))
+        return HTMLResponse(html, headers=HEADERS)
+
+    @app.post(f"{below}/ask", include_in_schema=False)
+    async def ask(asked: Asked, request: Request) -> HTMLResponse:
+        session = host.find_session(request)
+
+        def work() -> tuple[Outcome, HTMLResponse]:
+            made = session.ask(asked.question, db=asked.db, follows=asked.follows)
+            outcome = name_outcome(made.shown.sql if made.shown else None, made.reply.trust)
+            if not has_client_left():
+                return outcome, show(session, made)
+            session.forget(made)
+            return outcome, HTMLResponse()
+
+        return await host.answer(work, request)
+
+    @app.post(f"{below}/verdict", include_in_schema=False)
+    async def judge(said: Judged, request: Request) -> HTMLResponse:
+        session = host.find_session(request)
+        return await host.run(lambda: show(session, said.file(session)), request)
+
+    @app.post(f"{below}/rows", include_in_schema=False)
+    async def download(chosen: Chosen, request: Request) -> Response:
+        session = host.find_session(request)
+        return await host.run(lambda: download_rows(session, chosen.id), request)
+
+
+class _LocalHost:
+    """One user, whose conversation is kept whole, and worked on by the main thread."""
+
+    def __init__(self, session: Session, main: MainThread) -> None:
+        self._session, self._main = session, main
+
+    def find_session(self, request: Request) -> Session:
+        return self._session
+
+    async def answer(self, work: Callable[[], tuple[Outcome, T]], request: Request) -> T:
+        _, found = await self._main.call(work)
+        return found
+
+    async def run(self, work: Callable[[], T], request: Request) -> T:
+        return await self._main.call(work)
+
+    def weigh(self, session: Session, exchange: Exchange, chars: int) -> None:
+        pass
+
+
+def build_app(session: Session, main: MainThread) -> FastAPI:
+    """The page with its conversation, and the routes of its script."""
+    app = FastAPI(openapi_url=None)
 
     @app.get("/")
     async def page() -> HTMLResponse:
@@ -102,26 +172,8 @@ def build_app(session: Session, main: MainThread) -> FastAPI:
         html = render("chat.html.j2", title=visible(title), package=PACKAGE, scripts=scripts, live=True, **values)
         return HTMLResponse(html, headers=HEADERS)
 
-    @app.post("/ask")
-    async def ask(asked: Asked) -> HTMLResponse:
-        return await fragment(lambda: session.ask(asked.question, db=asked.db, follows=asked.follows))
-
-    @app.post("/verdict")
-    async def judge(said: Judged) -> HTMLResponse:
-        return await fragment(lambda: said.file(session))
-
-    @app.post("/rows")
-    async def download(chosen: Chosen) -> Response:
-        return await main.call(lambda: download_rows(session, chosen.id))
-
-    @app.exception_handler(QuorumError)
-    async def refuse(request: Request, error: QuorumError) -> JSONResponse:
-        return JSONResponse({"detail": visible(without_passwords(str(error)))}, status_code=400, headers=HEADERS)
-
-    @app.exception_handler(RequestValidationError)
-    async def refuse_body(request: Request, error: RequestValidationError) -> JSONResponse:
-        return await refuse(request, QuorumError(error.errors()[0]["msg"]))
-
+    add_exchanges(app, _LocalHost(session, main), below="")
+    add_refusals(app)
     return app
 
 

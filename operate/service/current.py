@@ -21,6 +21,7 @@ from operate.ask.asker import Question
 from operate.ask.fallback import Fallback
 from operate.ask.http import hide_failure
 from operate.ask.model import AskedModel, open_version
+from operate.ask.samplers import Completer
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply
 from operate.chat.replies import Replier
@@ -34,8 +35,11 @@ FIRST_RETRY_S, LAST_RETRY_S = 10.0, 600.0
 class CurrentModel:
     """The `Answerer` of all visitors. Close it. Thread-safe."""
 
-    def __init__(self, model: AskedModel, databases: Sequence[Path], n: int | None) -> None:
-        """Raises QuorumError."""
+    def __init__(
+        self, model: AskedModel, databases: Sequence[Path], n: int | None, engine: Completer | None = None
+    ) -> None:
+        """`engine` is a server that has the model, which is then no project's. Raises QuorumError."""
+        self._engine = engine
         self._databases, self._n, self._executors = databases, n, ExecutorPool(2)
         # One for all versions, so that its spending limit holds for the process.
         self._fallback = Fallback(model.fallback, self._executors) if model.fallback else None
@@ -131,7 +135,9 @@ class CurrentModel:
 
     def _open(self, model: AskedModel) -> Replier:
         model = replace(model, replaceable=model.project is not None)
-        return Replier(model, n=self._n, repair=None, server=None, data=model.read_data(), fallback=self._fallback)
+        return Replier(
+            model, n=self._n, repair=None, server=self._engine, data=model.read_data(), fallback=self._fallback
+        )
 
     def _try(self, replier: Replier) -> None:
         try:

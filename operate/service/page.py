@@ -9,19 +9,16 @@ import secrets
 from collections.abc import Sequence
 
 from fastapi import FastAPI, HTTPException, Request
-from fastapi.responses import HTMLResponse, Response
+from fastapi.responses import HTMLResponse
 
-from operate.ask.admission import has_client_left
-from operate.chat.exchange import Exchange
 from operate.chat.session import Session
-from operate.chat.web import HEADERS, HELPERS, PACKAGE, Asked, Chosen, Judged, download_rows, render_exchange
-from operate.feedback.carriers import Outcome
-from operate.feedback.desk import name_outcome
+from operate.chat.web import HEADERS, HELPERS, PACKAGE, add_exchanges
 from operate.service.service import Service
 from operate.service.visitors import Visitors
 from records.report.page import render, templates
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import engine_of
+from selection.wording import text_key
 
 PACKAGES = ("operate.service", PACKAGE)
 VISITOR = "X-Visitor"
@@ -29,21 +26,25 @@ OFFERED = 5
 """Verified questions on the first screen."""
 
 
-def add_chat(app: FastAPI, service: Service) -> None:
-    def open_session() -> Session:
-        return Session(service.current, service.databases, service.desk, verb="serve", first_id=choose_first_id())
+class _VisitedHost:
+    """The `Host` of many visitors, who take turns."""
 
-    visitors = Visitors(open_session)
+    def __init__(self, service: Service) -> None:
+        def open_session() -> Session:
+            return Session(service.current, service.databases, service.desk, verb="serve", first_id=choose_first_id())
 
-    def find_session(request: Request) -> Session:
+        self._visitors = Visitors(open_session)
+        self.answer, self.run, self.weigh = service.answer, service.run, self._visitors.weigh
+
+    def find_session(self, request: Request) -> Session:
         if not re.fullmatch(r"[0-9a-f]{32}", name := request.headers.get(VISITOR, "")):
             raise HTTPException(400, f"the header {VISITOR} needs 32 random hexadecimal digits")
-        return visitors.find(name)
+        return self._visitors.find(name)
 
-    def show(session: Session, exchange: Exchange) -> HTMLResponse:
-        html = render_exchange(session, exchange)
-        visitors.weigh(session, exchange, len(html))
-        return HTMLResponse(html, headers=HEADERS)
+
+def add_chat(app: FastAPI, service: Service) -> None:
+    host = _VisitedHost(service)
+    add_exchanges(app, host, below="/chat")
 
     @app.get("/", include_in_schema=False)
     async def page(request: Request) -> HTMLResponse:
@@ -51,32 +52,8 @@ def add_chat(app: FastAPI, service: Service) -> None:
 
     @app.get("/chat", include_in_schema=False)
     async def conversation(request: Request) -> HTMLResponse:
-        session = find_session(request)
+        session = host.find_session(request)
         return await service.run(lambda: _render_conversation(service, session), request)
-
-    @app.post("/chat/ask", include_in_schema=False)
-    async def ask(asked: Asked, request: Request) -> HTMLResponse:
-        session = find_session(request)
-
-        def work() -> tuple[Outcome, HTMLResponse]:
-            made = session.ask(asked.question, db=asked.db, follows=asked.follows)
-            outcome = name_outcome(made.shown.sql if made.shown else None, made.reply.trust)
-            if not has_client_left():
-                return outcome, show(session, made)
-            session.forget(made)
-            return outcome, HTMLResponse()
-
-        return await service.answer(work, request)
-
-    @app.post("/chat/verdict", include_in_schema=False)
-    async def judge(said: Judged, request: Request) -> HTMLResponse:
-        session = find_session(request)
-        return await service.run(lambda: show(session, said.file(session)), request)
-
-    @app.post("/chat/rows", include_in_schema=False)
-    async def download(chosen: Chosen, request: Request) -> Response:
-        session = find_session(request)
-        return await service.run(lambda: download_rows(session, chosen.id), request)
 
 
 def choose_first_id() -> int:
@@ -97,12 +74,13 @@ def render_part(template: str, **values: object) -> HTMLResponse:
 
 def choose_offered(questions: Sequence[str]) -> list[str]:
     """Short ones, which have as few words in common as possible."""
-    rest = sorted(dict.fromkeys(questions), key=len)
-    words = {one: set(re.findall(r"\w+", one.casefold())) for one in rest[: max(OFFERED, len(rest) // 2)]}
+    by_length = sorted(dict.fromkeys(questions), key=len)
+    short = by_length[: max(OFFERED, len(by_length) // 2)]
+    words = {question: set(text_key(question).split()) for question in short}
     chosen: list[str] = []
     seen: set[str] = set()
     while words and len(chosen) < OFFERED:
-        chosen.append(max(words, key=lambda one: len(words[one] - seen) / (len(words[one]) + 2)))
+        chosen.append(max(words, key=lambda question: len(words[question] - seen) / (len(words[question]) + 2)))
         seen |= words.pop(chosen[-1])
     return chosen
 

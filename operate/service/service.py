@@ -17,6 +17,7 @@ from conf.web.access import Access
 from operate.ask.admission import BUSY, CLIENT_LEFT, Admission
 from operate.ask.http import QUESTIONS_UNDER_WAY, hide_failure
 from operate.ask.model import AskedModel
+from operate.ask.samplers import Completer
 from operate.feedback.carriers import Outcome
 from operate.feedback.desk import Desk
 from operate.feedback.store import StoreUnusable
@@ -44,8 +45,11 @@ class Service:
         n: int | None = None,
         operator_key: str | None = None,
         keep_days: int | None = None,
+        engine: Completer | None = None,
     ) -> None:
-        """With `operator_key`, the project keeps questions and takes feedback. Raises QuorumError."""
+        """With `operator_key`, the project keeps questions and takes feedback. `engine` is a server that has the
+        model. Raises QuorumError.
+        """
         self.databases, self.n, self.metrics, self._keep_days = databases, n, Metrics(), keep_days
         self._operator_key, self._ended, self._said = operator_key, threading.Event(), set[str]()
         # The operator may do what a visitor may. The pages hold no data, and must be there to ask for a key.
@@ -53,11 +57,11 @@ class Service:
         self.access = replace(access, tokens=keys, open_paths=(*access.open_paths, "/", "/review"))
         with ExitStack() as opened:
             self.desk = opened.enter_context(closing(Desk(model))) if operator_key else None
-            self.current = opened.enter_context(closing(CurrentModel(model, list(databases.values()), n)))
+            self.current = opened.enter_context(closing(CurrentModel(model, list(databases.values()), n, engine)))
             # Apart, so that a flood of questions keeps out neither feedback nor the operator.
             self._questions, self._visitors, self._operator = (
                 Admission(opened.enter_context(ThreadPoolExecutor(count)), count)
-                for count in (QUESTIONS_UNDER_WAY if model.endpoint else LOCAL_WORKERS, 2, 1)
+                for count in (QUESTIONS_UNDER_WAY if model.endpoint or engine else LOCAL_WORKERS, 2, 1)
             )
             self._opened = opened.pop_all()
 

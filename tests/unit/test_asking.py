@@ -3,12 +3,10 @@
 import csv
 import json
 import sqlite3
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 
 import pytest
-from fastapi.testclient import TestClient
 from pydantic import TypeAdapter
 
 import quorum
@@ -19,8 +17,6 @@ from conf.schema.benchmark import JsonlBenchmark
 from conf.schema.rollout import PromptConfig
 from operate import serve as served
 from operate.ask.__main__ import main
-from operate.ask.asker import Asker, open_sampler
-from operate.ask.http import build_app
 from operate.ask.many import format_table, read_question_file
 from operate.ask.model import PLAIN, open_model
 from operate.export.folder import export
@@ -28,6 +24,7 @@ from quorum.results import NoAnswer
 from records.carried import Carried
 from records.files import read_rows
 from records.trained_run import NotUsable, trained_run
+from tests.served_project import open_client
 from tests.unit.test_after_the_run import run  # noqa: F401 (a fixture)
 
 BROKEN = "SELECT owner.name FROM dog WHERE dog.name = 'Rex'"
@@ -71,9 +68,8 @@ def ask(endpoint, monkeypatch):
 
 @pytest.fixture
 def client(endpoint, pets):
-    model = open_model(endpoint.url)
-    with closing(Asker(model, open_sampler(model))) as asker, ThreadPoolExecutor(2) as threads:
-        yield TestClient(build_app(asker, {"pets": pets}, n=None, threads=threads))
+    with open_client(open_model(endpoint.url), {"pets": pets}) as client:
+        yield client
 
 
 def test_a_benchmark_scores_the_answers_to_a_file_of_questions(ask):
@@ -215,7 +211,7 @@ def test_the_page_of_the_api_needs_no_internet(client):
     page = client.get("/ask/docs").text
     assert "https://" not in page
     assert client.get("/ask/static/swagger-ui-bundle.js").status_code == 200
-    assert list(client.get("/ask/openapi.json").json()["paths"]) == ["/ask"]
+    assert list(client.get("/ask/openapi.json").json()["paths"]) == ["/ask", "/feedback"]
 
 
 def test_the_operator_names_the_databases(pets):

@@ -11,7 +11,6 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from fastapi.testclient import TestClient
 
 import operate.ask.__main__ as command
 from benchmarks import jsonl
@@ -20,7 +19,6 @@ from conf.load import load
 from conf.schema.benchmark import JsonlBenchmark
 from measure.scripted_model import listener
 from operate.ask.asker import Asker, Question, task_of
-from operate.ask.http import build_app
 from operate.ask.model import PLAIN, open_model
 from operate.ask.samplers import as_completion
 from operate.ask.verified import VerifiedQuestions
@@ -31,6 +29,7 @@ from selection.lookup import KnownQuestion, Lookup, write_lookup
 from selection.replies import Sampled
 from selection.weighing import SIGNALS
 from tests.kennel import write_kennel
+from tests.served_project import open_client
 
 DB = Path("kennel.sqlite")
 AGE, DOGS = "SELECT age FROM dog WHERE name = '{}'", "SELECT count(*) FROM dog"
@@ -194,9 +193,10 @@ def test_a_model_without_a_confidence_says_so(model, run_ask):
     assert json.loads(run_ask("How many dogs?", "--format", "json")[1])["confidence"] is None
 
 
-def test_the_route_rates_answers_and_failures():
-    with open_asker() as asker, ThreadPoolExecutor(1) as threads:
-        client = TestClient(build_app(asker, {"kennel": DB}, n=None, threads=threads))
+def test_the_route_rates_answers_and_failures(monkeypatch):
+    sampler = SimpleNamespace(sample=sample, start=lambda: None, close=lambda: None)
+    monkeypatch.setattr("operate.chat.replies.open_sampler", lambda *_, **__: sampler)
+    with open_client(open_model("model"), {"kennel": DB}) as client:
         replies = [client.post("/ask", json={"question": one}) for one in ("How old is Bo?", *WRITTEN)]
     assert [(one.status_code, one.json()["certainty"]) for one in replies] == [
         *((200, "verified"), (200, "sure"), (200, "unsure"), (200, "unsure"), (422, "unsure"))

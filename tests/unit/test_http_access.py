@@ -325,5 +325,5 @@ def test_vllm_gets_the_check_with_the_documented_command(
     assert line[line.index("--middleware") + 1] == "operate.served.ServedGuard"
     assert json.loads(environment[serve.GUARDED])["port"] == port
     monkeypatch.setenv(serve.GUARDED, environment[serve.GUARDED])
-    monkeypatch.setenv(serve.ASKED, environment[serve.ASKED])
+    monkeypatch.setenv(serve.CARRIES, environment[serve.CARRIES])
     assert ServedGuard(echo)._access == Access(host=LOOPBACK, port=port, open_paths=OPEN_PATHS)
