@@ -25,7 +25,6 @@ import ray
 from rewards.ray_calls import CallErrors, answer
 from rewards.ray_files import FilesNotCopied, fetch_folder, is_shared, own_folder
 from rewards.same_code import check_same_code
-from rollout.cpu.start import hide_scipy
 from rollout.errors import (
     GenerationFailed,
     ModelFolderMissing,
@@ -189,8 +188,6 @@ class RolloutWorker:
     def start(self) -> int:
         """Starts the engine and returns its policy version. Raises the error of a failed start."""
         check_same_code()
-        if self._spec.accelerator == "cpu":
-            hide_scipy()
         from rollout.engine import RolloutEngine
 
         spec = _with_local_files(self._spec)

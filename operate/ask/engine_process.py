@@ -19,7 +19,6 @@ from conf.schema.rollout import SamplingConfig
 from operate.ask.engine import STOP, LocalEngine
 from operate.ask.model import AskedModel
 from rollout.carriers import Completion
-from rollout.cpu.start import hide_scipy
 
 POLL_S, END_S = 0.05, 20.0
 
@@ -98,7 +97,6 @@ def main(descriptor: int) -> None:
                 if engine is None:
                     if request[0].accelerator == "cpu":
                         collect_rarely()
-                        hide_scipy()
                     (engine := LocalEngine(request[0], seed=request[1])).start()
                     connection.send([])
                 else:

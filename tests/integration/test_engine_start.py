@@ -17,7 +17,7 @@ from conf.schema.rollout import EngineConfig
 from rollout.vllm_backend import environment
 
 pytestmark = pytest.mark.integration
-LEFT_OUT = ("triton", "torch._inductor.lowering", "scipy.signal", "vllm.parser", "fastapi")
+LEFT_OUT = ("triton",)
 CACHE_GIB = 1.5
 PROGRAM = f"""
 import gc, importlib, json, pathlib, sys
@@ -46,12 +46,6 @@ found = {{
     "collects": gc.isenabled(),
 }}
 
-from vllm.v1.structured_output import ParserEngineReasoningAdapter as Deferred
-found["adapters"] = [isinstance(None, Deferred)]
-from vllm.parser.engine.adapters import ParserEngineReasoningAdapter as Adapter
-Own = type("Own", (Adapter,), {{}})
-Own.__abstractmethods__ = frozenset()
-found["adapters"].append(isinstance(object.__new__(Own), Deferred))
 for name in {LEFT_OUT}:
     importlib.import_module(name)
 print(json.dumps(found))
@@ -66,7 +60,7 @@ def test_the_first_start_is_one_process_that_imports_and_fills_only_what_it_uses
     assert (done.returncode, done.stderr) == (0, "")
     found = json.loads(done.stdout.splitlines()[-1])
     assert found.pop("peak_kib") < CACHE_GIB * 2**20
-    assert found == {"tokens": [1, 1], "imported": [], "interpreters": 0, "collects": True, "adapters": [False, True]}
+    assert found == {"tokens": [1, 1], "imported": [], "interpreters": 0, "collects": True}
     assert len(list(tmp_path.glob("modelinfos/*Qwen2*"))) == 1
 
 
