@@ -1,26 +1,27 @@
 """python -m measure.priors: fits the coefficients of the look-up, and the priors of the confidence that need no model.
 
-Each --database names two files of questions with SQL about one database: the known ones, and those that are asked. Take
-both from training questions. --without leaves a database out of the fit, and still scores it. A proposal is right if it
-gives the gold's result.
+Each --database names the training and the test questions of one database, with SQL. Only training questions are fitted
+on: up to 60 of each database are asked, and the others are known. A proposal is right if it gives the gold's result.
 
 The search for proposals depends on the coefficients. So it starts from round numbers that no data has set, and search
 and fit take turns. The confidence is that of a look-up that leads and answers alone. The priors of `model` and
 `repaired` need a trained model, and are not fitted: `constant` includes that the model has not spoken.
 
 The output is a JSON object. `coefficients` are for selection/lookup/ranking.py, and `priors` for LED_SIGNS in
-selection/confidence/chance.py. `scores` has for each database, with the fitted and with the shipped constants: how many
-first proposals are `right`, and the mean log loss of the proposals' probabilities and of the confidence.
+selection/confidence/chance.py. Of several databases, each is also left out of one fit, whose constants are in
+`without`. `scores` is of each database's test questions, with all its training questions known: by the `shipped`
+constants, and by those fitted `without` it. It says how many first proposals are `right`, and gives the mean log loss
+of the proposals' probabilities and of the confidence.
 
 Example:
-  python -m measure.priors --database geo geo_a.jsonl geo_b.jsonl --database shop a.jsonl b.jsonl --without geo
+  python -m measure.priors --database geo geo/train.jsonl geo/test.jsonl --database shop train.jsonl test.jsonl
 """
 
 import json
 import sys
 from argparse import ArgumentParser, RawDescriptionHelpFormatter
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from math import fsum, log
 from statistics import fmean
 
@@ -43,7 +44,7 @@ from selection.choice import choose
 from selection.confidence.chance import LED_SIGNS, Signs, estimate_chance
 from selection.confidence.doubts import find_doubts
 from selection.fitting import JudgedOptions, fit_weights
-from selection.lookup import KnownQuestion, Lookup, Proposal
+from selection.lookup import Lookup, Proposal
 from selection.lookup.ranking import COEFFICIENTS, Features
 from selection.lookup.search import KEPT
 from selection.replies import Sampled
@@ -54,11 +55,27 @@ from trainer.evaluation.known_questions import known_questions
 START = dict.fromkeys(Features._fields, 0.0) | {"agreement": 1.0, "sameness": 1.0}
 START |= dict.fromkeys(("missing", "surplus", "changes", "misfit", "unused"), -1.0)
 ROUNDS = 2
+MOST_ASKED = 60
+"""Of the training questions of one database, so that a large one does not outweigh the others."""
 DEVIATION = 2.0
 """Of the normal prior around the start of a fit. It only keeps a coefficient finite that the data does not bound."""
 NEEDS_MODEL = ("model", "repaired")
 LEAST_CHANCE = 1e-4
 """In a log loss. A confidence has four decimals, and so may be 0."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Constants:
+    """What one fit gives."""
+
+    coefficients: Features
+    priors: Signs
+
+    def as_json(self) -> dict[str, object]:
+        return {"coefficients": self.coefficients._asdict(), "priors": self.priors}
+
+
+SHIPPED = Constants(coefficients=COEFFICIENTS, priors=LED_SIGNS)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -69,6 +86,11 @@ class Trial:
     lookup: Lookup
     proposals: Sequence[Proposal]
     rights: tuple[bool, ...]
+
+    @property
+    def is_new(self) -> bool:
+        """The proposal for a question that is known word for word has no features."""
+        return all(proposal.features is not None for proposal in self.proposals)
 
     @property
     def options(self) -> JudgedOptions:
@@ -85,36 +107,37 @@ class Trial:
         return fsum(probability for probability, right in zip(probabilities, self.rights, strict=True) if right)
 
 
-@dataclass(kw_only=True)
 class Database:
     """The questions about one database. Each query is judged once. The methods raise DatabaseUnreadable."""
 
-    known: Sequence[KnownQuestion]
-    asked: Sequence[SqlTask]
-    pool: ExecutorPool
-    _judged: dict[tuple[str, str], bool] = field(default_factory=dict)
+    def __init__(self, train: Sequence[SqlTask], test: Sequence[SqlTask], sizes: Sequence[int], pool: ExecutorPool):
+        """`sizes`: the fit also uses so few known questions."""
+        self._pool = pool
+        self._verdicts = Verdicts(evaluation_reward(RewardConfig(), "primary"), pool)
+        self._judged: dict[tuple[tuple[str, ...], str], bool] = {}
+        self._trials: dict[Features, list[Trial]] = {}
 
-    def __post_init__(self) -> None:
-        self._verdicts = Verdicts(evaluation_reward(RewardConfig(), "primary"), self.pool)
-        checks = self._verdicts.check_many(self.asked)
-        usable = [task for task, check in zip(self.asked, checks, strict=True) if check.usable]
-        if len(usable) < len(self.asked):
-            say(f"{len(self.asked) - len(usable)} asked questions are left out, since their gold does not run")
-        self.asked = usable
+        asked = evenly_spaced(train, min(MOST_ASKED, len(train) // 2))
+        asked_ids = {task.id for task in asked}
+        known = known_questions(task for task in train if task.id not in asked_ids)
+        smaller = [size for size in sizes if size < len(known)]
+        self._lookups = [Lookup(evenly_spaced(known, size), pool=pool) for size in (*smaller, len(known))]
+        self._whole_lookup = Lookup(known_questions(train), pool=pool)
+        self._asked = self._keep_usable(asked)
+        self._test = self._keep_usable(test)
 
-    def ask(self, coefficients: Features, sizes: Sequence[int] = ()) -> list[Trial]:
-        """The trials with all known questions, and with each of these smaller numbers of them."""
-        smaller = [size for size in sizes if size < len(self.known)]
-        trials = []
-        for size in (*smaller, len(self.known)):
-            lookup = Lookup(evenly_spaced(self.known, size), pool=self.pool, coefficients=coefficients)
-            for task in self.asked:
-                proposals = lookup.propose(task, KEPT)
-                if any(proposal.features is None for proposal in proposals):  # it is known word for word
-                    continue
-                rights = self._judge(task, [proposal.sql for proposal in proposals])
-                trials.append(Trial(task=task, lookup=lookup, proposals=proposals, rights=rights))
-        return trials
+    def ask(self, coefficients: Features) -> list[Trial]:
+        """The trials of a fit: each asked question that is new, with each number of known ones."""
+        if coefficients not in self._trials:
+            trials = []
+            for lookup in self._lookups:
+                trials += self._try(self._asked, lookup.with_coefficients(coefficients), KEPT)
+            self._trials[coefficients] = [trial for trial in trials if trial.is_new]
+        return self._trials[coefficients]
+
+    def test(self, coefficients: Features) -> list[Trial]:
+        """The trials of the test questions, with as many proposals as an answer gets."""
+        return self._try(self._test, self._whole_lookup.with_coefficients(coefficients), PROPOSALS)
 
     def answer(self, trials: Sequence[Trial]) -> list[tuple[Signs, bool]]:
         """The signs of each answer that the look-up gives alone, and whether it is right."""
@@ -125,67 +148,79 @@ class Database:
             if not proposals:
                 continue
             answer = choose(
-                task, Sampled(), proposals, carried=carried, executors=self.pool, budget=carried.budget
+                task, Sampled(), proposals, carried=carried, executors=self._pool, budget=carried.budget
             ).answer
             if isinstance(answer, NoAnswer):
                 continue
             query = Query(database=task.databases[0], sql=answer.sql, budget=carried.budget, dialect=task.dialect)
-            doubts = find_doubts(task, trial.lookup, Probe(query=query, executors=self.pool))
+            doubts = find_doubts(task, trial.lookup, Probe(query=query, executors=self._pool))
             [right] = self._judge(task, [answer.sql])
             answers.append(({**answer.signs, **doubts.signs}, right))
         return answers
 
+    def _keep_usable(self, tasks: Sequence[SqlTask]) -> list[SqlTask]:
+        checks = self._verdicts.check_many(tasks)
+        usable = [task for task, check in zip(tasks, checks, strict=True) if check.usable]
+        if len(usable) < len(tasks):
+            say(f"{len(tasks) - len(usable)} questions are left out, since their gold does not run")
+        return usable
+
+    def _try(self, tasks: Sequence[SqlTask], lookup: Lookup, count: int) -> list[Trial]:
+        trials = []
+        for task in tasks:
+            proposals = lookup.propose(task, count)
+            rights = self._judge(task, [proposal.sql for proposal in proposals])
+            trials.append(Trial(task=task, lookup=lookup, proposals=proposals, rights=rights))
+        return trials
+
     def _judge(self, task: SqlTask, sqls: Sequence[str]) -> tuple[bool, ...]:
-        if new := [sql for sql in sqls if (task.id, sql) not in self._judged]:
+        if new := [sql for sql in sqls if (task.gold_sqls, sql) not in self._judged]:
             [compared] = self._verdicts.compare([(task, new)])
             for sql in new:
                 if not compared.usable or compared.of(sql).executed.unscorable:
                     raise DatabaseUnreadable(f"{task.databases[0]}: the proposals for {task.id} could not be executed")
-                self._judged[task.id, sql] = compared.of(sql).executed.level == RIGHT
-        return tuple(self._judged[task.id, sql] for sql in sqls)
+                self._judged[task.gold_sqls, sql] = compared.of(sql).executed.level == RIGHT
+        return tuple(self._judged[task.gold_sqls, sql] for sql in sqls)
 
 
-def read_database(known: str, asked: str, pool: ExecutorPool) -> Database:
-    """Raises QuorumError."""
-    tasks = load_jsonl(JsonlData(train=known, heldout=asked))
-    pairs = known_questions(tasks.train)
-    questions = [task for task in tasks.heldout if task.has_gold and task.needs_query and not task.earlier]
-    if not pairs or not questions:
-        raise QuorumError(f"{known} and {asked} both need questions with SQL")
-    return Database(known=pairs, asked=questions, pool=pool)
+def read_questions(file: str) -> list[SqlTask]:
+    """Those with SQL that stand alone. Raises QuorumError."""
+    tasks = load_jsonl(JsonlData(train=file)).train
+    questions = [task for task in tasks if task.has_gold and task.needs_query and not task.earlier]
+    if len(questions) < 2:
+        raise QuorumError(f"{file} needs at least two questions with SQL")
+    return questions
 
 
-def fit_coefficients(databases: Sequence[Database], sizes: Sequence[int]) -> Features:
+def fit_constants(databases: Sequence[Database]) -> Constants:
     coefficients = Features(**START)
     for _ in range(ROUNDS):
-        options = [trial.options for database in databases for trial in database.ask(coefficients, sizes)]
+        options = [trial.options for database in databases for trial in database.ask(coefficients)]
         coefficients = Features(**fit_weights(options, START, DEVIATION))
-    return coefficients
 
-
-def fit_priors(databases: Sequence[Database], coefficients: Features, sizes: Sequence[int]) -> dict[str, float]:
-    """A logistic regression: the choice between an answer's signs and none."""
+    # The priors are a logistic regression: the choice between an answer's signs and none.
     options = []
     for database in databases:
-        for signs, right in database.answer(database.ask(coefficients, sizes)):
+        for signs, right in database.answer(database.ask(coefficients)):
             options.append(JudgedOptions(signals=(dict(signs), {}), right=(right, not right)))
     start = {name: 0.0 for name in LED_SIGNS if name not in NEEDS_MODEL}
-    return fit_weights(options, start, DEVIATION)
+    return Constants(coefficients=coefficients, priors=fit_weights(options, start, DEVIATION))
 
 
-def score_database(database: Database, coefficients: Features, priors: Signs) -> dict[str, float]:
-    """With all its known questions. Raises QuorumError if the look-up answers none."""
-    trials = database.ask(coefficients)
+def score_database(database: Database, constants: Constants) -> dict[str, float]:
+    """Questions that are known word for word count in no loss. Raises QuorumError if the look-up answers no other."""
+    trials = database.test(constants.coefficients)
+    new = [trial for trial in trials if trial.is_new]
     chances = []
-    for signs, right in database.answer(trials):
-        confidence = estimate_chance(signs, priors)
+    for signs, right in database.answer(new):
+        confidence = estimate_chance(signs, constants.priors)
         chances.append(confidence if right else 1 - confidence)
     if not chances:
-        raise QuorumError("a database has no asked question that is new, and for which the look-up has a query")
+        raise QuorumError("a database has no test question that is new, and for which the look-up has a query")
     return {
         "asked": len(trials),
         "right": sum(trial.rights[:1] == (True,) for trial in trials),
-        "proposal_loss": _measure_log_loss([trial.chance_of_truth for trial in trials]),
+        "proposal_loss": _measure_log_loss([trial.chance_of_truth for trial in new]),
         "confidence_loss": _measure_log_loss(chances),
     }
 
@@ -199,8 +234,7 @@ def main() -> int:
     parser = ArgumentParser(
         "python -m measure.priors", description=__doc__, formatter_class=RawDescriptionHelpFormatter
     )
-    parser.add_argument("--database", nargs=3, action="append", required=True, metavar=("NAME", "KNOWN", "ASKED"))
-    parser.add_argument("--without", metavar="NAME", help="the database that is scored, and not fitted on")
+    parser.add_argument("--database", nargs=3, action="append", required=True, metavar=("NAME", "TRAIN", "TEST"))
     parser.add_argument(
         "--sizes", nargs="*", type=int, default=[30, 120], metavar="N", help="also fit with so few known questions"
     )
@@ -208,24 +242,23 @@ def main() -> int:
     names = [name for name, _, _ in arguments.database]
     if len(set(names)) < len(names):
         parser.error("each --database needs a name of its own")
-    if arguments.without is not None and (arguments.without not in names or len(names) == 1):
-        parser.error(f"--without must name one of several databases, and these are: {', '.join(names)}")
     if min(arguments.sizes, default=1) < 1:
         parser.error("--sizes must be at least 1")
 
+    questions = {name: (read_questions(train), read_questions(test)) for name, train, test in arguments.database}
+
+    without, scores = {}, {}
     with ExecutorPool(1) as pool:
-        databases = {name: read_database(known, asked, pool) for name, known, asked in arguments.database}
-        fitted_on = [database for name, database in databases.items() if name != arguments.without]
-        coefficients = fit_coefficients(fitted_on, arguments.sizes)
-        priors = fit_priors(fitted_on, coefficients, arguments.sizes)
-        scores = {
-            name: {
-                "fitted": score_database(database, coefficients, priors),
-                "shipped": score_database(database, COEFFICIENTS, LED_SIGNS),
-            }
-            for name, database in databases.items()
-        }
-    found = {"without": arguments.without, "coefficients": coefficients._asdict(), "priors": priors, "scores": scores}
+        databases = {name: Database(train, test, arguments.sizes, pool) for name, (train, test) in questions.items()}
+        fitted = fit_constants(list(databases.values()))
+        for name, database in databases.items():
+            scores[name] = {"shipped": score_database(database, SHIPPED)}
+            if others := [other for other in databases.values() if other is not database]:
+                constants = fit_constants(others)
+                without[name] = constants.as_json()
+                scores[name]["without"] = score_database(database, constants)
+            say(f"{name} is scored")
+    found = fitted.as_json() | {"without": without, "scores": scores}
     sys.stdout.write(json.dumps(found, indent=1) + "\n")
     return 0
 

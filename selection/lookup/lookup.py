@@ -3,6 +3,7 @@
 import re
 import threading
 from collections.abc import Iterator, Sequence
+from copy import copy
 from functools import lru_cache
 from itertools import chain
 from typing import TYPE_CHECKING
@@ -34,8 +35,7 @@ class Lookup:
     `pool` reads the stored texts, and must stay open while the look-up is used. Without one, the look-up starts an
     executor for each reading and ends it again. Texts are read once: later changes of a database are not noticed.
     `unanswerable` are questions of which the user has said that the database cannot answer them. `replies` are the
-    known queries as the model was taught to write them, from which an engine drafts. Only a fit gives other
-    `coefficients`.
+    known queries as the model was taught to write them, from which an engine drafts.
 
     >>> lookup = Lookup([KnownQuestion("How old is Rex?", "SELECT age FROM dog WHERE name = 'Rex'")])
     >>> lookup.propose(task, 4)[0].sql  # doctest: +SKIP
@@ -49,18 +49,23 @@ class Lookup:
         pool: ExecutorPool | None = None,
         unanswerable: Sequence[str] = (),
         replies: Sequence[str] = (),
-        coefficients: Features = COEFFICIENTS,
     ) -> None:
         self.known, self.unanswerable, self.replies = tuple(known), tuple(unanswerable), tuple(replies)
         self._declined = frozenset(map(fold_question, unanswerable))
         self.vocabulary = lru_cache(KEPT_DATABASES)(self._learn_words)
         self._pool = pool
-        self._coefficients = coefficients
+        self._coefficients = COEFFICIENTS
         self._learning = threading.Lock()
         self._learned: BoundedCache[tuple[str, str], Learned] = BoundedCache(KEPT_DATABASES)
         self._by_words: dict[str, list[KnownQuestion]] = {}
         for pair in self.known:
             self._by_words.setdefault(fold_question(pair.question), []).append(pair)
+
+    def with_coefficients(self, coefficients: Features) -> "Lookup":
+        """For a fit: a look-up that ranks by these, and shares all that this one learns."""
+        other = copy(self)
+        other._coefficients = coefficients
+        return other
 
     def propose(self, task: SqlTask, count: int) -> list[Proposal]:
         """At most `count` different queries for the task's question and evidence, the likeliest first.
