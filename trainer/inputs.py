@@ -12,6 +12,7 @@ from conf.events import report
 from conf.installation import check_engines
 from conf.paths import split_checkpoint
 from conf.schema.link import STEPS
+from conf.schema.rollout import NAMING
 from conf.schema.root import TrainConfig
 from conf.terminal import visible
 from records.carried import read_carried
@@ -147,7 +148,7 @@ def with_selector(config: TrainConfig, inputs: Inputs, console: RunConsole) -> t
     """Both with a selector that is learned from the training questions. For prompt.linking=names, a model that has
     learned to read a selector's names keeps that one. Raises QuorumError.
     """
-    carried = read_carried(inputs.policy) if inputs.policy and config.prompt.linking == "names" else None
+    carried = read_carried(inputs.policy) if inputs.policy and config.prompt.linking in NAMING else None
     weights = carried.prompt.selector if carried else None
     if weights is None:
         with console.stage("learning the selector"):

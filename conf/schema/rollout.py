@@ -126,7 +126,9 @@ class RolloutConfig(Section):
 SPACED = ("spaced", "qualified")
 """The schema formats in which every name is in lower case and follows a space."""
 Language = Literal["sql", "metric", "short"]
-SELECTED = ("predicted", "names")
+NAMING = ("names", "more_names")
+"""The hints for a prompt without a schema."""
+SELECTED = ("predicted", *NAMING)
 """The values of prompt.linking that need a selector."""
 
 
@@ -155,14 +157,15 @@ class PromptConfig(Section):
     rows: Annotated[NonNegativeInt, Needs(".schema_format!=names")] = 0
     """Rows of each table after the schema: those that share most words with the question (0: none). A prompt that is
     too long shows fewer."""
-    linking: Literal["none", "values", "predicted", "oracle", "names"] = "none"
+    linking: Literal["none", "values", "predicted", "oracle", "names", "more_names"] = "none"
     """Hints after the schema. values: the stored texts that the question mentions in another spelling. predicted: the
     tables, columns, joins and stored values that `selector` expects the question to need; a prompt that is too long
     loses the columns that it expects least. oracle: those of the gold query, which gives away a part of the answer,
-    and is marked. names: a few of the columns and values of `predicted`, in one short line."""
-    selector: Annotated[Word | None, BeforeValidator(read_selector), Needs(".linking=predicted", ".linking=names")] = (
-        None
-    )
+    and is marked. names: a few of the columns and values of `predicted`, in one short line. more_names: also
+    less likely names, misspelt values and examples, for databases that the model has not learned."""
+    selector: Annotated[
+        Word | None, BeforeValidator(read_selector), Needs(*(f".linking={linking}" for linking in SELECTED))
+    ] = None
     """The file of `quorum link`, from the working directory. Runs and models keep its content, not its path (null: a
     training learns one from its gold queries)."""
     language: Language = "sql"

@@ -64,6 +64,14 @@ def _few_names(config: PromptConfig) -> Linker:
     return lambda task, columns: (add_evidence(task, selector.name_few(task, columns, _names(config, task))), None)
 
 
+def _more_names(config: PromptConfig) -> Linker:
+    weights = _weights(config)
+    from rollout.linking.names import MoreNames  # it imports numpy
+
+    names = MoreNames(weights)
+    return lambda task, columns: (add_evidence(task, names.hint(task, columns, _names(config, task))), None)
+
+
 def _predicted(config: PromptConfig) -> Linker:
     weights = _weights(config)
     from rollout.linking.selector import Selector  # it imports numpy
@@ -100,5 +108,6 @@ LINKERS: dict[str, Callable[[PromptConfig], Linker]] = {
     "predicted": _predicted,
     "oracle": _oracle,
     "names": _few_names,
+    "more_names": _more_names,
 }
 """By prompt.linking."""

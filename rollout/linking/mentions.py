@@ -61,10 +61,11 @@ class Mentions:
         self._search = lru_cache(maxsize=4096)(lambda index, question: index.search([question]))
         self.close = weakref.finalize(self, _release, self._pool, self._indexes, self._folder)
 
-    def find(self, database: str, question: str) -> Sequence[Match]:
-        """The likely values, the best first. Raises QuorumError."""
+    def find(self, database: str, question: str, *, least: float | None = None) -> Sequence[Match]:
+        """The likely values, the best first. `least` is another lowest score. Raises QuorumError."""
+        least = self._least if least is None else least
         with self._lock:
-            return tuple(one for one in self._search(self._index(database), question) if one.score >= self._least)
+            return tuple(match for match in self._search(self._index(database), question) if match.score >= least)
 
     def _index(self, database: str) -> ValueIndex:
         known, began = self._indexes.get(database), self._clock()

@@ -121,7 +121,7 @@ class Selector:
         # The chance of a place in a clause other than FROM. A selector of format 1 knows no clauses.
         scores = np.minimum(found[:, 0], found[:, 2:].sum(axis=1)) if found.shape[1] == OUTPUTS else found[:, 0]
         likely = [int(place) for place in np.argsort(-scores, kind="stable")[:FEW] if scores[place] >= WORTH_NAMING]
-        values = self._whole_values(task, columns, found)
+        values = self.whole_values(task, columns, found)
         tables: dict[str, list[str]] = {columns[int(found[:, 1].argmax())].table: []} if not likely else {}
         for place in dict.fromkeys((*likely, *(place for place, _ in values))):
             name = quoted(columns[place].name)
@@ -129,7 +129,7 @@ class Selector:
             tables.setdefault(columns[place].table, []).extend(texts or [name])
         return "use " + "; ".join(f"{quoted(table)}: {', '.join(own)}".rstrip(": ") for table, own in tables.items())
 
-    def _whole_values(self, task: SqlTask, columns: Described, found: Numbers) -> list[tuple[int, str]]:
+    def whole_values(self, task: SqlTask, columns: Described, found: Numbers) -> list[tuple[int, str]]:
         """The values that the question has whole, as literals, each with the place of the likeliest column that holds
         it. A value inside a longer one is none.
         """

@@ -23,6 +23,7 @@ from pydantic import TypeAdapter, ValidationError
 from conf.errors import QuorumError, first_line
 from conf.output import publish
 from conf.schema.learner import PretrainedModel
+from conf.schema.rollout import SELECTED
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import weights_digest
@@ -85,7 +86,7 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
         add([{name: value for name, value in own if value or name not in _OPTIONAL} for own in columns])
         if file := file_beside(task.databases[0]):  # its glossary and joins are in the prompts
             add(file.read_bytes().hex())
-        if prompt.rows or prompt.linking in ("values", "predicted", "names"):
+        if prompt.rows or prompt.linking in ("values", *SELECTED):
             add(dialect_of(task).content_key(task.databases[0]))
     for task in tasks.sft:
         if task.transcript is not None:
