@@ -40,7 +40,7 @@ class Example:
     """Number of tokens at the start that have no loss."""
     database: str = ""
     """The database file of the question. Empty for an agent: its prompts begin with the description of the tools, which
-    all databases can share."""
+    all databases can share. Empty too if the prompt has no schema."""
     spelling: int = 0
     """How its names are written. Questions with the same database and spelling share a schema."""
     source: str = ""
@@ -105,6 +105,7 @@ def build_corpus(
     renderer = DialogRenderer(prompt, tokenizer, spelled)
     writer = _Writer(tokenizer, end_token, thinking=prompt.thinking)
     rows = TranscriptWriter(renderer, tokenizer, end_token, thinking=prompt.thinking)
+    has_schema = prompt.schema_format != "none"
     examples: list[Example] = []
     dropped: list[Dropped] = []
     for task in tasks.sft:
@@ -127,8 +128,8 @@ def build_corpus(
         example = Example(
             input_ids=ids,
             prompt_tokens=turns[0].start,
-            database=task.databases[0] if worked is None and task.databases else "",
-            spelling=spelled.number(task),
+            database=task.databases[0] if has_schema and worked is None and task.databases else "",
+            spelling=spelled.number(task) if has_schema else 0,
             source=task.source,
             dialog=task.dialog,
             turns=tuple((turn.start, turn.end) for turn in turns if turn.learned),
