@@ -171,7 +171,7 @@ def sort_rows(dice: Dice, subject: Subject) -> Draft:
     return Draft(words=f"{dice.say('list', 'show')} the {rows.words} {order}", sql=sql, second_row=rows.second_row)
 
 
-def _draw_groups(dice: Dice, subject: Subject) -> tuple[str, str, str]:
+def draw_groups(dice: Dice, subject: Subject) -> tuple[str, str, str]:
     """The column that names a group, the query from FROM to GROUP BY, and the noun for a group."""
     links = [link for link in dice.parents(subject) if link.parent.label is not None and not link.field.unique]
     dates = [field for field in subject.having("date") if field.year_sql]
@@ -188,7 +188,7 @@ def _draw_groups(dice: Dice, subject: Subject) -> tuple[str, str, str]:
 
 
 def per_group(dice: Dice, subject: Subject) -> Draft:
-    shown, groups, noun = _draw_groups(dice, subject)
+    shown, groups, noun = draw_groups(dice, subject)
     each = f"{find_preposition(noun) or 'for'} each {noun}"
     if dice.random() < 0.5:
         number = ask_for(dice, f"number of {subject.plural} {dice.say(each, f'per {noun}', f'by {noun}')}")
@@ -201,7 +201,7 @@ def per_group(dice: Dice, subject: Subject) -> Draft:
 
 
 def top_group(dice: Dice, subject: Subject) -> Draft:
-    shown, groups, noun = _draw_groups(dice, subject)
+    shown, groups, noun = draw_groups(dice, subject)
     if dice.random() < 0.3:
         least = dice.pick((1, 2, 2, 3, 5, 10))
         members = f"{least} {subject.plural}" if least > 1 else f"one {subject.noun}"

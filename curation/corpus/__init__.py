@@ -1,0 +1,1 @@
+"""The training questions of the starter adapters, from several sources and in one style."""
