@@ -7,7 +7,7 @@ headers is not limited here; the server does that. HEAD reaches the application 
 
 import asyncio
 import json
-from collections.abc import Awaitable, Callable, MutableMapping
+from collections.abc import Awaitable, Callable, Mapping, MutableMapping
 from typing import Any
 
 from conf.web.access import Access, Refusal
@@ -44,11 +44,14 @@ class HttpGuard:
         access: Access,
         body_timeout_s: float = BODY_TIMEOUT_S,
         max_body_bytes: int | None = None,
+        max_bytes_by_path: Mapping[str, int] | None = None,
     ) -> None:
+        """`max_bytes_by_path` holds in place of `max_body_bytes` for its paths."""
         self._app = app
         self._access = access
         self._body_timeout_s = body_timeout_s
         self._max_body_bytes = max_body_bytes
+        self._max_bytes_by_path = max_bytes_by_path or {}
 
     async def __call__(self, scope: MutableMapping[str, Any], receive: Receive, send: Send) -> None:
         kind = scope["type"]
@@ -66,7 +69,7 @@ class HttpGuard:
             await self._app(scope, receive, send)
             return
         try:
-            body = await self._body(receive)
+            body = await self._body(receive, self._max_bytes_by_path.get(scope["path"], self._max_body_bytes))
         except BodyRefused as error:
             await _refuse(send, scope["path"], error.refusal)
             return
@@ -93,7 +96,7 @@ class HttpGuard:
             scheme="https" if scope.get("scheme") in ("https", "wss") else "http",
         )
 
-    async def _body(self, receive: Receive) -> bytes:
+    async def _body(self, receive: Receive, max_bytes: int | None) -> bytes:
         body = bytearray()
         try:
             async with asyncio.timeout(self._body_timeout_s):
@@ -104,8 +107,8 @@ class HttpGuard:
                         raise ClientLeft
                     body += message.get("body", b"")
                     more = message.get("more_body", False)
-                    if self._max_body_bytes is not None and len(body) > self._max_body_bytes:
-                        limit = f"{self._max_body_bytes / 2**20:g} MiB"
+                    if max_bytes is not None and len(body) > max_bytes:
+                        limit = f"{max_bytes / 2**20:g} MiB"
                         raise BodyRefused(Refusal(status=413, reason=f"the request is larger than {limit}"))
         except TimeoutError:
             reason = f"the request's body did not arrive within {self._body_timeout_s:g} s"

@@ -5,7 +5,7 @@ from contextlib import closing, nullcontext
 from fastapi import Request
 from fastapi.responses import Response
 from prometheus_client import CONTENT_TYPE_LATEST
-from starlette.routing import request_response
+from starlette.routing import Route, request_response
 
 from conf.terminal import terminable
 from conf.web.guard import Application, HttpGuard
@@ -37,7 +37,9 @@ def build_app(service: Service, vllm: VllmServer | None = None) -> Application:
         app.add_api_route(f"/v1/{CARRIED}", lambda: carried, include_in_schema=False)
     app.router.default = request_response(vllm.forward)
     # A batch of prompts for vLLM may be long. With its options, they set the limits.
-    return HttpGuard(app, access=service.access, max_body_bytes=None if vllm.samples else 64 * MAX_BODY_BYTES)
+    forwarded = None if vllm.samples else 64 * MAX_BODY_BYTES
+    own = {route.path: MAX_BODY_BYTES for route in app.routes if isinstance(route, Route)}
+    return HttpGuard(app, access=service.access, max_body_bytes=forwarded, max_bytes_by_path=own)
 
 
 def serve(service: Service, vllm: VllmServer | None, listener: Listener) -> int:

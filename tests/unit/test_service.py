@@ -46,6 +46,8 @@ def test_nothing_of_the_project_is_shown_without_a_key_and_the_review_needs_its_
     proxied = {"Host": "reports.example", "Origin": "https://reports.example", "X-Visitor": "a" * 32}
     assert served.client.get("chat", headers=proxied).status_code == 401
     assert served.client.get("chat", headers=proxied | {"Authorization": f"Bearer {KEY}"}).status_code == 200
+    with_key = proxied | {"Authorization": f"Bearer {KEY}"}
+    assert served.client.post("ask", json={"question": "How old is Rex?"}, headers=with_key).status_code == 200
     assert served.call("v1/models").status_code == 404
 
 

@@ -15,11 +15,16 @@ from fastapi.testclient import TestClient
 from starlette.routing import request_response
 
 from conf.schema.rollout import SamplingConfig
+from conf.web.access import Access
+from operate.ask.databases import name_databases
+from operate.ask.model import open_model
 from operate.ask.served import ServerUnusable
 from operate.serve_options import ServeRefused
+from operate.service.app import build_app
 from operate.service.listener import take_listener
 from operate.service.openai import VllmServer
-from tests.served_project import wait_until
+from operate.service.service import Service
+from tests.served_project import OPERATOR, wait_until, write_project
 
 PROGRAM = """
 import json, os, sys, time
@@ -94,6 +99,17 @@ def test_only_a_server_with_options_gets_paths_that_vllm_usually_lacks(samples, 
         assert client.get("/below/v1/models").status_code == status
         preflight = client.options("/v1/models?a=1", headers={"Origin": "https://app.example"})
         assert preflight.json() == ["/v1/models?a=1", "https://app.example"]
+
+
+@pytest.mark.parametrize("samples", [True, False])
+def test_only_requests_for_vllm_may_be_larger_than_a_mebibyte(samples, tmp_path):
+    project, large = write_project(tmp_path), {"model": "shop", "seed": 0, "prompt": "a" * 2**20}
+    access = Access(host="127.0.0.1", port=80)
+    service = Service(open_model(str(project)), name_databases([], str(project)), access, operator_key=OPERATOR)
+    with closing(service), open_vllm(samples=samples) as vllm:
+        client = TestClient(build_app(service, vllm), base_url="http://127.0.0.1")
+        paths = ("/ask", "/chat/ask", "/feedback", "/review/decide", "/v1/completions")
+        assert [client.post(path, json=large).status_code for path in paths] == [413, 413, 413, 413, 200]
 
 
 async def stamp(request, call_next):
