@@ -19,6 +19,7 @@ MAX_CHARS = 2_000
 _UNSPACED = "\u3040-\u30ff\u3400-\u9fff"
 """Japanese and Chinese, in which each character counts as a word."""
 _WORD = re.compile(rf"[0-9]+|[{_UNSPACED}]|(?:[^\W0-9_{_UNSPACED}]|[\u0300-\u036f])+")
+_WORD_OR_SIGN = re.compile(r"\w+|[^\w\s.,;:?!'\"“”‘’`]|!=")
 _LATIN_ACCENTS = re.compile(r"(?<=[a-z])[\u0300-\u036f]+")
 _SENTENCE_END = re.compile(r"[.?!;:]\s|\n")
 
@@ -126,6 +127,15 @@ def text_key(text: str) -> str:
     'sao paulo s park'
     """
     return " ".join(map(_fold_word, _WORD.findall(text)))
+
+
+def plain_words(text: str) -> str:
+    """A text without case, spacing and the marks of sentences.
+
+    >>> plain_words("Which dogs are  > 3, please?")
+    'which dogs are > 3 please'
+    """
+    return " ".join(_WORD_OR_SIGN.findall(text.casefold()))
 
 
 class Wording:

@@ -1,21 +1,22 @@
 """What the operator reviews: equal feedback and like questions together, the most frequent first."""
 
 import json
-import re
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import TypeVar
 
 from operate.feedback.carriers import Entry, Given
 from selection.lookup.lookup import fold_question
+from selection.wording import Wording, plain_words
 
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class UnsureGroup:
-    """Questions that differ only in letter case, punctuation and numbers: one query for them verifies the rest."""
+    """Questions that differ only in letter case, punctuation, numbers and dates: one query may verify the rest."""
 
     newest: list[Entry]
     """The last answer to each wording, that of the most frequent wording first."""
@@ -51,7 +52,10 @@ def group_unsure(entries: Iterable[Entry]) -> list[UnsureGroup]:
 
 
 def _mask(question: str) -> tuple[str, ...]:
-    return tuple(re.findall(r"\w+|[<>=]", re.sub(r"\d+(?:[.,]\d+)*", "0", question.casefold())))
+    """The words around its numbers and dates."""
+    wording = Wording(question)
+    values = sorted(wording.quantities(day_first=False), key=lambda value: value.start)
+    return tuple(plain_words(wording.between(before, after)) for before, after in pairwise([None, *values, None]))
 
 
 def _group(items: Iterable[T], key: Callable[[T], Hashable]) -> list[list[T]]:

@@ -4,7 +4,6 @@ It is strict, because such an answer is called verified: signs and plurals count
 may differ.
 """
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
@@ -12,9 +11,7 @@ from typing import NamedTuple
 
 from selection.lookup.exchange import Blank, find_blanks
 from selection.lookup.slots import Link, Pair, Variable
-from selection.wording import Mention, Wording
-
-_WORD_OR_SIGN = re.compile(r"\w+|[^\w\s.,;:?!'\"“”‘’`]|!=")
+from selection.wording import Mention, Wording, plain_words
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -32,15 +29,6 @@ class Match(NamedTuple):
     values: dict[Variable, Mention]
     """The new ones."""
     is_proven: bool
-
-
-def plain_words(text: str) -> str:
-    """A text without case, spacing and the marks of sentences.
-
-    >>> plain_words("Which dogs are  > 3, please?")
-    'which dogs are > 3 please'
-    """
-    return " ".join(_WORD_OR_SIGN.findall(text.casefold()))
 
 
 class Phrasings:
