@@ -40,7 +40,7 @@ def _run(to: ArgumentParser) -> None:
 def _new(to: ArgumentParser) -> None:
     to.add_argument("folder", metavar="FOLDER", type=Path, help="the new project; it also names the run")
     to.add_argument(
-        "--db", metavar="FILE", type=read_path, required=True, help="the database, or postgres:NAME; it is only read"
+        "--db", metavar="FILE", type=read_path, required=True, help="a file, postgres:NAME or mysql:NAME; only read"
     )
     to.add_argument(
         "--questions",
@@ -82,7 +82,9 @@ def _decompile(to: ArgumentParser) -> None:
 
 def _compile(to: ArgumentParser) -> None:
     _decompile(to)
-    to.add_argument("--dialect", choices=("sqlite", "duckdb", "postgres"), help="default: that of the database")
+    to.add_argument(
+        "--dialect", choices=("sqlite", "duckdb", "postgres", "mysql"), help="default: that of the database"
+    )
 
 
 def _report(to: ArgumentParser) -> None:

@@ -18,7 +18,7 @@ from pydantic.fields import FieldInfo
 from conf.buckets import bucket_key, working_folder
 from conf.errors import ConfigError
 from conf.schema.base import Kind
-from conf.server_address import refuse_server_address
+from conf.server_address import SERVERS, refuse_server_address
 
 Config = TypeVar("Config", bound=BaseModel)
 _PATHS = {Kind.PATH, Kind.MODEL}
@@ -27,13 +27,11 @@ _CACHES = "runs/.cache/"
 _FILE_URL = re.compile(r"(sqlite3?|duckdb)(\+\w+)?:///(?P<path>[^?]+)(\?.*)?", re.IGNORECASE)
 HERE = "${here}"
 """In a user's YAML file, the folder of that file."""
-SERVER = "postgres:"
-"""What stands before the name of a database on the user's PostgreSQL server."""
 
 
 def plain_path(text: str) -> str:
     """A path without `~`, and without the form of SQLAlchemy's URLs, in which a fourth slash begins an absolute path.
-    Raises ConfigError for the URL of a PostgreSQL server.
+    Raises ConfigError for the URL of a server.
 
     >>> plain_path("sqlite:///shop.db"), plain_path("sqlite:////data/shop.db?mode=ro")
     ('shop.db', '/data/shop.db')
@@ -125,7 +123,7 @@ def _in_bucket(value: str, runs: str | None) -> str | None:
 
 def _absolute(value: str, marks: set[Kind], base: Path) -> str:
     refuse_server_address(value)
-    if Path(value).is_absolute() or value.startswith(SERVER):  # a database on a server is no file
+    if Path(value).is_absolute() or value.startswith(SERVERS):  # a database on a server is no file
         return value
     place = base / _at_home(value)
     return str(place) if Kind.PATH in marks or split_checkpoint(place)[0].exists() else value

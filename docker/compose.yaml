@@ -91,6 +91,7 @@ services:
       VLLM_API_KEY: ${VLLM_API_KEY:-}
       QUORUM_OPERATOR_KEY: ${QUORUM_OPERATOR_KEY:-}
       QUORUM_POSTGRES: ${QUORUM_POSTGRES:-}
+      QUORUM_MYSQL: ${QUORUM_MYSQL:-}
     volumes:
       - ${DATABASES:-../data}:/data:ro
       - ${RUNS:-quorum-runs}:/runs

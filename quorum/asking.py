@@ -9,14 +9,13 @@ from typing import Literal, Self, TypeAlias
 
 from conf.arguments import LONGEST_TIMEOUT_S
 from conf.errors import ConfigError
-from conf.server_address import refuse_server_address
+from conf.server_address import SERVERS, refuse_server_address
 from conf.shipped import SHIPPED
 from quorum._child import Holder
 from quorum._settings import plain_value, working_directory
 from quorum.results import Answer, NoAnswer, Run
 
 Place: TypeAlias = str | os.PathLike[str]
-_SERVER = "postgres:"
 
 
 class Model:
@@ -42,7 +41,7 @@ class Model:
         call then starts another process.
 
         Args:
-            db: a database file, or postgres:NAME. It is only read. None: that of the project.
+            db: a database file, postgres:NAME or mysql:NAME. It is only read. None: that of the project.
             table: instead of `db`, one table as CSV, TSV, xlsx or Parquet. Queries call it df.
             evidence: knowledge that the question needs.
             n: samples that vote; 1 is the greedy answer. None: the model's likeliest replies.
@@ -58,7 +57,7 @@ class Model:
         if repair not in (None, True, False):
             raise ConfigError("repair must be True or False")
         refuse_server_address(place or "")
-        database = None if place is None else Path(place) if place.startswith(_SERVER) else working_directory() / place
+        database = None if place is None else Path(place) if place.startswith(SERVERS) else working_directory() / place
         texts = plain_value(question, "question"), plain_value(evidence, "evidence")
         answer: Answer | NoAnswer = self._holder.call("ask", *texts, database, table is not None, n, repair)
         if isinstance(answer, NoAnswer):

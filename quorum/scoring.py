@@ -41,7 +41,8 @@ class Scorer:
             completion: a query, with or without a code fence and reasoning; or messages, of which the assistant's last
                 one counts.
             gold: the right query, or several of which any is right.
-            database: a file, postgres:NAME, or a db_id if the scorer has `databases`. A list names several instances.
+            database: a file, postgres:NAME, mysql:NAME, or a db_id if the scorer has `databases`. A list names several
+                instances.
             question: for the components that read it, such as a judge.
             ordered: the question asks for an order, so the order of the rows counts even if the gold does not sort.
         """
@@ -78,7 +79,7 @@ def open_scorer(
     Args:
         settings: `reward` and its settings, written as for `load_config`; or a loaded configuration, whose reward is
             used. Plain SQL needs no <think>, unless they say reward.format.thinking=true.
-        databases: a folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql. Examples then name their database by db_id.
+        databases: a folder with <db_id>/<db_id>.{sqlite,duckdb,pgsql,mysql}. Examples then name theirs by db_id.
         denotation: when two results are equal: value, relaxed, spider or bird. None: value, or that of a loaded
             configuration.
 

@@ -24,12 +24,13 @@ from conf.schema.data import Denotation
 from conf.schema.reward import RewardConfig, idle_length_penalty
 from conf.schema.reward_commands import ScoreConfig
 from conf.schema.root import TrainConfig
+from conf.server_address import server_name
 from rewards.builder import check_rewards, open_scorer
 from rewards.carriers import RewardResult, ScoreRequest, SqlTask, plain_answers
 from rewards.chat_messages import is_reasoning, read_reasoning, strip_think_tags
 from rewards.combine import RemoteComponents
 from rewards.sql.completion import END_THINK, THINK
-from rewards.sql.files import SERVER, SUFFIXES, engine_of, expected_files, on_server
+from rewards.sql.files import SUFFIXES, engine_of, expected_files, on_server
 
 NO_FILES = ("input=none", "output=none", "databases=none")
 """The other settings of `quorum score`, which its YAML file requires."""
@@ -176,7 +177,7 @@ class ExampleScorer:
         content = ascii((databases, example.question, example.gold, example.ordered)).encode()
         return SqlTask(
             id=blake2b(content, digest_size=12).hexdigest(),
-            db_id=Path(databases[0].removeprefix(SERVER)).stem,
+            db_id=Path(server_name(databases[0])).stem,
             question=example.question or "",
             gold_sqls=tuple(example.gold),
             databases=databases,

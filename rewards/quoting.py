@@ -1,4 +1,6 @@
-"""Writes a text as SQL, the same for every engine. Names are written by `identifier` of rewards/sql/schema.py."""
+"""Writes a text as standard SQL. For a query on any engine, use `Dialect.quote_text`. Names are written by
+`identifier` of rewards/sql/schema.py.
+"""
 
 
 def quote_text(text: str) -> str:

@@ -1,4 +1,4 @@
-"""A small database with several kinds of joins, for all three engines."""
+"""A small database with several kinds of joins, for all engines."""
 
 import sqlite3
 from contextlib import closing
@@ -7,6 +7,7 @@ from pathlib import Path
 import duckdb
 
 from rewards.carriers import SqlTask
+from tests.mysql import write_dump
 from tests.postgres import server_or_skip, write_script
 
 SCRIPT = """
@@ -33,6 +34,8 @@ def write_kennel(folder: Path, engine: str = "sqlite", more: str = "") -> SqlTas
     if engine == "postgres":
         server_or_skip()
         write_script(path, SCRIPT + more)
+    elif engine == "mysql":
+        write_dump(path, SCRIPT + more)
     elif engine == "duckdb":
         with duckdb.connect(str(path)) as connection:
             connection.execute(SCRIPT + more)

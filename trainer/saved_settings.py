@@ -18,10 +18,11 @@ from conf.errors import ConfigError
 from conf.explain import explain_validation, fields_at
 from conf.moved import moved
 from conf.options import FOLDER, chosen_groups, flat, groups, option_values, settings_of
-from conf.paths import SERVER, kinds
+from conf.paths import kinds
 from conf.schema.base import Kind
 from conf.schema.root import TrainConfig
 from conf.schema.selector import SELECTOR_MARKS
+from conf.server_address import SERVERS
 
 OF_THE_COMMAND = ("run.dir", "run.name", "resume")
 """The settings by which the run was found. It may have been moved or renamed."""
@@ -149,7 +150,7 @@ def _found_paths(saved: Mapping[str, Any], today: Mapping[str, Any]) -> Iterator
     was, here = Path(before.get("run.dir", now["run.dir"])), Path(now["run.dir"])
     for name, value in before.items():
         marks = {mark for field in fields_at(TrainConfig, name.split(".")) for mark in kinds(field)}
-        if not marks & {Kind.PATH, Kind.MODEL} or str(value).startswith(SERVER):
+        if not marks & {Kind.PATH, Kind.MODEL} or str(value).startswith(SERVERS):
             continue
         if isinstance(value, list):
             yield name, [_found(one, was, here) or one for one in value]

@@ -24,7 +24,7 @@ NO_FILE = Needs(".heldout_databases=null")
 NO_SHARE = Needs(".heldout_share=null")
 
 
-DemoEngine = Literal["sqlite", "duckdb", "postgres"]
+DemoEngine = Literal["sqlite", "duckdb", "postgres", "mysql"]
 DemoLanguage = Literal["en", "pt-BR"]
 
 
@@ -160,7 +160,7 @@ class JsonlData(Section):
     database: PathText | None = None
     """The database file of all lines that name none (null: each line names its own)."""
     databases: PathText | None = None
-    """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
+    """Folder with <db_id>/<db_id>.{sqlite,duckdb,pgsql,mysql}, for lines that give a db_id instead of a database."""
     columns: QuestionColumns = QuestionColumns()
     train_size: PositiveInt | None = None
     """Training questions, evenly spaced over their file (null: all)."""
@@ -240,7 +240,7 @@ class DialogsData(Conversational):
     heldout: PathText | None = None
     """File of the held-out conversations, for evaluation (null: none)."""
     databases: PathText | None = None
-    """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
+    """Folder with <db_id>/<db_id>.{sqlite,duckdb,pgsql,mysql}, for lines that give a db_id instead of a database."""
     columns: DialogColumns = DialogColumns()
 
 

@@ -17,7 +17,7 @@ class ShownQuestions(Section):
     database: PathText | None = None
     """The database file of `question`, or of all lines that name none (null: each line names its own)."""
     databases: Annotated[PathText | None, Needs(".questions!=null")] = None
-    """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
+    """Folder with <db_id>/<db_id>.{sqlite,duckdb,pgsql,mysql}, for lines that give a db_id instead of a database."""
     columns: Annotated[QuestionColumns, Needs(".questions!=null")] = QuestionColumns()
 
 

@@ -47,7 +47,7 @@ class JsonlQuestions(Section):
     database: PathText | None = None
     """The database file of all lines that name none (null: each line names its own)."""
     databases: PathText | None = None
-    """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
+    """Folder with <db_id>/<db_id>.{sqlite,duckdb,pgsql,mysql}, for lines that give a db_id instead of a database."""
     columns: QuestionColumns = QuestionColumns()
     denotation: Denotation = "value"
     """When two results are equal. value: the same rows equally often, in the same order if the gold query sorts; floats
@@ -102,7 +102,7 @@ class DialogLines(Taught):
     questions: PathText
     """One turn a line, with the fields of your own questions (docs/data.md, jsonl) and `dialog` and `turn`."""
     databases: PathText | None = None
-    """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, for lines that give a db_id instead of a database."""
+    """Folder with <db_id>/<db_id>.{sqlite,duckdb,pgsql,mysql}, for lines that give a db_id instead of a database."""
     columns: DialogColumns = DialogColumns()
 
 

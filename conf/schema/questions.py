@@ -53,7 +53,7 @@ class GrowConfig(Section):
     """Settings of `quorum data grow`."""
 
     database: PathText
-    """The database to ask about: a file, or postgres:NAME."""
+    """The database to ask about: a file, postgres:NAME or mysql:NAME."""
     output: PathText
     """New folder for train.jsonl."""
     count: NonNegativeInt = 1000

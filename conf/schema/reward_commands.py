@@ -22,7 +22,7 @@ class ScoreConfig(Section):
     "thinking_opened": true if the prompt ended in an open <think>, and "thinking": false if it asks for no <think>.
     "answer", the expected result, may stand in place of "gold_sqls" and "denotation"."""
     databases: PathText
-    """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql. Other such files in its folder are further instances."""
+    """Folder with <db_id>/<db_id>.{sqlite,duckdb,pgsql,mysql}. Other such files in its folder are further instances."""
     output: PathText
     """JSON lines, one for each valid input line, in the same order."""
     batch_lines: PositiveInt = 64
@@ -37,7 +37,7 @@ class RewardHttpConfig(Section):
     """Settings of `quorum reward-server`."""
 
     databases: PathText
-    """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql. Other such files in its folder are further instances."""
+    """Folder with <db_id>/<db_id>.{sqlite,duckdb,pgsql,mysql}. Other such files in its folder are further instances."""
     host: Word = "127.0.0.1"
     """Address to listen on. Every address except loopback needs a bearer token."""
     port: int = Field(default=8400, ge=1, le=65535)
@@ -80,7 +80,7 @@ class InstancesConfig(Section):
     """JSON lines with "db_id", "gold_sqls" and "denotation". The new instances should show the difference between these
     gold queries and queries that are almost right."""
     databases: PathText
-    """Folder with <db_id>/<db_id>.sqlite, .duckdb or .pgsql, and with existing further instances if there are any."""
+    """Folder with <db_id>/<db_id>.{sqlite,duckdb,pgsql,mysql}, and with existing further instances if there are any."""
     output: PathText
     """Folder for <db_id>/<db_id>.*, the existing and the new instances, and instances.json."""
     candidates: PositiveInt = 12

@@ -10,11 +10,12 @@ from typing import Any
 
 from conf.errors import DataError
 from conf.paths import plain_path
+from conf.server_address import SERVERS, is_server_address
 from curation.pseudonyms.postgres import copy_script
 from curation.pseudonyms.replacer import Replacer
 from curation.pseudonyms.sqlite import copy_sqlite
 from curation.pseudonyms.tables import copy_cells, copy_semantic_model, copy_settings
-from rewards.sql.files import DUCKDB_MARK, SCRIPT_SUFFIX, SERVER, SUFFIXES, TABLE_SUFFIXES, on_server
+from rewards.sql.files import DUCKDB_MARK, SCRIPT_SUFFIX, SUFFIXES, TABLE_SUFFIXES, on_server
 from rewards.sql.glossary import SUFFIX as SEMANTIC_SUFFIX
 from rewards.sql.glossary import file_beside
 from rewards.tables.limits import settings_file
@@ -201,7 +202,7 @@ class Copier:
         if isinstance(value, list):
             return [self._relinked(file, key, one) or self._replacer.value(one, column) for one in value]
         if isinstance(value, dict):
-            path = value.get("path") or (value.get("name") and f"{SERVER}{value['name']}")
+            path = value.get("path") or (value.get("name") and f"{SERVERS[0]}{value['name']}")
             new = self._replacer.value(value, column)
             return new | {"path": self._link(file, path)} if isinstance(path, str) else new
         return self._link(file, value) if isinstance(value, str) and value.strip() else None
@@ -209,7 +210,7 @@ class Copier:
     def _link(self, file: Path, value: str) -> str:
         """The path from the copy of a file to that of a database which it names."""
         value = value.strip()
-        if on_server(value) or value.startswith("postgresql://"):  # an address may hold a password
+        if on_server(value) or is_server_address(value):  # an address may hold a password
             raise DataError(f"{file} names a database on a server: name a {SCRIPT_SUFFIX} script of pg_dump instead")
         database = file.parent / plain_path(value)
         if not os.path.isfile(database):

@@ -64,7 +64,7 @@ def _entity(entity: Entity, reader: Reader) -> Entity:
 
 def _dimension(table: str, dimension: Dimension, reader: Reader) -> Dimension:
     # PostgreSQL cannot compare the values of some types, such as json.
-    text = f"CAST({reader.dialect.quoted(dimension.column)} AS TEXT)"
+    text = reader.dialect.cast_to_text(reader.dialect.quoted(dimension.column))
     distinct = f"SELECT DISTINCT {text} {_filled(table, [dimension.column], reader)}"
     count = reader.count(distinct)
     rows = reader.rows(distinct) if count <= LISTED and dimension.type == "text" else ()

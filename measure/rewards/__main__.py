@@ -49,6 +49,7 @@ MEASURES: dict[Measure, dict[str, Callable[[RewardBenchmarkConfig], Figures]]] =
         "sqlite": lambda config: engines.measure(config, "sqlite"),
         "duckdb": lambda config: engines.measure(config, "duckdb"),
         "postgres": lambda config: engines.measure(config, "postgres"),
+        "mysql": lambda config: engines.measure(config, "mysql"),
     },
     "agents": {
         "sqlite agent": lambda config: agents.measure(config, "sqlite"),

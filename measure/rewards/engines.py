@@ -5,6 +5,7 @@ connections, without a limit, a check or a count, and fetches all rows. At the e
 while other processes keep all CPUs busy: no result may change.
 """
 
+import json
 import os
 import sqlite3
 import statistics
@@ -38,10 +39,26 @@ def _postgres(script: str) -> Any:
     return psycopg.connect(readable(script))
 
 
+class _Mysql:
+    """A connection with the `execute` of the other drivers."""
+
+    def __init__(self, dump: str) -> None:
+        from rewards.sql.mysql.connections import connect
+        from rewards.sql.mysql.databases import readable
+
+        connection = connect(json.loads(readable(dump)))
+        self._cursor, self.close = connection.cursor(), connection.close
+
+    def execute(self, sql: str) -> Any:
+        self._cursor.execute(sql)
+        return self._cursor
+
+
 DRIVERS: dict[DemoEngine, Callable[[str], Any]] = {
     "sqlite": sqlite3.connect,
     "duckdb": lambda path: duckdb.connect(path, read_only=True, config={"threads": "1"}),
     "postgres": _postgres,
+    "mysql": _Mysql,
 }
 
 

@@ -40,7 +40,7 @@ class Question:
 
     text: str
     database: Path
-    """A file, or postgres:NAME."""
+    """A file, postgres:NAME or mysql:NAME."""
     evidence: str = ""
     earlier: tuple[tuple[str, str], ...] = ()
     """For a follow-up: the earlier questions, each with its reply, the oldest first."""

@@ -50,7 +50,7 @@ SHARES = {
     "eval/recall_at_n": "tasks with a right answer among the candidates",
 }
 MEANS = {"eval/mean_at_n": "mean accuracy of a candidate"}
-EXAMPLES = {"sqlite": "shop.sqlite", "duckdb": "shop.duckdb", "postgres": "postgresql://reader@localhost/shop"}
+EXAMPLES = {"sqlite": "shop.sqlite", "duckdb": "shop.duckdb", "postgres": "postgres:shop", "mysql": "mysql:shop"}
 """How the card names a database of each SQL engine."""
 
 

@@ -7,13 +7,12 @@ the texts themselves and for those that are one slip away. So memory does not gr
 import re
 import string
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from difflib import SequenceMatcher
 from time import monotonic
 
 from rewards.answers.cells import plain_cell
-from rewards.quoting import quote_text
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseUnreadable
 
@@ -74,7 +73,7 @@ class _Search:
         return len(values) < SAMPLE
 
     def look_up(self, column: tuple[str, str], texts: Iterable[str], *, needed: bool = True) -> None:
-        for listed in _join_literals(texts):
+        for listed in _join_literals(texts, self._reader.dialect.quote_text):
             self.kept |= dict.fromkeys(self._read(column, f" AND lower(trim({{0}})) IN ({listed})", needed=needed))
 
     def spellings(self) -> set[str]:
@@ -98,7 +97,7 @@ class _Search:
     def _read(self, column: tuple[str, str], condition: str, *, needed: bool) -> list[str]:
         """Values of a column. `condition` has {0} for its text."""
         table, name = map(self._reader.dialect.quoted, column)
-        text = f"CAST({name} AS TEXT)"
+        text = self._reader.dialect.cast_to_text(name)
         where = f"length({text}) <= {2 * MOST_CHARS}{condition.replace('{0}', text, 1)}"
         limit = "" if condition else f" LIMIT {SAMPLE}"
         rows = None
@@ -114,7 +113,7 @@ class _Search:
         return values
 
 
-def _join_literals(texts: Iterable[str]) -> Iterator[str]:
+def _join_literals(texts: Iterable[str], quote_text: Callable[[str], str]) -> Iterator[str]:
     """Lists of SQL literals, each of which fits into a query."""
     literals, size = list[str](), 0
     for text in sorted(set(texts)):

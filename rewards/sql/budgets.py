@@ -9,7 +9,8 @@ from operator import attrgetter
 from typing import ClassVar
 
 from conf.schema.reward import BudgetConfig
-from rewards.sql.files import on_server
+from rewards.sql.dialect import dialect_named
+from rewards.sql.files import engine_of, on_server
 from rewards.sql.growth import DEFAULT, MIB_PER_S, fit_memory_mib, grow_budget, measure_file_mib
 from rewards.sql.growth import MIB as MIB
 from rewards.sql.processes.dispatch import CPU_AGAIN
@@ -112,9 +113,7 @@ def answering_budget(trained: BudgetConfig, database: str, dialect: str, timeout
 def measure_mib(database: str) -> float:
     """The size of a database. 0 for a missing file, which its executor reports. Raises DatabaseUnreadable."""
     if on_server(database):
-        from rewards.sql.postgres import databases  # psycopg is optional
-
-        return databases.measure_mib(database)
+        return dialect_named(engine_of(database)).measure_mib(database)
     return measure_file_mib(database)
 
 

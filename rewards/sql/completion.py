@@ -18,7 +18,7 @@ BYTE_ORDER_MARK = "\ufeff"
 LEADING_SPACE = SQLITE_SPACE + BYTE_ORDER_MARK
 """Characters that SQLite skips before a statement. After a word, some of them would be part of it."""
 SHORTEST_FENCE = 3
-LANGUAGES = ("sqlite3", "sqlite", "duckdb", "postgresql", "postgres", "pgsql", "sql")
+LANGUAGES = ("sqlite3", "sqlite", "duckdb", "postgresql", "postgres", "pgsql", "mariadb", "mysql", "sql")
 """The longest first."""
 MAX_COMPLETION_CHARS = 200_000
 """Longest completion that is read: about 50,000 tokens of English. This limits the time of everything that looks at its

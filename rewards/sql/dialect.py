@@ -2,19 +2,20 @@
 
 A task names its dialect (`SqlTask.dialect`). Scoring, checks, prompts and benchmarks call `dialect_of(task)` and know
 no engine. To add an engine, write a folder like `sqlite/`, a section of `BudgetConfig` for what only this engine can
-count, and a line in DIALECTS. tests/unit/test_dialect.py has the smallest one.
+count, and a line in DIALECTS. `StandardDialect` (standard.py) has the methods that few engines need of their own.
+tests/unit/test_dialect.py has the smallest one.
 
 An engine and its libraries are imported when a task first names it.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from conf.errors import QuorumError
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.gold_answer import TieQuery
-from rewards.sql.query import Query, Token
+from rewards.sql.query import Query, Token, Translation
 from rewards.sql.schema import DatabaseSchema, Table
 
 if TYPE_CHECKING:
@@ -88,6 +89,9 @@ class Dialect(Protocol):
     def content_key(self, database: str) -> str:
         """A name for the database's content. With it, caches work for copies and notice changes."""
 
+    def measure_mib(self, database: str) -> float:
+        """The size of its data. 0 for a missing file, which its executor reports."""
+
     def schema(self, database: str) -> DatabaseSchema:
         """The tables and views that queries can read."""
 
@@ -101,6 +105,32 @@ class Dialect(Protocol):
 
     def quoted(self, name: str) -> str:
         """The name of a table or column as a query needs it."""
+
+    def quote_text(self, text: str) -> str:
+        """A text as a literal."""
+
+    def read_text(self, literal: str) -> str:
+        """The text of a literal in plain quotes."""
+
+    def cast_to_text(self, sql: str) -> str:
+        """An expression as a text, in which letter case counts."""
+
+    def format_date(self, sql: str, strftime: str) -> str:
+        """An expression for a date as a text. The format has %Y, %m, %d, %H, %M and %S."""
+
+    @property
+    def period_forms(self) -> Mapping[str, Sequence[str]]:
+        """For each period (rollout/semantic/metric/periods.py), the expressions of a column c that mean it. The first
+        one is written, and all are read.
+        """
+
+    def sorts_null_first(self, *, descending: bool) -> bool:
+        """Whether an ORDER BY in this direction puts NULL before all values."""
+
+    def translate(self, sql: str, database: str, *, failed: bool) -> Translation | None:
+        """The query with this engine's exact forms in place of SQLite's; None if it has none of those. Unless it has
+        `failed`, only of those that cannot be meant as this engine reads them. Raises DatabaseUnreadable.
+        """
 
     def lex(self, sql: str) -> list[Token] | None:
         """The tokens without spaces and comments; None when a part of the text is no token."""
@@ -155,7 +185,22 @@ def _postgres() -> Dialect:
     return Postgres()
 
 
-DIALECTS: dict[str, Callable[[], Dialect]] = {"sqlite": _sqlite, "duckdb": _duckdb, "postgres": _postgres}
+def _mysql() -> Dialect:
+    try:
+        from rewards.sql.mysql.dialect import Mysql
+    except ModuleNotFoundError as error:
+        if error.name != "pymysql":
+            raise
+        raise QuorumError("MySQL and MariaDB need the package PyMySQL: pip install 'quorum-sql[mysql]'") from error
+    return Mysql()
+
+
+DIALECTS: dict[str, Callable[[], Dialect]] = {
+    "sqlite": _sqlite,
+    "duckdb": _duckdb,
+    "postgres": _postgres,
+    "mysql": _mysql,
+}
 """For each dialect, the function that makes it. A new dialect is one more line here."""
 
 

@@ -27,30 +27,35 @@ def drawn(literals: Iterable[str], count: int) -> tuple[str, ...]:
 
 
 def table_examples(
-    table: Table, count: int, run: Callable[[str], Sequence[Sequence[object]] | None]
+    table: Table,
+    count: int,
+    run: Callable[[str], Sequence[Sequence[object]] | None],
+    *,
+    quote_name: Callable[[str], str] = identifier,
+    quote_text: Callable[[str], str] = quote_text,
 ) -> tuple[tuple[str, ...], ...]:
     """`Dialect.examples` of a typed engine. `run` gives the rows of a query, or None if it fails by its own fault. A
     column that cannot be read has no examples.
     """
 
     def sample(names: Iterable[str]) -> str:
-        return f"SELECT {', '.join(map(identifier, names))} FROM {identifier(table.name)} LIMIT {SAMPLED_ROWS}"
+        return f"SELECT {', '.join(map(quote_name, names))} FROM {quote_name(table.name)} LIMIT {SAMPLED_ROWS}"
 
     rows = run(sample(column.name for column in table.columns))
     found = []
     for place, column in enumerate(table.columns):
         own = sample([column.name])
         cells = [row[0] for row in run(own) or ()] if rows is None else [row[place] for row in rows]
-        texts = drawn((text for cell in cells if (text := literal(cell)) is not None), count)
+        texts = drawn((text for cell in cells if (text := literal(cell, quote_text)) is not None), count)
         if texts and not _PLAIN.match(column.type):
-            tests = ", ".join(f"bool_or({identifier(column.name)} = {text})" for text in texts)
+            tests = ", ".join(f"count(CASE WHEN {quote_name(column.name)} = {text} THEN 1 END)" for text in texts)
             (finds,) = run(f"SELECT {tests} FROM ({own}) AS sampled") or [[False] * len(texts)]
             texts = tuple(text for text, is_found in zip(texts, finds, strict=True) if is_found)
         found.append(texts)
     return tuple(found)
 
 
-def literal(cell: object) -> str | None:
+def literal(cell: object, quote_text: Callable[[str], str] = quote_text) -> str | None:
     """A cell as a literal that finds its row; None where no short one does."""
     if isinstance(cell, bool):
         return str(cell).lower()

@@ -6,25 +6,29 @@ because macOS writes its own notes under such names (`._x.sqlite`).
 """
 
 import os
+import re
 import stat
 from collections.abc import Sequence
 from functools import lru_cache
 from hashlib import blake2b, file_digest
 from pathlib import Path
 
-from conf import paths
+from conf.server_address import SERVERS
 from rewards.sql.schema import DatabaseUnreadable
 
 SQLITE = (".sqlite",)
 SCRIPT_SUFFIX = ".pgsql"
 """The ending of an SQL script that makes a PostgreSQL database, such as pg_dump writes."""
-SUFFIXES = (*SQLITE, ".duckdb", SCRIPT_SUFFIX)
+DUMP_SUFFIX = ".mysql"
+"""The same for MySQL and MariaDB. What their programs dump may have any ending."""
+SUFFIXES = (*SQLITE, ".duckdb", SCRIPT_SUFFIX, DUMP_SUFFIX)
 """Possible endings of database files. If a folder has several, the first counts."""
-SERVER = paths.SERVER
 TABLE_SUFFIXES = (".csv", ".tsv", ".parquet", ".xlsx")
 """Endings of files with one table, which DuckDB reads."""
 DUCKDB_MARK = slice(8, 12), b"DUCK"
 """The place in a DuckDB file that identifies it."""
+DUMP_MARK = re.compile(rb"(\xef\xbb\xbf)?(/\*M?!999999\\-|-- (MySQL|MariaDB) dump |-- phpMyAdmin SQL Dump)")
+"""How a dump of MySQL or MariaDB begins."""
 
 Stamp = tuple[int, int, int, int]
 """(time of the last change in ns, the same for its inode, size, inode). A program that sets the first cannot set the
@@ -42,22 +46,26 @@ def engine_of(path: str | Path) -> str:
     >>> engine_of("postgres:sales")
     'postgres'
     """
-    if str(path).lower().endswith(TABLE_SUFFIXES):
-        return "duckdb"
-    if on_server(path) or str(path).lower().endswith(SCRIPT_SUFFIX):
-        return "postgres"
+    if on_server(path):
+        return str(path).partition(":")[0]
+    for dialect, endings in (("duckdb", TABLE_SUFFIXES), ("postgres", SCRIPT_SUFFIX), ("mysql", DUMP_SUFFIX)):
+        if str(path).lower().endswith(endings):
+            return dialect
     try:
         if not os.path.isfile(path):
             return "sqlite"
         with open(path, "rb") as file:
-            return "duckdb" if file.read(16)[DUCKDB_MARK[0]] == DUCKDB_MARK[1] else "sqlite"
+            head = file.read(32)
     except OSError:
         return "sqlite"
+    if DUMP_MARK.match(head):
+        return "mysql"
+    return "duckdb" if head[DUCKDB_MARK[0]] == DUCKDB_MARK[1] else "sqlite"
 
 
 def on_server(database: str | Path) -> bool:
-    """Whether a database is on the user's PostgreSQL server, and no file."""
-    return str(database).startswith(SERVER)
+    """Whether a database is on a server of the user, and no file."""
+    return str(database).startswith(SERVERS)
 
 
 def instance_files(folder: Path, db_id: str, suffixes: Sequence[str] = SQLITE) -> tuple[str, ...]:

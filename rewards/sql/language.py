@@ -29,6 +29,8 @@ class Language:
     """A name or keyword in the form in which its case no longer matters."""
     parser: Callable[[], BoundedParser]
     """Makes a parser for one text."""
+    random: str = "random"
+    """The function that draws a number."""
 
     def lex(self, sql: str) -> list[Token] | None:
         return lexed(self.lexer, sql)

@@ -3,14 +3,15 @@
 The ties of its own ORDER BY are found by ranking the rows (ties.py). For all other orders, variants of the query put
 random numbers behind the sort terms of its parts: where a LIMIT or a function such as string_agg takes rows in an order
 that SQL leaves open, the variant takes them in another one. The numbers are the same in every run, because an executor
-sets their seed. What a window that counts single rows returns is "unknown". The names of functions are those of DuckDB
-and PostgreSQL.
+sets their seed. What a window that counts single rows returns is "unknown". The names of functions are those of DuckDB,
+PostgreSQL and MySQL.
 """
 
 from collections.abc import Sequence
 from functools import lru_cache
 
 from sqlglot import exp
+from sqlglot.dialects.dialect import Dialect
 
 from rewards.sql.gold_answer import OrderUnknown
 from rewards.sql.language import Language
@@ -23,12 +24,12 @@ INEXACT = (
 """How the names of aggregates begin whose last bits hang on the order of rows."""
 BY_ROW = frozenset(
     "any_value arbitrary arg_max arg_min argmax argmin array_agg first group_concat json_agg json_object_agg jsonb_agg "
-    "jsonb_object_agg last list listagg max_by min_by mode string_agg xmlagg".split()
+    "json_arrayagg json_objectagg jsonb_object_agg last list listagg max_by min_by mode string_agg xmlagg".split()
 )
 """Aggregates whose value hangs on the order of rows."""
 WINDOWS = BY_ROW | frozenset("first_value lag last_value lead nth_value ntile row_number".split())
 """The same over windows."""
-CHANCE = frozenset("gen_random_uuid random uuid uuidv4 uuidv7".split())
+CHANCE = frozenset("gen_random_uuid rand random random_bytes uuid uuidv4 uuidv7".split())
 
 
 def is_inexact(text: str, language: Language) -> bool:
@@ -54,7 +55,7 @@ def order_probes(sql: str, language: Language, *, sorted_known: bool) -> tuple[s
         for desc in (False, True):
             changed = tree.copy()
             for part in _open_parts(changed, sorted_known):
-                _break_ties(part, _random(factor, desc))
+                _break_ties(part, _random(factor, desc, language))
             variants.append(changed.sql(dialect=language.sqlglot))
     return tuple(variants)
 
@@ -80,19 +81,26 @@ def _open_parts(tree: exp.Expr, sorted_known: bool) -> Sequence[exp.Expr]:
             raise OrderUnknown("the query draws random numbers")
         if call.name.lower() in BY_ROW and call.expressions:
             found.append(call)
-    return found
+    return [*found, *tree.find_all(exp.GroupConcat)]
 
 
-def _random(factor: int, desc: bool) -> exp.Ordered:
+def _random(factor: int, desc: bool, language: Language) -> exp.Ordered:
     """A sort term. Every query draws the same numbers; another factor puts them in another order."""
-    number: exp.Expr = exp.Anonymous(this="random")
+    number: exp.Expr = exp.Anonymous(this=language.random)
     if factor != 1:
         number = exp.Anonymous(this="sin", expressions=[exp.Mul(this=number, expression=exp.Literal.number(factor))])
-    return exp.Ordered(this=number, desc=desc, nulls_first=False)
+    # With the engine's own place for NULL, which MySQL has no words to change.
+    nulls_first = not desc and Dialect.get_or_raise(language.sqlglot).NULL_ORDERING == "nulls_are_small"
+    return exp.Ordered(this=number, desc=desc, nulls_first=nulls_first)
 
 
 def _break_ties(part: exp.Expr, term: exp.Ordered) -> None:
     """Puts a term behind the sort terms of a query or a call."""
+    if isinstance(part, exp.GroupConcat):
+        if not isinstance(part.this, exp.Order):
+            part.set("this", exp.Order(this=part.this, expressions=[]))
+        part.this.append("expressions", term)
+        return
     if isinstance(part, exp.Anonymous):
         *others, last = part.expressions
         if isinstance(last, exp.Order):

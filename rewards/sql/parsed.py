@@ -12,9 +12,10 @@ from rewards.sql.gold_answer import TieQuery
 from rewards.sql.language import Language
 from rewards.sql.query import Token
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.sql.standard import StandardDialect
 
 
-class ParsedDialect:
+class ParsedDialect(StandardDialect):
     """A subclass names its language and knows the declarations of its databases."""
 
     language: Language

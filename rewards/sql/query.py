@@ -26,6 +26,14 @@ class Token(NamedTuple):
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class Translation:
+    """A query in the words of its engine, and what was changed, in words for the user."""
+
+    sql: str
+    changes: tuple[str, ...]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Query:
     """One statement for one database."""
 

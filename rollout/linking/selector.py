@@ -134,10 +134,11 @@ class Selector:
         it. A value inside a longer one is none.
         """
         places, text = {column.stored: place for place, column in enumerate(columns)}, _texts_of(task)[0]
+        quote = dialect_of(task).quote_text
         said, names = key_of(text), {_spoken_key(name) for one in columns for name in (one.table, one.name)}
         best: dict[str, tuple[float, int, str]] = {}
         for match in self._mentions.find(task.databases[0], text):
-            place, written = places.get((fold(match.table), fold(match.column))), literal(match.text)
+            place, written = places.get((fold(match.table), fold(match.column))), literal(match.text, quote)
             key = key_of(match.text)
             if place is None or written is None or match.score < WHOLE or key not in said:
                 continue
@@ -163,10 +164,11 @@ class Selector:
     def _values(self, task: SqlTask, columns: Described, of_column: Numbers) -> list[tuple[DescribedColumn, str]]:
         """Mentioned values as literals, each with the likeliest column that holds it."""
         places = {column.stored: place for place, column in enumerate(columns)}
+        quote = dialect_of(task).quote_text
         found: list[tuple[float, int, str]] = []
         for age, text in enumerate(_texts_of(task)):
             for match in self._mentions.find(task.databases[0], text):
-                place, written = places.get((fold(match.table), fold(match.column))), literal(match.text)
+                place, written = places.get((fold(match.table), fold(match.column))), literal(match.text, quote)
                 if place is None or written is None:
                     continue
                 if of_column[place] >= NEEDED or (not age and match.score >= WHOLE and of_column[place] >= NEEDED / 4):

@@ -6,6 +6,7 @@ A policy copies a value from its prompt. So a text that the question spells as i
 """
 
 from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_of
 from rewards.sql.examples import literal
 from rewards.sql.schema import fold
 from rollout.described import Described, Quoted
@@ -35,10 +36,11 @@ class Spellings:
         shown = {one.stored: quoted(one.table) + dot + quoted(one.name) for one in columns}
         names = words(" ".join(f"{one.table} {one.name}" for one in columns))
         asked, taken = words(key_of(task.question)), set[str]()
+        quote = dialect_of(task).quote_text
         keys: set[str] = set()
         found: dict[str, list[str]] = {}
         for match in self._mentions.find(task.databases[0], task.question):
-            column, written = shown.get((fold(match.table), fold(match.column))), literal(match.text)
+            column, written = shown.get((fold(match.table), fold(match.column))), literal(match.text, quote)
             if column is None or written is None:
                 continue
             key = key_of(match.text)

@@ -135,11 +135,11 @@ def _write_queries(reader: Reader, rows: int | None) -> Iterator[tuple[tuple[str
             if dialect.name == "sqlite":  # any of its columns may hold text
                 sql = f"SELECT DISTINCT {name} COLLATE BINARY FROM {source} WHERE typeof({name}) = 'text'"
             elif kind_of(column) == "text" and column.type not in ("BLOB", "BYTEA"):
-                sql = f"SELECT DISTINCT CAST({name} AS TEXT) FROM {source} WHERE {name} IS NOT NULL"
+                sql = f"SELECT DISTINCT {dialect.cast_to_text(name)} FROM {source} WHERE {name} IS NOT NULL"
             else:
                 continue
             if rows:
-                sql += f" AND length(CAST({name} AS TEXT)) <= {MAX_VALUE_CHARS} LIMIT {share}"
+                sql += f" AND length({dialect.cast_to_text(name)}) <= {MAX_VALUE_CHARS} LIMIT {share}"
             yield (table.name, column.name), sql
 
 

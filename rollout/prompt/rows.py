@@ -6,12 +6,13 @@ SQL literals in one line, so that a query can copy them, and no cell can add a l
 
 import atexit
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cache
 
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import SqlTask, Value
+from rewards.quoting import quote_text
 from rewards.sql.dialect import dialect_of
 from rewards.sql.examples import MAX_VALUE_CHARS, literal
 from rewards.sql.executor import ExecutorPool
@@ -73,14 +74,15 @@ def _read_rows(task: SqlTask, columns: Described) -> dict[str, list[_Row]]:
     )
     if lost := next((run for run in runs if run.lost), None):
         raise DatabaseUnreadable(f"rows of {database} cannot be read: {lost.error}")
-    texts = ([", ".join(map(write_cell, row)) for row in run.rows] for run in runs)
+    quote = dialect_of(task).quote_text
+    texts = ([", ".join(write_cell(cell, quote) for cell in row) for row in run.rows] for run in runs)
     return {
         table: [_Row(text=text, words=words(text)) for text in own]
         for table, own in zip(statements, texts, strict=True)
     }
 
 
-def write_cell(cell: Value) -> str:
+def write_cell(cell: Value, quote: Callable[[str], str] = quote_text) -> str:
     """A cell as a literal. Dots after it say that it is shortened; dots alone stand for a value without a literal.
 
     >>> [write_cell(cell) for cell in (3, "O'Hare", None, "two\\nlines", b"\\0")]
@@ -92,7 +94,7 @@ def write_cell(cell: Value) -> str:
         return literal(cell) or "..."
     start = cell[:MAX_VALUE_CHARS]
     start = start[: next((place for place, letter in enumerate(start) if not letter.isprintable()), len(start))]
-    return (literal(start) or "") + ("" if start == cell else "...")
+    return (literal(start, quote) or "") + ("" if start == cell else "...")
 
 
 @cache

@@ -12,12 +12,13 @@ from pydantic import TypeAdapter, ValidationError
 from conf.errors import first_line
 from conf.paths import plain_path
 from conf.schema.data import JsonlData, QuestionColumns
+from conf.server_address import SERVERS, server_name
 from rewards.answers.doubts import warn_of_doubts
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import Expected, KnownAnswer, SqlTask
 from rewards.outcomes import is_bare
 from rewards.record_keys import parse_cells, read_keyed
-from rewards.sql.files import SERVER, SUFFIXES, engine_of, instance_files, on_server
+from rewards.sql.files import SUFFIXES, engine_of, instance_files, on_server
 from rewards.words import split_words
 from rollout.tasks.carriers import NEW, DatabasesMissing, DataError, Dropped, TaskSet, Trace
 from rollout.tasks.heldout import hold_out, hold_out_share
@@ -209,7 +210,7 @@ def _without_gold(record: Record, row: MessageRow, id: str, split: Split, *, imi
     database = record.fields.get("database")
     return SqlTask(
         id=id,
-        db_id=record.name("db_id") or (Path(database.removeprefix(SERVER)).stem if isinstance(database, str) else ""),
+        db_id=record.name("db_id") or (Path(server_name(database)).stem if isinstance(database, str) else ""),
         question=_question(record, row),
         gold_sqls=(),
         databases=(),
@@ -286,9 +287,9 @@ def _databases(config: JsonlData, file: Path, record: Record) -> tuple[str, tupl
         value = record.fields[named[0]]
         places = _strings(record, named[0]) if not isinstance(value, dict) else (_path(_place(record)),)
         paths = tuple(path if on_server(path) else str(file.parent / plain_path(path)) for path in places)
-        return record.name("db_id") or Path(paths[0].removeprefix(SERVER)).stem, paths
+        return record.name("db_id") or Path(server_name(paths[0])).stem, paths
     if config.database is not None and ("db_id" not in record.fields or config.databases is None):
-        return record.name("db_id") or Path(config.database.removeprefix(SERVER)).stem, (config.database,)
+        return record.name("db_id") or Path(server_name(config.database)).stem, (config.database,)
     if "db_id" not in record.fields:
         raise DataError(
             f"{record.where}: a question needs 'database' (a path) or 'db_id' (with data.databases set), unless "
@@ -310,7 +311,11 @@ def _place(record: Record) -> Record:
 
 def _path(place: Record) -> str:
     """Only databases on a server have names."""
-    return place.text("path") if "path" in place.fields else SERVER + place.text("name")
+    if "path" in place.fields:
+        return place.text("path")
+    prefix = f"{place.text('engine')}:"
+    # For another engine, `_dialect` says what is wrong.
+    return (prefix if prefix in SERVERS else SERVERS[0]) + place.text("name")
 
 
 def _dialect(record: Record, databases: tuple[str, ...]) -> str:

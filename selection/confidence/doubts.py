@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from difflib import get_close_matches
 
 from rewards.carriers import SqlTask
-from rewards.quoting import quote_text
 from rewards.sql.probe import Probe
 from rewards.sql.query import Token
 from selection.lookup import Lookup
@@ -122,8 +121,9 @@ def _find_unstored(
     for name, text in list(dict.fromkeys(sought))[:MOST]:
         table, column = columns.declared[name]
         source = probe.dialect.quoted(table)
-        cell = f"CAST({probe.dialect.quoted(column)} AS TEXT)"
-        [held] = probe.run([f"SELECT 1 FROM {source} WHERE lower({cell}) = lower({quote_text(text)}) LIMIT 1"])
+        cell = probe.dialect.cast_to_text(probe.dialect.quoted(column))
+        literal = probe.dialect.quote_text(text)
+        [held] = probe.run([f"SELECT 1 FROM {source} WHERE lower({cell}) = lower({literal}) LIMIT 1"])
         if held.status != "ok" or held.rows:
             continue
         [stored] = probe.run([f"SELECT DISTINCT {cell} FROM {source} WHERE length({cell}) < 200 LIMIT {HELD}"])

@@ -106,16 +106,16 @@ class Roles:
         tie_breaker = 0.3 / (2 + max(0.0, odds))
         return cost + against + tie_breaker
 
-    def write(self, slot: Slot, mention: Mention) -> str:
+    def write(self, slot: Slot, mention: Mention, quote_text: Callable[[str], str]) -> str:
         """The literal of a slot. A text that its column does not hold is spelt as the known ones of this column are."""
         kind, role, _ = slot.variable
         if kind != "text":
-            return slot.write(mention.written if slot.form == "written" else mention.value)
+            return slot.write(mention.written if slot.form == "written" else mention.value, quote_text)
         if role in mention.stored and not slot.is_partial:
-            return slot.write(mention.stored[role])
+            return slot.write(mention.stored[role], quote_text)
         counts = self._spellings.get(role, Counter())
         usual = max(_SPELLINGS, key=lambda spelling: counts[spelling])
-        return slot.write(_SPELLINGS[usual](mention.written))
+        return slot.write(_SPELLINGS[usual](mention.written), quote_text)
 
     def _count_values(self, wording: Wording, values: Values) -> None:
         for (kind, role, _), mention in values.items():

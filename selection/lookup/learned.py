@@ -1,11 +1,10 @@
 """All that a look-up learns from its known questions and one database. Nothing changes it afterwards."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import chain
 
-from rewards.quoting import quote_text
 from rewards.sql.dialect import dialect_named
 from selection.lookup.carriers import KnownQuestion, Verified
 from selection.lookup.filling import Roles
@@ -39,6 +38,7 @@ class Learned:
 
     def __init__(self, known: Sequence[KnownQuestion], source: Source) -> None:
         dialect = dialect_named(source.dialect)
+        self._quote_text = dialect.quote_text
         columns = Columns(dialect.schema(source.database))
         usable, pairs = [], []
         for question in dict.fromkeys(known):
@@ -62,7 +62,7 @@ class Learned:
         # The queries: their parts, and the fragments that describe them.
         parsed: dict[tuple[str | Slot, ...], QueryPart] = {}
         self.templates = [
-            _make_template(question, pair, own_links, columns, parsed)
+            _make_template(question, pair, own_links, columns, parsed, dialect.quote_text)
             for question, pair, own_links in zip(usable, pairs, links, strict=True)
         ]
         self.by_query: dict[str, list[int]] = {}
@@ -81,7 +81,9 @@ class Learned:
     def write(self, pieces: Iterable[str | Slot], values: Mapping[Variable, Mention]) -> Iterator[str]:
         """The pieces of a query, with these values in its slots."""
         for piece in pieces:
-            yield self.roles.write(piece, values[piece.variable]) if isinstance(piece, Slot) else piece
+            yield (
+                self.roles.write(piece, values[piece.variable], self._quote_text) if isinstance(piece, Slot) else piece
+            )
 
     def exchange_values(self, question: str, evidence: str) -> Iterator[tuple[Verified, bool]]:
         """The queries of the known questions with the same words, with the new values, and whether each is proven
@@ -123,6 +125,7 @@ def _make_template(
     links: Sequence[Link],
     columns: Columns,
     parsed: dict[tuple[str | Slot, ...], QueryPart],
+    quote_text: Callable[[str], str],
 ) -> Template:
     """`parsed` has the queries that are parsed already, by their tokens, and gets this one."""
     items: list[str | Slot] = [token.text for token in pair.tokens]

@@ -5,6 +5,7 @@ queries would take seconds.
 from collections.abc import Container, Sequence
 from dataclasses import dataclass
 
+from rewards.sql.dialect import dialect_named
 from rewards.sql.query import Token
 from rewards.sql.schema import DatabaseSchema, name_parts
 
@@ -83,7 +84,7 @@ def find_literals(tokens: Sequence[Token], dialect: str, columns: Columns) -> li
         if kind in ("word", "op") or not is_literal(tokens, at, dialect, columns.names):
             continue
         if text[0] in "'\"":
-            text = text[1:-1].replace(text[0] * 2, text[0])
+            text = dialect_named(dialect).read_text(text)
         elif not text.replace(".", "", 1).isdecimal():
             continue
         left = _find_compared(tokens, at)

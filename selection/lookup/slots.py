@@ -6,7 +6,7 @@ LIMIT 1 is. So it counts only where most known queries with this number in this 
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import NamedTuple
@@ -58,7 +58,7 @@ class Slot:
         """Whether the value is only a part of the literal, as in '%Rex%'."""
         return bool(self.before or self.after)
 
-    def write(self, value: str) -> str:
+    def write(self, value: str, quote_text: Callable[[str], str] = quote_text) -> str:
         """The literal for a value."""
         if self.variable.kind == "number":
             value = str(Decimal(value) + self.plus) if self.plus else value

@@ -11,8 +11,7 @@ from dataclasses import dataclass
 from itertools import product
 
 from conf.schema.reward import BudgetConfig
-from rewards.quoting import quote_text
-from rewards.sql.dialect import dialect_named
+from rewards.sql.dialect import Dialect, dialect_named
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
@@ -70,6 +69,7 @@ class StoredTexts:
 
     def __init__(self, source: Source, columns: Mapping[str, tuple[str, str]], seen: Sequence[tuple[str, str]]) -> None:
         self._source = source
+        self._dialect = dialect_named(source.dialect)
         self._index = Texts()
         self._large: dict[str, _TextColumn] = {}
         self._read_columns(columns)
@@ -108,9 +108,9 @@ class StoredTexts:
             )
 
     def _read_columns(self, columns: Mapping[str, tuple[str, str]]) -> None:
-        quoted = dialect_named(self._source.dialect).quoted
+        quoted = self._dialect.quoted
         by_name = {
-            name: _TextColumn(table=quoted(table), cell=f"CAST({quoted(column)} AS TEXT)")
+            name: _TextColumn(table=quoted(table), cell=self._dialect.cast_to_text(quoted(column)))
             for name, (table, column) in columns.items()
         }
         sqls = [column.select(f"length({column.cell}) <= {MAX_CHARS}", HELD + 1) for column in by_name.values()]
@@ -122,7 +122,7 @@ class StoredTexts:
 
     def _ask_large_columns(self, wording: Wording) -> Texts:
         found = Texts()
-        among = ", ".join(_quote_runs(wording, room=self._source.budget.sql_chars - 1_000))
+        among = ", ".join(_quote_runs(wording, self._dialect, room=self._source.budget.sql_chars - 1_000))
         if not among:
             return found
         sqls = [column.select(f"lower({column.cell}) IN ({among})", HELD) for column in self._large.values()]
@@ -131,7 +131,7 @@ class StoredTexts:
         return found
 
 
-def _quote_runs(wording: Wording, *, room: int) -> Iterator[str]:
+def _quote_runs(wording: Wording, dialect: Dialect, *, room: int) -> Iterator[str]:
     """The runs of a question's words as SQL in lower case: the shortest first, and as many as fit `room` characters."""
     runs: list[str] = []
     for length in range(1, ASKED_WORDS + 1):
@@ -141,7 +141,7 @@ def _quote_runs(wording: Wording, *, room: int) -> Iterator[str]:
                 # SQLite's lower() changes ASCII letters only, so a run is also asked for as it was typed.
                 runs += [typed.lower(), typed]
     for run in dict.fromkeys(runs):
-        literal = quote_text(run)
+        literal = dialect.quote_text(run)
         room -= len(literal) + 10
         if room < 0:
             return

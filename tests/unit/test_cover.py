@@ -15,6 +15,7 @@ from curation.grow.cover import cover_database
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.reader import Reader
 from rollout.tasks import load_tasks
+from tests.mysql import write_dump
 from tests.postgres import server_or_skip, write_script
 from tests.unit.test_grow import write
 
@@ -86,6 +87,10 @@ def test_duckdb_is_covered(tmp_path, pool):
 def test_postgres_is_covered(tmp_path, pool):
     server_or_skip()
     check_cover(Reader(database=write_script(tmp_path / "cinema.pgsql", CINEMA), pool=pool, budget=BudgetConfig()))
+
+
+def test_mysql_is_covered(tmp_path, pool):
+    check_cover(Reader(database=write_dump(tmp_path / "cinema.mysql", CINEMA), pool=pool, budget=BudgetConfig()))
 
 
 def test_questions_have_the_answers_that_their_words_ask_for(cinema):

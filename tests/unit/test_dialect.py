@@ -35,6 +35,7 @@ from rewards.sql.dialect import DIALECTS, dialect_named
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query, SqlSyntaxError, Token
 from rewards.sql.schema import Column, DatabaseSchema, DatabaseUnreadable, Table
+from rewards.sql.standard import StandardDialect
 from rollout.prompt import PromptRenderer
 from rollout.tasks.check import check_databases, check_golds, check_prompts
 from selection.features import features
@@ -78,7 +79,7 @@ class ShelfExecutor:
         return Execution(status="ok", rows=tuple(tuple(row[place] for place in places) for row in rows))
 
 
-class Shelf:
+class Shelf(StandardDialect):
     name = "shelf"
     title = "Shelf"
     reverses_scans = False
@@ -199,7 +200,7 @@ def test_queries_of_several_engines_are_answered_in_their_order(tmp_path: Path) 
 def test_an_engine_that_is_not_in_the_table_is_named() -> None:
     with (
         ExecutorPool(1) as pool,
-        pytest.raises(QuorumError, match="dialect 'oracle' is none of sqlite, duckdb, postgres, shelf"),
+        pytest.raises(QuorumError, match="dialect 'oracle' is none of sqlite, duckdb, postgres, mysql, shelf"),
     ):
         pool.run([Query(database="x", sql="SELECT 1", budget=reward().execution.budget, dialect="oracle")])
 

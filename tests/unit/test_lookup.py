@@ -23,6 +23,7 @@ from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseUnreadable
 from selection.lookup import LOOKUP, KnownQuestion, Lookup, query_shape, read_lookup, texts, write_lookup
 from selection.wording import Wording
+from tests.mysql import write_dump
 from tests.postgres import server_or_skip, write_script
 from tests.searching import find_by_lookup
 
@@ -59,6 +60,8 @@ def library(tmp_path: Path) -> str:
 
 
 def make_database(folder: Path, engine: str, script: str = LIBRARY) -> str:
+    if engine == "mysql":
+        return write_dump(folder / "data.mysql", script)
     if engine == "postgres":
         server_or_skip()
         return write_script(folder / "data.pgsql", script)
@@ -88,7 +91,7 @@ def first(known: tuple[KnownQuestion, ...], asked: SqlTask, pool: ExecutorPool) 
     return Lookup(known, pool=pool).propose(asked, 1)[0].sql
 
 
-@pytest.mark.parametrize("engine", ["sqlite", "duckdb", "postgres"])
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb", "postgres", "mysql"])
 def test_new_values_give_the_right_rows_on_every_engine(tmp_path: Path, pool: ExecutorPool, engine: str) -> None:
     database = make_database(tmp_path, engine)
     lookup, reader = Lookup(KNOWN, pool=pool), Reader(database=database, pool=pool, budget=BudgetConfig())
@@ -305,3 +308,11 @@ def test_queries_are_found_for_answers_but_not_by_chance(library: str, pool: Exe
         tasks[1].id: "SELECT count(*) FROM book WHERE bought LIKE '2021-06%'",
     }
     assert find_by_lookup([], tasks, pool) == {}
+
+
+def test_a_backslash_in_a_value_stays_one_on_mysql(tmp_path: Path, pool: ExecutorPool) -> None:
+    script = r"CREATE TABLE disk (path TEXT, size INT); INSERT INTO disk VALUES ('C:\\old', 1), ('D:\\new\\', 2);"
+    database = make_database(tmp_path, "mysql", script)
+    known = KnownQuestion(question="How large is C:\\old?", sql=r"SELECT size FROM disk WHERE path = 'C:\\old'")
+    sql = first((known,), task(database, "How large is D:\\new\\?"), pool)
+    assert Reader(database=database, pool=pool, budget=BudgetConfig()).rows(sql) == ((2,),)

@@ -19,6 +19,7 @@ from rollout.semantic.metric.nodes import MetricError
 from rollout.semantic.metric.parser import parse
 from rollout.semantic.metric.periods import PERIODS
 from rollout.semantic.metric.printer import printed
+from tests.mysql import write_dump
 from tests.postgres import server_or_skip, write_script
 
 SHOP = """
@@ -84,9 +85,14 @@ def test_each_period_has_its_value(shop: Shop) -> None:
             assert run(f"ROWS sale.sold.{grain}_number WHERE sale.id = 1", shop) == [(number,)]
 
 
-def test_postgres_has_the_same_periods(tmp_path: Path) -> None:
-    server_or_skip()
-    source = source_of(file := write_script(tmp_path / "shop.pgsql", SHOP))
+@pytest.mark.parametrize("engine", ["postgres", "mysql"])
+def test_servers_have_the_same_periods(tmp_path: Path, engine: str) -> None:
+    if engine == "mysql":
+        file = write_dump(tmp_path / "shop.mysql", SHOP)
+    else:
+        server_or_skip()
+        file = write_script(tmp_path / "shop.pgsql", SHOP)
+    source = source_of(file)
     with ExecutorPool(1) as pool:
         reader = Reader(database=file, pool=pool, budget=BudgetConfig())
         test_each_period_has_its_value((source, lambda sql: list(reader.rows(sql)), Path(file)))
@@ -102,7 +108,7 @@ def test_by_month(shop: Shop) -> None:
         run("ROWS sale.due.hour", shop)
 
 
-@pytest.mark.parametrize("dialect", ["sqlite", "duckdb", "postgres"])
+@pytest.mark.parametrize("dialect", ["sqlite", "duckdb", "postgres", "mysql"])
 def test_each_period_is_read_from_its_sql(dialect: str, shop: Shop) -> None:
     for period in sorted(PERIODS - ({"week_start"} if dialect == "sqlite" else set())):
         text = f"COUNT(sale) BY sale.sold.{period}"

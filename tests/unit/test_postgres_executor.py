@@ -15,6 +15,7 @@ from time import monotonic, sleep
 
 import pytest
 
+from conf.processes import PLACES
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import Execution
 from rewards.sql.executor import ExecutorPool
@@ -218,7 +219,7 @@ time.sleep(600)
 
 def test_a_server_starts_again_after_a_crash_and_ends_with_its_users(database: str) -> None:
     """In a temporary folder of its own, because other tests use the common server."""
-    folder = Path(server.PLACES[0]) / f"quorum-test-{os.getpid()}"
+    folder = Path(PLACES[0]) / f"quorum-test-{os.getpid()}"
     folder.mkdir()
     environment = os.environ | {"TMPDIR": str(folder), "PYTHONPATH": str(Path(__file__).parents[2])}
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True, "bufsize": 1}

@@ -12,6 +12,7 @@ from conf.schema.reward import BudgetConfig
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.repair import Repaired, repair_queries, repair_query
+from tests.mysql import write_dump
 from tests.postgres import server_or_skip, write_script
 
 KENNEL = """
@@ -36,6 +37,8 @@ def pool() -> Iterator[ExecutorPool]:
 
 
 def write_database(folder: Path, engine: str, script: str) -> str:
+    if engine == "mysql":
+        return write_dump(folder / "data.mysql", script)
     if engine == "postgres":
         server_or_skip()
         return write_script(folder / "data.pgsql", script)
@@ -54,7 +57,7 @@ def mender(folder: Path, engine: str, script: str, pool: ExecutorPool) -> Mend:
     return lambda sql: repair_query(Query(database=database, sql=sql, budget=BudgetConfig(), dialect=engine), pool)
 
 
-@pytest.fixture(scope="module", params=["sqlite", "duckdb", "postgres"])
+@pytest.fixture(scope="module", params=["sqlite", "duckdb", "postgres", "mysql"])
 def mend(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, pool: ExecutorPool) -> Mend:
     return mender(tmp_path_factory.mktemp("kennel"), request.param, KENNEL, pool)
 
@@ -195,6 +198,7 @@ def test_what_cannot_be_mended_keeps_its_error(mend: Mend, sql: str) -> None:
     assert (repaired.sql, repaired.changes, repaired.execution.status) == (sql, (), "error")
 
 
+@pytest.mark.parametrize("mend", ["sqlite", "duckdb", "postgres"], indirect=True)  # MySQL finds these rows itself
 def test_an_empty_result_gets_the_stored_spelling(mend: Mend) -> None:
     repaired = mend("SELECT c.id FROM city AS c WHERE c.title IN (' évora', 'l''aquila') ORDER BY 1")
     assert repaired.sql == "SELECT c.id FROM city AS c WHERE c.title IN ('Évora', 'L''Aquila') ORDER BY 1"

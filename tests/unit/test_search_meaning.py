@@ -19,6 +19,7 @@ from rewards.sql.files import engine_of
 from rewards.sql.reader import Reader
 from rollout.tasks import load_tasks
 from selection.lookup import KnownQuestion
+from tests.mysql import write_dump
 from tests.postgres import server_or_skip, write_script
 from tests.searching import find_by_lookup
 from trainer.search import labels
@@ -67,6 +68,8 @@ def pool():
 
 
 def make(folder, engine="sqlite"):
+    if engine == "mysql":
+        return write_dump(folder / "sea.mysql", SCRIPT)
     if engine == "postgres":
         server_or_skip()
         return write_script(folder / "sea.pgsql", SCRIPT)
@@ -93,7 +96,7 @@ def search(task, pool):
     return find_queries([task], pool, BudgetConfig(), seconds=1e9).queries.get(task.id)
 
 
-@pytest.mark.parametrize("engine", ["sqlite", "duckdb", "postgres"])
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb", "postgres", "mysql"])
 def test_periods_negative_numbers_flags_and_nulls_on_every_engine(tmp_path, pool, engine):
     database = make(tmp_path, engine)
     reader = Reader(database=database, pool=pool, budget=BudgetConfig())

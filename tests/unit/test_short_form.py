@@ -20,7 +20,7 @@ from tests.kennel import write_kennel
 from trainer.sft.short import short_answers
 
 
-@pytest.fixture(scope="module", params=["sqlite", "duckdb", "postgres"])
+@pytest.fixture(scope="module", params=["sqlite", "duckdb", "postgres", "mysql"])
 def any_engine(request, tmp_path_factory):
     return write_kennel(tmp_path_factory.mktemp("kennel"), request.param)
 

@@ -15,7 +15,7 @@ from trainer.plan.layout import Demand, Machine
 from trainer.plan.transfer import count_chunks, count_sent
 
 MORE_HOST = "take a machine with more host memory"
-EXECUTOR_MIB = {"sqlite": 14, "duckdb": 92, "postgres": 35}
+EXECUTOR_MIB = {"sqlite": 14, "duckdb": 92, "postgres": 35, "mysql": 25}
 """Memory of an executor process of each engine after a few queries, MiB
 (`quorum bench rewards measures=[engines]`)."""
 RAY_GIB = 0.45
@@ -193,6 +193,7 @@ def other_demands(config: TrainConfig) -> list[Demand]:
         "sqlite": ("sqlite.heap_mib", budget.sqlite.heap_mib),
         "duckdb": ("duckdb.memory_mib", budget.duckdb.memory_mib),
         "postgres": ("postgres.memory_mib", budget.postgres.memory_mib),
+        "mysql": ("bytes", budget.bytes // 2**20),  # all other memory of a query is the server's
     }
     largest = max(engines_of(config.data), key=lambda engine: EXECUTOR_MIB[engine] + limits[engine][1])
     setting, limit = limits[largest]

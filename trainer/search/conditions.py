@@ -80,7 +80,7 @@ class Conditions:
     def _on_texts(self) -> Iterator[Condition]:
         for places, field, code in self._mentions.texts:
             fit, used = fit_column(self._reading, "where", field) | self._reading.of_value(places), frozenset(places)
-            text, equal = quote_text(str(self._tables.values[code])), field.codes == code
+            text, equal = self._tables.dialect.quote_text(str(self._tables.values[code])), field.codes == code
             yield Condition(fit, field.sheet, f"{field.sql} = {text}", equal, used, field)
             if self._tables.names.issuperset(self._mentions.words[at] for at in places):
                 if not self._mentions.is_marked(places[0]):  # it may be no value at all
@@ -137,7 +137,7 @@ class Conditions:
             return
         for field in self._fields_for(quantity):
             if field.dates is not None:
-                left = write_period(field.sql, field.dates, kind, self._tables.dialect.name)
+                left = write_period(field.sql, field.dates, kind, self._tables.dialect)
                 values = field.dates.periods(kind)
                 for sign, fit in self._signs(quantity, self._where_named(field, quantity.places)):
                     mask = COMPARE[sign](values, quantity.value)[field.dates.places] & (field.codes != NULL)

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from rewards.carriers import Value
+from rewards.sql.dialect import Dialect
 
 
 class Period(NamedTuple):
@@ -16,21 +17,15 @@ class Period(NamedTuple):
     end: int
     """Its characters in a date and time of ISO 8601, as of a slice."""
     strftime: str
-    to_char: str
 
 
 PERIODS = {
-    "year": Period(0, 4, "%Y", "YYYY"),
-    "month": Period(0, 7, "%Y-%m", "YYYY-MM"),
-    "day": Period(0, 10, "%Y-%m-%d", "YYYY-MM-DD"),
-    "moment": Period(0, 19, "%Y-%m-%d %H:%M:%S", "YYYY-MM-DD HH24:MI:SS"),
-    "month of year": Period(5, 7, "%m", "MM"),
-    "day of year": Period(5, 10, "%m-%d", "MM-DD"),
-}
-_OF_DATE = {
-    "sqlite": "strftime('{period.strftime}', {column})",
-    "duckdb": "strftime({column}, '{period.strftime}')",
-    "postgres": "to_char({column}, '{period.to_char}')",
+    "year": Period(0, 4, "%Y"),
+    "month": Period(0, 7, "%Y-%m"),
+    "day": Period(0, 10, "%Y-%m-%d"),
+    "moment": Period(0, 19, "%Y-%m-%d %H:%M:%S"),
+    "month of year": Period(5, 7, "%m"),
+    "day of year": Period(5, 10, "%m-%d"),
 }
 _ISO = re.compile(r"[0-9]{4}-[01][0-9](?:-[0-3][0-9](?:[ T][0-9]{2}:[0-9]{2}.*)?)?")
 
@@ -60,12 +55,12 @@ def read_dates(cells: Sequence[Value]) -> Dates | None:
     return Dates(cells) if present and are_dates else None
 
 
-def write_period(column: str, dates: Dates, kind: str, dialect: str) -> str:
+def write_period(column: str, dates: Dates, kind: str, dialect: Dialect) -> str:
     """The expression that a query compares with a period's text."""
     period = PERIODS[kind]
     if period.start == 0 and dates.lengths == {period.end}:
         return column
     # Only SQLite reads a text as a date, and only one that has a day.
-    if dates.are_texts and (dialect != "sqlite" or min(dates.lengths) < PERIODS["day"].end):
+    if dates.are_texts and (dialect.name != "sqlite" or min(dates.lengths) < PERIODS["day"].end):
         return f"substr({column}, {period.start + 1}, {period.end - period.start})"
-    return _OF_DATE[dialect].format(period=period, column=column)
+    return dialect.format_date(column, period.strftime)

@@ -26,8 +26,6 @@ SIDE_BY_SIDE = 4
 """Most conditions on values in one WHERE."""
 DIRECTIONS = {"max": " DESC", "min": ""}
 _EXTREME = {"max": np.fmax.reduce, "min": np.fmin.reduce}
-NULLS_FIRST = {"sqlite": "min", "postgres": "max"}
-"""The direction in which an engine sorts NULL first. DuckDB has none."""
 
 
 class Select(NamedTuple):
@@ -94,7 +92,7 @@ class Selects:
         return field.identifies and "id" in field.stems and bool(own) and own.isdisjoint(self._reading.stems)
 
     def sorts_null_first(self, direction: str) -> bool:
-        return NULLS_FIRST.get(self._tables.dialect.name) == direction
+        return self._tables.dialect.sorts_null_first(descending=direction == "max")
 
     def without_null(self, select: Select, field: Field, direction: str) -> Select:
         """The SELECT, kept from rows without a value in `field` if the engine would sort those first."""

@@ -3,6 +3,7 @@
 from rewards.sql.duckdb import files, schema
 from rewards.sql.duckdb.executor import duckdb_executor
 from rewards.sql.duckdb.parse import LANGUAGE
+from rewards.sql.duckdb.periods import FORMS
 from rewards.sql.parsed import ParsedDialect
 from rewards.sql.processes.executor import ProcessExecutor
 from rewards.sql.schema import DatabaseSchema, Table
@@ -12,6 +13,7 @@ class Duckdb(ParsedDialect):
     name = "duckdb"
     title = "DuckDB"
     language = LANGUAGE
+    period_forms = FORMS
 
     def declarations(self, database: str) -> dict[str, str]:
         return schema.declarations(database)
@@ -33,3 +35,9 @@ class Duckdb(ParsedDialect):
 
     def quoted(self, name: str) -> str:
         return schema.quoted(name)
+
+    def format_date(self, sql: str, strftime: str) -> str:
+        return f"strftime({sql}, '{strftime}')"
+
+    def sorts_null_first(self, *, descending: bool) -> bool:
+        return False

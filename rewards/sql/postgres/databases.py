@@ -18,7 +18,7 @@ from psycopg import conninfo, pq
 from psycopg.sql import SQL, Identifier
 
 from conf.server_address import refuse_server_address
-from rewards.sql.files import SERVER, Stamp, digest, located, on_server
+from rewards.sql.files import Stamp, digest, located, on_server
 from rewards.sql.growth import MIB, measure_file_mib
 from rewards.sql.postgres.loaders import JSON, register_loaders
 from rewards.sql.postgres.messages import first_line
@@ -28,6 +28,7 @@ from rewards.sql.postgres.settings import READ_S, session
 from rewards.sql.postgres.statements import ScriptUnfit
 from rewards.sql.schema import DatabaseUnreadable
 
+SERVER = "postgres:"
 VARIABLE = "QUORUM_POSTGRES"
 ENCODING = "UTF8"
 """Of every connection. The server converts from and to that of the database."""

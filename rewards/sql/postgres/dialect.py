@@ -1,9 +1,12 @@
 """The `Dialect` of PostgreSQL; rewards/sql/dialect.py documents its methods."""
 
+import re
+
 from rewards.sql.parsed import ParsedDialect
 from rewards.sql.postgres import databases, schema
 from rewards.sql.postgres.executor import postgres_executor
 from rewards.sql.postgres.parse import LANGUAGE
+from rewards.sql.postgres.periods import FORMS, LETTERS
 from rewards.sql.processes.executor import ProcessExecutor
 from rewards.sql.schema import DatabaseSchema, Table
 
@@ -14,6 +17,7 @@ class Postgres(ParsedDialect):
     name = "postgres"
     title = "PostgreSQL"
     language = LANGUAGE
+    period_forms = FORMS
 
     def declarations(self, database: str) -> dict[str, str]:
         return schema.declarations(database)
@@ -28,6 +32,9 @@ class Postgres(ParsedDialect):
     def content_key(self, database: str) -> str:
         return databases.content_key(database)
 
+    def measure_mib(self, database: str) -> float:
+        return databases.measure_mib(database)
+
     def schema(self, database: str) -> DatabaseSchema:
         return schema.read_schema(database)
 
@@ -39,3 +46,10 @@ class Postgres(ParsedDialect):
 
     def quoted(self, name: str) -> str:
         return schema.quoted(name)
+
+    def format_date(self, sql: str, strftime: str) -> str:
+        letters = re.sub("%.", lambda found: LETTERS[found[0]], strftime)
+        return f"to_char({sql}, '{letters}')"
+
+    def sorts_null_first(self, *, descending: bool) -> bool:
+        return descending

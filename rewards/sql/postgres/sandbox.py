@@ -13,8 +13,6 @@ without writing.
 
 import os
 import re
-import signal
-import threading
 import time
 from collections import OrderedDict
 from collections.abc import Iterator
@@ -28,6 +26,7 @@ from rewards.sql.postgres.tokens import CLOCK, at_moment, called, parts, words
 from rewards.sql.processes.cells import sent_rows
 from rewards.sql.processes.child import Answer, Refused, TooLarge, collect, confine, serve
 from rewards.sql.processes.heads import begins_with_bracket, first_keyword, with_is_prose
+from rewards.sql.servers.watch import LOOK_S, Watch
 
 Request = tuple[str, str, int, int, float, int, int, bool]
 """(connection string, sql, rows, bytes, CPU seconds, planner cost, milliseconds since 1970 at which the clock
@@ -40,8 +39,6 @@ FETCH = "FETCH %d FROM answer"
 FETCHED_ROWS = 64, 4096
 """Rows of the first and of the largest fetch. Most results are small, and a row may hold a megabyte."""
 RECOVERY_S = 5.0
-LOOK_S = 0.1
-"""Pause between two looks at the server's process, seconds."""
 READING = frozenset(("select", "with", "values", "table"))
 WRITING = frozenset(
     "abort alter analyze begin call checkpoint close cluster comment commit copy create deallocate declare delete "
@@ -101,51 +98,6 @@ def connected(settings: str, recovery_s: float) -> psycopg.Connection:
             time.sleep(LOOK_S)
 
 
-class Watch:
-    """Ends this process when its query has used up its CPU seconds, or when the parent has ended. The parent knows the
-    signal from queries that run in the process itself.
-    """
-
-    def __init__(self) -> None:
-        self._query: tuple[int | None, float] | None = None
-        threading.Thread(target=self._look, args=(os.getppid(),), daemon=True).start()
-
-    def begin(self, pid: int | None, seconds: float) -> None:
-        """`pid`: the server's process; None if it is on another machine."""
-        self._query = (pid, seconds)  # a new object for each query
-
-    def end(self) -> None:
-        self._query = None
-
-    def _look(self, parent: int) -> None:
-        seen: tuple[int | None, float] | None = None
-        begun = 0.0
-        while os.getppid() == parent:
-            time.sleep(LOOK_S)
-            query = self._query
-            if query is None:
-                continue
-            used = used_seconds(query[0])
-            if query is not seen:
-                seen, begun = query, used
-            elif used - begun > query[1]:
-                os.kill(os.getpid(), signal.SIGPROF)
-        os._exit(0)
-
-
-def used_seconds(pid: int | None) -> float:
-    """CPU seconds of a server process; where it cannot be seen, the time."""
-    try:
-        with open(f"/proc/{pid}/stat") as file:
-            name, _, fields = file.read().rpartition(") ")
-        if "(postgres" in name:
-            user, system = fields.split()[11:13]
-            return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
-    except OSError:
-        pass
-    return time.monotonic()
-
-
 class Executor:
     """Answers requests, one at a time. A failure of the query is part of the answer and never raised."""
 
@@ -154,7 +106,7 @@ class Executor:
         self._sessions: OrderedDict[str, Session] = OrderedDict()
         self._gone: set[str] = set()
         """Databases that did not come back. Their queries do not wait for them again."""
-        self._watch = Watch()
+        self._watch = Watch("postgres")
 
     def answer(self, request: Request) -> Answer:
         settings, sql, max_rows, max_bytes, cpu_seconds, max_cost, clock_ms, keeps_months = request

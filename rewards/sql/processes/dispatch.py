@@ -15,6 +15,7 @@ import signal
 import time
 from collections import deque
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Any, Generic, Literal, TypeVar, cast
 
@@ -23,6 +24,7 @@ from rewards.sql.processes.child import Answer
 from rewards.sql.processes.engine import Engine, Request
 from rewards.sql.processes.worker import Worker
 from rewards.sql.query import Query
+from rewards.sql.schema import DatabaseUnreadable
 
 BATCH = 16
 """Most queries that are sent to a process together."""
@@ -231,6 +233,8 @@ class QueryBatch:
             self._outcome.put(pending.index, Execution(status="error", error_kind="timeout", error=message))
             return
         pending.lost += 1
+        with suppress(DatabaseUnreadable):  # then the next try says what is wrong
+            self._engine.readable(pending.query.database)  # starts a private server that has ended
         pending.crashes += -code in CRASHES
         if pending.crashes == LOST_LIMIT:
             message = f"{self._engine.title} crashed on this query (signal {-code})"

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from rewards.carriers import Execution
-from rewards.quoting import quote_text
 from rewards.sql.inference import SAMPLED_ROWS
 from rewards.sql.keys import Key
 from rewards.sql.probe import Probe
@@ -35,9 +34,8 @@ class Facts:
     def stores(self, table: Table, column: str, text: str) -> bool:
         """Whether a folded column has the text in any letter case; True as well if the budget is too small to tell."""
         name, whole = self._write_columns(table, frozenset((column,))), self.catalog.dialect.quoted(table.name)
-        return not self._finds_nothing(
-            f"SELECT 1 FROM {whole} WHERE lower(CAST({name} AS TEXT)) = lower({quote_text(text)})"
-        )
+        cell, literal = self.catalog.dialect.cast_to_text(name), self.catalog.dialect.quote_text(text)
+        return not self._finds_nothing(f"SELECT 1 FROM {whole} WHERE lower({cell}) = lower({literal})")
 
     def _write_columns(self, table: Table, folded: frozenset[str]) -> str:
         return ", ".join(self.catalog.dialect.quoted(one.name) for one in table.columns if fold(one.name) in folded)

@@ -78,16 +78,8 @@ def repair_query(
     ('added the table owner', 'joined on dog.owner_id = owner.id')
     """
     before = executors.run([query])[0] if execution is None else execution
-    failed = before.error_kind in _FAULTS
-    if not failed and not _is_empty(before):
-        return Repaired(original=query.sql, before=before)
     probe = Probe(query=query, executors=executors)
-    catalog = Catalog(schema=probe.dialect.schema(query.database), dialect=probe.dialect)
-    sql = query.sql.lstrip(LEADING_SPACE)  # as the parser does, whose positions the edits use
-    if failed:
-        repair = _mend(sql, catalog, probe, seen)
-    else:
-        repair = _respell(Draft(sql=sql), catalog, probe)
+    repair = _translate(query.sql, before, probe, seen) or _repair(query.sql, before, probe, seen)
     return Repaired(original=query.sql, before=before, repairs=() if repair is None else (repair,))
 
 
@@ -97,6 +89,31 @@ def repair_queries(queries: Sequence[Query], executors: ExecutorPool, *, seen: S
     return [
         repair_query(query, executors, execution=ran, seen=seen) for query, ran in zip(queries, executions, strict=True)
     ]
+
+
+def _translate(sql: str, execution: Execution, probe: Probe, seen: Sequence[Key]) -> Repair | None:
+    """The query in the words of its engine, with the repair that it then needs."""
+    failed = execution.error_kind in _FAULTS
+    if not failed and execution.status != "ok":
+        return None
+    translation = probe.dialect.translate(sql, probe.query.database, failed=failed)
+    if translation is None:
+        return None
+    [translated] = probe.run([translation.sql])
+    if repair := _repair(translation.sql, translated, probe, seen):
+        return replace(repair, changes=(*translation.changes, *repair.changes))
+    if translated.status != "ok":
+        return None
+    return Repair(sql=translation.sql, execution=translated, changes=translation.changes)
+
+
+def _repair(sql: str, execution: Execution, probe: Probe, seen: Sequence[Key]) -> Repair | None:
+    failed = execution.error_kind in _FAULTS
+    if not failed and not _is_empty(execution):
+        return None
+    catalog = Catalog(schema=probe.dialect.schema(probe.query.database), dialect=probe.dialect)
+    sql = sql.lstrip(LEADING_SPACE)  # as the parser does, whose positions the edits use
+    return _mend(sql, catalog, probe, seen) if failed else _respell(Draft(sql=sql), catalog, probe)
 
 
 def _is_empty(execution: Execution) -> bool:

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 from sqlglot import exp
 
-from rewards.quoting import quote_text
+from rewards.sql.dialect import Dialect
 from rewards.sql.probe import Probe
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import Catalog, outer_sources, owners, sources_of
@@ -55,7 +55,7 @@ def respell(draft: Draft, catalog: Catalog, probe: Probe) -> Draft | None:
         if lookup.status != "ok":
             return None
         if stored and one.literal.name not in stored:
-            listed = ", ".join(map(quote_text, stored))
+            listed = ", ".join(map(catalog.dialect.quote_text, stored))
             if (edit := _replace_text(one, listed, len(stored), text)) is None:
                 return None
             edits[edit[0]] = edit[1]
@@ -92,7 +92,7 @@ def _compared_texts(tree: exp.Expr, catalog: Catalog, text: Text) -> Iterator[_C
         names = [one.name for one in table.columns if fold(one.name) == fold(other.name)] if table else []
         if table is not None and names:
             quoted = catalog.dialect.quoted
-            lookup = _lookup(quoted(table.name), quoted(names[0]), literal.name)
+            lookup = _lookup(quoted(table.name), quoted(names[0]), literal.name, catalog.dialect)
             yield _Compared(literal=literal, column=other, lookup=lookup)
         elif _depends_on_case(literal.name, match, other, text):
             yield None
@@ -117,13 +117,15 @@ def _depends_on_case(written: str, match: exp.Expr, other: exp.Expr | None, text
     return written != {"lower": written.lower(), "upper": written.upper()}.get(function_name(other))
 
 
-def _lookup(table: str, column: str, written: str) -> str:
+def _lookup(table: str, column: str, written: str, dialect: Dialect) -> str:
     """A query for the spellings of a text in a column, the most frequent first."""
     bare = written.strip()
     # SQLite's lower() knows only ASCII, so the usual cases of other letters are listed.
     forms = dict.fromkeys((bare, bare.lower(), bare.upper(), bare.title(), bare.capitalize()))
-    lowered = ", ".join(f"lower({quote_text(form)})" for form in forms)
+    lowered = ", ".join(f"lower({dialect.quote_text(form)})" for form in forms)
+    cell = dialect.cast_to_text(column)
     return (
-        f"SELECT {column} FROM {table} WHERE lower(CAST({column} AS TEXT)) IN ({lowered}) "
+        # MySQL's comparison ignores spaces at the end.
+        f"SELECT {column} FROM {table} WHERE lower({cell}) IN ({lowered}) AND {cell} NOT LIKE '% ' "
         f"GROUP BY {column} ORDER BY count(*) DESC, {column}"
     )

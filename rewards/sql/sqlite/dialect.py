@@ -9,12 +9,15 @@ from rewards.sql.query import Token
 from rewards.sql.schema import DatabaseSchema, Table
 from rewards.sql.sqlite import collations, declarations, files, order, parse, reads, schema, shown
 from rewards.sql.sqlite.executor import sqlite_executor
+from rewards.sql.sqlite.periods import FORMS
+from rewards.sql.standard import StandardDialect
 
 
-class Sqlite:
+class Sqlite(StandardDialect):
     name = "sqlite"
     title = "SQLite"
     reverses_scans = True
+    period_forms = FORMS
 
     def executor(self, size: int) -> ProcessExecutor:
         return sqlite_executor(size)

@@ -26,7 +26,7 @@ _NUMERIC = re.compile(r"\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*")
 
 
 def to_sql(query: nodes.Query, catalog: Catalog, dialect: str = "sqlite") -> str:
-    """`dialect`: sqlite, duckdb or postgres. Raises MetricError."""
+    """`dialect`: a name in DIALECTS. Raises MetricError."""
     return compiled(resolve_labels(query, catalog), catalog, dialect).sql(dialect=dialect)
 
 

@@ -11,44 +11,7 @@ from sqlglot import exp
 from rewards.sql.dialect import dialect_named
 from rollout.semantic.model import GRAINS, Kind
 
-_NUMBERED = {"year": "%Y", "month": "%m", "day": "%d", "hour": "%H"}
-_FORMATS = {"year": "%Y", "month": "%Y-%m", "day": "%Y-%m-%d", "hour": "%Y-%m-%d %H"}
-_POSTGRES_FORMATS = {"year": "YYYY", "quarter": 'YYYY-"Q"Q', "month": "YYYY-MM", "day": "YYYY-MM-DD"}
-_SQLITE_QUARTER = "(strftime('%m', c) + 2) / 3"
-_SQLITE_MONDAY = "date(c, '-6 days', 'weekday 1')"
-_STANDARD = {f"{grain}_start": [f"date_trunc('{grain}', c)"] for grain in GRAINS} | {
-    f"{grain}_number": [f"EXTRACT({grain} FROM c)", f"date_part('{grain}', c)"] for grain in (*_NUMBERED, "quarter")
-}
-_FORMS: dict[str, dict[str, list[str]]] = {
-    "sqlite": {
-        **{grain: [f"strftime('{text}', c)"] for grain, text in _FORMATS.items()},
-        **{f"{grain}_number": [f"CAST(strftime('{text}', c) AS INTEGER)"] for grain, text in _NUMBERED.items()},
-        "week": [_SQLITE_MONDAY, "date(c, 'weekday 0', '-6 days')"],
-        "quarter": [f"strftime('%Y', c) || '-Q' || ({_SQLITE_QUARTER})"],
-        "quarter_number": [f"CAST({_SQLITE_QUARTER} AS INTEGER)"],
-        "hour_start": ["strftime('%Y-%m-%d %H:00:00', c)"],
-        "day_start": ["date(c)"],
-        "week_start": [_SQLITE_MONDAY],
-        "month_start": ["date(c, 'start of month')", "strftime('%Y-%m-01', c)"],
-        "quarter_start": ["date(c, 'start of month', '-' || ((strftime('%m', c) - 1) % 3) || ' months')"],
-        "year_start": ["date(c, 'start of year')"],
-    },
-    "duckdb": {
-        **_STANDARD,
-        **{f"{grain}_number": [*_STANDARD[f"{grain}_number"], f"{grain}(c)"] for grain in (*_NUMBERED, "quarter")},
-        **{grain: [f"strftime(c, '{text}')", f"strftime('{text}', c)"] for grain, text in _FORMATS.items()},
-        "week": ["strftime(date_trunc('week', c), '%Y-%m-%d')"],
-        "quarter": ["strftime(c, '%Y') || '-Q' || quarter(c)"],
-    },
-    "postgres": {
-        **_STANDARD,
-        **{grain: [f"to_char(c, '{text}')"] for grain, text in _POSTGRES_FORMATS.items()},
-        "hour": ["to_char(c, 'YYYY-MM-DD HH24')"],
-        "week": ["to_char(date_trunc('week', c), 'YYYY-MM-DD')"],
-    },
-}
-"""By engine and period, the expressions of a column c that mean it. The first one is written, and all are read."""
-PERIODS = frozenset(_FORMS["sqlite"])
+PERIODS = frozenset(grain + form for grain in GRAINS for form in ("", "_start", "_number")) - {"week_number"}
 
 
 def grain_of(period: str) -> str:
@@ -64,7 +27,7 @@ def kind_of_period(period: str) -> Kind:
 
 def write_period(period: str, column: exp.Expr, dialect: str) -> exp.Expr:
     """The expression for a period of a column."""
-    return _replace_columns(_parse(_FORMS[dialect][period][0], dialect), column)
+    return _replace_columns(_parse(dialect_named(dialect).period_forms[period][0], dialect), column)
 
 
 def read_period(node: exp.Expr, dialect: str) -> tuple[exp.Column, str] | None:
@@ -78,7 +41,7 @@ def read_period(node: exp.Expr, dialect: str) -> tuple[exp.Column, str] | None:
 
 @cache
 def _index_forms(dialect: str) -> dict[str, str]:
-    forms = reversed(_FORMS[dialect].items())  # of two periods with one form, the first
+    forms = reversed(dialect_named(dialect).period_forms.items())  # of two periods with one form, the first
     return {_spell(_parse(text, dialect), dialect): period for period, texts in forms for text in texts}
 
 

@@ -106,6 +106,11 @@ def _write_script(file: Path, domain: Domain, seed: int, instance: int) -> None:
     file.write_text(_make_script(domain, seed, instance), encoding="utf-8")
 
 
+def _write_dump(file: Path, domain: Domain, seed: int, instance: int) -> None:
+    """MySQL's VARCHAR needs a length."""
+    file.write_text(_make_script(domain, seed, instance).replace(" VARCHAR", " VARCHAR(255)"), encoding="utf-8")
+
+
 def _make_script(domain: Domain, seed: int, instance: int) -> str:
     lines = []
     for statement, rows in _statements(domain, seed, instance):
@@ -133,4 +138,5 @@ WRITERS: dict[DemoEngine, Callable[[Path, Domain, int, int], None]] = {
     "sqlite": _write_sqlite,
     "duckdb": _write_duckdb,
     "postgres": _write_script,
+    "mysql": _write_dump,
 }
