@@ -41,7 +41,7 @@ def read_period(node: exp.Expr, dialect: str) -> tuple[exp.Column, str] | None:
 
 @cache
 def _index_forms(dialect: str) -> dict[str, str]:
-    forms = reversed(dialect_named(dialect).period_forms.items())  # of two periods with one form, the first
+    forms = reversed(list(dialect_named(dialect).period_forms.items()))  # of two periods with one form, the first
     return {_spell(_parse(text, dialect), dialect): period for period, texts in forms for text in texts}
 
 
