@@ -9,6 +9,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 from unicodedata import normalize
 
+from sqlglot import exp
+
 from conf.terminal import say
 from rewards.sql.dialect import Dialect
 from rewards.sql.glossary import Join
@@ -102,7 +104,11 @@ def _flow_entities(entity: Entity, joins: Sequence[Join], name: Names, dialect: 
 
     def key(kind: str, table: str, pairs: Iterable[tuple[str, str]]) -> Document:
         own, named = zip(*sorted(pairs, key=lambda pair: fold(pair[1])), strict=True)
-        return {"name": name(table, *named, "key"), "type": kind, "expr": " || '|' || ".join(map(dialect.quoted, own))}
+        first, *others = (exp.Var(this=dialect.quoted(column)) for column in own)
+        joined: exp.Expr = first
+        for other in others:
+            joined = exp.DPipe(this=exp.DPipe(this=joined, expression=exp.Literal.string("|")), expression=other)
+        return {"name": name(table, *named, "key"), "type": kind, "expr": joined.sql(dialect=dialect.name)}
 
     table = fold(entity.table)
     keys = [key("foreign", join.to, join.columns.items()) for join in joins if fold(join.table) == table]

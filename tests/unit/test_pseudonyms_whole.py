@@ -88,6 +88,12 @@ def test_a_database_that_only_has_a_name_is_said_to_be_left_out(tmp_path, capsys
     assert "q.jsonl names databases by db_id" in capsys.readouterr().out
 
 
+def test_a_dump_of_mysql_is_not_copied_as_a_plain_text(tmp_path):
+    (tmp_path / "club.sql").write_text("-- MySQL dump 10.13\nINSERT INTO member VALUES ('Ann');")
+    with pytest.raises(QuorumError, match="a dump of MySQL"):
+        run(write(tmp_path / "q.jsonl", {"database": "club.sql"}))
+
+
 def test_a_database_on_a_server_is_refused(tmp_path):
     with pytest.raises(QuorumError, match="on a server"):
         run(write(tmp_path / "q.jsonl", {"database": {"engine": "postgres", "name": "club"}}))
