@@ -1,8 +1,8 @@
 """Starts a private server and stops it when no process uses it any more, also when the last one was killed.
 
 The processes that use the server hold a shared lock on a file, which the kernel releases when they end. This program
-takes the lock when it is free. If this program itself is killed, the kernel stops the server. Only the standard library
-is imported here.
+takes the lock when it is free. If this program itself is killed, the kernel stops the server. A server whose folder is
+removed ends at once. Only the standard library is imported here.
 """
 
 import ctypes
@@ -15,6 +15,8 @@ import sys
 import time
 
 PAUSE_S = 0.2
+STOP_S = 30.0
+"""A server that has not stopped after this many seconds is aborted."""
 _PARENT_DEATH = 1
 """PR_SET_PDEATHSIG of prctl(2)."""
 
@@ -37,14 +39,23 @@ def main(
     user, group = account or (None, None)
     groups: list[int] | None = [] if account else None
     server = subprocess.Popen(command, preexec_fn=bind, user=user, group=group, extra_groups=groups)
+    deadline = None
     while server.poll() is None:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            time.sleep(PAUSE_S)
-        else:
+        if deadline is None and _is_free(lock):
             server.send_signal(stop)
-            server.wait()
+            deadline = time.monotonic() + STOP_S
+        # MySQL never ends by itself once its files are removed: it looks for them in a busy loop.
+        if not os.fstat(lock).st_nlink or (deadline is not None and time.monotonic() > deadline):
+            server.send_signal(abort)
+        time.sleep(PAUSE_S if deadline is None else PAUSE_S / 10)
+
+
+def _is_free(lock: int) -> bool:
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
 
 
 if __name__ == "__main__":

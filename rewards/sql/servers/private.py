@@ -98,7 +98,7 @@ class Server:
                 raise PermissionError(f"{folder} belongs to another user")
         with open(home / "starting", "a") as starting:
             fcntl.flock(starting, fcntl.LOCK_EX)  # one process starts it, the others wait here
-            if home not in _held:
+            if home not in _held or not os.fstat(_held[home].fileno()).st_nlink:  # temporary files may be cleared
                 users = open(home / "users", "a")  # noqa: SIM115 (held until this process ends)
                 fcntl.flock(users, fcntl.LOCK_SH)  # waits for the end of a server that is being stopped
                 _held[home] = users
