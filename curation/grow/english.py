@@ -3,10 +3,16 @@
 import re
 from collections.abc import Collection
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import cache, lru_cache
+from typing import TYPE_CHECKING
 
-from rewards.words import IRREGULAR_PLURALS, UNCOUNTED, singular, spoken
+from rewards.words import UNCOUNTED, singular, spoken
 
+if TYPE_CHECKING:
+    from pluralizer import Pluralizer
+
+SHORTEST_NOUN = 3
+"""Shorter words are abbreviations, such as id."""
 _SHORT = dict(
     pair.split("=")
     for pair in (
@@ -15,6 +21,12 @@ _SHORT = dict(
         "min=minimum num=number pct=percentage qty=quantity"
     ).split()
 )
+_UNITS = frozenset(
+    "cm mm km m ft mi inches meters metres miles kg kgs g mg lb lbs grams tons ml sqm sqft km2 m2 kmh mph ms sec secs "
+    "seconds mins kw kwh kb mb gb usd eur gbp chf".split()
+)
+_REGULAR = frozenset("index schema".split())
+"""Nouns whose Latin or Greek plural people do not use."""
 _PLACES = frozenset(
     "area building category city class continent country county department district division group league location "
     "neighborhood province region room section state store subcategory team territory town warehouse zone".split()
@@ -92,6 +104,18 @@ def say_name(name: str) -> str:
     return " ".join(_SHORT.get(word, word) for word in words).replace("_", " ") or name
 
 
+def split_unit(words: str) -> tuple[str, str]:
+    """The name of a measure, and the unit at its end, if it has one.
+
+    >>> split_unit("weight kg"), split_unit("height in cm"), split_unit("price per kg")
+    (('weight', 'kg'), ('height', 'cm'), ('price per kg', ''))
+    """
+    name, _, unit = words.rpartition(" ")
+    if not name or unit not in _UNITS or name == "in" or name.split()[-1] in ("per", "of", "total"):
+        return words, ""
+    return name.removesuffix(" in"), unit
+
+
 def split_compound(words: str, known: Collection[str]) -> str:
     """Divides a word that is two known words without a space.
 
@@ -112,27 +136,39 @@ def _split_head(words: str) -> tuple[str, str, str]:
 def make_singular(words: str) -> str:
     """The singular of a noun phrase, which may be singular already.
 
-    >>> [make_singular(words) for words in ("countries", "order statuses", "address", "people", "courses")]
-    ['country', 'order status', 'address', 'person', 'course']
+    >>> [make_singular(words) for words in ("countries", "order statuses", "address", "people", "heroes")]
+    ['country', 'order status', 'address', 'person', 'hero']
     """
     before, head, after = _split_head(words)
-    return before + singular(head) + after
+    # The library takes any last s for a plural, and knows the plurals of pronouns.
+    is_plural = singular(head) != head or head in _open_pluralizer().irregularPlurals
+    if not is_plural or head in UNCOUNTED or not head.isalpha() or len(head) <= SHORTEST_NOUN:
+        return before + singular(head) + after
+    return before + _open_pluralizer().singular(head) + after
 
 
 def make_plural(words: str) -> str:
     """The plural of a noun phrase, which may be plural already.
 
-    >>> [make_plural(words) for words in ("city", "date of birth", "address", "notes", "staff")]
-    ['cities', 'dates of birth', 'addresses', 'notes', 'staff']
+    >>> [make_plural(words) for words in ("city", "date of birth", "hero", "notes", "staff")]
+    ['cities', 'dates of birth', 'heroes', 'notes', 'staff']
     """
     if event := find_event(words):
         return f"dates {event}"
     before, head, after = _split_head(make_singular(words))
-    if head in IRREGULAR_PLURALS or head in UNCOUNTED or head.endswith("ed") or not head.isalpha():
-        return before + IRREGULAR_PLURALS.get(head, head) + after
-    if re.search("[^aeiou]y$", head):
-        return f"{before}{head[:-1]}ies{after}"
-    return before + head + ("es" if head.endswith(("s", "x", "ch", "sh")) else "s") + after
+    is_participle = head.endswith("ed") and not head.endswith(("eed", "bed"))
+    if head in UNCOUNTED or head in _UNITS or is_participle or not head.isalpha():
+        return before + head + after
+    if head in _REGULAR or len(head) < SHORTEST_NOUN:
+        return before + head + ("es" if head.endswith(("s", "x")) else "s") + after
+    return before + _open_pluralizer().plural(head) + after
+
+
+@cache
+def _open_pluralizer() -> "Pluralizer":
+    from pluralizer import Pluralizer  # it compiles its rules on import
+
+    return Pluralizer()
 
 
 def find_event(words: str) -> str | None:

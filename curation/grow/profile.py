@@ -12,7 +12,7 @@ from difflib import get_close_matches
 from math import isfinite
 from typing import TypeGuard
 
-from curation.grow.english import SCALES, Scale, make_plural, make_singular, say_name, split_compound
+from curation.grow.english import SCALES, Scale, make_plural, make_singular, say_name, split_compound, split_unit
 from curation.grow.roles import TRUE, Role, counts_things, find_aggregates, find_role
 from curation.personal_data import personal_data
 from rewards.carriers import Value
@@ -145,11 +145,21 @@ def _unify_cell(cell: Value) -> Value:
     return str(cell) if isinstance(cell, date | time) else cell
 
 
+def _say_column(table: Table, column: Column, values: Sequence[Value]) -> str:
+    """People leave out the unit of a measure, unless another column has that measure too."""
+    words = say_name(column.name)
+    measure, unit = split_unit(words)
+    if not unit or any(isinstance(value, str) for value in values):
+        return words
+    others = (split_unit(say_name(other.name))[0] for other in table.columns if other is not column)
+    return f"{measure} in {unit}" if measure in others else measure
+
+
 def _describe(table: Table, noun: str, column: Column, dialect: Dialect, place: int, rows: Sequence[Row]) -> Field:
     sql = f"{dialect.quoted(table.name)}.{dialect.quoted(column.name)}"
     cells = [row[place] for row in rows if row[place] is not None]
     distinct = tuple(dict.fromkeys(cells))
-    words = say_name(column.name)
+    words = _say_column(table, column, distinct)
     role = find_role(words, column, distinct, shared=len(distinct) <= 0.8 * len(cells))
     if any(fold(key.column) == fold(column.name) for key in table.foreign_keys):
         role = "key"
