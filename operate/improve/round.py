@@ -45,6 +45,7 @@ LEAST_SHARE = 0.5
 UNRATED = 0.5
 """The chance that a query is right, if the model has no confidence."""
 ADVICE = "correct the lines, or repeat with --trust if they are right"
+WORSE = "look at the lost questions, and at the new lines that are like them; if these are right, give more --minutes"
 
 
 def improve_project(project: Path, settings: Sequence[str], *, trust: bool = False) -> list[str]:
@@ -113,7 +114,10 @@ class _Round:
         lines = self._describe(found)
         if objection:
             of_lines = object_to_model(found, trust=True) is None
-            return [*lines, f"{stays}: {objection}{f'; {ADVICE}' * of_lines}."]
+            return [*lines, f"{stays}: {objection}; {ADVICE if of_lines else WORSE}."]
+        right_before, right_after = count_right(found.heldout)
+        if right_after < right_before:
+            lines.append(f"Chance explains a loss of this size. `--back {current.number}` returns to the former model.")
         return [*lines, self._replace(checkpoint, found)]
 
     def _check_lines(self, plan: Plan) -> str | None:

@@ -11,8 +11,12 @@ from math import sqrt
 
 LUCK = 1
 """A gain of so many held-out questions may be chance."""
-DEVIATIONS = 1.5
-"""A loss on the earlier questions counts beyond so many standard deviations of the sign test, such as 3 to 0."""
+DEVIATIONS = 2.0
+"""A loss counts beyond so many standard deviations of the sign test, such as 5 to 0. Two equally good models differ so
+much in about 2 % of their comparisons."""
+LARGE_LOSS, LARGE_DEVIATIONS = 0.1, 1.5
+"""A loss of this share of the questions counts from fewer deviations on, such as 3 to 0: few questions prove little,
+and to accept it would cost much."""
 LEAST_CONTRADICTIONS, OF_ALIKE, OF_NEW = 3, 1 / 3, 0.05
 """Contradicting lines refuse a round if they are so many, and these shares of the lines that can be checked and of all
 new ones. Honest corrections contradict too, where an earlier line does not carry over to other values."""
@@ -61,6 +65,13 @@ def count_changes(outcomes: Sequence[Outcome]) -> tuple[int, int]:
     return sum(one.before > one.after for one in outcomes), sum(one.before < one.after for one in outcomes)
 
 
+def shows_loss(outcomes: Sequence[Outcome]) -> bool:
+    """Whether more questions are lost than chance explains."""
+    lost, gained = count_changes(outcomes)
+    is_large = lost - gained >= LARGE_LOSS * len(outcomes)
+    return lost - gained > (LARGE_DEVIATIONS if is_large else DEVIATIONS) * sqrt(lost + gained)
+
+
 def object_to_lines(contradicting: int, alike: int, new: int) -> str | None:
     """Why the new lines are not worth a training. Of `new` lines, `alike` have the words of an earlier one."""
     if contradicting < max(LEAST_CONTRADICTIONS, OF_ALIKE * alike, OF_NEW * new):
@@ -70,14 +81,13 @@ def object_to_lines(contradicting: int, alike: int, new: int) -> str | None:
 
 def object_to_model(found: Comparison, *, trust: bool = False) -> str | None:
     """Why the round's model must not replace the current one. With `trust`, the new lines are taken to be right."""
-    lost, gained = count_changes(found.heldout)
-    if lost > gained:
-        return f"the new model is worse: {found.score}"
+    if shows_loss(found.heldout):
+        return f"the new model is worse beyond chance: {found.score}"
     if trust:
         return None
     for earlier in (found.earlier, [*found.earlier, *found.recalled]):
-        lost, gained = count_changes(earlier)
-        if lost - gained > DEVIATIONS * sqrt(lost + gained):
+        if shows_loss(earlier):
+            lost, gained = count_changes(earlier)
             return f"the round loses {lost} and gains {gained} of {len(earlier)} questions from before the new lines"
     (before, after), count = count_right(found.new), len(found.new)
     usual = count_right(found.earlier)[1]

@@ -7,6 +7,7 @@ from collections import Counter
 from dataclasses import asdict
 from itertools import islice
 from pathlib import Path
+from random import Random
 
 import pytest
 
@@ -193,8 +194,9 @@ def test_a_killed_or_worse_round_leaves_the_model_and_hands_on_what_it_found(pro
 
     with pytest.raises(KeyboardInterrupt):
         improve(project, monkeypatch, training=die)
-    last = improve(project, monkeypatch, wrong=NAMES[6:8])[-1]
+    last = improve(project, monkeypatch, wrong=NAMES[6:10])[-1]
     assert last.startswith("Version 1 stays the current model: the new model is worse")
+    assert last.endswith("give more --minutes.")
     assert [one.sql for one in read_given(project / "runs/improve-002") if one.probability is None] == ["SELECT 1"]
     assert not list(project.glob("runs/improve-*/checkpoints/*"))
     with lock_rounds(project), pytest.raises(QuorumError, match="another `quorum improve` is running"):
@@ -270,7 +272,9 @@ def outcomes(both: int, lost: int, gained: int, neither: int) -> list[Outcome]:
     ("earlier", "new", "recalled", "objection"),
     [
         ((9, 1, 1, 4), (0, 0, 0, 0), (0, 0, 0, 0), None),
-        ((9, 1, 0, 5), (0, 0, 0, 0), (0, 0, 0, 0), "is worse"),
+        ((9, 1, 0, 5), (0, 0, 0, 0), (0, 0, 0, 0), None),
+        ((48, 5, 4, 18), (0, 0, 0, 0), (0, 0, 0, 0), None),  # 52 against 53 of 75
+        ((44, 9, 2, 20), (0, 0, 0, 0), (0, 0, 0, 0), "is worse"),
         ((8, 2, 0, 5), (10, 0, 5, 6), (15, 1, 4, 8), None),
         ((9, 0, 0, 6), (0, 0, 5, 16), (0, 0, 0, 0), None),  # only corrections
         ((7, 3, 0, 5), (0, 0, 12, 9), (0, 0, 0, 0), "loses 3 and gains 0 of 15"),
@@ -283,6 +287,23 @@ def test_wrong_feedback_is_refused_and_bad_luck_is_not(earlier, new, recalled, o
     found = Comparison(earlier=outcomes(*earlier), new=outcomes(*new), recalled=outcomes(*recalled))
     assert objection in object_to_model(found) if objection else object_to_model(found) is None
     assert (object_to_model(found, trust=True) is not None) == (objection == "is worse")
+
+
+@pytest.mark.parametrize("size", [15, 40, 75, 200])
+def test_chance_seldom_refuses_an_equal_model_and_a_harmed_one_is_refused(size):
+    random = Random(size)
+
+    def draw(count, harm):
+        """A training turns an eighth of the answers by chance, and spoils the share `harm` of the right ones."""
+        pairs = random.choices([(True, True), (True, False), (False, True), (False, False)], (10, 1, 1, 4), k=count)
+        return [Outcome(id="", question="", before=was, after=now and random.random() >= harm) for was, now in pairs]
+
+    def count_refused(harm):
+        rounds = (Comparison(earlier=draw(size, harm), new=draw(6, 0), recalled=draw(40, harm)) for _ in range(200))
+        return sum(object_to_model(found) is not None for found in rounds)
+
+    assert count_refused(0) <= 20
+    assert count_refused(0.5) >= 195
 
 
 def test_few_contradictions_refuse_nothing():
