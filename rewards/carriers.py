@@ -138,6 +138,8 @@ class SqlTask:
     """Language of the question, such as pt-BR. Only reports read it."""
     source: str = ""
     """With data=mix, the source that the question comes from."""
+    made: bool = False
+    """A template or a variation made the question, and not the user."""
     format_required: bool = True
     """False: the prompt asks for no particular form, so the format component and the format gate do not apply."""
     expected: Expected | None = None

@@ -17,7 +17,7 @@ from conf.schema.learned import read_learned
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import SamplingConfig
 from conf.terminal import visible
-from rewards.carriers import SqlTask
+from rewards.carriers import Execution, SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
@@ -28,6 +28,7 @@ from selection.carried import Carried
 from selection.choice import Choice, choose
 from selection.confidence.doubts import Doubts, find_doubts
 from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_verified
+from selection.confidence.stored import describe_ranges, find_lost_column
 from selection.confidence.trust import Trust
 from selection.lookup import LOOKUP, NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
 from selection.replies import Sampled, Sampler, find_candidates
@@ -98,9 +99,12 @@ class Answerer:
         verified = self.verdicts.verify(task)
         if verified is None or self._is_other_database(task):
             return ()
+        fails = f"your own query for {verified.known.question!r} fails here"
+        if lost := self._find_lost_column(task, verified.sql):
+            return (visible(f"{fails}: no such column: {lost}"),)
         [execution] = self._probe(task, verified.sql).run([verified.sql])
         if execution.status != "ok":
-            return (visible(f"your own query for {verified.known.question!r} fails here: {execution.error}"),)
+            return (visible(f"{fails}: {execution.error}"),)
         return VotedAnswer(
             sql=verified.sql,
             execution=execution,
@@ -109,7 +113,7 @@ class Answerer:
             candidates=0,
             notes=self._list_remarks(task),
             dialect=task.dialect,
-            trust=rate_verified(verified),
+            trust=replace(rate_verified(verified), reasons=self._explain_nothing(task, verified.sql, execution)),
         )
 
     def gather(self, tasks: Sequence[SqlTask], n: int | None = None) -> list[Gathered]:
@@ -158,6 +162,7 @@ class Answerer:
         objection = self._find_objection(task, answer.sql)
         hasty = not sampled.distinct and answer.candidates < self.count_replies(gathered.proposals)
         trust = rate_answer(answer, doubts, confidence, objection=objection, hasty=hasty)
+        trust = replace(trust, reasons=trust.reasons + self._explain_nothing(task, answer.sql, answer.execution))
         if self.carried.confidence and self.lookup and not is_measured:
             trust = replace(trust, basis="no confidence is measured for a follow-up, or for another database")
         return _add_notes(replace(answer, trust=trust), notes)
@@ -170,6 +175,7 @@ class Answerer:
             proposal
             for proposal in self.lookup.propose(task, PROPOSALS)
             if not self.verdicts.is_withdrawn(task, proposal.sql, proposal.known)
+            and not self._find_lost_column(task, proposal.sql)
         ]
 
     def count_replies(self, proposals: Sequence[Proposal], n: int | None = None) -> int:
@@ -204,6 +210,17 @@ class Answerer:
         if self.verdicts.is_withdrawn(task, sql):
             return REJECTED
         return ""
+
+    def _find_lost_column(self, task: SqlTask, sql: str) -> str | None:
+        dialect, learned = dialect_of(task), self.carried.prompt.database
+        earlier = read_learned(learned).tables if learned else {}
+        return find_lost_column(sql, dialect, dialect.schema(task.databases[0]), earlier)
+
+    def _explain_nothing(self, task: SqlTask, sql: str, execution: Execution) -> tuple[str, ...]:
+        """For a result without rows, or with only NULL and zeros: the values that lie outside of the stored ones."""
+        if any(cell for row in execution.rows for cell in row):
+            return ()
+        return tuple(describe_ranges(self._probe(task, sql)))
 
     def _probe(self, task: SqlTask, sql: str) -> Probe:
         query = Query(database=task.databases[0], sql=sql, budget=self.budget(task), dialect=task.dialect)

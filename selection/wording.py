@@ -49,13 +49,17 @@ _NUMBER_WORDS = {
     "thrice": 3,
 }
 _SCALES = {"hundred": 100, "thousand": 10**3, "million": 10**6, "billion": 10**9}
+_SHORT_SCALES = {"k": 10**3, "K": 10**3, "M": 10**6, "mn": 10**6, "bn": 10**9}
+"""Those that stand right after the digits. A small m may be metres or minutes."""
+_DASHES = str.maketrans("\u2212\u2013", "--")
+"""The minus sign and the en dash, which word processors put in place of a hyphen."""
 _MINUS = r"(?:(?<![\w)/-])-)?"  # that of 10-20 is none
 _DIGITS = r"(?<![A-Za-z0-9])(?:[0-9]{1,3}(?:,[0-9]{3})+(?![0-9])|[0-9]+)(?:\.[0-9]+)?"
 _NUMBER = re.compile(
     rf"(?:(?P<digits>{_MINUS}{_DIGITS})"
     rf"|\b(?P<tens>{'|'.join(_TENS)})[ -](?P<ones>{'|'.join(_BELOW_TWENTY[1:10])})\b"
     rf"|\b(?P<word>{'|'.join(_NUMBER_WORDS)})\b)"
-    rf"(?: (?P<scale>{'|'.join(_SCALES)})\b)?",
+    rf"(?: (?P<scale>{'|'.join(_SCALES)})\b|(?<=[0-9])(?P<short>(?-i:{'|'.join(_SHORT_SCALES)}))\b)?",
     re.IGNORECASE | re.ASCII,
 )
 MAX_DIGITS = 40
@@ -85,6 +89,12 @@ _DATES = tuple(
     )
 )
 """The forms of a date, the longer ones first. Each says whether day and month may stand in the other order."""
+QUANTITY_WORDS = frozenset(
+    singular(word.lower())
+    for word in (*_NUMBER_WORDS, *_SCALES, *_SHORT_SCALES, *MONTHS, *_SHORT_MONTHS)
+    + ("sept", "st", "nd", "rd", "th", "of", "in", "at", "t", "am", "pm")
+)
+"""All that a number or a date may have among `Wording.words`, besides digits."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True, eq=False)
@@ -168,7 +178,7 @@ class Wording:
         if after is None:
             return self.text[start:]
         gap = self.text[start : self._starts[after.start]]
-        return gap.removesuffix("-") if after.value.startswith("-") else gap
+        return gap[:-1] if after.value.startswith("-") else gap
 
     def places(self, match: re.Match[str]) -> tuple[int, int]:
         """The run of words that begin within a match in `text`."""
@@ -215,14 +225,15 @@ class Wording:
                     yield match, *date
 
     def _find_numbers(self) -> Iterator[tuple[re.Match[str], str, str]]:
-        for match in _NUMBER.finditer(self.text):
+        for match in _NUMBER.finditer(self.text.translate(_DASHES)):
             if match["digits"]:
                 value = match["digits"].replace(",", "")
             else:
                 words = filter(None, match.group("tens", "ones", "word"))
                 value = str(sum(_NUMBER_WORDS[word.lower()] for word in words))
-            if match["scale"]:
-                scaled = float(value) * _SCALES[match["scale"].lower()]
+            if match["scale"] or match["short"]:
+                scale = _SCALES[match["scale"].lower()] if match["scale"] else _SHORT_SCALES[match["short"]]
+                scaled = float(value) * scale
                 value = f"{scaled:.15g}"
             if len(value) <= MAX_DIGITS and value != "inf":
                 yield match, "number", value

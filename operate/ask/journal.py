@@ -6,11 +6,12 @@ import json
 import os
 import threading
 from dataclasses import dataclass, field
+from functools import cache, lru_cache
 from pathlib import Path
 
 from conf.terminal import say, visible
 from rewards.sql.files import on_server
-from selection.lookup import KnownQuestion, Lookup
+from selection.lookup import GrowingLookup, KnownQuestion, Lookup
 from selection.lookup.lookup import fold_question
 
 Asked = tuple[str, str]
@@ -55,16 +56,19 @@ class Journal:
                 say(visible(f"warning: the latest verdicts in {self._file} do not count: {error.strerror}"))
             return self._lasting
 
+    def _find_place(self, database: str) -> str:
+        return os.path.realpath(database if on_server(database) else self._file.parent / database)
+
     def _replay(self, content: bytes) -> Lasting:
         rejected: set[tuple[Asked, str]] = set()
         known: dict[str, dict[Asked, KnownQuestion]] = {}
         unanswerable: set[Asked] = set()
+        find_place = cache(self._find_place)
         for row in filter(None, map(_read_lasting, content.splitlines())):
             asked, right, wrong = name_asked(row["question"], row["evidence"]), row["right"], row["wrong"]
             rejected.add((asked, wrong))
             rejected -= {(asked, right), (asked, row["agreeing"])}
-            database = row["database"] if on_server(row["database"]) else self._file.parent / row["database"]
-            own = known.setdefault(os.path.realpath(database), {})
+            own = known.setdefault(find_place(row["database"]), {})
             if right or row["taught"]:
                 unanswerable.discard(asked)
             if (
@@ -80,10 +84,11 @@ class Journal:
         before, now = self._lasting.confirmed, {place: tuple(own.values()) for place, own in known.items() if own}
         # A look-up that has not changed keeps what it has learned of the database.
         kept = {place: one for place, one in before.items() if one.known == now.get(place)}
-        confirmed = {place: kept.get(place) or Lookup(questions) for place, questions in now.items()}
+        confirmed = {place: kept.get(place) or GrowingLookup(questions) for place, questions in now.items()}
         return Lasting(rejected=frozenset(rejected), confirmed=confirmed, unanswerable=frozenset(unanswerable))
 
 
+@lru_cache(maxsize=50_000)  # each new verdict has all lines replayed
 def _read_lasting(line: bytes) -> dict[str, str] | None:
     """None for a verdict of one chat, and for the beginning of a line that a kill has left."""
     try:

@@ -15,13 +15,12 @@ from conf.errors import QuorumError, first_line
 from conf.schema.data import DialogsData, JsonlData, JsonlSource
 from conf.terminal import say, visible
 from operate.ask.journal import Journal, Lasting, name_asked
+from operate.ask.line_reader import LineReader
 from records.carried import find_run
 from records.project_paths import follow_copy
 from records.run_settings import read_settings
 from rewards.carriers import SqlTask
-from rollout.tasks.carriers import TaskSet
-from rollout.tasks.jsonl import load_jsonl
-from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Verified
+from selection.lookup import NO_LOOKUP, GrowingLookup, KnownQuestion, Lookup, Verified
 from selection.lookup.lookup import fold_question
 
 CONFIRMED = "chat-"
@@ -35,6 +34,8 @@ class _Lines:
     stamp: tuple[int, int, int] | None = None
     pairs: frozenset[tuple[str, str]] | None = None
     """Each question with each of its queries; None without a file."""
+    made: frozenset[tuple[str, str]] = frozenset()
+    """Those of `pairs` that only made lines have."""
     added: dict[str, Lookup] = field(default_factory=dict)
     """The lines that the model's look-up lacks, by database."""
     unanswerable: Lookup = NO_LOOKUP
@@ -70,7 +71,7 @@ class VerifiedQuestions:
             found = source.verify(task)
             if found is None or self._is_rejected(task, found.sql):
                 continue
-            if source is self._lookup and not self._is_kept(found.known):
+            if source is self._lookup and (not self._is_kept(found.known) or self._is_made(found.known)):
                 continue
             # A correction ends what the earlier line stood for, also where it takes no other values itself.
             is_corrected = any(newer.has_question(found.known.question) for newer in sources[:place])
@@ -132,6 +133,11 @@ class VerifiedQuestions:
         in_file = known.found or trained is None or (known.question, known.sql) in trained
         return in_file and not self._is_rejected(known, known.sql)
 
+    def _is_made(self, known: KnownQuestion) -> bool:
+        """The look-up of an earlier release does not say so itself."""
+        source = self._other or next(iter(self._files), None)
+        return source is not None and (known.question, known.sql) in source.read().made
+
     def _list_added(self, task: SqlTask) -> list[Lookup]:
         """What is known about the task's database beside the model's look-up, the newest first."""
         sources = (
@@ -146,6 +152,7 @@ class _File:
     def __init__(self, data: JsonlData, lookup: Lookup | None) -> None:
         self._data = data.model_copy(update=dict.fromkeys(("heldout", "grown", "train_size", "heldout_size")))
         self._lookup, self._reading, self._lines = lookup, threading.Lock(), _Lines()
+        self._reader = LineReader(self._data)
 
     def read(self) -> _Lines:
         """The last state that could be read. One that cannot is told once."""
@@ -162,20 +169,23 @@ class _File:
             return self._lines
 
     def _load(self, stamp: tuple[int, int, int]) -> _Lines:
-        loaded = load_jsonl(self._data) if stamp[1] else TaskSet(sft=(), train=(), heldout=())
-        lines = {task.id: task for task in (*loaded.sft, *loaded.train) if task.databases}.values()
+        lines = [task for task in self._reader.read() if task.databases] if stamp[1] else []
         tasks = [one for one in lines if one.has_gold and (self._lookup or one.id.startswith(CONFIRMED))]
-        learned = {(one.question, one.sql) for one in (self._lookup or NO_LOOKUP).known if not one.found}
+        own = [task for task in tasks if not task.made]
+        learned = {(one.question, one.sql) for one in (self._lookup or NO_LOOKUP).known if one.is_own}
+        places = {database: os.path.realpath(database) for database in {task.databases[0] for task in own}}
         added: dict[str, list[KnownQuestion]] = {}
-        newest = {(task.question, task.evidence, _place(task)): task for task in tasks}
+        newest = {(task.question, task.evidence, places[task.databases[0]]): task for task in own}
         for task in newest.values():
             if not any((task.question, sql) in learned for sql in task.gold_sqls):
                 known = KnownQuestion(task.question, task.gold_sqls[0], task.evidence)
-                added.setdefault(_place(task), []).append(known)
+                added.setdefault(places[task.databases[0]], []).append(known)
+        pairs = frozenset((task.question, sql) for task in tasks for sql in task.gold_sqls)
         return _Lines(
             stamp=stamp,
-            pairs=frozenset((task.question, sql) for task in tasks for sql in task.gold_sqls),
-            added={place: Lookup(known) for place, known in added.items()},
+            pairs=pairs,
+            made=pairs - {(task.question, sql) for task in own for sql in task.gold_sqls},
+            added={place: GrowingLookup(known) for place, known in added.items()},
             unanswerable=Lookup((), unanswerable=[one.question for one in lines if one.is_unanswerable]),
         )
 

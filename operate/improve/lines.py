@@ -73,7 +73,8 @@ def name_question(task: SqlTask) -> str:
 def write_snapshot(file: Path, lines: Sequence[Line], first: Collection[str] = ()) -> None:
     """`first`: the ids of the lines that a training should begin with. Raises OSError."""
     file.parent.mkdir(parents=True, exist_ok=True)
-    write_lines(file, (_move(one, file.parent) | ({"source": NEW} if one.task.id in first else {}) for one in lines))
+    new = {one.task.id for one in lines if one.task.id in first and not one.task.made}  # a made line keeps its source
+    write_lines(file, (_move(one, file.parent) | ({"source": NEW} if one.task.id in new else {}) for one in lines))
 
 
 def _read_file(data: JsonlData, file: Path, split: Split, label: str = "") -> list[Line]:

@@ -1,7 +1,7 @@
 """Your own questions, in any format that rewards/tables/records.py reads. docs/data.md lists the fields."""
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import fields, replace
 from functools import partial
 from pathlib import Path
@@ -37,6 +37,8 @@ NEEDED = (("question",), ("sql", "answer", "expected"))
 GROWN = "grown"
 """The `source` of the tasks of data.grown."""
 
+_MAKERS = ("template: ", "variant of ", "contrast: ")
+"""Begin the `source` of a made line."""
 _EXPECTED = TypeAdapter(Expected)
 _EXPECTED_FIELDS = frozenset(field.name for field in fields(Expected))
 _MISSING = "correct their paths in the file, or set data.databases to the folder that holds them"
@@ -181,6 +183,7 @@ def read_tasks(
             difficulty=record.name("difficulty") or None,
             language=record.optional_text("language") or None,
             source=NEW if record.fields.get("source") == NEW else "",
+            made=is_made(record.fields),
             expected=expected,
             messages=row.prompt if row else (),
             transcript=row.transcript if row else None,
@@ -188,6 +191,11 @@ def read_tasks(
         if record.fields.get("trace") is not None:
             traces[task_id] = _trace(record)
     return Loaded(tasks=tuple(tasks.values()), dropped=tuple(dropped)), traces
+
+
+def is_made(fields: Mapping[str, object]) -> bool:
+    """Whether `quorum new` or `quorum data grow` has made a line."""
+    return str(fields.get("source")).startswith(_MAKERS)
 
 
 def _task_id(record: Record, split: Split) -> str:

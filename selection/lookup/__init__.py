@@ -27,12 +27,14 @@ one, by the rules of exchange.py. vocabulary.py finds the words that no known qu
 
 from selection.lookup.carriers import KnownQuestion, Proposal, Verified
 from selection.lookup.file import LOOKUP, read_lookup, write_lookup
+from selection.lookup.growing import GrowingLookup
 from selection.lookup.lookup import NO_LOOKUP, Lookup
 from selection.lookup.shape import query_shape
 
 __all__ = [
     "LOOKUP",
     "NO_LOOKUP",
+    "GrowingLookup",
     "KnownQuestion",
     "Lookup",
     "Proposal",

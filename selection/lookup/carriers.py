@@ -17,6 +17,13 @@ class KnownQuestion:
     evidence: str = ""
     found: bool = False
     """The user gave only the answer, and a search found the query. It may give that answer by chance."""
+    made: bool = False
+    """A template or a variation made the line, and not the user."""
+
+    @property
+    def is_own(self) -> bool:
+        """Whether question and query are both the user's, so that they can verify an answer."""
+        return not self.found and not self.made
 
 
 @dataclass(frozen=True, slots=True)

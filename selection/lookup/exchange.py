@@ -25,6 +25,7 @@ _LAST_DAY = re.compile(r"-(2[89]|3[01])")
 _DATE_FORMAT = re.compile(r"(%[a-zA-Z][-/: ]?)+")
 _GROUPED_OR_DECIMAL = re.compile(r"-?[1-9][0-9]{0,2}[.,][0-9]{3}")
 """2.500 and 2,500 are each 2500 in one country, and 2.5 in another."""
+_HAS_LETTER_SCALE = re.compile(r"[0-9][A-Za-z]")
 _DAY_AND_MONTH = re.compile(r"([0-9]{1,2})[-/.]([0-9]{1,2})(?![0-9])")
 _OPERATORS = frozenset({"+", "-", "*", "/", "%", "||"})
 _SAME_IN_ANY_UNIT = ("0", "1")
@@ -52,6 +53,8 @@ class Blank:
             return False
         if self.known.kind != "text":
             return True
+        if self._is_unchanged(mention):  # also a plural, such as "chairs" for 'chair'
+            return True
         return all(_is_typed(mention.stored.get(variable.role), mention, wording) for variable in self.variables)
 
     def proves(self, mention: Mention) -> bool:
@@ -64,6 +67,11 @@ class Blank:
             return False
         return not self.copied or _hide_digits(mention.written) == _hide_digits(self.known.written)
 
+    def _is_unchanged(self, mention: Mention) -> bool:
+        is_stored = all(mention.stored.get(name) == text for name, text in self.known.stored.items())
+        in_all_columns = all(variable.role in mention.stored for variable in self.variables)
+        return is_stored and in_all_columns and mention.written.casefold() == self.known.written.casefold()
+
     def _proves_text(self, mention: Mention) -> bool:
         columns = {variable.role for variable in self.variables}
         if columns & mention.ambiguous:
@@ -74,6 +82,8 @@ class Blank:
 
     def _has_one_reading(self, mention: Mention) -> bool:
         if mention.kind == "number":
+            if _HAS_LETTER_SCALE.search(mention.written):  # 2k may be 2000 or 2048, and 300K a temperature
+                return False
             if not _GROUPED_OR_DECIMAL.fullmatch(mention.written):
                 return True
             # The known question may show what the mark means.

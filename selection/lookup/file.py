@@ -33,7 +33,9 @@ def write_lookup(folder: str | Path, lookup: Lookup) -> None:
     file = Path(folder, LOOKUP)
     try:
         content = _File(version=1, known=lookup.known, unanswerable=lookup.unanswerable, replies=lookup.replies)
-        replace_text(file, content.model_dump_json(indent=1) + "\n")
+        # Earlier releases then still read a file without made lines.
+        unused = {place: {"made"} for place, known in enumerate(lookup.known) if not known.made}
+        replace_text(file, content.model_dump_json(indent=1, exclude={"known": unused}) + "\n")
     except (OSError, ValueError) as error:  # ValueError: half a surrogate pair
         raise QuorumError(f"{file} cannot be written: {error}") from error
 

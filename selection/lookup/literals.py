@@ -2,6 +2,7 @@
 queries would take seconds.
 """
 
+from collections import Counter
 from collections.abc import Container, Sequence
 from dataclasses import dataclass
 
@@ -10,6 +11,7 @@ from rewards.sql.query import Token
 from rewards.sql.schema import DatabaseSchema, name_parts
 
 _COMPARISONS = frozenset({"=", "==", "!=", "<>", "<", "<=", ">", ">=", "like", "ilike", "glob", "between", "in"})
+_FROM_YEAR_ON = ("strftime ( '%y", "year (", "date (", "datetime (", "extract ( year", "date_part ( 'year'")
 _NAMES = ("word", "quoted")
 
 
@@ -19,16 +21,21 @@ def bare(name: str) -> str:
 
 
 class Columns:
-    """The columns of a schema, under names such as dog.age."""
+    """The columns of a schema, under names such as dog.age. If several tables have one name, those that queries must
+    write with their schema are under names such as archive.dog.age.
+    """
 
     def __init__(self, schema: DatabaseSchema) -> None:
         self.of_table: dict[str, set[str]] = {}
         self.declared: dict[str, tuple[str, str]] = {}
-        for table in schema.tables:
+        namesakes = Counter(name_parts(table.name)[-1].lower() for table in schema.tables)
+        for table in sorted(schema.tables, key=lambda table: len(name_parts(table.name))):
             name = name_parts(table.name)[-1].lower()
             for column in table.columns:
                 self.of_table.setdefault(name, set()).add(column.name.lower())
                 self.declared.setdefault(f"{name}.{column.name.lower()}", (table.name, column.name))
+                if namesakes[name] > 1:
+                    self.declared.setdefault(f"{table.name}.{column.name}".lower(), (table.name, column.name))
         self.names = frozenset(name for names in self.of_table.values() for name in names)
 
     def find(self, tokens: Sequence[Token], at: int) -> str:
@@ -37,19 +44,27 @@ class Columns:
         if tokens[at].kind not in _NAMES or name not in self.names:
             return ""
         owner = bare(tokens[at - 2].text) if at > 1 and tokens[at - 1].text == "." else ""
-        if name in self.of_table.get(owner, ()):
-            return f"{owner}.{name}"
-        fitting = []
+        fitting = [f"{owner}.{name}"] if name in self.of_table.get(owner, ()) else []
+        if fitting and (in_schema := self._qualify(tokens, at - 2, name)) != fitting[0]:
+            return in_schema
         backwards, forwards = range(at - 1, -1, -1), range(at + 1, len(tokens))
         for place in (*backwards, *forwards):
             table = bare(tokens[place].text)
-            if name not in self.of_table.get(table, ()):
+            is_owner = place + 1 < len(tokens) and tokens[place + 1].text == "."
+            if name not in self.of_table.get(table, ()) or (is_owner and table == owner):
                 continue
             aliases = [bare(token.text) for token in tokens[place + 1 : place + 3]]  # with and without AS
-            if not owner or owner in aliases:
-                return f"{table}.{name}"
-            fitting.append(table)
-        return f"{fitting[0]}.{name}" if fitting else ""
+            if not owner or owner == table or (owner in aliases and owner not in self.of_table):
+                return self._qualify(tokens, place, name)
+            fitting.append(self._qualify(tokens, place, name))
+        return fitting[0] if fitting else ""
+
+    def _qualify(self, tokens: Sequence[Token], table_at: int, column: str) -> str:
+        name = f"{bare(tokens[table_at].text)}.{column}"
+        if table_at < 2 or tokens[table_at - 1].text != ".":
+            return name
+        in_schema = f"{bare(tokens[table_at - 2].text)}.{name}"
+        return in_schema if in_schema in self.declared else name
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -96,6 +111,18 @@ def find_literals(tokens: Sequence[Token], dialect: str, columns: Columns) -> li
             Literal(at=at, text=text, is_text=kind != "number", is_pattern=like, column=column, context=context)
         )
     return found
+
+
+def find_dated_column(tokens: Sequence[Token], literal: Literal, columns: Columns) -> str:
+    """The column whose year or day a literal is compared with, as in strftime('%Y', born) = '2021'; else ''."""
+    closing = _find_compared(tokens, literal.at)
+    if closing is None or tokens[closing].text != ")":
+        return ""
+    opening = next((at for at in range(closing, 0, -1) if tokens[at].text == "("), 0)
+    call = " ".join(token.text.lower() for token in tokens[max(0, opening - 1) : closing])
+    if not call.startswith(_FROM_YEAR_ON):
+        return ""
+    return next(filter(None, (columns.find(tokens, at) for at in range(closing - 1, opening, -1))), "")
 
 
 def _find_compared(tokens: Sequence[Token], at: int) -> int | None:

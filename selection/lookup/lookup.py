@@ -56,7 +56,7 @@ class Lookup:
         self._pool = pool
         self._coefficients = COEFFICIENTS
         self._learning = threading.Lock()
-        self._learned: BoundedCache[tuple[str, str], Learned] = BoundedCache(KEPT_DATABASES)
+        self._learned: BoundedCache[tuple[str, str, int], Learned] = BoundedCache(KEPT_DATABASES)
         self._by_words: dict[str, list[KnownQuestion]] = {}
         for pair in self.known:
             self._by_words.setdefault(fold_question(pair.question), []).append(pair)
@@ -88,14 +88,14 @@ class Lookup:
         with these words disagree, as for a name of both a city and a state. Raises DatabaseUnreadable.
         """
         for known in self._find_same(task):
-            if not known.found:
+            if known.is_own:
                 return self._respell(known, task)
-        if all(known.found for known in self.known):
+        if not any(known.is_own for known in self.known):
             return None
         if max(len(task.question), len(task.evidence)) > MAX_CHARS:  # the rest would not be compared
             return None
         exchanged = self._learn(task).exchange_values(task.question, task.evidence)
-        own = [(verified, is_proven) for verified, is_proven in exchanged if not verified.known.found]
+        own = [(verified, is_proven) for verified, is_proven in exchanged if verified.known.is_own]
         shapes = {query_shape(verified.sql, task.dialect) for verified, _ in own}
         proven = [verified for verified, is_proven in own if is_proven]
         return proven[-1] if proven and len(shapes) == 1 else None
@@ -160,17 +160,20 @@ class Lookup:
         yield from find_proposals(self._learn(task), task.question, task.evidence, self._coefficients)
 
     def _learn(self, task: SqlTask) -> "Learned":
+        return self._learn_from(self.known, task)
+
+    def _learn_from(self, known: tuple[KnownQuestion, ...], task: SqlTask) -> "Learned":
         # numpy and scipy are slow to import, and most commands never ask.
         from selection.lookup.learned import Learned
         from selection.lookup.texts import Source
 
-        key = (task.dialect, task.databases[0])
+        key = (task.dialect, task.databases[0], 0 if known is self.known else hash(known))
         with self._learning:
             if (learned := self._learned.get(key)) is None:
                 source = Source(
                     database=task.databases[0], dialect=task.dialect, pool=self._pool, budget=BudgetConfig()
                 )
-                learned = Learned(self.known, source)
+                learned = Learned(known, source)
                 self._learned.put(key, learned)
         return learned
 

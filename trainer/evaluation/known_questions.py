@@ -11,13 +11,9 @@ from selection.lookup import KnownQuestion, Lookup
 
 
 def known_questions(tasks: Iterable[SqlTask], found: Container[str] = ()) -> list[KnownQuestion]:
-    """The user's own questions with their gold queries, or those that a search found for the ids `found`. Made
-    questions are not what the user verified.
-    """
-    from selection.lookup import KnownQuestion
-
+    """The questions of the training file with their gold queries, or those that a search found for the ids `found`."""
     return [
-        KnownQuestion(question=task.question, sql=task.gold_sqls[0], evidence=task.evidence, found=task.id in found)
+        KnownQuestion(task.question, task.gold_sqls[0], task.evidence, found=task.id in found, made=task.made)
         for task in _list_own(tasks)
     ]
 
