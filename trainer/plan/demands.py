@@ -15,7 +15,7 @@ from trainer.plan.layout import Demand, Machine
 from trainer.plan.transfer import count_chunks, count_sent
 
 MORE_HOST = "take a machine with more host memory"
-EXECUTOR_MIB = {"sqlite": 14, "duckdb": 92, "postgres": 35, "mysql": 25}
+EXECUTOR_MIB = {"sqlite": 14, "duckdb": 92, "postgres": 35, "mysql": 28}
 """Memory of an executor process of each engine after a few queries, MiB
 (`quorum bench rewards measures=[engines]`)."""
 RAY_GIB = 0.45
