@@ -129,6 +129,7 @@ def test_what_the_installed_program_dumps_is_read(tmp_path, pool):
     ("content", "said"),
     [
         (b"", "it is empty"),
+        (b"-- dogs\rCREATE TABLE t (a INT);", "only comments"),
         (b"\x1f\x8b\x08", "gunzip"),
         ("SELECT 1".encode("utf-16"), "UTF-16"),
         (b"CREATE TABLE t (a TEXT);\n\nINSERT INTO t VALUES ('cut", "line 3 is never closed"),

@@ -56,8 +56,11 @@ def run_dump(path: str, connection: pymysql.Connection) -> None:
     with open(path, "rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
         loader = _Loader(connection, content)
         connection.autocommit(False)
+        statement = None
         for statement in split_statements(content):
             loader.run(statement)
+        if statement is None:
+            raise DumpUnfit("it holds only comments (a carriage return alone ends no line)")
         connection.commit()
         if _HEADER.search(content[:_END_BYTES]) and b"-- Dump completed" not in content[-_END_BYTES:]:
             logger.warning("%s lacks its last line, `-- Dump completed`: it may have been cut off", path)
