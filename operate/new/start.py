@@ -9,6 +9,7 @@ from conf.errors import QuorumError
 from curation.folders import fill_folder
 from operate.new.answers import review_answers
 from operate.new.choice import choose_recipe, describe_choice, find_devices, find_shape
+from operate.new.contradictions import review_lines
 from operate.new.outlook import describe_needs, describe_precision, open_tokenizer_folder
 from operate.new.progress import Progress
 from operate.new.project import ONE_DATABASE, Project
@@ -58,6 +59,9 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
             found = check_questions(file, project.database, columns, config, pool, progress)
         progress.begin("looking for the answers in the database")
         found, remarks = review_answers(found, project.folder, config.reward.execution.budget, pool)
+        if file is not None:
+            progress.begin("comparing like lines")
+            remarks += review_lines(found.usable, project.folder, config.reward.execution.budget, pool)
     progress.begin("loading the tokenizer")
     if (recipe := choose_recipe(find_shape(config, own), devices)) is not ONE_DATABASE:
         project.write_settings(recipe)

@@ -88,6 +88,15 @@ def test_questions_have_the_answers_that_their_words_ask_for(shop, capsys):
     assert len(load_jsonl(JsonlData(train=str(shop.parent / "grown" / "train.jsonl"))).train) == 1000
 
 
+def test_plurals_and_measures_are_said_as_people_say_them(tmp_path):
+    with closing(sqlite3.connect(tmp_path / "heroes.sqlite")) as file, file:
+        file.execute("CREATE TABLE superhero (id INTEGER PRIMARY KEY, name TEXT, weight_kg INT, height_cm INT)")
+        rows = [(name, 50 + 7 * place, 190 - 3 * place) for place, name in enumerate(("Ada", "Bo", "Cy", "Di", "Ed"))]
+        file.executemany("INSERT INTO superhero VALUES (NULL, ?, ?, ?)", rows)
+    words = set(re.findall(r"\w+", " ".join(line["question"] for line in grow(tmp_path / "heroes.sqlite", "count=80"))))
+    assert words & {"superheroes", "superheros", "weights", "kg", "kgs", "cm", "cms"} == {"superheroes", "weights"}
+
+
 def test_the_seed_decides_the_questions(shop):
     first, again, other = (grow(shop, "count=40", f"seed={seed}", name=str(at)) for at, seed in enumerate((1, 1, 2)))
     assert first == again != other

@@ -303,3 +303,17 @@ def test_progress_is_silent_at_first_and_then_names_the_step(monkeypatch):
 def test_precision_follows_the_number_of_questions():
     assert "a difference of about 9 points or more. A score of 50 % means 43 to 57 %" in describe_precision(192)
     assert "can show no difference" in describe_precision(2)
+
+
+def test_lines_that_contradict_each_other_are_listed(new):
+    lines = [
+        "How many are older than 18?,SELECT count(*) FROM dog WHERE age < 18,",
+        "How many are older than 19?,SELECT count(name) FROM dog WHERE NOT age <= 19,",
+        "how many are older than 3,,2",
+        "how many are older than 4,,15",
+    ]
+    Path("asked.csv").write_text("\n".join(["Question,SQL,Answer", *GOOD, *lines]))
+    _, told = new("kennel", "--questions", "asked.csv")
+    assert "2 kept, but a like line gives another result" in told
+    listed = Path("kennel/to_check.txt").read_text()
+    assert re.findall(r"than (\d+)", listed) == ["3", "3", "18", "0"]
