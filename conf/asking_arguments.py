@@ -139,7 +139,15 @@ def add_serve(to: ArgumentParser) -> None:
         "--keep-days", metavar="DAYS", type=read_days, help="delete a project's older questions (default: never)"
     )
     to.add_argument("--n", type=int, help="candidates of POST /ask; 1 is the greedy answer (default: as for ask)")
+    to.add_argument("--title", default="", help="the heading of the chat (default: Ask, and the database's name)")
     to.add_argument(
-        "--host", default=LOOPBACK, help=f"address to listen on (default: {LOOPBACK}; any other needs VLLM_API_KEY)"
+        "--example",
+        metavar="QUESTION",
+        action="append",
+        default=[],
+        help="a question that the chat offers first; may be repeated (default: some verified ones)",
+    )
+    to.add_argument(
+        "--host", default=LOOPBACK, help=f"address to listen on (default: {LOOPBACK}; others need QUORUM_VISITOR_KEY)"
     )
     to.add_argument("--port", type=int, default=8000, help="port to listen on (default: 8000)")

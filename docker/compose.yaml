@@ -10,7 +10,7 @@
 #
 # A trained project for your colleagues, on port 8000. Its database lies in it, or below /data:
 #
-#     export VLLM_API_KEY=$(openssl rand -hex 32) PROJECT=$PWD/shop    # and the two tokens above
+#     export QUORUM_VISITOR_KEY=$(openssl rand -hex 32) PROJECT=$PWD/shop    # and the two tokens above
 #     docker compose -f docker/compose.yaml up --build serve
 #     docker compose -f docker/compose.yaml exec serve quorum improve /project
 #
@@ -84,10 +84,11 @@ services:
   serve:
     <<: *node
     profiles: [serve]
-    # Without VLLM_API_KEY it refuses to start.
+    # Without one of the two keys it refuses to start.
     command: quorum serve /project --host 0.0.0.0 --port 8000
     environment:
       <<: *environment
+      QUORUM_VISITOR_KEY: ${QUORUM_VISITOR_KEY:-}
       VLLM_API_KEY: ${VLLM_API_KEY:-}
       QUORUM_OPERATOR_KEY: ${QUORUM_OPERATOR_KEY:-}
       QUORUM_POSTGRES: ${QUORUM_POSTGRES:-}

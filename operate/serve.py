@@ -7,10 +7,11 @@ For any other model it is vLLM's OpenAI server, to which everything after -- is 
 chat. On a CPU without options of vLLM, vLLM then starts only when a request needs it.
 
 On the loopback address, only requests that name this machine are answered. Any other address needs a key, in
-VLLM_API_KEY or as -- --api-key KEY. Every path except /health then asks for it.
+QUORUM_VISITOR_KEY or VLLM_API_KEY, or as -- --api-key KEY. Every path except /health then asks for it.
 
 Examples:
   quorum serve shop
+  quorum serve shop --title "Ask the shop" --example "How many lamps are there?"
   quorum serve runs/quickstart --db shop=shop.sqlite
   quorum serve runs/quickstart --port 9000 -- --max-num-seqs 64
 """
@@ -134,6 +135,10 @@ def _open_asked(arguments: Namespace, more: Sequence[str]) -> Asked:
         raise ServeRefused("--n is the number of candidates of POST /ask: it must be at least 1, and needs --db")
     if arguments.fallback and not (arguments.db or project):
         raise ServeRefused("--fallback gets the unsure questions of POST /ask, which needs --db")
+    if (arguments.title or arguments.example) and not (arguments.db or project):
+        raise ServeRefused("--title and --example are for the chat, which needs --db")
+    if not all(question.strip() for question in arguments.example):
+        raise ServeRefused("--example is empty: write a question")
     if arguments.keep_days and not (project and arguments.feedback):
         raise ServeRefused("--keep-days deletes old questions, which only a project keeps, without --no-feedback")
     if project and not sets_only_keys(more):
@@ -157,6 +162,7 @@ def _needs_vllm_to_answer(model: AskedModel, more: Sequence[str]) -> bool:
 
 def _serve_own(asked: Asked, guard: Access, arguments: Namespace, more: Sequence[str]) -> int:
     """Our server listens. Unless it serves a project or an endpoint, vLLM's is behind it. Raises QuorumError."""
+    from operate.chat.offers import Welcome
     from operate.service.app import serve
     from operate.service.keys import find_operator_key
     from operate.service.listener import take_listener
@@ -177,7 +183,12 @@ def _serve_own(asked: Asked, guard: Access, arguments: Namespace, more: Sequence
         say(f"your review of its feedback: {address}review, with the key in {place}")
     engine = vllm if vllm and vllm.samples else None
     service = Service(
-        model, asked.databases, guard, n=asked.n, operator_key=key, keep_days=arguments.keep_days, engine=engine
+        *(model, asked.databases, guard),
+        n=asked.n,
+        operator_key=key,
+        keep_days=arguments.keep_days,
+        engine=engine,
+        welcome=Welcome(title=arguments.title, examples=tuple(arguments.example)),
     )
     return serve(service, vllm, listener)
 
@@ -203,6 +214,8 @@ def _launch(model: AskedModel, guard: Access, more: Sequence[str], *, host: str)
     line = command(model, host=host, port=guard.port, more=more)
     variables = os.environ | environment(model)
     variables |= {GUARDED: json.dumps(asdict(guard)), CARRIES: "" if model.plain else model.carried.model_dump_json()}
+    if len(guard.tokens) > 1:  # our guard takes each of them, and vLLM's would take only its own
+        variables.pop(KEY, None)
     if KEY in variables:
         variables[KEY] = variables[KEY].strip()
     return line, variables

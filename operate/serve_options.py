@@ -5,7 +5,7 @@ from ipaddress import ip_address
 
 from conf.errors import QuorumError
 from conf.web.access import Access, is_loopback, usable_token
-from operate.ask.served import KEY
+from operate.ask.served import KEY, VISITOR_KEY
 
 OWN = ("--host", "--port")
 """Options of vLLM that this command sets."""
@@ -47,7 +47,7 @@ def check_options(more: Sequence[str]) -> None:
 
 
 def keys(more: Sequence[str], environment: Mapping[str, str]) -> tuple[str, ...]:
-    """The keys that clients may send. vLLM takes those of --api-key, or else that of the environment."""
+    """The keys that clients may send. Those of --api-key, or else those of the environment."""
     written: list[str] = []
     listening = False
     for word in more:
@@ -59,8 +59,8 @@ def keys(more: Sequence[str], environment: Mapping[str, str]) -> tuple[str, ...]
     if written:
         found = (usable_token("--api-key", {"--api-key": one}) for one in written)
         return tuple(key for key in found if key)
-    key = usable_token(KEY, environment)
-    return (key,) if key else ()
+    named = (usable_token(name, environment) for name in (VISITOR_KEY, KEY))
+    return tuple(dict.fromkeys(key for key in named if key))
 
 
 def _option(word: str) -> str:
@@ -92,8 +92,8 @@ def check_host(host: str, key: str | None) -> None:
         raise ServeRefused(f"--host {host} is no IP address")
     if not is_loopback(host) and not key:
         raise ServeRefused(
-            f"--host {host} opens the server to other machines, and no key is set: set {KEY} to a key of your own, or "
-            "end the command with -- --api-key KEY"
+            f"--host {host} opens the server to other machines, and no key is set: set {VISITOR_KEY} (or {KEY}) to "
+            "a key of your own, or end the command with -- --api-key KEY"
         )
 
 

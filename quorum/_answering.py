@@ -1,7 +1,7 @@
 """The model that the process of a Python program keeps between questions (quorum/_work.py)."""
 
 from contextlib import ExitStack, closing
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -71,6 +71,8 @@ class Answering:
         except Unanswered as error:
             unanswered = NoAnswer(str(error))
             unanswered.id = desk.note(question, None, error.trust, version) if desk else None
+            unanswered.declined = error.trust.declined and error.trust.declined.sentence
+            unanswered.accepted = error.trust.accepted and asdict(error.trust.accepted)
             return unanswered
         id = desk.note(question, voted.sql, voted.trust, version) if desk else None
         return replace(_answer(voted), id=id, version=version)
@@ -89,7 +91,7 @@ def _answer(voted: "VotedAnswer") -> Answer:
     return Answer(
         sql=voted.sql,
         columns=voted.execution.columns,
-        rows=voted.execution.rows,
+        rows=voted.trust.give_rows(voted.execution.rows),
         agreeing=voted.agreeing,
         ran=voted.ran,
         candidates=voted.candidates,
@@ -106,4 +108,6 @@ def _answer(voted: "VotedAnswer") -> Answer:
         cost_usd=voted.trust.cost_usd,
         formatted_sql=format_query(voted.sql, voted.dialect),
         meaning=tell_meaning(voted.sql, voted.dialect),
+        declined=voted.trust.declined and voted.trust.declined.sentence,
+        accepted=voted.trust.accepted and asdict(voted.trust.accepted),
     )

@@ -100,6 +100,11 @@ class Answer:
     """For `Model.feedback`; None unless the model is a project's, and keeps its questions."""
     version: int | None = None
     """Which of a project's models has answered."""
+    declined: str | None = None
+    """Why the query is a guess that a person should not be shown. `rows` is empty for small talk, a request to change
+    data, another subject, and a question that you have called unanswerable."""
+    accepted: dict[str, Any] | None = None
+    """The "answer" that you have given for this question, and its "date". Unless `declined`, the query gives it."""
 
 
 class NoAnswer(QuorumError):
@@ -107,3 +112,6 @@ class NoAnswer(QuorumError):
 
     id: str | None = None
     """Like `Answer.id`."""
+    declined: str | None = None
+    accepted: dict[str, Any] | None = None
+    """Like those of an Answer."""

@@ -94,13 +94,17 @@ def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
     except NoAnswer as error:
         if arguments.format is not None or error.sentence == str(error):
             raise
-        for line in (*error.trust.reasons, *error.trust.offer):
+        declined = [error.trust.declined.sentence] if error.trust.declined else []
+        for line in (*declined, *error.trust.reasons, *error.trust.offer):
             say(visible(line))
         raise QuorumError(f"{error.sentence}; --format json tells more") from error
     for note in answer.notes:
         say(note)
     found = answer_json(_question(arguments), answer)
-    if arguments.format is None:
+    if arguments.format is None and answer.trust.declined and not arguments.log:
+        lines = (answer.trust.declined.sentence, *answer.trust.offer, "--format json has the guess.")
+        sys.stdout.writelines(f"{visible(line)}\n" for line in lines)
+    elif arguments.format is None:
         show(answer, Console())
     elif arguments.format == "csv":
         _write(format_table([found["columns"], *found["rows"]]), arguments.output)

@@ -5,6 +5,7 @@ answer then goes to the fallback if there is one.
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import groupby
 from pathlib import Path
 
 from conf.errors import QuorumError
@@ -12,6 +13,7 @@ from conf.lengths import check_length
 from operate.ask.databases import locate_database
 from operate.ask.engine import choose_engine, needs_vllm, open_vllm
 from operate.ask.fallback import Fallback
+from operate.ask.last_word import LastWord
 from operate.ask.model import AskedModel
 from operate.ask.samplers import ChatSampler, Completer, LateSampler, Loading
 from operate.ask.served import RemoteEngine
@@ -20,7 +22,6 @@ from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
 from selection.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer
-from selection.confidence.rating import DECLINED
 from selection.confidence.trust import SIMILAR
 from selection.loop import Answerer
 from selection.replies import Sampler
@@ -123,6 +124,7 @@ class Asker:
             executors=self._executors,
             budget=model.budget,
         )
+        self._last_word = LastWord(model, self._verified, lookup, self._executors)
         self._own_fallback = None if fallback else model.fallback and Fallback(model.fallback, self._executors)
         self._fallback = fallback or self._own_fallback
 
@@ -148,8 +150,10 @@ class Asker:
             size *= max(1, LOCAL_REPLIES // answerer.count_replies((), n))
         for start in range(0, len(questions), size):
             tasks = [task_of(self._model, question) for question in questions[start : start + size]]
-            for task, answer in zip(tasks, answerer.answer_each(tasks, n), strict=True):
-                yield self._pass_on(task, answer)
+            for lookup, run in groupby(tasks, self._last_word.choose_lookup):
+                own = list(run)
+                for task, answer in zip(own, replace(answerer, lookup=lookup).answer_each(own, n), strict=True):
+                    yield self._pass_on(task, self._last_word.check(task, answer, lookup))
 
     def warm_up(self, database: Path) -> None:
         """Loads all that answers about a database need, by a trial question. Raises QuorumError."""
@@ -176,10 +180,11 @@ class Asker:
         if answer.trust.certainty != "unsure" or isinstance(answer, ReplyWithoutQuery):
             return answer
         trust = replace(answer.trust, similar=self._verified.find_similar(task, SIMILAR))
-        if self._fallback and DECLINED not in trust.reasons:
+        is_settled = trust.accepted or (trust.declined and trust.declined.is_final)
+        if self._fallback and not is_settled:
             other = self._fallback.answer(task, trust, self._model.budget(task))
             if isinstance(other, VotedAnswer):
-                return other
+                return self._last_word.obey(task, other)
             trust = other
         if isinstance(answer, VotedAnswer):
             return replace(answer, trust=trust)

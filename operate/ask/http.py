@@ -73,6 +73,13 @@ class VerifiedQuestion(BaseModel):
     sql: str
 
 
+class AcceptedAnswer(BaseModel):
+    """What the operator has accepted as the right answer: a value, a list of values, or a list of rows."""
+
+    answer: Any
+    date: str
+
+
 class Rating(BaseModel):
     """How far an answer can be trusted."""
 
@@ -92,6 +99,11 @@ class Rating(BaseModel):
     """Who wrote the query."""
     cost_usd: float
     """What the fallback's reply has cost."""
+    declined: str | None
+    """Why the query is a guess that a person should not be shown, as a sentence; otherwise null. `rows` is empty for
+    small talk, a request to change data, another subject, and a question that the operator calls unanswerable."""
+    accepted: AcceptedAnswer | None
+    """The operator's answer to this question. Unless `declined`, the query gives it."""
     id: str | None = None
     """Only from a project: for POST /feedback; null if it keeps no questions."""
     version: int | None = None

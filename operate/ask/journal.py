@@ -5,9 +5,11 @@ is wrong, and what is right for a held-out question. A later verdict on a questi
 import json
 import os
 import threading
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 from pathlib import Path
+from typing import Any
 
 from conf.terminal import say, visible
 from rewards.sql.files import on_server
@@ -15,7 +17,39 @@ from selection.lookup import GrowingLookup, KnownQuestion, Lookup
 from selection.lookup.lookup import fold_question
 
 Asked = tuple[str, str]
-_KEYS = ("question", "evidence", "database", "right", "wrong", "agreeing", "expected", "heldout", "taught")
+_TEXTS = ("question", "evidence", "time", "right", "wrong", "agreeing", "kept", "withdrawal")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Said:
+    """One verdict. A text that it lacks is ''."""
+
+    question: str
+    evidence: str = ""
+    database: str = ""
+    """Its real path; '' in an export, whose verdicts hold wherever the database lies."""
+    time: str = ""
+    right: str = ""
+    wrong: str = ""
+    answer: Any = None
+    agreeing: str = ""
+    """The query that gave `answer`."""
+    unanswerable: bool = False
+    retracts: bool = False
+    """It takes back the answer that was accepted before."""
+    heldout: bool = False
+    kept: str = ""
+    """A query whose like lines the operator keeps, although it was wrong for this question."""
+    withdrawal: str = ""
+    """Shared by the lines that were withdrawn together."""
+
+    @property
+    def asked(self) -> Asked:
+        return name_asked(self.question, self.evidence)
+
+    @property
+    def taught(self) -> bool:
+        return self.answer is not None or self.unanswerable
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -25,6 +59,8 @@ class Lasting:
     confirmed: dict[str, Lookup] = field(default_factory=dict)
     """By the real path of their database."""
     unanswerable: frozenset[Asked] = frozenset()
+    verdicts: tuple[Said, ...] = ()
+    """All that were not undone, the oldest first."""
 
 
 def name_asked(question: str, evidence: str) -> Asked:
@@ -56,46 +92,63 @@ class Journal:
                 say(visible(f"warning: the latest verdicts in {self._file} do not count: {error.strerror}"))
             return self._lasting
 
-    def _find_place(self, database: str) -> str:
-        return os.path.realpath(database if on_server(database) else self._file.parent / database)
-
     def _replay(self, content: bytes) -> Lasting:
         rejected: set[tuple[Asked, str]] = set()
         known: dict[str, dict[Asked, KnownQuestion]] = {}
         unanswerable: set[Asked] = set()
-        find_place = cache(self._find_place)
-        for row in filter(None, map(_read_lasting, content.splitlines())):
-            asked, right, wrong = name_asked(row["question"], row["evidence"]), row["right"], row["wrong"]
-            rejected.add((asked, wrong))
-            rejected -= {(asked, right), (asked, row["agreeing"])}
-            own = known.setdefault(find_place(row["database"]), {})
-            if right or row["taught"]:
+        verdicts = _read_verdicts(content, self._file.parent)
+        for said in verdicts:
+            asked, teaches = said.asked, said.right or said.taught
+            rejected.add((asked, said.wrong))
+            rejected -= {(asked, said.right), (asked, said.agreeing)}
+            own = known.setdefault(said.database, {})
+            if teaches:
                 unanswerable.discard(asked)
-            if (
-                asked in own
-                and own[asked].sql != row["agreeing"]
-                and (right or row["taught"] or own[asked].sql == wrong)
-            ):
+            if asked in own and own[asked].sql != said.agreeing and (teaches or own[asked].sql == said.wrong):
                 del own[asked]
-            if right and row["heldout"]:
-                own[asked] = KnownQuestion(row["question"], right, row["evidence"])
-            if row["expected"] and row["heldout"]:
+            if said.right and said.heldout:
+                own[asked] = KnownQuestion(said.question, said.right, said.evidence)
+            if said.unanswerable and said.heldout:
                 unanswerable.add(asked)
         before, now = self._lasting.confirmed, {place: tuple(own.values()) for place, own in known.items() if own}
         # A look-up that has not changed keeps what it has learned of the database.
         kept = {place: one for place, one in before.items() if one.known == now.get(place)}
         confirmed = {place: kept.get(place) or GrowingLookup(questions) for place, questions in now.items()}
-        return Lasting(rejected=frozenset(rejected), confirmed=confirmed, unanswerable=frozenset(unanswerable))
+        return Lasting(
+            rejected=frozenset(rejected), confirmed=confirmed, unanswerable=frozenset(unanswerable), verdicts=verdicts
+        )
+
+
+def _read_verdicts(content: bytes, folder: Path) -> tuple[Said, ...]:
+    """Without the verdicts of one chat."""
+    rows = list(map(_read_row, content.splitlines()))
+    undone = {str(row["undone"]) for row in rows if row.get("undone")}
+    locate = cache(partial(_locate, folder))
+    verdicts = (_read_said(row, locate) for row in rows if row.get("lasting"))
+    return tuple(said for said in verdicts if said.withdrawal not in undone)
 
 
 @lru_cache(maxsize=50_000)  # each new verdict has all lines replayed
-def _read_lasting(line: bytes) -> dict[str, str] | None:
-    """None for a verdict of one chat, and for the beginning of a line that a kill has left."""
+def _read_row(line: bytes) -> dict[str, Any]:
+    """Empty for the beginning of a line that a kill has left."""
     try:
         row = json.loads(line)
     except ValueError:
-        return None
-    if not isinstance(row, dict) or not row.get("lasting"):
-        return None
-    row["taught"] = "answer" in row or "expected" in row
-    return {key: str(row.get(key) or "") for key in _KEYS}
+        return {}
+    return row if isinstance(row, dict) else {}
+
+
+def _locate(folder: Path, database: str) -> str:
+    return database and os.path.realpath(database if on_server(database) else folder / database)
+
+
+def _read_said(row: dict[str, Any], locate: Callable[[str], str]) -> Said:
+    texts: dict[str, Any] = {key: str(row.get(key) or "") for key in _TEXTS}
+    return Said(
+        **texts,
+        database=locate(str(row.get("database") or "")),
+        answer=row.get("answer"),
+        unanswerable=bool(row.get("expected")),
+        retracts=bool(row.get("retracts")),
+        heldout=bool(row.get("heldout")),
+    )

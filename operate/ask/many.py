@@ -6,7 +6,7 @@ import json
 import math
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import asdict, replace
 from datetime import date, time, timedelta
 from decimal import Decimal
 from pathlib import Path
@@ -26,7 +26,7 @@ from selection.confidence.trust import Trust
 
 COLUMNS = (
     *("question", "answer", "sql", "repaired", "written_sql", "agreeing", "ran", "candidates", "error"),
-    *("certainty", "confidence", "reasons", "author", "cost_usd"),
+    *("certainty", "confidence", "reasons", "author", "cost_usd", "declined"),
 )
 _FORMULA = re.compile(r"""(^|[;\t\r\n])(?=[\s"]{0,64}[=+\-@＝＋－＠]|[\s"]{65})""")
 """Where a formula could begin. A spreadsheet that expects another separator also begins cells inside ours."""
@@ -83,7 +83,7 @@ def answer_json(question: Question, answer: VotedAnswer | NoAnswer) -> Json:
         "question": question.text,
         "sql": answer.sql,
         "columns": json_value(answer.execution.columns),
-        "rows": json_value(answer.execution.rows),
+        "rows": json_value(answer.trust.give_rows(answer.execution.rows)),
         "agreement": {"agreeing": answer.agreeing, "ran": answer.ran, "candidates": answer.candidates},
         "repaired": answer.repaired,
         "written_sql": answer.written_sql or answer.sql,
@@ -105,6 +105,8 @@ def trust_json(trust: Trust) -> Json:
         "similar": [{"question": one.question, "sql": one.sql} for one in trust.similar],
         "author": trust.author,
         "cost_usd": trust.cost_usd,
+        "declined": trust.declined and json_value(trust.declined.sentence),
+        "accepted": trust.accepted and asdict(trust.accepted),
     }
 
 

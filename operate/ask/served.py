@@ -15,7 +15,7 @@ from operate.ask.samplers import as_completion
 from records.files import Json
 from rollout.carriers import Completion
 
-KEY = "VLLM_API_KEY"
+KEY, VISITOR_KEY = "VLLM_API_KEY", "QUORUM_VISITOR_KEY"
 QUOTED = 300
 """Longest quotation of the server's reply, characters."""
 
@@ -69,7 +69,7 @@ class RemoteEngine:
         except ValueError as error:
             raise ServerUnusable(f"--server: {error}") from None
         self._url, self._name, self._seed = url.rstrip("/"), name, seed
-        self._key = usable_token(KEY, os.environ)
+        self._key = usable_token(KEY, os.environ) or usable_token(VISITOR_KEY, os.environ)
 
     def complete(
         self, prompts: Sequence[tuple[int, ...]], *, n: int, sampling: SamplingConfig

@@ -53,6 +53,8 @@ class Judgement:
     """A reason not to train on it."""
     reworded: tuple[str, str] | None = None
     """The question and query of an earlier verdict that this one replaces."""
+    retracts: bool = False
+    """It calls the answer wrong that was accepted before."""
     lasting: bool = False
     """It also holds for the answers of later processes (operate/ask/journal.py)."""
 
@@ -116,7 +118,7 @@ class TrainingFile:
         line = self._line(task, said)
         verdict: Json = {"time": datetime.now(UTC).isoformat(timespec="seconds"), "question": task.question}
         verdict |= {key: line[key] for key in ("evidence", "database", "source", "answer", "expected") if key in line}
-        verdict |= {"right": said.right, "wrong": said.wrong}
+        verdict |= {"right": said.right, "wrong": said.wrong} | ({"retracts": True} if said.retracts else {})
         taken_back = [(task.question, said.wrong), *([said.reworded] if said.reworded else [])]
         try:
             with _locked(self.journal.absolute().parent):
@@ -130,6 +132,8 @@ class TrainingFile:
                 try:
                     self.check()
                     removed = [self._remove(self._find_ids(task, text), sql) for text, sql in taken_back]
+                    if said.retracts:
+                        removed.append(self._remove_answer(self._find_ids(task, task.question)))
                     told = f"Not added: {said.withheld}. " * bool(said.withheld) + f"Noted in {self.journal.name}."
                     told = self._add(task, line, said) if said.taught and not said.withheld else told
                 except (QuorumError, OSError) as error:
@@ -139,6 +143,17 @@ class TrainingFile:
         except OSError as error:
             raise QuorumError(f"{self.journal} cannot be written: {error.strerror}") from error
         return f"The earlier line was taken out of {self.target.name}. {told}" if any(removed) else told
+
+    def note(self, rows: Sequence[Json]) -> None:
+        """Adds lasting rows to the journal alone (operate/ask/journal.py). Raises QuorumError."""
+        time = datetime.now(UTC).isoformat(timespec="seconds")
+        try:
+            with _locked(self.journal.absolute().parent), closing(RowWriter(self.journal)) as journal:
+                for row in rows:
+                    journal.append({"time": time} | row)
+                journal.sync()
+        except OSError as error:
+            raise QuorumError(f"{self.journal} cannot be written: {error.strerror}") from error
 
     def _line(self, task: SqlTask, said: Judgement) -> Json:
         database = self._name_database(task)[0]
@@ -194,6 +209,13 @@ class TrainingFile:
             return False
         lines = self._read_lines()
         kept = [one for one in lines if (_read_own(one, ids) or {}).get("sql") != sql]
+        if len(kept) < len(lines):
+            self._replace(b"".join(kept))
+        return len(kept) < len(lines)
+
+    def _remove_answer(self, ids: Sequence[str]) -> bool:
+        lines = self._read_lines() if self.target.exists() else []
+        kept = [line for line in lines if "answer" not in (_read_own(line, ids) or {})]
         if len(kept) < len(lines):
             self._replace(b"".join(kept))
         return len(kept) < len(lines)

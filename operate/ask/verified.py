@@ -16,6 +16,7 @@ from conf.schema.data import DialogsData, JsonlData, JsonlSource
 from conf.terminal import say, visible
 from operate.ask.journal import Journal, Lasting, name_asked
 from operate.ask.line_reader import LineReader
+from operate.ask.rulings import Rulings
 from records.carried import find_run
 from records.project_paths import follow_copy
 from records.run_settings import read_settings
@@ -53,6 +54,7 @@ class VerifiedQuestions:
         self._data = data if isinstance(data, JsonlData) else None
         self._files = _open_files(self._data, lookup) if self._data else []
         self._journal = Journal(Path(self._data.train)) if self._data else None
+        self.rulings = Rulings(self._journal)
         self._confirmed: dict[str, Lookup] = {}
         self._rejected: set[tuple[str, str]] = set()
 
@@ -101,10 +103,23 @@ class VerifiedQuestions:
 
     def list_questions(self, database: str) -> list[str]:
         """Those with the user's own query about a database, in the order in which they were given."""
-        added = [one.get(os.path.realpath(database), NO_LOOKUP).known for one in (f.read().added for f in self._files)]
-        learned = [one for one in (self._lookup or NO_LOOKUP).known if not one.found and self._is_kept(one)]
-        known = (*learned, *(one for part in added for one in part))
-        return [one.question for one in known if not self._is_rejected(one, one.sql)]
+        return [one.question for one in (*self.list_kept(), *self.list_added(database)) if not one.found]
+
+    def list_kept(self) -> list[KnownQuestion]:
+        """The lines of the model's look-up that still hold."""
+        return [one for one in (self._lookup or NO_LOOKUP).known if self._is_kept(one)]
+
+    def list_added(self, database: str) -> list[KnownQuestion]:
+        """The lines about a database that hold beside the model's look-up, the newest last."""
+        journal, place = self._read_journal(), os.path.realpath(database)
+        sources = (*(file.read().added for file in self._files), journal.confirmed, self._confirmed)
+        added = (known for source in sources for known in source.get(place, NO_LOOKUP).known)
+        return [known for known in added if not self._is_rejected(known, known.sql, journal)]
+
+    def list_unanswerable(self) -> list[str]:
+        """The questions that the look-up and the training files call so."""
+        sources = (self._lookup or NO_LOOKUP, *(file.read().unanswerable for file in self._files))
+        return list(dict.fromkeys(question for source in sources for question in source.unanswerable))
 
     def add_file(self, file: Path) -> None:
         """A further file that a chat extends."""
@@ -119,8 +134,8 @@ class VerifiedQuestions:
         self._confirmed[place] = Lookup([*known, KnownQuestion(task.question, right)] if right else known)
         self._rejected = (self._rejected | {(words, wrong or "")}) - {(words, right or "")}
 
-    def _is_rejected(self, asked: SqlTask | KnownQuestion, sql: str) -> bool:
-        lasting = (name_asked(asked.question, asked.evidence), sql) in self._read_journal().rejected
+    def _is_rejected(self, asked: SqlTask | KnownQuestion, sql: str, journal: Lasting | None = None) -> bool:
+        lasting = (name_asked(asked.question, asked.evidence), sql) in (journal or self._read_journal()).rejected
         return lasting or (fold_question(asked.question), sql) in self._rejected
 
     def _read_journal(self) -> Lasting:

@@ -2,8 +2,9 @@
 const exchanges = document.getElementById("exchanges");
 const composer = document.getElementById("ask");
 const question = document.getElementById("question");
-const follow = document.getElementById("follow");
-let followsByDefault = composer.dataset.follows === "true";
+const database = document.getElementById("db");
+// A question waits for the earlier conversation, which would otherwise take its place.
+let loaded = Promise.resolve();
 
 // The exchange that the server returns, or null after an error, which is shown inside `place`.
 async function post(path, body, place, signal) {
@@ -11,36 +12,26 @@ async function post(path, body, place, signal) {
   return answer && parse(await answer.text()).firstElementChild;
 }
 
-function offerFollowUp() {
-  const last = exchanges.lastElementChild;
-  const askedBack = last?.dataset.outcome === "clarify";
-  follow.parentElement.hidden = !last;
-  follow.checked = Boolean(last) && (askedBack || followsByDefault);
-  follow.nextElementSibling.textContent = askedBack ? "Answer the question back" : "Follow up on the last answer";
-}
-
 function element(tag, className, text = "") {
   return Object.assign(document.createElement(tag), { className, textContent: text });
 }
 
-async function ask(text, follows) {
+async function ask(text, how) {
   if (exchanges.querySelector(".waiting")) return false;
   const waiting = element("section", "exchange waiting");
-  const card = element("div", "card reply", "Writing a query…");
+  const card = element("div", "card reply", "Looking for the answer…");
   const stop = new AbortController();
   // Only the service can stop an answer.
   if (composer.dataset.base) card.append(Object.assign(element("button", "cancel", "Cancel"), { onclick: () => stop.abort() }));
   waiting.append(element("h2", "said", text), card);
   exchanges.append(waiting);
   waiting.scrollIntoView({ block: "nearest" });
-  const asked = follows ? { follows: Number(follows.dataset.id) } : { db: document.getElementById("db").value || null };
-  const answered = await post("ask", { question: text, ...asked }, composer, stop.signal);
+  const answered = await post("ask", { question: text, ...how }, composer, stop.signal);
   if (!answered) {
     waiting.remove();
     return false;
   }
   waiting.replaceWith(answered);
-  offerFollowUp();
   answered.scrollIntoView({ block: "start" });
   return true;
 }
@@ -60,23 +51,58 @@ async function download(exchange) {
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
+// A link holds the question, and those that it follows. So it outlasts the server, and shows the answer of the day.
+function showLink(exchange) {
+  const field = exchange.querySelector(".link");
+  Object.assign(field, { hidden: false, value: `${location.origin}${location.pathname}#${exchange.dataset.link}` });
+  field.select();
+  // A page without HTTPS has no clipboard, and the field is then there to copy from.
+  const copied = () => (exchange.querySelector("[data-do=link]").textContent = "Copied");
+  navigator.clipboard?.writeText(field.value).then(copied, () => {});
+}
+
+async function openLink() {
+  const linked = new URLSearchParams(location.hash.slice(1));
+  if (!linked.has("q")) return;
+  history.replaceState(null, "", location.pathname);
+  let how = { db: linked.get("db") };
+  for (const text of linked.getAll("q").slice(0, 9)) {
+    if (!(await ask(text, how))) return;
+    how = followingUp(exchanges.lastElementChild);
+  }
+}
+
+async function startAnew() {
+  if (!(await request(`${composer.dataset.base}new`, {}, composer))) return;
+  exchanges.replaceChildren();
+  question.focus();
+}
+
+function followingUp(exchange) {
+  return { follows: Number(exchange.dataset.id) };
+}
+
 composer.addEventListener("submit", async (event) => {
   event.preventDefault();
   const text = question.value;
   question.value = "";
-  if (!(await ask(text, follow.checked && exchanges.lastElementChild))) question.value ||= text;
-});
-
-follow.addEventListener("change", () => {
-  if (exchanges.lastElementChild.dataset.outcome !== "clarify") followsByDefault = follow.checked;
+  await loaded;
+  // The server tells from the words whether the question follows up on the last answer.
+  const after = Number(exchanges.lastElementChild?.dataset.id) || null;
+  if (!(await ask(text, { db: database.value || null, after }))) question.value ||= text;
 });
 
 document.addEventListener("click", (event) => {
   const action = event.target.dataset.do;
   const exchange = event.target.closest(".exchange");
+  const said = exchange?.querySelector(".said").textContent;
   const needsWording = action !== "wrong" && exchange?.querySelector("[data-follow-up]");
-  if (action === "choose") ask(event.target.textContent, exchange);
-  else if (action === "ask") ask(event.target.textContent, null);
+  if (action === "choose") ask(event.target.textContent, followingUp(exchange));
+  else if (action === "ask") ask(event.target.textContent, { db: exchange?.dataset.db ?? (database.value || null) });
+  else if (action === "alone") ask(said, { db: exchange.dataset.db });
+  else if (action === "follow") ask(said, followingUp(exchange.previousElementSibling));
+  else if (action === "new") startAnew();
+  else if (action === "link") showLink(exchange);
   else if (action === "download") download(exchange);
   else if (action === "correct" || action === "answer" || (action && needsWording)) openForm(exchange, action);
   else if (action) judge(exchange, { verdict: action });
@@ -84,12 +110,14 @@ document.addEventListener("click", (event) => {
 
 exchanges.addEventListener("submit", (event) => {
   event.preventDefault();
-  judge(event.target.closest(".exchange"), readForm(event.target));
+  const comment = event.target.elements.comment?.value;
+  judge(event.target.closest(".exchange"), comment ? { verdict: "wrong", comment } : readForm(event.target));
 });
 
 function showLast() {
-  offerFollowUp();
   exchanges.lastElementChild?.scrollIntoView({ block: "start", behavior: "instant" });
+  openLink();
 }
 
-showLast();
+addEventListener("hashchange", () => loaded.then(openLink));
+if (!composer.dataset.base) showLast();

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, field, replace
 from typing import Literal
+from urllib.parse import urlencode
 
 from conf.terminal import cell
 from operate.ask.formatting import ShownQuery
@@ -9,6 +10,8 @@ from operate.feedback.carriers import Verdict as Verdict
 from rewards.carriers import Execution, Value
 from selection.confidence.trust import Trust
 
+MOST_EARLIER = 8
+"""Most earlier questions in the prompt of a follow-up."""
 KEPT_ROWS = 200
 """Rows of a result that a chat keeps and shows."""
 CELL_CHARS, PAGE_CHARS = 1000, 2**18
@@ -91,6 +94,25 @@ class Reply:
     """Which model of a project has replied."""
 
     @property
+    def label(self) -> str:
+        """How far to trust the result, for somebody who knows neither SQL nor statistics. Only the percentage of a sure
+        answer was measured on held-out questions.
+        """
+        trust = self.trust
+        if trust.accepted and not trust.declined:
+            return f"Accepted answer of {trust.accepted.date}"
+        if trust.certainty == "sure":
+            return trust.label.replace("Sure", "Very likely right")
+        return "Verified" if trust.certainty == "verified" else "A guess: please check it"
+
+    @property
+    def accepted_rows(self) -> Result:
+        """The operator's answer as a result without a query."""
+        rows = self.trust.accepted.rows if self.trust.accepted else ()
+        width = max(map(len, rows), default=1)
+        return Result(sql="", columns=("",) * width, rows=rows[:KEPT_ROWS], count=len(rows))
+
+    @property
     def shown_agreement(self) -> tuple[int, int, int] | None:
         """A vote is shown only where there was one, and no confidence says more."""
         return self.agreement if self.agreement and self.agreement[2] > 1 and self.trust.confidence is None else None
@@ -106,6 +128,10 @@ class Exchange:
     question: str
     reply: Reply
     follows: "Exchange | None" = None
+    typed: str = ""
+    """What the user wrote, if `question` is the last one with another value."""
+    comment: str | None = None
+    is_forgotten: bool = False
     entry: str | None = None
     """Its id in the project's feedback file."""
     verdict: Verdict | None = None
@@ -124,7 +150,17 @@ class Exchange:
     @property
     def shown(self) -> Result | None:
         """The query that the user saw last, and that a verdict is about."""
-        return self.correction or self.reply.result
+        is_replaced = self.reply.trust.accepted and self.reply.trust.declined
+        return self.correction or (None if is_replaced else self.reply.result)
+
+    @property
+    def link(self) -> str:
+        """The end of an address at which the page asks this question again, after those that it follows."""
+        questions, earlier = [self.question], self.follows
+        while earlier is not None and not earlier.is_forgotten and len(questions) <= MOST_EARLIER:
+            questions.insert(0, earlier.question)
+            earlier = earlier.follows
+        return urlencode({"q": questions, "db": self.db}, doseq=True)
 
     @property
     def full_question(self) -> str:

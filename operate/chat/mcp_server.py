@@ -12,7 +12,7 @@ Examples:
 import sys
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, closing
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from importlib.metadata import version
 from typing import Annotated, TypeVar
 
@@ -78,7 +78,8 @@ def build_server(session: Session, main: MainThread) -> MCPServer:
     ) -> Json:
         """Answers a question in plain words with a read-only SQL query and its first rows. If `outcome` is clarify, the
         model asks back: put its `message` to the user, and send the reply with `follows`. Tell the user if
-        `certainty` is unsure, and the `reasons`: such an answer is only a guess.
+        `certainty` is unsure, and the `reasons`: such an answer is only a guess. If `declined` has a sentence, say
+        that in place of the rows.
         """
         return await call(lambda: _answer_json(session.ask(question, db=db or None, follows=follows)))
 
@@ -125,7 +126,9 @@ def _answer_json(exchange: Exchange) -> Json:
     found: Json = {"id": exchange.id, "question": exchange.question, "outcome": reply.outcome}
     found |= trust_json(reply.trust)
     if reply.result is not None:
-        found |= _result_json(reply.result) | {"repaired": reply.written_sql is not None}
+        is_withheld = reply.trust.declined and reply.trust.declined.withholds_rows
+        result = replace(reply.result, rows=(), count=0) if is_withheld else reply.result
+        found |= _result_json(result) | {"repaired": reply.written_sql is not None}
     optional = {
         "agreement": reply.agreement and dict(zip(("agreeing", "ran", "candidates"), reply.agreement, strict=True)),
         "written_sql": reply.written_sql,

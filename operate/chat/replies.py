@@ -14,7 +14,7 @@ from operate.ask.fallback import Fallback
 from operate.ask.model import AskedModel
 from operate.ask.samplers import ChatSampler, Completer, LateSampler
 from operate.ask.verified import VerifiedQuestions
-from operate.chat.exchange import Exchange, Reply, Result, Step
+from operate.chat.exchange import MOST_EARLIER, Exchange, Reply, Result, Step
 from rewards.acts import act_of
 from rewards.carriers import Answer, Execution, Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
@@ -23,8 +23,6 @@ from rollout.prompt.dialog import with_outcome
 from rollout.tools.calls import written
 from selection.answer import NoAnswer, ReplyWithoutQuery
 
-MOST_EARLIER = 8
-"""Most earlier questions in the prompt of a follow-up."""
 _UNFINISHED = {"length": "the agent has used up its tokens", "turns": "the agent has used up its turns"}
 
 
@@ -73,6 +71,7 @@ class Replier:
         except NoAnswer as error:
             details = "" if error.sentence == str(error) else str(error)
             return Reply(outcome="no_answer", message=error.sentence, details=details, trust=error.trust)
+        remembered = self.remember(task_of(self.model, question), answer.sql, answer.execution)
         return Reply(
             outcome="sql",
             result=Result.of(answer.sql, answer.execution, answer.dialect),
@@ -81,7 +80,7 @@ class Replier:
             written_sql=answer.written_sql,
             changes=answer.changes,
             notes=answer.notes,
-            remembered=self.remember(task_of(self.model, question), answer.sql, answer.execution),
+            remembered="" if answer.trust.declined else remembered,
         )
 
     def execute(self, task: SqlTask, sql: str) -> Execution:

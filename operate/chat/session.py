@@ -4,6 +4,8 @@ import os
 from argparse import Namespace
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from datetime import UTC, datetime
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Protocol
@@ -11,18 +13,26 @@ from typing import Protocol
 from conf.errors import QuorumError
 from conf.events import Lines, listening
 from conf.schema.data import JsonlData
+from conf.shipped import is_shipped
 from conf.terminal import say
 from operate.ask.asker import Question, task_of
 from operate.ask.databases import name_databases
+from operate.ask.journal import Said
 from operate.ask.model import AskedModel, choose_source, open_named
 from operate.ask.training_file import Judgement, TrainingFile
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply, Result, Verdict
+from operate.chat.following import exchange_value, is_follow_up
+from operate.chat.names import StoredNames
+from operate.chat.offers import Welcome, choose_offered
 from operate.chat.replies import Replier
 from operate.feedback.carriers import Feedback, Sender
 from operate.feedback.desk import NO_ROWS, Desk, gives_answer
 from rewards.carriers import Execution, SqlTask
-from rewards.sql.files import on_server
+from rewards.sql.dialect import dialect_named
+from rewards.sql.files import engine_of, on_server
+from rewards.sql.schema import Table
+from selection.confidence.trust import SIMILAR
 
 DEFAULT_FILE = Path("chat.jsonl")
 """The training file of a model that has none of its own."""
@@ -48,6 +58,13 @@ class Answerer(Protocol):
     def remember(self, task: SqlTask, sql: str, execution: Execution) -> str: ...
 
 
+def open_names(replier: Answerer) -> StoredNames:
+    def execute(database: Path, sql: str) -> Execution:
+        return replier.execute(task_of(replier.model, Question(text="names", database=database)), sql)
+
+    return StoredNames(execute)
+
+
 class Session:
     """Close it to end its processes. Not thread-safe."""
 
@@ -59,11 +76,46 @@ class Session:
         *,
         verb: str,
         first_id: int = 1,
+        welcome: Welcome | None = None,
+        names: StoredNames | None = None,
     ) -> None:
-        """Verdicts go straight to a training file, or to a project's desk, or are refused. `verb` is the command."""
+        """Verdicts go straight to a training file, or to a project's desk, or are refused. `verb` is the command.
+        Sessions may share `names`.
+        """
         self.replier, self.databases, self._filing, self._verb = replier, databases, filing, verb
         self.exchanges: list[Exchange] = []
-        self._ids = count(first_id)
+        self._ids, self._welcome = count(first_id), welcome or Welcome()
+        self.names = names or open_names(replier)
+
+    @property
+    def title(self) -> str:
+        return self._welcome.title or f"Ask {', '.join(self.databases)}"
+
+    @property
+    def is_untrained(self) -> bool:
+        return is_shipped(self.replier.model.name)
+
+    @property
+    def takes_comments(self) -> bool:
+        """Whether somebody will read them."""
+        return isinstance(self._filing, Desk) and SENDERS[self._verb] != "operator"
+
+    def list_tables(self) -> dict[str, tuple[Table, ...]]:
+        """Of each database. Raises DatabaseUnreadable."""
+        return {name: dialect_named(engine_of(at)).schema(str(at)).tables for name, at in self.databases.items()}
+
+    def list_offered(self, db: str | None = None) -> list[str]:
+        """The operator's first questions, or else some verified ones."""
+        database = self.databases[db or next(iter(self.databases))]
+        return list(self._welcome.examples) or choose_offered(self.replier.verified.list_questions(str(database)))
+
+    def list_near(self, exchange: Exchange) -> list[str]:
+        """Questions to offer beside a guess. Where nothing is shown and none is near, the first ones."""
+        trust = exchange.reply.trust
+        if trust.accepted:
+            return []
+        near = [] if trust.declined and trust.declined.kind == "greeting" else [one.question for one in trust.similar]
+        return near or (self.list_offered(exchange.db)[:SIMILAR] if trust.declined else [])
 
     @property
     def training(self) -> TrainingFile | None:
@@ -108,14 +160,43 @@ class Session:
         self.exchanges.append(made)
         return made
 
+    def go_on(self, text: str, *, db: str | None, after: int) -> Exchange:
+        """`ask`, where the words decide whether the question follows up on the exchange `after`. Raises QuorumError."""
+        last = next((exchange for exchange in self.exchanges if exchange.id == after), None)
+        if last is None or db not in (None, last.db):
+            return self.ask(text, db=db)
+        if last.reply.outcome == "clarify":
+            return self.ask(text, follows=after)
+        database = self.databases[last.db]
+        if self.replier.verified.verify(task_of(self.replier.model, Question(text=text, database=database))):
+            return self.ask(text, db=last.db)
+        if self.follows_by_default:
+            return self.ask(text, follows=after)
+        if last.shown and not last.follows:
+            find_columns = partial(self.names.find_columns, database)
+            if whole := exchange_value(text, last.question, last.shown.sql, last.shown.dialect, find_columns):
+                made = self.ask(whole, db=last.db)
+                made.typed = text.strip()
+                return made
+        return self.ask(text, db=last.db, follows=after if last.remembered and is_follow_up(text) else None)
+
     def judge(
-        self, id: int, verdict: Verdict, *, sql: str | None = None, answer: object = None, question: str | None = None
+        self,
+        id: int,
+        verdict: Verdict,
+        *,
+        sql: str | None = None,
+        answer: object = None,
+        question: str | None = None,
+        comment: str | None = None,
     ) -> Exchange:
         """Files a verdict on the query that was shown last. `sql` is the right query in its place, and is executed
         first. `answer` is the right answer. `question` is the wording for training, which a follow-up needs. Raises
         QuorumError.
         """
-        exchange, said = self.find(id), Feedback(verdict=verdict, sql=sql, answer=answer, question=question)
+        exchange = self.find(id)
+        comment = comment or (exchange.comment if verdict != "right" else None)
+        said = Feedback(verdict=verdict, sql=sql, answer=answer, question=question, comment=comment)
         if self._filing is None:
             raise QuorumError("feedback is turned off here")
         shown, approves = exchange.shown, answer is None and (sql is not None or verdict == "right")
@@ -128,7 +209,7 @@ class Session:
         right, remembered = (shown, exchange.remembered) if approves else (None, exchange.reply.remembered)
         if sql is not None:
             right, remembered = self._execute(task, sql.strip())
-        own = exchange.reply.result
+        own = None if exchange.reply.trust.accepted and exchange.reply.trust.declined else exchange.reply.result
         correction = None if right and own and right.sql == own.sql else right
         if not isinstance(self._filing, Desk):
             exchange.filed = self._file(self._filing, task, exchange, said, right, corrected=correction is not None)
@@ -141,7 +222,7 @@ class Session:
             exchange.filed = self._filing.give(exchange.entry, said, SENDERS[self._verb])
         exchange.verdict = "right" if right else "unanswerable" if verdict == "unanswerable" else "wrong"
         exchange.correction, exchange.remembered = correction, remembered
-        exchange.answer, exchange.filed_as = answer, task.question
+        exchange.answer, exchange.filed_as, exchange.comment = answer, task.question, comment
         return exchange
 
     def run_again(self, id: int) -> Execution:
@@ -159,7 +240,7 @@ class Session:
         """Frees an exchange. Follow-ups on later ones no longer show it."""
         self.exchanges.remove(exchange)
         exchange.follows, exchange.correction, exchange.remembered = None, None, ""
-        exchange.reply = Reply(outcome=exchange.reply.outcome)
+        exchange.reply, exchange.is_forgotten = Reply(outcome=exchange.reply.outcome), True
 
     def close(self) -> None:
         self.replier.close()
@@ -181,11 +262,24 @@ class Session:
             answer=said.answer,
             agreeing=shown.sql if shown and said.answer is not None and wrong is None else None,
             unanswerable=said.verdict == "unanswerable",
+            retracts=shown is None and old.reply.trust.accepted is not None and not said.teaches,
             withheld=NO_ROWS if right and not right.count else "",
             reworded=(old.filed_as, shown.sql) if shown and old.filed_as not in ("", task.question) else None,
         )
         told = to.file(task, judgement)
         self.replier.verified.judge(task, right=None if judgement.withheld else judgement.right, wrong=wrong)
+        heard = Said(
+            question=task.question,
+            database=os.path.realpath(task.databases[0]),
+            time=datetime.now(UTC).isoformat(),
+            right=judgement.right or "",
+            wrong=wrong or "",
+            answer=said.answer,
+            agreeing=judgement.agreeing or "",
+            unanswerable=judgement.unanswerable,
+            retracts=judgement.retracts,
+        )
+        self.replier.verified.rulings.hear(heard)
         return told
 
     def _execute(self, task: SqlTask, sql: str) -> tuple[Result, str]:

@@ -53,6 +53,8 @@ class TerminalChat:
             self._fresh = True
         elif line in ("/right", "/wrong", "/unanswerable") or command in ("/sql", "/answer"):
             self._judge(command, rest)
+        elif line == "/guess" and self._last:
+            _show(reply_lines(self._last.reply, width=shutil.get_terminal_size().columns, guess=True))
         elif line == "/details":
             _show([(self._last and self._last.reply.details) or "there are no details"])
         elif line.startswith("/"):
@@ -86,8 +88,13 @@ class TerminalChat:
         _show([judged.filed])
 
 
-def reply_lines(reply: Reply, *, width: int) -> Iterator[str]:
-    """An agent's turns, then the query with its rows and charts, or what the model says instead."""
+def reply_lines(reply: Reply, *, width: int, guess: bool = False) -> Iterator[str]:
+    """An agent's turns, then the query with its rows and charts, or what the model says instead. A declined answer is
+    shown only with `guess`.
+    """
+    if reply.trust.declined and not guess:
+        yield from map(visible, (reply.trust.declined.sentence, *reply.trust.offer, "/guess shows the guess"))
+        return
     for number, step in enumerate(reply.steps, start=1):
         yield f"turn {number}: {step.said}"
         yield from (f"    {line}" for line in step.observation.split("\n") if step.observation)

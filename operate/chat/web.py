@@ -15,6 +15,7 @@ from fastapi.responses import HTMLResponse, Response
 from pydantic import BaseModel, Field
 
 from conf.arguments import LOOPBACK
+from conf.errors import QuorumError
 from conf.terminal import cell, visible
 from conf.web.access import Access
 from conf.web.address import cannot_listen, check_port
@@ -53,7 +54,29 @@ class Asked(BaseModel):
 
     question: str = Field(max_length=MOST_CHARS)
     follows: int | None = None
+    after: int | None = None
+    """The last answer, if the words are to decide whether the question follows up on it."""
     db: str | None = Field(default=None, max_length=MOST_CHARS)
+
+    def answer(self, session: Session) -> Exchange:
+        """Raises QuorumError."""
+        if self.follows is None and self.after is not None:
+            return session.go_on(self.question, db=self.db, after=self.after)
+        return session.ask(self.question, db=self.db, follows=self.follows)
+
+
+class Typed(BaseModel):
+    """What the page sends while somebody types."""
+
+    text: str = Field(max_length=MOST_CHARS)
+    db: str | None = Field(default=None, max_length=MOST_CHARS)
+
+    def suggest(self, session: Session) -> list[dict[str, str]]:
+        """Raises QuorumError."""
+        if (database := session.databases.get(self.db or next(iter(session.databases)))) is None:
+            raise QuorumError(f"db: choose one of {', '.join(session.databases)}")
+        found = session.names.suggest(database, visible(self.text))
+        return [{"name": name, "text": text} for name, text in found]
 
 
 class Judged(BaseModel):
@@ -64,11 +87,14 @@ class Judged(BaseModel):
     sql: str | None = Field(default=None, max_length=MOST_CHARS)
     answer: str | None = Field(default=None, max_length=MOST_CHARS)
     question: str | None = Field(default=None, max_length=MOST_CHARS)
+    comment: str | None = Field(default=None, max_length=MOST_CHARS)
 
     def file(self, session: Session) -> Exchange:
         """Raises QuorumError."""
         answer = None if self.answer is None else read_typed_answer(self.answer)
-        return session.judge(self.id, self.verdict, sql=self.sql, answer=answer, question=self.question)
+        return session.judge(
+            self.id, self.verdict, sql=self.sql, answer=answer, question=self.question, comment=self.comment
+        )
 
 
 class Chosen(BaseModel):
@@ -107,9 +133,12 @@ class Host(Protocol):
     def weigh(self, session: Session, exchange: Exchange, chars: int) -> None:
         """Learns the size of a new or changed exchange."""
 
+    def clear(self, session: Session) -> None:
+        """Forgets all its exchanges."""
+
 
 def add_exchanges(app: FastAPI, host: Host, *, below: str) -> None:
-    """The routes of chat.js: two that return the HTML of one exchange, and one for its rows."""
+    """The routes of chat.js: two return the HTML of one exchange."""
 
     def show(session: Session, exchange: Exchange) -> HTMLResponse:
         html = render_exchange(session, exchange)
@@ -121,7 +150,7 @@ def add_exchanges(app: FastAPI, host: Host, *, below: str) -> None:
         session = host.find_session(request)
 
         def work() -> tuple[Outcome, HTMLResponse]:
-            made = session.ask(asked.question, db=asked.db, follows=asked.follows)
+            made = asked.answer(session)
             outcome = name_outcome(made.shown.sql if made.shown else None, made.reply.trust)
             if not has_client_left():
                 return outcome, show(session, made)
@@ -139,6 +168,16 @@ def add_exchanges(app: FastAPI, host: Host, *, below: str) -> None:
     async def download(chosen: Chosen, request: Request) -> Response:
         session = host.find_session(request)
         return await host.run(lambda: download_rows(session, chosen.id), request)
+
+    @app.post(f"{below}/names", include_in_schema=False)
+    async def suggest(typed: Typed, request: Request) -> list[dict[str, str]]:
+        session = host.find_session(request)
+        return await host.run(lambda: typed.suggest(session), request)
+
+    @app.post(f"{below}/new", include_in_schema=False)
+    async def start_anew(request: Request) -> None:
+        session = host.find_session(request)
+        await host.run(lambda: host.clear(session), request)
 
 
 class _LocalHost:
@@ -160,6 +199,10 @@ class _LocalHost:
     def weigh(self, session: Session, exchange: Exchange, chars: int) -> None:
         pass
 
+    def clear(self, session: Session) -> None:
+        for exchange in list(session.exchanges):
+            session.forget(exchange)
+
 
 def build_app(session: Session, main: MainThread) -> FastAPI:
     """The page with its conversation, and the routes of its script."""
@@ -167,7 +210,7 @@ def build_app(session: Session, main: MainThread) -> FastAPI:
 
     @app.get("/")
     async def page() -> HTMLResponse:
-        title, scripts = f"{', '.join(session.databases)} · Quorum", ["chart.js", "request.js", "chat.js"]
+        title, scripts = f"{session.title} · Quorum", ["chart.js", "request.js", "chat.js", "names.js"]
         values = {"session": session, "exchanges": list(session.exchanges), **HELPERS}
         html = render("chat.html.j2", title=visible(title), package=PACKAGE, scripts=scripts, live=True, **values)
         return HTMLResponse(html, headers=HEADERS)

@@ -12,7 +12,7 @@ from rewards.tables.records import Record
 from selection.lookup.lookup import fold_question
 
 Verdict = Literal["right", "wrong", "unanswerable"]
-Outcome = Literal["verified", "sure", "unsure", "fallback", "no_answer"]
+Outcome = Literal["verified", "sure", "unsure", "fallback", "no_answer", "declined", "accepted"]
 State = Literal["waiting", "accepted", "dismissed", "replaced"]
 Sender = Literal["operator", "visitor", "assistant", "fallback"]
 
@@ -52,11 +52,13 @@ class Feedback:
     """The right answer: a value, a list of values, or a list of rows."""
     question: str | None = None
     """The wording for training, which a follow-up needs."""
+    comment: str | None = None
+    """What is wrong, in the sender's words. Only the operator reads it."""
 
     def __post_init__(self) -> None:
         if self.verdict not in get_args(Verdict):
             raise QuorumError(f"the verdict must be one of {', '.join(get_args(Verdict))}")
-        for name, text in (("query", self.sql), ("question", self.question)):
+        for name, text in (("query", self.sql), ("question", self.question), ("comment", self.comment)):
             if text is not None and (not isinstance(text, str) or not text.strip() or not _is_utf8(text)):
                 raise QuorumError(f"the {name} is empty, or no UTF-8 text")
             check_length("", text or "")

@@ -54,6 +54,9 @@ class Desk:
         self, question: Question, sql: str | None, trust: Trust, version: int | None, *, follow_up: bool = False
     ) -> str | None:
         """Stores an answer, and returns its id. If the file fails, the answer is still worth giving: None."""
+        outcome = name_outcome(sql, trust)
+        if outcome == "accepted":  # feedback is then on that answer, and not on the guess behind it
+            sql = None
         entry = Entry(
             id=secrets.token_hex(12),
             time=format_time(),
@@ -63,7 +66,7 @@ class Desk:
             evidence=question.evidence.strip(),
             follow_up=follow_up,
             sql=sql and sql.encode("utf-8", "backslashreplace").decode(),
-            outcome=name_outcome(sql, trust),
+            outcome=outcome,
             confidence=trust.confidence,
         )
         try:
@@ -113,6 +116,10 @@ class Desk:
             raise UnknownAnswer("there is no answer with this id; it may have been deleted")
         return entry
 
+    def locate(self, entry: Entry) -> Path:
+        """The database of an answer."""
+        return Path(entry.database) if on_server(entry.database) else self._project / entry.database
+
     def execute(self, entry: Entry, sql: str) -> Execution:
         """A query on the database of an answer. Raises QuorumError, also if the query fails."""
         ran = self._run(entry, sql)
@@ -146,6 +153,7 @@ class Desk:
             source=f"{given.sender}: {'corrected' if said.sql or said.answer is not None else said.verdict}",
             withheld=NO_ROWS if right and not self.execute(entry, right).rows else "",
             reworded=None if before == (given.question, agreeing) else before,
+            retracts=entry.outcome == "accepted" and not said.teaches,
             lasting=not entry.follow_up or said.question is not None,
         )
 
@@ -159,11 +167,13 @@ class Desk:
         return execute_query(self._executors, self._model, self._make_task(entry, entry.question), sql)
 
     def _make_task(self, entry: Entry, question: str) -> SqlTask:
-        database = Path(entry.database) if on_server(entry.database) else self._project / entry.database
-        return task_of(self._model, Question(text=question, database=database, evidence=entry.evidence))
+        return task_of(self._model, Question(text=question, database=self.locate(entry), evidence=entry.evidence))
 
 
 def name_outcome(sql: str | None, trust: Trust) -> Outcome:
+    """A guess that was declined as hopeless is unsure like any other, and waits for the operator's query."""
+    if trust.declined and trust.declined.is_final:
+        return "accepted" if trust.accepted else "declined"
     return "no_answer" if sql is None else "fallback" if trust.author == "fallback" else trust.certainty
 
 

@@ -41,7 +41,11 @@ CREATE INDEX IF NOT EXISTS feedback_answer ON feedback (answer_id);
 CREATE INDEX IF NOT EXISTS feedback_state ON feedback (state);
 PRAGMA user_version = {FORMAT};
 """
-_GIVEN = "SELECT * FROM feedback JOIN answers ON answers.id = answer_id"
+# A table of its own, with which earlier releases still open the file.
+_COMMENTS = """CREATE TABLE IF NOT EXISTS comments (
+    number INTEGER PRIMARY KEY REFERENCES feedback (number) ON DELETE CASCADE, comment TEXT NOT NULL
+)"""
+_GIVEN = "SELECT * FROM feedback JOIN answers ON answers.id = answer_id LEFT JOIN comments USING (number)"
 
 
 class StoreUnusable(QuorumError):
@@ -64,6 +68,7 @@ class FeedbackStore:
             self._connection.executescript("PRAGMA foreign_keys = ON; PRAGMA secure_delete = ON;")
             if found < FORMAT:
                 self._connection.executescript(f"BEGIN IMMEDIATE; {_TABLES} COMMIT;")
+            self._connection.execute(_COMMENTS)
 
     def close(self) -> None:
         with self._turn:
@@ -88,6 +93,8 @@ class FeedbackStore:
         with self._writing() as write:
             write("UPDATE feedback SET state = 'replaced' WHERE answer_id = ? AND state = 'waiting'", (entry.id,))
             number = write("INSERT INTO feedback VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, 'waiting')", values).lastrowid
+            if feedback.comment is not None:
+                write("INSERT INTO comments VALUES (?, ?)", (number, feedback.comment.strip()))
         return self.find_feedback([number])[0]
 
     def find_feedback(self, numbers: Sequence[int]) -> list[Given]:
@@ -136,6 +143,11 @@ class FeedbackStore:
         )
         return row["sure"], row["judged"], int(row["wrong"])
 
+    def count_outcomes(self, version: int) -> dict[str, int]:
+        """Of a version's stored answers, the most frequent first."""
+        sql = "SELECT outcome, count(*) AS count FROM answers WHERE version = ? GROUP BY outcome ORDER BY count DESC"
+        return {row["outcome"]: row["count"] for row in self._read(sql, version)}
+
     def delete_older(self, days: int) -> int:
         """Deletes the answers of more than so many days ago with their feedback, unless that waits. Returns their
         number.
@@ -173,5 +185,7 @@ def _read_entry(row: dict[str, Any]) -> Entry:
 
 def _read_given(row: dict[str, Any]) -> Given:
     answer = None if row["right_answer"] is None else json.loads(row["right_answer"])
-    said = Feedback(verdict=row["verdict"], sql=row["right_sql"], answer=answer, question=row["wording"])
+    said = Feedback(
+        verdict=row["verdict"], sql=row["right_sql"], answer=answer, question=row["wording"], comment=row["comment"]
+    )
     return Given(number=row["number"], entry=_read_entry(row), feedback=said, sender=row["sender"], state=row["state"])

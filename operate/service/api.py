@@ -35,6 +35,8 @@ class FeedbackRequest(BaseModel):
     """The right query. It must run."""
     answer: Any = None
     """In place of `sql`, the right answer: a value, a list of values, or a list of rows."""
+    comment: str | None = Field(default=None, max_length=MOST_CHARS)
+    """What is wrong, for the operator's review."""
 
 
 class FeedbackReply(BaseModel):
@@ -56,7 +58,8 @@ def open_api(service: Service) -> FastAPI:
 
     @app.post("/feedback", responses=problems, summary="Judge or correct an answer")
     async def feedback(said: FeedbackRequest, request: Request) -> FeedbackReply:
-        desk, given = need_desk(service), Feedback(verdict=said.verdict, sql=said.sql, answer=said.answer)
+        desk = need_desk(service)
+        given = Feedback(verdict=said.verdict, sql=said.sql, answer=said.answer, comment=said.comment)
         if not given.teaches and "verdict" not in said.model_fields_set:
             raise HTTPException(400, "give a verdict, the right query as sql, or the right answer")
         sender: Sender = "operator" if service.is_operator(request) else "visitor"

@@ -11,30 +11,34 @@ from collections.abc import Sequence
 from fastapi import FastAPI, HTTPException, Request
 from fastapi.responses import HTMLResponse
 
-from operate.chat.session import Session
+from operate.chat.session import Session, open_names
 from operate.chat.web import HEADERS, HELPERS, PACKAGE, add_exchanges
 from operate.service.service import Service
 from operate.service.visitors import Visitors
 from records.report.page import render, templates
-from rewards.sql.dialect import dialect_named
-from rewards.sql.files import engine_of
-from selection.wording import text_key
 
 PACKAGES = ("operate.service", PACKAGE)
 VISITOR = "X-Visitor"
-OFFERED = 5
-"""Verified questions on the first screen."""
 
 
 class _VisitedHost:
     """The `Host` of many visitors, who take turns."""
 
     def __init__(self, service: Service) -> None:
+        names = open_names(service.current)
+
         def open_session() -> Session:
-            return Session(service.current, service.databases, service.desk, verb="serve", first_id=choose_first_id())
+            return Session(
+                *(service.current, service.databases, service.desk),
+                verb="serve",
+                first_id=choose_first_id(),
+                welcome=service.welcome,
+                names=names,
+            )
 
         self._visitors = Visitors(open_session)
-        self.answer, self.run, self.weigh = service.answer, service.run, self._visitors.weigh
+        self.answer, self.run = service.answer, service.run
+        self.weigh, self.clear = self._visitors.weigh, self._visitors.clear
 
     def find_session(self, request: Request) -> Session:
         if not re.fullmatch(r"[0-9a-f]{32}", name := request.headers.get(VISITOR, "")):
@@ -48,12 +52,14 @@ def add_chat(app: FastAPI, service: Service) -> None:
 
     @app.get("/", include_in_schema=False)
     async def page(request: Request) -> HTMLResponse:
-        return render_shell("visit", "Quorum", ("chat.js", "visit.js"), known=service.is_visitor(request))
+        scripts = ("chat.js", "names.js", "visit.js")
+        return render_shell("visit", "Quorum", scripts, known=service.is_visitor(request))
 
     @app.get("/chat", include_in_schema=False)
     async def conversation(request: Request) -> HTMLResponse:
         session = host.find_session(request)
-        return await service.run(lambda: _render_conversation(service, session), request)
+        values = {"session": session, "exchanges": list(session.exchanges)}
+        return await service.run(lambda: render_part("conversation.html.j2", **values), request)
 
 
 def choose_first_id() -> int:
@@ -70,24 +76,3 @@ def render_shell(name: str, title: str, scripts: Sequence[str], *, known: bool) 
 
 def render_part(template: str, **values: object) -> HTMLResponse:
     return HTMLResponse(templates(PACKAGES).get_template(template).render(**values, **HELPERS), headers=HEADERS)
-
-
-def choose_offered(questions: Sequence[str]) -> list[str]:
-    """Short ones, which have as few words in common as possible."""
-    by_length = sorted(dict.fromkeys(questions), key=len)
-    short = by_length[: max(OFFERED, len(by_length) // 2)]
-    words = {question: set(text_key(question).split()) for question in short}
-    chosen: list[str] = []
-    seen: set[str] = set()
-    while words and len(chosen) < OFFERED:
-        chosen.append(max(words, key=lambda question: len(words[question] - seen) / (len(words[question]) + 2)))
-        seen |= words.pop(chosen[-1])
-    return chosen
-
-
-def _render_conversation(service: Service, session: Session) -> HTMLResponse:
-    tables = {name: dialect_named(engine_of(at)).schema(str(at)).tables for name, at in service.databases.items()}
-    first = next(iter(service.databases.values()))
-    offered = choose_offered(service.current.verified.list_questions(str(first)))
-    values = {"session": session, "exchanges": list(session.exchanges), "tables": tables, "offered": offered}
-    return render_part("conversation.html.j2", **values)

@@ -20,6 +20,17 @@ async function showRows(card, query) {
   if (answer) query.replaceWith(parse(await answer.text()));
 }
 
+function withdraw(card) {
+  const lines = [...card.querySelectorAll(".lines :checked")].map((box) => JSON.parse(box.value));
+  if (lines.length) send("withdraw", { db: card.querySelector(".lines").dataset.db, lines }, card);
+  else Object.assign(told, { textContent: "No line is ticked.", hidden: false });
+}
+
+function keep(card) {
+  const { db, about } = card.querySelector(".lines").dataset;
+  send("keep", { db, ...JSON.parse(about) }, card);
+}
+
 lists.addEventListener("click", (event) => {
   const action = event.target.dataset.do;
   const card = event.target.closest("article");
@@ -29,6 +40,9 @@ lists.addEventListener("click", (event) => {
     const groups = cards.map((one) => JSON.parse(one.dataset.numbers));
     send("decide", { groups, decision: action }, card ?? event.target.parentElement);
   } else if (action === "rows") showRows(card, event.target.parentElement);
+  else if (action === "withdraw") withdraw(card);
+  else if (action === "keep") keep(card);
+  else if (action === "undo") send("undo", { withdrawal: card.dataset.withdrawal }, card);
   else if (action === "correct" || action === "answer") openForm(card, action);
   else if (action) settle(card, action === "close" ? {} : { verdict: action });
 });

@@ -1,5 +1,6 @@
-"""The operator's page, at /review: feedback that waits, and unsure questions. All but its shell needs their key."""
+"""The operator's page, at /review: feedback, the lines behind it, and unsure questions. It needs their key."""
 
+import os
 from collections import Counter
 from typing import Literal
 
@@ -13,9 +14,10 @@ from conf.passwords import without_passwords
 from conf.terminal import visible
 from operate.ask.http import MOST_CHARS
 from operate.chat.exchange import Result
-from operate.feedback.carriers import Feedback, Verdict, read_typed_answer
+from operate.feedback.carriers import Entry, Feedback, Verdict, read_typed_answer
 from operate.feedback.desk import Desk
 from operate.feedback.groups import group_unsure, group_waiting
+from operate.feedback.sources import Lines, Sources, list_withdrawals, undo_withdrawal
 from operate.service.api import need_desk
 from operate.service.page import render_part, render_shell
 from operate.service.service import Service
@@ -46,6 +48,21 @@ class _Settled(BaseModel):
 class _Tried(BaseModel):
     id: str
     sql: str = Field(max_length=MOST_CHARS)
+
+
+class _Withdrawn(BaseModel):
+    db: str
+    lines: list[tuple[str, str, str]] = Field(min_length=1, max_length=READ)
+
+
+class _Kept(BaseModel):
+    db: str
+    question: str = Field(max_length=MOST_CHARS)
+    sql: str = Field(max_length=MOST_CHARS)
+
+
+class _Undone(BaseModel):
+    withdrawal: str
 
 
 class _Deleted(BaseModel):
@@ -90,7 +107,36 @@ def add_review(app: FastAPI, service: Service) -> None:
         count = await service.run(lambda: need_desk(service).store.delete_older(said.days), request)
         return _Told(told=f"Deleted {count:,} {'question' if count == 1 else 'questions'}.")
 
+    _add_withdrawals(routes, service)
     app.include_router(routes)
+
+
+def _add_withdrawals(routes: APIRouter, service: Service) -> None:
+    @routes.post("/withdraw")
+    async def withdraw(said: _Withdrawn, request: Request) -> _Told:
+        await service.run(lambda: _open_lines(service, said.db).withdraw(said.lines), request)
+        return _Told(told=f"Withdrew {_count_lines(len(said.lines))}. You can undo that below.")
+
+    @routes.post("/keep")
+    async def keep(said: _Kept, request: Request) -> _Told:
+        await service.run(lambda: _open_lines(service, said.db).keep(said.question, said.sql), request)
+        return _Told(told="Kept: these lines verify other values again.")
+
+    @routes.post("/undo")
+    async def undo(said: _Undone, request: Request) -> _Told:
+        training = need_desk(service).training
+        count = await service.run(lambda: undo_withdrawal(service.current.verified, training, said.withdrawal), request)
+        return _Told(told=f"Restored {_count_lines(count)}.")
+
+
+def _count_lines(count: int) -> str:
+    return "1 line" if count == 1 else f"{count:,} lines"
+
+
+def _open_lines(service: Service, db: str) -> Lines:
+    if db not in service.databases:
+        raise QuorumError(f"db: choose one of {', '.join(service.databases)}")
+    return Lines(service.current.verified, service.databases[db], need_desk(service).training)
 
 
 def _render_lists(service: Service, desk: Desk) -> HTMLResponse:
@@ -98,9 +144,21 @@ def _render_lists(service: Service, desk: Desk) -> HTMLResponse:
     # Whatever has feedback stands in the first list only.
     judged = {one.entry.id for one in waiting if one.feedback.teaches}
     unsure = group_unsure(one for one in desk.store.list_unsure(READ) if one.id not in judged)
+    model, lines = service.current.model, {db: _open_lines(service, db) for db in service.databases}
+    names = {os.path.realpath(place): db for db, place in service.databases.items()}
+
+    def find_sources(entry: Entry) -> tuple[str, Sources] | None:
+        db = names.get(os.path.realpath(desk.locate(entry)))
+        return (db, lines[db].find_sources(entry.question, entry.sql)) if db and entry.sql else None
+
     return render_part(
         "lists.html.j2",
-        model=service.current.model,
+        model=model,
+        find_sources=find_sources,
+        doubted=[(db, sources) for db, own in lines.items() for sources in own.list_doubted()],
+        withdrawals=list_withdrawals(service.current.verified),
+        outcomes=desk.store.count_outcomes(model.version or 0),
+        fitness=fitness,
         warnings=[one for one in (service.current.problem, fitness.accuracy, fitness.schema) if one],
         waiting=group_waiting(waiting),
         unsure=unsure,

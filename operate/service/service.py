@@ -18,6 +18,7 @@ from operate.ask.admission import BUSY, CLIENT_LEFT, Admission
 from operate.ask.http import QUESTIONS_UNDER_WAY, hide_failure
 from operate.ask.model import AskedModel
 from operate.ask.samplers import Completer
+from operate.chat.offers import Welcome
 from operate.feedback.carriers import Outcome
 from operate.feedback.desk import Desk
 from operate.feedback.store import StoreUnusable
@@ -46,11 +47,13 @@ class Service:
         operator_key: str | None = None,
         keep_days: int | None = None,
         engine: Completer | None = None,
+        welcome: Welcome | None = None,
     ) -> None:
         """With `operator_key`, the project keeps questions and takes feedback. `engine` is a server that has the
         model. Raises QuorumError.
         """
         self.databases, self.n, self.metrics, self._keep_days = databases, n, Metrics(), keep_days
+        self.welcome = welcome
         self._operator_key, self._ended, self._said = operator_key, threading.Event(), set[str]()
         # The operator may do what a visitor may. The pages hold no data, and must be there to ask for a key.
         keys = (*access.tokens, operator_key) if access.tokens and operator_key else access.tokens

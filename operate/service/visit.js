@@ -5,15 +5,16 @@ if (!localStorage.getItem("quorum visitor")) {
 }
 credentials["X-Visitor"] = localStorage.getItem("quorum visitor");
 
-connectKey(localStorage, "quorum key", "chat", (nodes) => {
-  const header = nodes.querySelector("header");
-  const db = document.getElementById("db");
-  followsByDefault = header.dataset.follows === "true";
-  document.title = `${header.querySelector("h1").textContent} · Quorum`;
-  exchanges.before(header);
-  db.replaceChildren(...nodes.querySelectorAll("option"));
-  db.hidden = db.length < 2;
-  exchanges.replaceChildren(...nodes.querySelectorAll(".exchange"));
-  showLast();
-  question.focus({ preventScroll: true });
+loaded = new Promise((resolve) => {
+  connectKey(localStorage, "quorum key", "chat", (nodes) => {
+    const header = nodes.querySelector("header");
+    document.title = `${header.querySelector("h1").textContent} · Quorum`;
+    exchanges.before(header);
+    database.replaceChildren(...nodes.querySelectorAll("option"));
+    database.hidden = database.length < 2;
+    exchanges.replaceChildren(...nodes.querySelectorAll(".exchange"));
+    showLast();
+    question.focus({ preventScroll: true });
+    resolve();
+  });
 });

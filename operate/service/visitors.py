@@ -46,6 +46,11 @@ class Visitors:
             while self._chars > MOST_CHARS and len(self._sizes) > 1:
                 self._forget(self._find_oldest_of_largest())
 
+    def clear(self, session: Session) -> None:
+        with self._turn:
+            for exchange in list(session.exchanges):
+                self._forget(exchange)
+
     def _find_oldest_of_largest(self) -> Exchange:
         by_session = Counter[Session]()
         for session, chars in self._sizes.values():

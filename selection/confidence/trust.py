@@ -1,12 +1,14 @@
 """How far an answer can be trusted, and the words in which every front end says so."""
 
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, TypeVar
 
 from selection.confidence.chance import Certainty
+from selection.confidence.declined import Accepted, Declined
 from selection.lookup import KnownQuestion
 
 Author = Literal["user", "lookup", "model", "fallback"]
+Row = TypeVar("Row")
 SIMILAR = 3
 """Verified questions that an unsure answer offers."""
 
@@ -32,6 +34,14 @@ class Trust:
     """Who wrote the query."""
     cost_usd: float = 0.0
     """What the fallback's reply has cost."""
+    declined: Declined | None = None
+    """Why a person is not shown this answer."""
+    accepted: Accepted | None = None
+    """The operator's answer to this question. Unless `declined`, the query gives it."""
+
+    def give_rows(self, rows: tuple[Row, ...]) -> tuple[Row, ...]:
+        """Those that a program gets: none for what is no question to the database."""
+        return () if self.declined and self.declined.withholds_rows else rows
 
     @property
     def label(self) -> str:

@@ -56,7 +56,6 @@ def test_the_page_answers_and_takes_verdicts(browser, page: tuple[str, subproces
         "100%",
         "69.2%",
     ]
-    browser.js("follow.checked = true")
     ask("Only lamps", 2)
     save("right", "question", "Revenue of lamps by city?")
     ask("Notes?", 3)

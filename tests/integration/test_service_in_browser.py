@@ -33,7 +33,7 @@ def test_a_correction_goes_from_a_visitor_through_the_review_into_the_answers(br
         browser.download_to(downloads)
         sign_in("another", "keyForm.querySelector('.error').checkVisibility()")
         sign_in(KEY, "document.querySelectorAll('.tables > *').length === 6")
-        browser.js("document.querySelector('#overview button').click()")
+        browser.js("document.querySelector('#intro button').click()")
         browser.wait(f"{LAST}?.querySelector('.trust.verified') != null", limit_s=60)
         press(LAST, "download")
         wait_until((downloads / "answer.csv").exists)
@@ -76,6 +76,55 @@ def test_a_correction_goes_from_a_visitor_through_the_review_into_the_answers(br
         browser.js("localStorage.removeItem('quorum visitor')")
         browser.open(served.url, ready="Boolean(document.querySelector('#overview'))")
         assert browser.js("document.querySelectorAll('.exchange, img').length") == 0
+
+
+def test_a_phone_shows_question_and_result_and_a_wrong_line_is_withdrawn_by_one_click(browser, tmp_path):
+    def ask(question: str) -> None:
+        browser.js(f"question.value = {json.dumps(question)}, composer.requestSubmit()")
+        browser.wait(f"{LAST}?.dataset.id && {LAST}.querySelector('.said').textContent === {json.dumps(question)}", 60)
+
+    def press(action: str, then: str) -> None:
+        browser.js(f"[...document.querySelectorAll('[data-do={action}]')].at(-1).click()")
+        browser.wait(then, 60)
+
+    def is_in_sight(selector: str) -> bool:
+        part = f"{LAST}.querySelector('{selector}')"
+        box, end = f"{part}.getBoundingClientRect()", "composer.getBoundingClientRect().top"
+        return browser.js(f"{part}.checkVisibility() && {box}.top >= 0 && {box}.bottom <= {end}")
+
+    with serve(write_project(tmp_path)) as served:
+        browser.open(served.url, width=390, height=664)
+        # The question comes before the key, and so before the conversation.
+        browser.js("question.value = 'How old is Ace?', composer.requestSubmit()")
+        browser.wait("!keyForm.hidden")
+        browser.js(f"keyForm.elements.key.value = {json.dumps(KEY)}, keyForm.requestSubmit()")
+        browser.wait(f"{LAST}?.querySelector('td')?.textContent === '4'", 60)
+        assert [is_in_sight(part) for part in (".said", "td", ".trust", ".sql")] == [True, True, True, False]
+        press("wrong", "document.querySelector('.comment') != null")
+        browser.js("document.querySelector('[name=comment]').value = 'Older'")
+        browser.js("document.querySelector('.comment button').click()")
+        browser.wait("document.querySelector('[name=comment]').defaultValue === 'Older'")
+        ask("and Rex?")
+        press("link", f"{LAST}.querySelector('.link').checkVisibility()")
+        link = browser.js(f"{LAST}.querySelector('.link').value")
+        ask("hi")
+        assert not is_in_sight("td")
+        browser.js("question.value = 'Who lives in lee', question.dispatchEvent(new Event('input'))")
+        browser.wait("names.textContent === 'Leeds'", 60)
+        assert browser.js("names.firstChild.click(), question.value") == "Who lives in Leeds "
+        press("new", "!document.querySelector('.exchange')")
+        browser.open(link, width=390, ready=f"{LAST}?.querySelector('td')?.textContent === '7'")
+        assert browser.js("exchanges.children.length") == 1
+
+        browser.open(f"{served.url}review", width=390)
+        browser.wait("!keyForm.hidden")
+        browser.js(f"keyForm.elements.key.value = {json.dumps(OPERATOR)}, keyForm.requestSubmit()")
+        browser.wait(f"{CARD}?.innerText.includes('Older') && {CARD}.innerText.includes('How old is Rex?')")
+        press("withdraw", "told.textContent.startsWith('Withdrew 1 line')")
+        assert served.ask("How old is Rex?")["certainty"] == "unsure"
+        press("undo", "told.textContent === 'Restored 1 line.'")
+        assert (served.ask("How old is Rex?")["certainty"], browser.js(OVERFLOW)) == ("verified", 0)
+        assert [one for one in browser.problems if "401" not in one] == []
 
 
 def test_the_page_of_the_api_asks_for_the_key_and_sends_it_with_a_question(browser, tmp_path):

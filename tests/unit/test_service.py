@@ -15,12 +15,13 @@ from conf.errors import QuorumError
 from conf.web.address import reserve_port
 from operate.ask import admission
 from operate.ask.model import open_model
+from operate.chat.offers import choose_offered
 from operate.service import current, visitors
 from operate.service.keys import VARIABLE, find_operator_key
-from operate.service.page import choose_first_id, choose_offered
+from operate.service.page import choose_first_id
 from operate.service.service import LOCAL_WORKERS
 from records.versions import choose_version
-from tests.served_project import KEY, OPERATOR, SLOW, add_round, serve, wait_until, write_project, write_run
+from tests.served_project import KEY, OPERATOR, SLOW, VETS, add_round, serve, wait_until, write_project, write_run
 
 
 @pytest.fixture
@@ -114,7 +115,7 @@ def test_a_new_model_takes_over_while_the_former_finishes_its_question(project):
         wait_until(lambda: served.ask("How many dogs?")["version"] == 2)
         assert served.model.closed == 0
         served.model.go.set()
-        assert (slow.result()["version"], slow.result()["rows"]) == (1, [[1]])
+        assert (slow.result()["version"], slow.result()["sql"]) == (1, VETS)
         wait_until(lambda: served.model.closed)
         choose_version(project, 1)
         wait_until(lambda: served.metric("model_version") == 1)

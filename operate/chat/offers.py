@@ -1,0 +1,32 @@
+"""What a page offers: on its first screen, and where it declines a question."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from selection.wording import text_key
+
+OFFERED = 5
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Welcome:
+    """What the operator has chosen for the first screen.
+
+    >>> welcome = Welcome(title="Ask the shop", examples=("How many lamps are there?",))
+    """
+
+    title: str = ""
+    examples: tuple[str, ...] = ()
+
+
+def choose_offered(questions: Sequence[str]) -> list[str]:
+    """Short ones, which have as few words in common as possible."""
+    by_length = sorted(dict.fromkeys(questions), key=len)
+    short = by_length[: max(OFFERED, len(by_length) // 2)]
+    words = {question: set(text_key(question).split()) for question in short}
+    chosen: list[str] = []
+    seen: set[str] = set()
+    while words and len(chosen) < OFFERED:
+        chosen.append(max(words, key=lambda question: len(words[question] - seen) / (len(words[question]) + 2)))
+        seen |= words.pop(chosen[-1])
+    return chosen

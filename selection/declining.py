@@ -1,0 +1,195 @@
+"""Which inputs get one sentence in place of a guess: small talk, requests to change data, other subjects, and
+questions that are too far from all that is known. The rules compare English words, and need no model.
+
+A verified or sure answer is never declined, unless the input asks for a change. Not noticed: a question without an
+answer that has only known words.
+"""
+
+import re
+from dataclasses import dataclass, replace
+
+from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_of
+from rewards.words import spoken
+from selection.answer import NoAnswer, VotedAnswer
+from selection.confidence.chance import SIGNS, estimate_chance
+from selection.confidence.declined import Declined
+from selection.lookup import Lookup
+from selection.lookup.vocabulary import LEAST_LETTERS, STEM
+from selection.wording import MAX_CHARS, Wording, text_key
+
+GREETING = Declined(kind="greeting", sentence="I answer questions about this database: ask me one.")
+CHANGE = Declined(kind="change", sentence="I only read the database, and cannot change it.")
+SUBJECT = Declined(kind="subject", sentence="This does not seem to be about this database.")
+HOPELESS = Declined(kind="hopeless", sentence="I do not know how to answer this from the database.")
+
+LIKELY, STRANGE = 0.5, 1 / 3
+"""Below this chance, a guess is hopeless if this share of the question's words is unknown."""
+FOREIGN, LEAST_FOREIGN = 0.5, 2
+"""With this share and number of unknown words it is hopeless at any chance: held-out questions seldom have so many."""
+
+_SMALL_TALK = frozenset(
+    text_key(
+        "hi hiya hello hey heya howdy yo hallo hola bonjour ciao greetings dear good morning afternoon evening night "
+        "day bye goodbye farewell see later soon tomorrow thanks thank thx cheers lot very so appreciated welcome ok "
+        "okay alright fine yes yeah yep no nope sure great perfect cool nice awesome wow lol haha hmm oops sorry "
+        "mistake never mind nevermind meet help helped helpful test testing going doing today anybody anyone here "
+        "world quorum bot assistant robot human real person your yourself talking speaking work use ask again now "
+        "one well done job guten tag danke merci gracias"
+    ).split()
+)
+_SPOKEN_TO = re.compile(r"\b(?:you|your|yourself|i|me|my|it|this|that|there|anybody|anyone)\b")
+_POLITE = (
+    r"(?:(?:hi|hello|hey|ok|okay|now|then|also|just|please|pls|kindly|go ahead and|let'?s|try to|help me(?: to)?"
+    r"|(?:can|could|would|will) (?:you|we|i)|how (?:do|can) (?:i|we)|(?:you|we) (?:should|must)"
+    r"|(?:i|we)(?: would|'d)? (?:want|need|like|have)(?: you)? to)\b[\s,!]*)*"
+)
+_DESTROYING = r"(?:delete|erase|wipe|purge|truncate|destroy|overwrite|insert|drop (?:the )?(?:\w+ )?table)\b"
+_CHANGING = (
+    "activate add adjust admit alter amend append apply approve archive assign ban block book cancel change charge "
+    "clear close correct create deactivate decrease disable discharge double drop edit enable enrol enroll enter fire "
+    "fix halve hire increase lower make mark merge modify move prescribe promote put raise reassign reduce refund "
+    "register remove rename replace reschedule reset restore save schedule set swap switch transfer undo update upload"
+).split()
+_READING = (
+    r"up|together|sure|me|us|of|in|by|per|for|from|between|over|with|and|is|are|was|were|dates?|times?|rates?"
+    r"|(?:an? |the )?(?:\w+ )?(?:list|report|chart|graph|plot|summary|overview|ranking|breakdown|query|table of)"
+)
+"""After such a word, these show that it is a noun, or that it asks for a result: "change in price", "make a list"."""
+_DESTROYS = re.compile(rf"(?:^|[.;!?]\s+|\b(?:and|then) ){_POLITE}{_DESTROYING}(?! (?:{_READING})\b(?<!from))")
+_CHANGES = re.compile(rf"{_POLITE}(?P<verb>get rid of|{'|'.join(_CHANGING)}) (?!(?:{_READING})\b)(?P<rest>.+)", re.S)
+_OBJECT = re.compile(r"(?:an?|the|all|every|each|any|new|this|that|these|those|my|our|it|them|everything)\b")
+_TARGET = re.compile(r"\b(?:to|as|into|by|from)\b|[0-9]")
+_ONLY_VERBS = frozenset("add alter amend cancel create deactivate edit modify remove rename replace update".split())
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Familiarity:
+    """How many words of a question that have a meaning of their own are of each kind."""
+
+    names: int
+    """Of tables and columns."""
+    values: int
+    """Of stored texts."""
+    usual: int
+    """Others that known questions or the evidence have."""
+    unknown: int
+
+    @property
+    def unknown_share(self) -> float:
+        return self.unknown / max(1, self.names + self.values + self.usual + self.unknown)
+
+
+def decline(answer: VotedAnswer | NoAnswer, declined: Declined) -> VotedAnswer | NoAnswer:
+    """The answer as a guess that is not shown. Only a hopeless one keeps a chance to be right."""
+    trust = answer.trust
+    confidence = trust.confidence if declined.kind == "hopeless" or trust.confidence is None else 0.0
+    author = "lookup" if trust.author == "user" else trust.author
+    trust = replace(trust, certainty="unsure", confidence=confidence, author=author, declined=declined)
+    if isinstance(answer, VotedAnswer):
+        return replace(answer, trust=replace(trust, basis=declined.sentence))
+    answer.args = (f"{answer}. {declined.sentence}",)
+    answer.trust = trust
+    return answer
+
+
+def find_objection(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup | None) -> Declined | None:
+    """Why the answer should not be shown. `lookup` is None for a model that may know other words than the known
+    questions have. Raises DatabaseUnreadable.
+    """
+    if answer.trust.certainty == "verified":
+        return None
+    if asks_for_change(task.question, is_follow_up=bool(task.earlier)):
+        return CHANGE
+    if answer.trust.certainty == "sure":
+        return None
+    if is_small_talk(task) and not task.earlier:
+        return GREETING
+    if lookup is None or task.earlier:
+        return None
+    return judge_words(count_words(task, answer, lookup), answer, is_trained=bool(lookup.known))
+
+
+def asks_for_change(question: str, *, is_follow_up: bool = False) -> bool:
+    """In a follow-up, "add the city" and "remove the old ones" are about the last result.
+
+    >>> [asks_for_change(text) for text in ("Please remove Rex", "Change in weight by year", "Mark Twain's books")]
+    [True, False, False]
+    """
+    text = " ".join(question[:MAX_CHARS].casefold().replace("’", "'").split())
+    if _DESTROYS.search(text):
+        return True
+    if is_follow_up or (found := _CHANGES.match(text)) is None:
+        return False
+    is_verb = found.start("verb") > 0 or found["verb"] in _ONLY_VERBS or " " in found["verb"]
+    return is_verb or bool(_OBJECT.match(found["rest"]) or (_TARGET.search(found["rest"]) and "?" not in text))
+
+
+def is_small_talk(task: SqlTask) -> bool:
+    """Whether it has only words of greeting and thanks, or about whoever answers. Raises DatabaseUnreadable."""
+    wording = Wording(task.question)
+    words = [word for place, word in enumerate(wording.words) if not wording.is_filler(place)]
+    if not set(words) <= _SMALL_TALK | {"name"} or task.evidence:
+        return False
+    is_personal = _SPOKEN_TO.search(task.question.casefold()) is not None
+    if not words:
+        return not wording.words or "you" in wording.words or "i" in wording.words
+    about_data = _list_names(task) & {word[:STEM] for word in words}
+    if about_data:
+        has_only_these = len(words) == len(wording.words)
+        return "your" in wording.words or (has_only_these and len(about_data) < len(set(words)))
+    return is_personal or not wording.is_filler(0)
+
+
+def count_words(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup) -> Familiarity:
+    """Raises DatabaseUnreadable."""
+    wording, names = Wording(task.question), _list_names(task)
+    texts = [mention.written for mention in lookup.find_values(task) if mention.kind == "text"]
+    if isinstance(answer, VotedAnswer) and any(cell for row in answer.execution.rows for cell in row):
+        # The look-up reads only some columns. A text with which the query finds something is stored too.
+        texts += [token.text for token in dialect_of(task).lex(answer.sql) or [] if token.kind == "string"]
+    values = {word[:STEM] for word in text_key(" ".join(texts)).split()}
+    vocabulary = lookup.vocabulary(dialect_of(task).schema(task.databases[0]))
+    unknown = {text_key(word)[:STEM] for word in vocabulary.find_unknown(task.question, task.evidence, texts)}
+    stems = {
+        word[:STEM]
+        for place, word in enumerate(wording.words)
+        if len(word) >= LEAST_LETTERS and word.isalpha() and not wording.is_filler(place)
+    }
+    others = stems - names - values
+    if not lookup.known:
+        unknown = others - {word[:STEM] for word in text_key(task.evidence).split()}
+    return Familiarity(
+        names=len(stems & names),
+        values=len(stems & values - names),
+        usual=len(others - unknown),
+        unknown=len(others & unknown),
+    )
+
+
+def judge_words(words: Familiarity, answer: VotedAnswer | NoAnswer, *, is_trained: bool) -> Declined | None:
+    """Without known questions, nothing says how likely an answer is, and one name or value is enough."""
+    is_anchored = words.names + words.values > 0
+    if not is_trained:
+        return None if is_anchored or not words.unknown else HOPELESS
+    is_foreign = words.unknown >= LEAST_FOREIGN and words.unknown_share >= FOREIGN
+    if _estimate_chance(answer) >= LIKELY:
+        return HOPELESS if is_foreign else None
+    if not is_anchored and not words.usual:
+        return SUBJECT if words.unknown else HOPELESS
+    loses_nothing = isinstance(answer, NoAnswer) and (words.unknown > 0 or not words.names)
+    return HOPELESS if words.unknown_share >= STRANGE or loses_nothing else None
+
+
+def _estimate_chance(answer: VotedAnswer | NoAnswer) -> float:
+    """A run that has fitted no confidence is rated by the weights from which a fit starts."""
+    if isinstance(answer, NoAnswer):
+        return 0.0
+    return estimate_chance(answer.signs, SIGNS) if answer.trust.confidence is None else answer.trust.confidence
+
+
+def _list_names(task: SqlTask) -> set[str]:
+    """The stems of the names of tables and columns."""
+    tables = dialect_of(task).schema(task.databases[0]).tables
+    names = [name for table in tables for name in (str(table.name), *(column.name for column in table.columns))]
+    return {word[:STEM] for word in text_key(" ".join([*names, *map(spoken, names)])).split()}
