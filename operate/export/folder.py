@@ -18,12 +18,14 @@ from conf.terminal import say
 from operate.export.generation import write_generation_config
 from operate.export.gguf import read_writable_config, write_gguf
 from operate.export.ollama import make_chat_template, write_modelfile
-from operate.export.origin import find_first_training, find_origin
+from operate.export.origin import STARTER_LICENCE, find_first_training, find_origin
+from operate.export.verdicts import write_verdicts
 from records.carried import CARRIED, carried_by_run, read_carried, write_carried
-from records.files import Json, RecordsDamaged
+from records.files import Json, RecordsDamaged, read_rows
 from records.heldout import read_answers
 from records.index.collect import BEST
 from records.index.register import index_path
+from records.run_folder import SFT_METRICS
 from records.run_index import RunIndex, RunRow
 from records.run_settings import RunSettings
 from records.statistics.intervals import share_interval
@@ -88,8 +90,10 @@ def scores(run: TrainedRun) -> list[Score]:
     return result
 
 
-def card(run: TrainedRun, *, code: str, data: dict[str, str]) -> str:
-    """The text of README.md. `data`: split -> digest, from the run index. Settings are shown as they were saved."""
+def card(run: TrainedRun, *, code: str, data: dict[str, str], verdicts: int = 0) -> str:
+    """The text of README.md. `data`: split -> digest, from the run index. `verdicts`: how many the export has. Settings
+    are shown as they were saved.
+    """
     loader = FileSystemLoader(Path(__file__).parent)
     templates = Environment(loader=loader, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True)
     config, evaluation = run.config, run.evaluation()
@@ -104,6 +108,8 @@ def card(run: TrainedRun, *, code: str, data: dict[str, str]) -> str:
         database=EXAMPLES.get(dialect or "", EXAMPLES["sqlite"]),
         denotation=config.denotation if config.saved("data.type") == "mix" else config.saved("data.denotation"),
         step=run.step,
+        sft_steps=_count_sft_steps(run),
+        verdicts=verdicts,
         code=code,
         data=data,
         tasks=int(evaluation.get("eval/tasks", 0)),
@@ -114,6 +120,15 @@ def card(run: TrainedRun, *, code: str, data: dict[str, str]) -> str:
         weighed=read_weighed(run.folder).get(run.step),
         rewards=[name for name in COMPONENTS if _rewarded(config, name)],
     )
+
+
+def _count_sft_steps(run: TrainedRun) -> int | None:
+    """Those of the weights that SFT has kept. None: it was on, and the run has no record of it."""
+    rows = list(read_rows(run.folder / SFT_METRICS))
+    if not rows:
+        return None if run.config.saved("sft.enabled") else 0
+    kept = [row["sft/kept_step"] for row in rows if row.get("sft/kept_step") is not None]
+    return int(kept[-1] if kept else rows[-1]["step"])
 
 
 def _rewarded(config: RunSettings, component: str) -> bool:
@@ -145,8 +160,8 @@ class ExportFailed(QuorumError):
 
 
 def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
-    """Copies the policy and its licence, and writes quorum.json, generation_config.json and README.md. `gguf`, f16 or
-    q8_0, adds a GGUF file and a Modelfile. Raises QuorumError.
+    """Copies the policy, its licence and the user's verdicts, and writes quorum.json, generation_config.json and
+    README.md. `gguf`, f16 or q8_0, adds a GGUF file and a Modelfile. Raises QuorumError.
     """
     if folder.exists():
         raise ExportFailed(f"{folder} exists: choose another folder")
@@ -155,15 +170,18 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
     data = (
         {name: f"{split['tasks']} tasks, digest {split['sha256']}" for name, split in row.data.items()} if row else {}
     )
-    text = card(run, code=code, data=data)
+    origin = find_origin(run.config)
     try:
         with write_folder(folder) as hidden:
             shutil.copytree(run.policy, hidden, dirs_exist_ok=True, copy_function=shutil.copyfile)  # not read-only
             _carry_settings(run, hidden)
             add_earlier_rope_keys(hidden)  # checkpoints of earlier releases lack them
             write_generation_config(hidden)
-            for file in origin.files if (origin := find_origin(run.config)) else ():
+            for file in origin.files if origin else ():
                 shutil.copyfile(file, hidden / file.name)
+            if origin and origin.starter:
+                (hidden / STARTER_LICENCE).write_text(f"{origin.starter}\n", encoding="utf-8")
+            text = card(run, code=code, data=data, verdicts=write_verdicts(run, hidden))
             if gguf is not None:
                 _add_gguf(run, hidden, gguf)
             for file in hidden.rglob("*"):

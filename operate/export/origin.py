@@ -1,6 +1,6 @@
 """Finds the model that a run started from, with its licence. The hub is not asked."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import yaml
@@ -10,15 +10,21 @@ from conf.own_files import read_command_line
 from conf.paths import absolute, split_checkpoint
 from conf.revisions import choose_revision
 from conf.schema.root import TrainConfig
+from conf.shipped import is_shipped
+from records.model_folder import read_choice
 from records.project_paths import SETTINGS, find_project
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings
 from records.trained_run import NotUsable, run_config
 from records.versions import ROUND, find_runs, list_versions
 from rollout.models.hub import NAME
+from rollout.models.starter import StarterUnfit, read_about
 
 KEPT = ("license", "license_name", "license_link", "base_model")
 """The entries of a model card that also hold for a model that is trained from it."""
+STARTER_LICENCE = "LICENSE-starter.txt"
+SHARE_ALIKE = {"CC BY-SA 4.0": "cc-by-sa-4.0"}
+"""Licences of adapters that also bind what is made from them, each with its name on the hub."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -27,6 +33,16 @@ class Origin:
     """For the head of the model card."""
     files: tuple[Path, ...] = ()
     """The texts of the licence."""
+    starter: str = ""
+    """What the starter adapters say of their data and licence, if the training began with some."""
+
+    @property
+    def head(self) -> dict[str, str]:
+        """`entries`, with the starter's licence if that binds this model."""
+        binding = next((name for words, name in SHARE_ALIKE.items() if words in self.starter), None)
+        if binding is None:
+            return self.entries
+        return {"license": binding} | {key: value for key, value in self.entries.items() if key == "base_model"}
 
     @property
     def has_licence(self) -> bool:
@@ -39,10 +55,23 @@ def find_origin(config: RunSettings) -> Origin | None:
     if config.saved("model.type") == "tiny" or config.saved("model.random_weights"):
         return None
     path = str(config.saved("model.path", ""))
+    revision, starter = config.saved("model.revision"), config.saved("model.starter")
+    if is_shipped(path) and not starter:
+        shipped = read_choice(path)
+        path, revision, starter = shipped.path, shipped.revision, shipped.starter
     place = split_checkpoint(Path(path))[0]
     if not path or not place.exists():
-        return _read_cached(path, config.saved("model.revision")) if NAME.fullmatch(path) else Origin()
-    return _read_folder(place)
+        origin = _read_cached(path, revision) if NAME.fullmatch(path) else Origin()
+    else:
+        origin = _read_folder(place)
+    return replace(origin, starter=_read_credit(str(starter))) if starter else origin
+
+
+def _read_credit(starter: str) -> str:
+    try:
+        return read_about(starter).credit
+    except StarterUnfit:
+        return f"Their file {Path(starter).name} was not found: add its licence before you publish the model."
 
 
 def find_first_training(config: RunSettings) -> RunSettings:
@@ -95,7 +124,7 @@ def _read_cached(name: str, revision: str | None) -> Origin:
     except HFValidationError:  # the name of a folder that is gone
         return Origin()
     found = _read_folder(Path(file).parent) if isinstance(file, str) else Origin()
-    return Origin(entries=found.entries | {"base_model": name}, files=found.files)
+    return replace(found, entries=found.entries | {"base_model": name})
 
 
 def _read_folder(folder: Path) -> Origin:
@@ -106,4 +135,5 @@ def _read_folder(folder: Path) -> Origin:
     except (OSError, ValueError, yaml.YAMLError):  # many folders have no card, or one without a head
         card = None
     entries = {key: card[key] for key in KEPT if isinstance(card.get(key), str)} if isinstance(card, dict) else {}
-    return Origin(entries=entries, files=files)
+    credits = (file.read_text(encoding="utf-8", errors="replace") for file in files if file.name == STARTER_LICENCE)
+    return Origin(entries=entries, files=files, starter=next(credits, "").strip())

@@ -239,3 +239,12 @@ def test_a_push_makes_a_private_repository_with_every_file(run, tmp_path, hub): 
 def test_a_name_without_an_owner_is_refused():
     with pytest.raises(QuorumError, match="OWNER/NAME expected"):
         check_push("shop")
+
+
+def test_the_card_names_the_starters_licence_and_the_steps_that_were_made(run, tmp_path):  # noqa: F811
+    (run / "sft_metrics.jsonl").write_text('{"step": 12, "sft/kept_step": 8}\n')
+    for name, model in (("first", {"path": "smollm2_135m_sql"}), ("second", {"path": str(tmp_path / "first")})):
+        rewrite(run, {"model": {"type": "pretrained", **model}})
+        card = (export(trained_run(run), tmp_path / name) / "README.md").read_text()
+        assert yaml.safe_load(card.split("---\n")[1])["license"] == "cc-by-sa-4.0"
+        assert all(words in card for words in ("Spider", "CC BY-SA 4.0", "8 steps of supervised", "40 steps of GRPO"))
