@@ -8,7 +8,8 @@ from selection.confidence.chance import Signs
 from selection.confidence.trust import Trust
 
 FROM_LOOKUP = "the query comes from that of the known question"
-"""Begins a note."""
+AMENDED = "the query was amended, because as it was first written"
+"""Each begins a note."""
 
 
 class NoAnswer(QuorumError):

@@ -33,6 +33,8 @@ class Entry:
     """For a query of the look-up: its estimate of being right."""
     likeness: float = 0.0
     """For a query of the look-up: of the question to the known one, from 0 to 1."""
+    amends: int | None = None
+    """The place of the entry that it was made from, to end a conflict with the question. It has that one's source."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from conf.schema.reward import BudgetConfig
 from conf.terminal import visible
@@ -13,13 +13,14 @@ from rewards.prose import find_query
 from rewards.sql.executor import ExecutorPool
 from rollout.semantic.language import compile_completion, explain_failure
 from rollout.short.learned import seen_joins
-from selection.answer import FROM_LOOKUP, NoAnswer, ReplyWithoutQuery, VotedAnswer
+from selection.answer import AMENDED, FROM_LOOKUP, NoAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.ballots import Ballot, Entry, cast_ballots
 from selection.candidate import Context
 from selection.carried import Carried
 from selection.confidence.chance import Signs, list_signs
 from selection.confidence.trust import Trust
 from selection.lookup import Proposal
+from selection.meaning.review import Review
 from selection.replies import Sampled
 from selection.voters import VOTERS, weigh_results
 from selection.weighing import Option, best_place, list_options
@@ -43,9 +44,10 @@ def choose(
     carried: Carried,
     executors: ExecutorPool,
     budget: BudgetConfig,
+    review: Review | None = None,
 ) -> Choice:
-    """The model's voter chooses, or its coefficients if it carries some. Only then do the `proposals` compete. The
-    task's gold queries are not read.
+    """The model's voter chooses, or its coefficients if it carries some. Only then do the `proposals` compete, and
+    the amendments of `review`. The task's gold queries are not read.
 
     Raises DatabaseUnreadable if the database or an executor is lost.
     """
@@ -56,6 +58,8 @@ def choose(
         return Choice(answer=declined)
 
     entries = written + [_enter_proposal(proposal) for proposal in proposals]
+    if review and carried.weights is not None:
+        entries += _amend_entries(entries, review)
     joins = seen_joins(carried.prompt.database)
     ballots = cast_ballots(entries, task=task, budget=budget, executors=executors, repair=carried.repair, seen=joins)
 
@@ -64,7 +68,7 @@ def choose(
     options: list[Option] = []
     if carried.weights is None:
         winner = _vote(list_model_ballots(ballots), task, carried.voter)
-    elif options := list_options(ballots, task, lookup_leads=carried.lookup_leads):
+    elif options := _list_reviewed(ballots, task, review, lookup_leads=carried.lookup_leads):
         best = options[best_place([option.signals for option in options], carried.weights)]
         winner = best.ballot
         signs = list_signs(best, options)
@@ -72,12 +76,35 @@ def choose(
     if winner is None:
         return Choice(answer=_explain_no_answer(task, sampled, ballots, carried), ballots=ballots)
     answer = _build_answer(task, winner, ballots, signs, candidates=len(written))
+    if review and winner.entry.amends is not None:
+        ended = "; ".join(conflict.sentence for conflict in review.find_conflicts(entries[winner.entry.amends].sql))
+        answer = replace(answer, notes=(*answer.notes, visible(f"{AMENDED}: {ended}")))
     return Choice(answer=answer, ballots=ballots, options=options)
 
 
 def list_model_ballots(ballots: Sequence[Ballot]) -> list[Ballot]:
-    """Those that the model has written, and not the look-up."""
-    return [ballot for ballot in ballots if ballot.entry.known is None]
+    """Those that the model has written, and not the look-up or the review."""
+    return [ballot for ballot in ballots if ballot.entry.known is None and ballot.entry.amends is None]
+
+
+def _amend_entries(entries: Sequence[Entry], review: Review) -> list[Entry]:
+    amendments = {sql: review.amend(sql) for sql in {entry.sql for entry in entries}}
+    return [
+        replace(entry, sql=sql, amends=place) for place, entry in enumerate(entries) if (sql := amendments[entry.sql])
+    ]
+
+
+def _list_reviewed(
+    ballots: Sequence[Ballot], task: SqlTask, review: Review | None, *, lookup_leads: bool
+) -> list[Option]:
+    if review is None:
+        return list_options(ballots, task, lookup_leads=lookup_leads)
+    return list_options(
+        ballots,
+        review.plain_task,
+        lookup_leads=lookup_leads,
+        count_conflicts=lambda sql: len(review.find_conflicts(sql)),
+    )
 
 
 def _read_replies(task: SqlTask, sampled: Sampled, carried: Carried) -> list[Entry]:

@@ -2,7 +2,8 @@
 
 1. `run_verified`: a question that the user has verified gets that query, and needs no model.
 2. `gather`: for any other, the look-up proposes queries. The surer it is, the fewer replies the model adds.
-3. `choose`: all are executed, and the best result answers (choice.py).
+3. `choose`: queries that conflict with the question get an amended twin (meaning/). All are executed, and the best
+   result answers (choice.py).
 4. `rate`: the checks and the confidence say how sure that answer is (confidence/).
 
 The loop is handed its replies and its known questions. It starts no engine, and reads no gold query. A run's fit takes
@@ -31,8 +32,9 @@ from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_ve
 from selection.confidence.stored import describe_ranges, find_lost_column
 from selection.confidence.trust import Trust
 from selection.lookup import LOOKUP, NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
+from selection.meaning.review import Review
 from selection.replies import Sampled, Sampler, find_candidates
-from selection.weighing import PROPOSALS, count_replies
+from selection.weighing import PROPOSALS, REWORDED, count_replies
 
 
 class UserVerdicts(Protocol):
@@ -119,7 +121,7 @@ class Answerer:
     def gather(self, tasks: Sequence[SqlTask], n: int | None = None) -> list[Gathered]:
         """The look-up's proposals and the model's replies for each question."""
         proposed = [self.propose(task) for task in tasks]
-        counts = [self.count_replies(proposals, n) for proposals in proposed]
+        counts = [self._count_for(task, proposals, n) for task, proposals in zip(tasks, proposed, strict=True)]
         search = n is None and self.carried.takes_likeliest
 
         replies = [Sampled()] * len(tasks)
@@ -159,8 +161,9 @@ class Answerer:
             return _add_notes(answer, notes)
 
         doubts = self.find_doubts(task, answer.sql)
+        notes += tuple(visible(f"{typed!r} is read as {stored!r}") for typed, stored in doubts.respelt)
         objection = self._find_objection(task, answer.sql)
-        hasty = not sampled.distinct and answer.candidates < self.count_replies(gathered.proposals)
+        hasty = not sampled.distinct and answer.candidates < self._count_for(task, gathered.proposals)
         trust = rate_answer(answer, doubts, confidence, objection=objection, hasty=hasty)
         trust = replace(trust, reasons=trust.reasons + self._explain_nothing(task, answer.sql, answer.execution))
         if self.carried.confidence and self.lookup and not is_measured:
@@ -169,11 +172,15 @@ class Answerer:
 
     def propose(self, task: SqlTask) -> list[Proposal]:
         """The look-up's queries that the user has not withdrawn; none for a follow-up."""
-        if self.lookup is None or task.earlier:
+        if self.lookup is None or (review := self._review(task)) is None:
             return []
+        familiar = review.familiar_task
+        proposals = self.lookup.propose(familiar, PROPOSALS)
+        if familiar.question != task.question:  # "longest" may not mean what "largest" does
+            proposals = [replace(proposal, probability=REWORDED * proposal.probability) for proposal in proposals]
         return [
             proposal
-            for proposal in self.lookup.propose(task, PROPOSALS)
+            for proposal in proposals
             if not self.verdicts.is_withdrawn(task, proposal.sql, proposal.known)
             and not self._find_lost_column(task, proposal.sql)
         ]
@@ -189,6 +196,18 @@ class Answerer:
         """What speaks against a query as the answer."""
         return find_doubts(task, self.lookup or NO_LOOKUP, self._probe(task, sql))
 
+    def _review(self, task: SqlTask) -> Review | None:
+        """None for a follow-up, whose words are not all that it says."""
+        if self.lookup is None or not self.lookup.known or task.earlier:
+            return None
+        return Review(task, self.lookup, self._probe(task, ""))
+
+    def _count_for(self, task: SqlTask, proposals: Sequence[Proposal], n: int | None = None) -> int:
+        """A proposal that conflicts with the question does not spare the model its replies."""
+        if review := self._review(task):
+            proposals = [proposal for proposal in proposals[:1] if not review.find_conflicts(proposal.sql)]
+        return self.count_replies(proposals, n)
+
     def _sample(self, tasks: Sequence[SqlTask], count: int, *, search: bool) -> list[Sampled]:
         sampling = self.carried.sampling
         if count == 1:
@@ -201,7 +220,13 @@ class Answerer:
     def _choose_once(self, gathered: Gathered) -> Choice:
         task, budget = gathered.task, self.budget(gathered.task)
         return choose(
-            task, gathered.sampled, gathered.proposals, carried=self.carried, executors=self.executors, budget=budget
+            task,
+            gathered.sampled,
+            gathered.proposals,
+            carried=self.carried,
+            executors=self.executors,
+            budget=budget,
+            review=self._review(task),
         )
 
     def _find_objection(self, task: SqlTask, sql: str) -> str:

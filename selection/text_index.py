@@ -29,6 +29,9 @@ class TextIndex(Generic[Entry]):
     def __contains__(self, key: str) -> bool:
         return key in self._entries
 
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._entries)
+
     def add(self, key: str, entry: Entry) -> None:
         """An entry that the key has already is not added again."""
         entries = self._entries.setdefault(key, [])

@@ -6,7 +6,7 @@ run fits the weights on its held-out questions (selection/fitting.py).
 
 import math
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from rewards.carriers import SqlTask
@@ -24,12 +24,17 @@ SIGNALS: Weights = {
     "missed_values": -1.1,
     "missed_names": -0.7,
     "unnamed_values": -0.4,
+    "conflicts": -3.5,
+    "amended": -0.7,
 }
 """The signals, with the weights from which a fit starts.
 
 model, lookup: the log of the probability of all their queries with this result. empty: no row, or only NULL. zero: only
 zeros. missed_values, missed_names: how many values, and names of the schema, stand in the question and in another
-option's query, but not in this one. unnamed_values: how many values of the query the question lacks."""
+option's query, but not in this one. unnamed_values: how many values of the query the question lacks. conflicts: with
+what the question says (meaning/). amended: only queries that were changed for such a conflict give it."""
+UNFITTED = ("conflicts", "amended")
+"""The signals that count with their starting weight for a model whose run has not fitted them."""
 LED: Weights = {"model": 0.2}
 """In place of those, where the look-up leads."""
 LEAST_MODEL, LEAST_LOOKUP = 1e-3, 2e-2
@@ -41,6 +46,8 @@ FEWEST_CANDIDATES, CANDIDATES, SAMPLED_TOKENS = 4, 16, 480
 """The fewest and the most samples of the model for one question, and the tokens that they should have together."""
 SURE = 0.9
 """From this probability of the look-up's first query on, the model gives only its greedy answer."""
+REWORDED = 0.8
+"""What stays of a query's probability if the look-up has read a known word in place of the question's own."""
 ALONE = 0.25
 """Least probability of a query of the look-up, if no query of the model runs. Less would be a guess."""
 LEADING = 2.0
@@ -63,7 +70,7 @@ class Option:
     """
 
     ballot: Ballot
-    """The likeliest query that gives it."""
+    """The likeliest of the queries that give it with the fewest conflicts."""
     signals: dict[str, float]
     likeness: float = 0.0
     """Of the question to the nearest known one whose query gives this result."""
@@ -106,7 +113,13 @@ def count_candidates(tokens: float) -> int:
     return max(FEWEST_CANDIDATES, min(CANDIDATES, round(SAMPLED_TOKENS / max(tokens, 1))))
 
 
-def list_options(ballots: Sequence[Ballot], task: SqlTask, *, lookup_leads: bool = False) -> list[Option]:
+def list_options(
+    ballots: Sequence[Ballot],
+    task: SqlTask,
+    *,
+    lookup_leads: bool = False,
+    count_conflicts: Callable[[str], int] = lambda _: 0,
+) -> list[Option]:
     """The different results of the ballots that ran. With `lookup_leads`, a query of the look-up counts however
     unlikely it is.
     """
@@ -117,7 +130,13 @@ def list_options(ballots: Sequence[Ballot], task: SqlTask, *, lookup_leads: bool
         ran = verified
     chances = dict(zip((one.candidate.index for one in ballots), _chances(ballots), strict=True))
     groups: dict[str | None, list[Ballot]] = {}
-    for one in sorted(ran, key=lambda one: (-chances[one.candidate.index], one.candidate.sql)):
+    conflicts = {one.candidate.sql: count_conflicts(one.candidate.sql) for one in ran}
+
+    def rank(ballot: Ballot) -> tuple[int, bool, float, str]:
+        sql = ballot.candidate.sql
+        return conflicts[sql], ballot.entry.amends is not None, -chances[ballot.candidate.index], sql
+
+    for one in sorted(ran, key=rank):
         groups.setdefault(one.candidate.digest, []).append(one)
     groups = {
         digest: group
@@ -131,8 +150,10 @@ def list_options(ballots: Sequence[Ballot], task: SqlTask, *, lookup_leads: bool
     options = []
     for group, (values, names) in zip(groups.values(), parts, strict=True):
         first, cells = group[0], [cell for row in group[0].execution.rows for cell in row]
-        model = sum(chances[one.candidate.index] for one in group if one.entry.known is None)
-        lookup = sum(chances[one.candidate.index] for one in group if one.entry.known is not None)
+        # A query and its amendment may give the same result, and then count once.
+        sources = {one.place if one.entry.amends is None else one.entry.amends: one for one in group}.values()
+        model = sum(chances[one.candidate.index] for one in sources if one.entry.known is None)
+        lookup = sum(chances[one.candidate.index] for one in sources if one.entry.known is not None)
         empty = all(cell is None for cell in cells)
         signals = {
             "model": math.log(model + LEAST_MODEL),
@@ -143,6 +164,8 @@ def list_options(ballots: Sequence[Ballot], task: SqlTask, *, lookup_leads: bool
             "missed_values": min(MOST_COUNTED, len(named_values.difference(*values))),
             "missed_names": min(MOST_COUNTED, len(named_names - names)),
             "unnamed_values": min(MOST_COUNTED, sum(not _stands_in(value, said) for value in values)),
+            "conflicts": min(MOST_COUNTED, conflicts[first.candidate.sql]),
+            "amended": first.entry.amends is not None,
         }
         numbers = {name: float(value) for name, value in signals.items()}
         options.append(Option(ballot=first, signals=numbers, likeness=max(one.entry.likeness for one in group)))
@@ -151,11 +174,12 @@ def list_options(ballots: Sequence[Ballot], task: SqlTask, *, lookup_leads: bool
 
 def best_place(options: Sequence[Mapping[str, float]], weights: Weights) -> int:
     """The place of the signals with the largest weighted sum; the first of equal ones. A signal without a weight does
-    not count, so a model keeps its answers when a later release adds one.
+    not count, unless it is in UNFITTED.
 
     >>> best_place([{"model": -1.0, "empty": 1.0}, {"model": -3.0, "empty": 0.0}], SIGNALS)
     1
     """
+    weights = {**{name: SIGNALS[name] for name in UNFITTED}, **weights}
     sums = [math.fsum(weights.get(name, 0.0) * value for name, value in one.items()) for one in options]
     return sums.index(max(sums))
 
@@ -164,7 +188,7 @@ def _chances(ballots: Sequence[Ballot]) -> list[float]:
     """The probability of each ballot. A completion that was sampled again counts once.
     Without log-probabilities it is the share of the samples.
     """
-    written = {one.place: one.entry for one in ballots if one.entry.known is None}
+    written = {one.place: one.entry for one in ballots if one.entry.known is None and one.entry.amends is None}
     repeats = Counter(entry.sql for entry in written.values() if not entry.distinct)
 
     def chance(one: Ballot) -> float:
@@ -173,7 +197,8 @@ def _chances(ballots: Sequence[Ballot]) -> list[float]:
         if one.entry.distinct:
             return math.exp(one.entry.logprob or 0.0)
         # An endpoint's completions have no tokens, and so the log-probability 0.
-        return math.exp(one.entry.logprob) / repeats[one.entry.sql] if one.entry.logprob else 1 / len(written)
+        source = one.entry if one.entry.amends is None else written[one.entry.amends]
+        return math.exp(source.logprob) / repeats[source.sql] if source.logprob else 1 / len(written)
 
     return [chance(one) for one in ballots]
 

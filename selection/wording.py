@@ -165,12 +165,22 @@ class Wording:
         self.words = [_fold_word(match[0]) for match in matches]
         self._starts = [match.start() for match in matches]
         self._ends = [match.end() for match in matches]
+        self._length = len(question)
         self.asked = bisect_left(self._starts, len(question))
         """The number of words before the evidence."""
 
     def written(self, start: int, end: int) -> str:
         """A run of words as it was typed."""
         return self.text[self._starts[start] : self._ends[end - 1]]
+
+    def replace(self, places: range, words: str) -> str:
+        """The question with other words in place of a run. Without words, the space before the run goes too."""
+        before, after = self.text[: self._starts[places.start]], self.text[self._ends[places[-1]] : self._length]
+        return f"{before}{words}{after}" if words else before.rstrip() + after
+
+    def is_quoted(self, places: range) -> bool:
+        """Whether a quotation mark stands before a run of words."""
+        return self.text[: self._starts[places.start]].endswith(("'", '"', "“", "‘"))
 
     def between(self, before: Mention | None, after: Mention | None) -> str:
         """The text between two values. None stands for its start, and for its end."""

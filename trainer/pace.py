@@ -16,6 +16,7 @@ from records.files import read_rows
 from records.run_folder import SFT_METRICS
 from rollout.tasks import TaskSet
 from trainer.ending import SERVICES_S
+from trainer.evaluation.contrast_questions import count_fit_contrasts
 from trainer.sft.corpus import trace_of
 
 STARTS_S = 30.0
@@ -58,6 +59,8 @@ def with_sft_minutes(config: TrainConfig, tasks: TaskSet, *, elapsed_s: float) -
     if not config.pipeline.paced or whole is None or config.sft.minutes is not None:
         return config
     asked = min(len(tasks.heldout), config.evaluation.tasks or len(tasks.heldout)) if config.evaluation.before else 0
+    if config.evaluation.lookup:
+        asked += count_fit_contrasts(asked)
     each_s = max(QUESTION_S, fmean(len(trace_of(task, tasks).sql) for task in tasks.sft) / CHARS_S)
     if config.model.type == "pretrained" and evaluates_natively(config, Path(config.model.path)):
         end_s = NATIVE_START_S + NATIVE_SHARE * asked * each_s

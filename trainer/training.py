@@ -92,6 +92,7 @@ class Training:
             training_prompts=list(self.data.prompts.values()),
             heldout_prompts=self.data.heldout,
             unanswerable=self.data.unanswerable,
+            renderer=self.data.renderer,
             run=self.folder.path,
             heldout=self.heldout,
             lookup=self.lookup,

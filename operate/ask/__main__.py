@@ -42,7 +42,7 @@ from operate.ask.many import FORMATS, answer_json, format_lines, format_table, r
 from operate.ask.model import AskedModel, choose_source, open_named
 from operate.ask.project import find_database
 from records.files import Json, write_atomically
-from selection.answer import FROM_LOOKUP, NoAnswer, VotedAnswer
+from selection.answer import AMENDED, FROM_LOOKUP, NoAnswer, VotedAnswer
 
 SHOWN_ROWS = 20
 
@@ -136,7 +136,7 @@ def _answer_many(model: AskedModel, questions: list[Question], arguments: argpar
             looked_up = sum(note.startswith(FROM_LOOKUP) for one in found for note in one.get("notes", ()))
             total = f"{answered} of {len(questions)} questions answered, {repaired} by a repaired query"
             for note in notes:
-                if not note.startswith(FROM_LOOKUP):  # each answer has its own
+                if not note.startswith((FROM_LOOKUP, AMENDED)):  # each answer has its own
                     say(note)
             say(total + f", {looked_up} by the look-up" * bool(looked_up) + _count_outcomes(found))
     return 0

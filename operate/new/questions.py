@@ -33,6 +33,9 @@ from rollout.tasks.check import check_golds
 from rollout.tasks.heldout import hold_out_share
 from rollout.tasks.jsonl import FIELDS, NEEDED, read_tasks
 from rollout.tasks.records import Loaded
+from selection.lookup import KnownQuestion
+from selection.meaning.contrasts import make_contrasts
+from selection.meaning.outline import Names
 
 RAISE_IT = "raise all limits with --budget FACTOR, such as 10"
 TOLD_TOGETHER = 500
@@ -40,6 +43,8 @@ TOLD_TOGETHER = 500
 GROWN_PER_COLUMN = 4
 FITTING = 650
 """Questions over which SFT makes its passes in the recipe's time."""
+CONTRAST_SHARES = (0.04, 0.25)
+"""The fewest and the most contrast questions for each training question."""
 LEAST_EXECUTORS = 2
 """Hundreds of queries are run, and no training needs the other core yet."""
 
@@ -136,19 +141,44 @@ def make_questions(database: Path, config: TrainConfig, pool: ExecutorPool, prog
 
 
 def cover_gaps(database: Path, train: Sequence[Usable], heldout: Sequence[Usable], config: TrainConfig) -> list[Grown]:
-    """Made questions about what the training questions leave out. The more columns, the more are made. But they take
-    their time from the user's own questions, so they only fill what those leave of it. Raises QuorumError.
+    """Made questions about what the training questions leave out, and contrast questions of these. The more columns,
+    the more are made. But they take their time from the user's own questions, so they hardly more than fill what those
+    leave of it. Raises QuorumError.
     """
     columns = sum(len(table.columns) for table in read_schema(database).tables)
-    count = min(GROWN_PER_COLUMN * columns, FITTING - len(train))
+    room = FITTING - len(train)
+    fewest, most = (int(share * len(train)) for share in CONTRAST_SHARES)
     budget, golds = config.reward.execution.budget, [sql for one in train for sql in one.task.gold_sqls[:1]]
     with open_executors(config) as pool:
         reader = Reader(database=locate_database(database), pool=pool, budget=budget, remedy=RAISE_IT)
         try:
-            return cover_database(reader, golds, [one.task for one in heldout], count)
+            hidden = [line.task for line in heldout]
+            contrasts = _make_contrasts(
+                reader, [line.task for line in train], hidden, min(most, max(fewest, room // 3))
+            )
+            count = min(GROWN_PER_COLUMN * columns, room - len(contrasts))
+            return [*cover_database(reader, golds, hidden, count), *contrasts]
         except DatabaseUnreadable as error:  # above all a database that is too large to profile
             say(visible(f"warning: no questions are made, so the model learns only the names in yours: {error}"))
             return []
+
+
+def _make_contrasts(reader: Reader, train: Sequence[SqlTask], heldout: Sequence[SqlTask], count: int) -> list[Grown]:
+    """Only of training questions, and none that gives a held-out one away. Raises DatabaseUnreadable."""
+    origins = [task for task in train if task.has_gold and not task.messages]
+    known = [KnownQuestion(task.question, task.gold_sqls[0], task.evidence) for task in origins]
+    names = Names(reader.dialect.schema(reader.database), reader.dialect)
+    made = [
+        Grown(
+            question=contrast.question,
+            evidence=contrast.evidence,
+            sql=contrast.sql,
+            ordered=origins[contrast.origin].ordered,
+            source=f"contrast: {contrast.kind}",
+        )
+        for contrast in make_contrasts(known, names, 2 * count)
+    ]
+    return Sieve(reader, train, heldout, by_first_rows=True).keep(made)[:count] if made else []
 
 
 def _check(

@@ -41,7 +41,7 @@ def describe_questions(project: Project, found: Questions, train: int, heldout: 
     yield f"{project.folder / TRAIN}: {_count(train, 'question')} to train on"
     yield f"{project.folder / HELDOUT}: {_count(heldout, 'question')} held out"
     if made:
-        yield f"{project.folder / GROWN}: {_count(made, 'question')} made by templates, about what yours leave out"
+        yield f"{project.folder / GROWN}: {_count(made, 'question')} made about what yours leave out or nearly ask"
 
 
 def describe_next(project: Project, found: Questions, train: int, question: str) -> Iterator[str]:

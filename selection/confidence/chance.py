@@ -13,7 +13,7 @@ from typing import Annotated, Literal
 from pydantic import Field, FiniteFloat, NonNegativeInt
 
 from conf.schema.base import Section
-from selection.weighing import LEAST_LOOKUP, LEAST_MODEL, SIGNALS, Option
+from selection.weighing import LEAST_LOOKUP, LEAST_MODEL, SIGNALS, UNFITTED, Option
 
 Certainty = Literal["verified", "sure", "unsure"]
 Signs = Mapping[str, float]
@@ -28,12 +28,14 @@ SIGNS: Signs = {
     "missed": -1.1,
     "unstored": -0.5,
     "unknown": -0.2,
+    "conflicts": -1.5,
+    "amended": -0.5,
 }
 """The signs, with the weights from which a fit starts. These come from held-out training questions of three databases.
 
 model, lookup: the log odds that each gives to the result. margin: those of the result against the other options.
-likeness: of the nearest known question whose query gives the result. trivial: no row, or only NULL and zeros. missed,
-unstored, unknown: the findings of doubts.py."""
+likeness: of the nearest known question whose query gives the result. trivial: no row, or only NULL and zeros. amended:
+as in weighing.py. missed, unstored, unknown, conflicts: the findings of doubts.py."""
 LED_SIGNS: Signs = {
     **SIGNS,
     "constant": 1.1,
@@ -48,7 +50,7 @@ LED_SIGNS: Signs = {
 """In their place, where the look-up leads. These come from a fourth database."""
 EXCHANGED = 0.98
 """The confidence of the user's query with other values. A run reports how often such answers were right."""
-CEILINGS = {"unstored": (1.0, 0.49), "unknown": (math.log(10), 0.85)}
+CEILINGS = {"unstored": (1.0, 0.49), "unknown": (math.log(10), 0.85), "conflicts": (1.0, 0.7), "amended": (1.0, 0.85)}
 """From this value of a sign on, the highest confidence: for a text that the database lacks, and for more unknown words
 than nine of ten known questions have. Held-out questions hardly show these cases, which users meet every day."""
 RISK = 0.1
@@ -64,7 +66,7 @@ class Confidence(Section):
     """
 
     weights: dict[str, FiniteFloat]
-    """Of each sign. A sign without one does not count, so a model keeps its answers when a later release adds one."""
+    """Of each sign. A sign without one does not count, unless it is in UNFITTED."""
     target: Annotated[float, Field(gt=0, lt=1)]
     """The share of sure answers that should be right."""
     threshold: Share | None
@@ -112,6 +114,7 @@ def list_signs(chosen: Option, options: Sequence[Option]) -> dict[str, float]:
         "likeness": chosen.likeness,
         "trivial": max(own["empty"], own["zero"]),
         "repaired": own["repaired"],
+        "amended": own["amended"],
     }
 
 
@@ -122,6 +125,7 @@ def _log_odds(chance: float, least: float) -> float:
 
 def estimate_chance(signs: Signs, weights: Signs) -> float:
     """To four decimals."""
+    weights = {**{name: SIGNS[name] for name in UNFITTED}, **weights}
     odds = math.fsum(weights.get(name, 0.0) * value for name, value in signs.items())
     chance = round(1 / (1 + math.exp(-max(-30.0, odds))), 4)
     for name, (least_sign, ceiling) in CEILINGS.items():

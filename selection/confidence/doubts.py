@@ -13,6 +13,7 @@ from rewards.sql.query import Token
 from selection.lookup import Lookup
 from selection.lookup.literals import Columns, Literal, find_literals
 from selection.lookup.texts import HELD
+from selection.meaning.review import Review, find_terms
 from selection.wording import Mention, text_key
 
 MOST = 3
@@ -55,14 +56,19 @@ class Doubts:
     """Words of the question that no known question, no name and no value of the query has."""
     surprise: float = 0.0
     """How unusual so many unknown words are among the known questions, in nats."""
+    conflicts: tuple[str, ...] = ()
+    """Where the query does not mean what the question says (meaning/), as sentences."""
+    respelt: tuple[tuple[str, str], ...] = ()
+    """Words of the question, each with the stored text for which the query takes them."""
 
     @property
     def signs(self) -> dict[str, float]:
-        return {"missed": float(len(self.missed)), "unstored": float(len(self.unstored)), "unknown": self.surprise}
+        counts = {"missed": len(self.missed), "unstored": len(self.unstored), "conflicts": len(self.conflicts)}
+        return {name: float(count) for name, count in counts.items()} | {"unknown": self.surprise}
 
     @property
     def sentences(self) -> tuple[str, ...]:
-        sentences = [text.sentence for text in self.unstored]
+        sentences = [*(text.sentence for text in self.unstored), *self.conflicts]
         if self.missed:
             sentences.append(f"the query does not use {_list_quoted(self.missed)}")
         if self.unknown:
@@ -89,13 +95,17 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe) -> Doubts:
     missed = [value.written for value in values if _is_missed(value, literal_words | name_words)]
 
     vocabulary = lookup.vocabulary(schema)
-    explained = literal_words | _collect_words(value.written for value in values)
+    explained = literal_words | _collect_words([*(value.written for value in values), *find_terms(task)])
+    conflicts = Review(task, lookup, probe).find_conflicts(probe.query.sql) if lookup.known and not task.earlier else ()
+    misspelt = [value for value in values if value.kind == "text" and text_key(value.written) != value.value]
     unknown = vocabulary.find_unknown(task.question, task.evidence, explained)
     return Doubts(
         missed=tuple(dict.fromkeys(missed))[:MOST],
         unstored=tuple(_find_unstored(tokens, literals, columns, probe)),
         unknown=unknown,
         surprise=vocabulary.measure_surprise(len(unknown)),
+        conflicts=tuple(conflict.sentence for conflict in conflicts[:MOST]),
+        respelt=tuple((value.written, min(value.stored.values())) for value in misspelt if value.written not in missed),
     )
 
 

@@ -41,8 +41,13 @@ def rate_answers(
     candidates: int,
     lookup_leads: bool,
     target: float,
+    contrasts: Sequence[Answered] = (),
 ) -> Weighed:
-    """`find_doubts` checks a query for a question. Raises what it raises."""
+    """`find_doubts` checks a query for a question. `contrasts` are made near misses: they teach the coefficients, and
+    have no say in the threshold, which must hold for natural questions. Raises what `find_doubts` raises.
+    """
+    natural = len(answered)
+    answered = [*answered, *contrasts]
     options = [question.both for question in answered]
     start = start_weights(lookup_leads)
 
@@ -63,15 +68,18 @@ def rate_answers(
     chances = estimate_crosswise(signs, rights, prior)
     outcomes = {number: (chance, right) for number, chance, right in zip(numbers, chances, rights, strict=True)}
     # Verified answers are never called sure, and would flatter those that are.
-    unverified = [outcomes[number] for number in numbers if answered[number].verified is None]
+    unverified = [outcomes[number] for number in numbers if number < natural and answered[number].verified is None]
     confidence = set_threshold(fit_confidence(signs, rights, prior), unverified, target)
 
     shapes = {query_shape(known.sql, answered[0].task.dialect) for known in lookup.known}
     answerable: list[HeldoutAnswer] = []
     unanswerable: list[HeldoutAnswer] = []
+    made: list[HeldoutAnswer] = []
     for number, question in enumerate(answered):
         chance, right = outcomes.get(number, (0.0, False))
         part = answerable if question.task.needs_query else unanswerable
+        if number >= natural:
+            part = made
         part.append(_score_answer(question, chance, right, confidence, shapes))
 
     return Weighed(
@@ -82,6 +90,7 @@ def rate_answers(
         confidence=confidence,
         verdicts=tuple(answerable),
         unanswerable=tuple(unanswerable),
+        contrasts=tuple(made),
     )
 
 

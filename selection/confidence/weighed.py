@@ -44,6 +44,8 @@ class Weighed:
     verdicts: tuple[HeldoutAnswer, ...]
     unanswerable: tuple[HeldoutAnswer, ...] = ()
     """Those of questions that the database cannot answer. They are in no accuracy."""
+    contrasts: tuple[HeldoutAnswer, ...] = ()
+    """Those of the near misses that were made from the questions. They are in no accuracy either."""
     lookup_leads: bool = False
     confidence: Confidence | None = None
 
@@ -63,12 +65,20 @@ class Weighed:
         if self.confidence is None:
             return ""
         if self.confidence.threshold is None:
-            return f"{self.confidence.meaning.capitalize()}. {self._advise(self.confidence)}"
+            return f"{self.confidence.meaning.capitalize()}. {self._advise(self.confidence)}{self._of_contrasts}"
         given = [verdict.both for verdict in self._all if verdict.certainty != "unsure"]
         return (
             f"{len(given)} of {len(self._all)} held-out answers are verified or sure, and {sum(given)} of these are "
-            f"right (evaluation.sure={self.confidence.target:g})."
+            f"right (evaluation.sure={self.confidence.target:g}).{self._of_contrasts}"
         )
+
+    @property
+    def _of_contrasts(self) -> str:
+        if not self.contrasts:
+            return ""
+        right = sum(verdict.both for verdict in self.contrasts)
+        misleading = sum(not verdict.both and verdict.certainty != "unsure" for verdict in self.contrasts)
+        return f" Of {len(self.contrasts)} made contrast questions, {right} are right, and {misleading} wrong but sure."
 
     def _advise(self, confidence: Confidence) -> str:
         if not 0 < confidence.of < confidence.needed:

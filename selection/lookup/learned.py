@@ -6,18 +6,19 @@ from functools import lru_cache
 from itertools import chain
 
 from rewards.sql.dialect import dialect_named
+from rewards.words import spoken
 from selection.lookup.carriers import KnownQuestion, Verified
 from selection.lookup.filling import Roles
 from selection.lookup.fragments import Facts, facts_of
 from selection.lookup.library import Library
 from selection.lookup.literals import Columns, find_literals
 from selection.lookup.phrasings import Phrasings
-from selection.lookup.reading import Habits, Reading, mask_values
+from selection.lookup.reading import Habits, Reading, list_covered, mask_values
 from selection.lookup.regression import Masked, Regression
 from selection.lookup.slots import Link, Pair, Slot, Variable, link_values, reads_day_first
 from selection.lookup.texts import Source, StoredTexts
 from selection.lookup.tree import QueryPart, parse_parts
-from selection.wording import Mention, Wording
+from selection.wording import Mention, Wording, text_key
 
 RECENT = 64
 """Questions whose readings are kept. An answer needs its reading several times, and a large column is slow to ask."""
@@ -40,6 +41,7 @@ class Learned:
         dialect = dialect_named(source.dialect)
         self._quote_text = dialect.quote_text
         columns = Columns(dialect.schema(source.database))
+        self._name_words = set(text_key(" ".join(map(spoken, chain(*columns.declared.values())))).split())
         usable, pairs = [], []
         for question in dict.fromkeys(known):
             if tokens := dialect.lex(question.sql):
@@ -98,6 +100,8 @@ class Learned:
     def _read(self, question: str, evidence: str) -> Reading:
         wording = Wording(question, evidence)
         mentions = [*wording.quantities(day_first=self._day_first), *self._texts.find_mentions(wording, ask=True)]
+        strange = self._habits.list_strange(wording, self._name_words) - list_covered(mentions)
+        mentions += self._texts.find_misspelt(wording, strange)
         return self._habits.read(wording, mentions)
 
     def _study(self, pair: Pair, quantities: Sequence[Mention], links: Sequence[Link]) -> Masked:

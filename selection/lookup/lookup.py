@@ -104,6 +104,10 @@ class Lookup:
         """Whether a known question has these very words."""
         return fold_question(question) in self._by_words
 
+    def has_line(self, task: SqlTask, sql: str) -> bool:
+        """Whether this is the known query of this very question."""
+        return any(known.sql == sql for known in self._find_same(task))
+
     def is_unanswerable(self, task: SqlTask) -> bool:
         """Whether the user has said so of this very question."""
         return fold_question(task.question) in self._declined

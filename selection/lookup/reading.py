@@ -121,6 +121,12 @@ class Habits:
                 named.append(mention)
         return Reading(wording=wording, chances=chances, named=tuple(named))
 
+    def list_strange(self, wording: Wording, names: Container[str]) -> set[int]:
+        """The places of the words that no known question has outside of its values, and that are in no name."""
+        words = enumerate(wording.words[: wording.asked])
+        new = [place for place, word in words if not self._plain_uses[word] and word not in names]
+        return {place for place in new if not wording.is_filler(place)}
+
     @cached_property
     def _unknown_word_chance(self) -> float:
         """How likely an unknown word is part of a value. Words seen once stand for the unknown ones (Good-Turing)."""

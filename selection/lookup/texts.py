@@ -1,20 +1,22 @@
 """The stored texts of the columns that known questions name values of, found by their words.
 
 A column with more than HELD different texts is asked for the runs of each question's words instead, in whatever time
-the budget of a query allows. Synonyms, abbreviations and misspellings are not found.
+the budget of a query allows. Synonyms and abbreviations are not found, nor is a misspelling of such a column's text.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass
-from itertools import product
+from functools import cached_property
+from itertools import combinations, product
 
 from conf.schema.reward import BudgetConfig
 from rewards.sql.dialect import Dialect, dialect_named
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
+from rollout.linking.near_values import SHORTEST_MISSPELT, is_near
 from selection.text_index import TextIndex
 from selection.wording import Mention, Wording, text_key
 
@@ -24,6 +26,8 @@ MAX_CHARS = 300
 """Longest text that a question may name."""
 ASKED_WORDS = 16
 """Most words of a text that a large column is asked for."""
+MISSPELT_WORDS = 6
+"""Most words of a text that is found with a slip."""
 
 Texts = TextIndex[tuple[str, str]]
 """An entry is a column with a spelling of the text in it."""
@@ -106,6 +110,29 @@ class StoredTexts:
             yield Mention(
                 start=start, end=end, kind="text", value=key, written=written, stored=stored, ambiguous=ambiguous
             )
+
+    def find_misspelt(self, wording: Wording, strange: Container[int]) -> Iterator[Mention]:
+        """Each run of words that misses just one stored text, by one slip in a word at the places `strange`."""
+        for start, end in combinations(range(wording.asked + 1), 2):
+            if end - start > MISSPELT_WORDS or sum(place in strange for place in range(start, end)) != 1:
+                continue
+            typed = " ".join(wording.words[start:end])
+            lengths = range(len(typed) - 1, len(typed) + 2)
+            keys = (key for length in lengths for key in self._by_outline.get((typed[0], length), ()))
+            near = [key for key in keys if len(key) >= SHORTEST_MISSPELT and is_near(typed, key)]
+            if len(near) == 1:
+                spellings = _group_by_column(self._index.get(near[0]))
+                stored = {name: texts[0] for name, texts in spellings.items()}
+                written = wording.written(start, end)
+                yield Mention(start=start, end=end, kind="text", value=near[0], written=written, stored=stored)
+
+    @cached_property
+    def _by_outline(self) -> dict[tuple[str, int], list[str]]:
+        """The keys by their first letter and their length."""
+        found: dict[tuple[str, int], list[str]] = {}
+        for key in self._index:
+            found.setdefault((key[0], len(key)), []).append(key)
+        return found
 
     def _read_columns(self, columns: Mapping[str, tuple[str, str]]) -> None:
         quoted = self._dialect.quoted

@@ -1,5 +1,6 @@
 """One evaluation of a run: the greedy answers, and with a look-up the weighing. What it fits goes with the policy."""
 
+import asyncio
 import math
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -18,12 +19,15 @@ from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Prompt
 from rollout.episodes import Episodes
 from rollout.errors import NotEnoughMemory
+from rollout.prompt import PromptRenderer
+from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from selection.likeliest import temper
 from selection.lookup import Lookup, write_lookup
 from trainer.ending import LESSON_STEPS, TEACHING_SHARE
 from trainer.evaluation.answering import Answering, Services
-from trainer.evaluation.evaluate import GreedyAnswer, evaluate, record_answers
+from trainer.evaluation.contrast_questions import make_fit_contrasts
+from trainer.evaluation.evaluate import GreedyAnswer, evaluate, evaluation_reward, record_answers
 from trainer.evaluation.native_replies import open_natively
 from trainer.evaluation.weigh import weigh
 
@@ -37,6 +41,8 @@ class Evaluator:
     heldout_prompts: Sequence[Prompt]
     unanswerable: Sequence[Prompt]
     """Those of questions that the database cannot answer."""
+    renderer: PromptRenderer | None
+    """Writes the prompts of contrast questions; None: the fit has none."""
     run: Path
     heldout: HeldoutHistory
     lookup: Lookup | None
@@ -78,11 +84,26 @@ class Evaluator:
         if self.lookup is not None and self.heldout.best_step == step:
             asked = list(zip(self.prompts, answers, strict=True))
             tokens = metrics["eval/tokens_mean"]
+            contrasts = await asyncio.to_thread(self._render_contrasts, self.lookup, answering.executors)
             weighed = await weigh(
-                step, asked, self.lookup, answering, unanswerable=self.unanswerable, tokens=tokens, config=self.config
+                step,
+                asked,
+                self.lookup,
+                answering,
+                unanswerable=self.unanswerable,
+                contrasts=contrasts,
+                tokens=tokens,
+                config=self.config,
             )
             add_weighed(self.run, weighed)
         return metrics
+
+    def _render_contrasts(self, lookup: Lookup, executors: ExecutorPool) -> Sequence[Prompt]:
+        if self.renderer is None:
+            return ()
+        reward = evaluation_reward(self.config.reward, self.config.evaluation.instances)
+        tasks = make_fit_contrasts([prompt.task for prompt in self.prompts], lookup, executors, reward)
+        return check_prompts(tasks, self.renderer.render)[0]
 
     async def expects_lessons(self, answering: Answering) -> bool:
         """Whether enough groups of GRPO's first steps could teach (trainer/ending.py). A group of equal right replies

@@ -63,6 +63,7 @@ async def weigh(
     answering: Answering,
     *,
     unanswerable: Sequence[Prompt] = (),
+    contrasts: Sequence[Prompt] = (),
     tokens: float,
     config: TrainConfig,
 ) -> Weighed:
@@ -77,7 +78,7 @@ async def weigh(
     carried = carried_by_training(config)
     verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), answering.executors)
 
-    with closing(EvaluationSampler(answering, prompts, greedy_answers)) as sampler:
+    with closing(EvaluationSampler(answering, [*prompts, *contrasts], greedy_answers)) as sampler:
         answerer = Answerer(
             carried=carried,
             sampler=sampler,
@@ -91,18 +92,29 @@ async def weigh(
         carried = carried.model_copy(update={"lookup_leads": leads, "candidates": candidates})
         answerer = replace(answerer, carried=carried)
 
-        answered: list[Answered] = []
-        losses: list[DatabaseUnreadable] = []
-        for gathered in await asyncio.to_thread(answerer.gather, [prompt.task for prompt in prompts]):
-            greedy_reply = sampler.recall_greedy(gathered.task)
-            try:
-                answered.append(await asyncio.to_thread(_judge, answerer, gathered, greedy_reply, verdicts))
-            except DatabaseUnreadable as error:
-                losses.append(error)
+        answered, losses = await _answer_all(prompts, answerer, sampler, verdicts)
+        _check_losses(answered, losses, config.reward.max_unscorable_share)
+        contrasting, losses = await _answer_all(contrasts, answerer, sampler, verdicts)
 
-    _check_losses(answered, losses, config.reward.max_unscorable_share)
+    if losses:
+        report("evaluation_unscored", "evaluation", f"{len(losses)} contrast questions are in no fit: {losses[-1]}")
     fit = partial(rate_answers, candidates=candidates, lookup_leads=leads, target=config.evaluation.sure)
-    return await asyncio.to_thread(fit, step, answered, lookup, answerer.find_doubts)
+    return await asyncio.to_thread(fit, step, answered, lookup, answerer.find_doubts, contrasts=contrasting)
+
+
+async def _answer_all(
+    prompts: Sequence[Prompt], answerer: Answerer, sampler: EvaluationSampler, verdicts: Verdicts
+) -> tuple[list[Answered], list[DatabaseUnreadable]]:
+    """The judged questions, and why each of the others was lost."""
+    answered: list[Answered] = []
+    losses: list[DatabaseUnreadable] = []
+    for gathered in await asyncio.to_thread(answerer.gather, [prompt.task for prompt in prompts]):
+        greedy_reply = sampler.recall_greedy(gathered.task)
+        try:
+            answered.append(await asyncio.to_thread(_judge, answerer, gathered, greedy_reply, verdicts))
+        except DatabaseUnreadable as error:
+            losses.append(error)
+    return answered, losses
 
 
 def _budget_at_run_clock(trained: BudgetConfig, task: SqlTask) -> BudgetConfig:

@@ -1,0 +1,136 @@
+"""Checks the tables and columns of a query against the names that its question has."""
+
+from collections.abc import Iterator, Sequence
+
+from selection.meaning.conflict import Comparison, Conflict
+from selection.meaning.outline import Edits, Names, Outline, stem, stem_name
+
+_GENERAL = frozenset(
+    map(stem, "name number type date time year month day value total count code title list detail record data".split())
+)
+"""Alone, these words say too little to mean one column."""
+
+
+def check_names(pair: Comparison) -> Iterator[Conflict]:
+    """A question that names a table, or a column of the query's tables, needs it or another with these words."""
+    query, names = pair.query, pair.names
+    for table in names.of_table:
+        place = _find_unserved(pair, stem_name(table))
+        if place is not None and (_is_subject(pair, place) or not _refers_to(query, pair.stems[place])):
+            edits = _exchange_table(pair, table)
+            yield pair.object_to("name", range(place, place + 1), f"does not read {_escape(table)}, for {{}}", edits)
+    for table in dict.fromkeys(query.tables.values()):
+        for column in sorted(f"{table}.{name}" for name in names.of_table[table]):
+            if (place := _find_unserved(pair, names.stem_column(column))) is not None:
+                edits = _exchange_column(pair, column)
+                yield pair.object_to("name", range(place, place + 1), f"lacks {_escape(column)}, for {{}}", edits)
+
+
+def exchange_column(query: Outline, old: str, new: str) -> Edits:
+    """Writes a column of the same table in place of another, everywhere."""
+    return {at: query.names.write(new) for at, column in query.columns.items() if column == old}
+
+
+def exchange_table(query: Outline, old: str, new: str) -> Edits:
+    """Reads another table; no edits if that lacks a counterpart of a column."""
+    names, edits = query.names, {}
+    for at, column in query.columns.items():
+        if column.partition(".")[0] == old:
+            if (counterpart := _find_counterpart(names, column, new)) is None:
+                return {}
+            edits[at] = names.write(counterpart)
+    if len(set(edits.values())) < len({query.columns[at] for at in edits}):  # two columns would become one
+        return {}
+    declared, _ = names.declared[f"{new}.{min(names.of_table[new])}"]
+    for at, word in enumerate(query.words):
+        if query.tables.get(at) == old or (word.strip('"`') == old and query.word(at + 1) == "."):
+            edits[at] = names.dialect.quoted(declared)
+    return edits
+
+
+def are_alike(names: Names, first: str, second: str) -> bool:
+    """Whether one column could stand in a condition for the other: two roles of a key, two times or two amounts."""
+    if first in names.keys or second in names.keys:
+        return first in names.parents and names.parents[first] == names.parents.get(second)
+    return (names.is_time(first), names.is_number(first)) == (names.is_time(second), names.is_number(second))
+
+
+def _escape(name: str) -> str:
+    return name.replace("{", "{{").replace("}", "}}")
+
+
+def _find_unserved(pair: Comparison, name: Sequence[str]) -> int | None:
+    """The place of a word of this name that no name of the query has, if the question has all its words."""
+    if len(name) == 1 and any(name[0] in column.replace("_", "") for column in pair.query.columns.values()):
+        return None
+    if len(name) == 1 and name[0] not in pair.plain and name[0] not in pair.query.name_stems:
+        joined = (stem(first + second) for first, second in zip(pair.words, pair.words[1:], strict=False))
+        return next(
+            (place for place, word in enumerate(joined) if word == name[0] and place not in pair.in_texts), None
+        )
+    if _GENERAL.issuperset(name) or not all(word in pair.plain for word in name):
+        return None
+    places = [pair.plain[word] for word in name]
+    if max(places) - min(places) > len(name):
+        return None
+    unserved = [word for word in name if word not in _GENERAL and not _is_within(word, pair.query.name_stems)]
+    return pair.plain[unserved[0]] if unserved else None
+
+
+def _is_subject(pair: Comparison, place: int) -> bool:
+    """Whether a word stands near the start, as what is asked about does."""
+    in_cues = {place for cue in pair.cues for place in range(cue.start, cue.end)}
+    return sum(earlier < place and earlier not in in_cues for earlier in pair.plain.values()) < 2
+
+
+def _refers_to(query: Outline, word: str) -> bool:
+    """Whether one of its tables has a column with this word, as a payment has a rental_id."""
+    columns = (f"{table}.{name}" for table in query.tables.values() for name in query.names.of_table[table])
+    return any(word in query.names.stem_column(column) for column in columns)
+
+
+def _is_within(word: str, stems: frozenset[str]) -> bool:
+    """Names may run their words together, as labevents does."""
+    return word in stems or (len(word) > 3 and any(word in other for other in stems))
+
+
+def _is_named(pair: Comparison, name: Sequence[str]) -> bool:
+    return bool(name) and pair.said.issuperset(set(name) - _GENERAL or name)
+
+
+def _exchange_table(pair: Comparison, new: str) -> Edits:
+    """In place of the first table that the question does not name."""
+    query = pair.query
+    for old in dict.fromkeys(query.tables.values()):
+        if not _is_named(pair, stem_name(old)) and (edits := exchange_table(query, old, new)):
+            return edits
+    return {}
+
+
+def _exchange_column(pair: Comparison, new: str) -> Edits:
+    """In place of the column of its table that the question does not name: one of its sort, or else the one shown."""
+    query, names = pair.query, pair.names
+    table = new.partition(".")[0]
+    with_text = {literal.column for literal in pair.named if literal.is_text and not literal.text[:1].isdigit()}
+    unnamed = [
+        column
+        for column in dict.fromkeys(query.columns.values())
+        if column.startswith(f"{table}.") and column not in with_text and not _is_named(pair, names.stem_column(column))
+    ]
+    shown = query.read_column(query.output)
+    alike = [column for column in unnamed if are_alike(names, column, new)]
+    if shown in unnamed and (shown in alike or not alike):
+        return {query.output[-1]: names.write(new)}
+    return exchange_column(query, alike[0], new) if len(alike) == 1 else {}
+
+
+def _find_counterpart(names: Names, column: str, table: str) -> str | None:
+    """The column of another table with the same name, as lake_name is for city_name, or its only one of this sort."""
+    old, _, name = column.partition(".")
+    for candidate in (name.replace(old, table), name):
+        if candidate in names.of_table[table]:
+            return f"{table}.{candidate}"
+    others = [f"{table}.{other}" for other in names.of_table[table]]
+    alike = [other for other in others if are_alike(names, column, other)]
+    is_measure = names.is_number(column) or names.is_time(column)
+    return alike[0] if is_measure and len(alike) == 1 else None

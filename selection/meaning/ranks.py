@@ -1,0 +1,184 @@
+"""Checks what a query makes of its rows: which end of an order it takes, how many rows, and which aggregate."""
+
+import re
+from collections.abc import Iterator
+
+from selection.meaning.conflict import Comparison, Conflict, object_to_part
+from selection.meaning.cues import ORDINALS, Cue
+from selection.meaning.outline import Edits, Extreme, Outline, stem_name
+
+_PERIODS = frozenset("year month week day quarter hour night weekend".split())
+_MAY_RANK = re.compile(
+    r"\w{2,}est|top|best|worst|recent\w*|current\w*|second|third|next|previous|any|one|ago|since|max\w*|min\w*"
+    r"|more|less|fewer|(?:high|low|great|larg|small|bigg|long|short|old|young|cheap|earli|lat)er|popular|common\w*"
+)
+"""Words that may ask for either end of an order, or that need one on the way."""
+_MAY_AVERAGE = frozenset("average avg mean per typical usual".split())
+_ASKS_FOR_ROWS = frozenset("which who list name".split())
+_DISTINCT = frozenset("different distinct unique".split())
+_DOING = {"count": "counts rows", "avg": "takes an average"}
+
+
+def check_extremes(pair: Comparison) -> Iterator[Conflict]:
+    """A word like "lowest" needs min or an ascending order, and a query that keeps one end needs such a word."""
+    query, cues = pair.query, pair.list_cues("extreme")
+    unasked = [extreme for extreme in query.extremes if not any(_agrees(pair, cue, extreme) for cue in cues)]
+    binding = [cue for cue in cues if not _is_part_of_name(pair, cue) and not _is_period(pair, cue)]
+    unserved = [cue for cue in binding if not any(_agrees(pair, cue, extreme) for extreme in query.extremes)]
+    for cue in unserved:
+        edits = _serve_extreme(pair, cue, unasked)
+        yield pair.object_to("extreme", range(cue.start, cue.end), "does not take the {}", edits)
+    if unserved or any(map(_MAY_RANK.fullmatch, pair.said | {*pair.words})):
+        return
+    for extreme in unasked:
+        if extreme.keeps_few:
+            end = "highest" if extreme.is_high else "lowest"
+            yield object_to_part("extreme", end, f"keeps only the {end}", _keep_all(query, extreme))
+
+
+def check_count_of_rows(pair: Comparison) -> Iterator[Conflict]:
+    """Both "top 5" and "the 5 largest" need a 5, and "the second largest" must skip a row."""
+    query = pair.query
+    ends = [cue for cue in pair.list_cues("extreme") if not _is_period(pair, cue)]
+    before = {cue.end for cue in ends} | {place + 1 for place, word in enumerate(pair.words) if word == "top"}
+    after = {cue.start for cue in ends}
+    numbers = {literal.text for literal in query.literals}
+    for value in pair.values:
+        is_count = value.kind == "number" and value.value.isdecimal() and 1 < int(value.value) < 1000
+        if is_count and (value.start in before or value.end in after) and value.value not in numbers:
+            places = range(value.start - 1, value.end) if value.start in before else range(value.start, value.end + 1)
+            yield pair.object_to("rows", places, "does not keep the {}", _limit(query, value.value))
+
+    for place, word in enumerate(pair.words):
+        if word not in ORDINALS or place in pair.in_texts or not query.extremes:
+            continue
+        skips = "offset" in query.words or any(query.word(literal.at - 3) == "limit" for literal in query.literals)
+        if not skips and str(ORDINALS[word]) not in numbers and len(query.extremes) <= max(1, len(ends)):
+            edits = _limit(query, f"1 OFFSET {ORDINALS[word] - 1}") if pair.word(place + 1) != "to" else {}
+            yield pair.object_to("rows", range(place, place + 1), "does not take the {}", edits)
+
+
+def check_aggregates(pair: Comparison) -> Iterator[Conflict]:
+    """The word "average" needs avg, and avg needs such a word. Likewise for sums and counts."""
+    query = pair.query
+    called, shown = set(query.calls.values()), query.read_column(query.output)
+    is_served = {
+        "avg": "avg" in called or "/" in query.words,
+        "sum": bool(called & {"sum", "count"}) or "+" in query.words,
+        "count": not shown or "count" in called or query.names.is_number(shown) or bool(query.extremes),
+    }
+    cues = [cue for cue in pair.list_cues("aggregate") if not _is_part_of_name(pair, cue)]
+    for cue in cues:
+        if cue.sense == "count" and pair.word(cue.start) != "number" and (test := _find_test_for_any(query)):
+            yield pair.object_to("aggregate", range(cue.start, cue.end), "does not work out {}", test)
+        elif not is_served[cue.sense] or (cue.start == 0 and pair.word(0) == "count" and not called):
+            is_free = len(cues) == 1 and not pair.list_cues("extreme") and _ASKS_FOR_ROWS.isdisjoint(pair.words)
+            edits = _aggregate(query, cue.sense) if is_free else {}
+            yield pair.object_to("aggregate", range(cue.start, cue.end), "does not work out {}", edits)
+
+    call = "" if query.only_call is None else query.calls[query.only_call]
+    if call == "avg" and not cues and not _MAY_AVERAGE & {*pair.wording.words}:
+        yield object_to_part("aggregate", call, _DOING[call])
+    if call == "count" and not cues and pair.word(0) in _ASKS_FOR_ROWS:
+        yield object_to_part("aggregate", call, _DOING[call])
+    if call == "count" and not {"distinct", "group"} & {*query.words}:
+        for place in (pair.plain[word] for word in pair.plain if pair.words[pair.plain[word]] in _DISTINCT):
+            yield pair.object_to("aggregate", range(place, place + 1), "does not count only {} ones")
+
+
+def _find_test_for_any(query: Outline) -> Edits:
+    """Removes the > 0 of an output that only says whether there is a row."""
+    ending = query.output[-2:]
+    is_test = query.calls.get(query.output.start) == "count" and [query.words[at] for at in ending] == [">", "0"]
+    return dict.fromkeys(ending, "") if is_test else {}
+
+
+def _wants_high(pair: Comparison, cue: Cue, column: str) -> bool:
+    if cue.sense in ("old", "young"):  # the oldest has the highest age, and the lowest date
+        return (cue.sense == "old") != pair.names.is_time(column)
+    return cue.sense in ("high", "late")
+
+
+def _fits_column(pair: Comparison, cue: Cue, column: str) -> bool:
+    """The lowest value is not the earliest, but the highest year is the latest."""
+    if cue.sense not in ("high", "low") or not pair.names.is_time(column) or pair.names.is_number(column):
+        return True
+    return not pair.said.isdisjoint(pair.names.stem_column(column))
+
+
+def _agrees(pair: Comparison, cue: Cue, extreme: Extreme) -> bool:
+    return _fits_column(pair, cue, extreme.column) and _wants_high(pair, cue, extreme.column) == extreme.is_high
+
+
+def _is_part_of_name(pair: Comparison, cue: Cue) -> bool:
+    """As "last" is of last_name, and "total" of a column of the query."""
+    word = pair.stems[cue.start]
+    if word in pair.query.name_stems or pair.word(cue.end) == "name" or pair.word(cue.end) in ("and", "or"):
+        return True
+    run = tuple(pair.stems[cue.start : cue.start + 2])
+    return any(stem_name(name)[:2] == run for name in pair.names.names)
+
+
+def _is_period(pair: Comparison, cue: Cue) -> bool:
+    """As in "last year" and "the first 3 months"."""
+    return cue.sense in ("late", "early") and not _PERIODS.isdisjoint(pair.words[cue.end : cue.end + 2])
+
+
+def _serve_extreme(pair: Comparison, cue: Cue, unasked: list[Extreme]) -> Edits:
+    query = pair.query
+    if fitting := [extreme for extreme in unasked if _fits_column(pair, cue, extreme.column)]:
+        return {at: text for extreme in fitting for at, text in query.turn(extreme).items()}
+    if cue.sense not in ("high", "low"):
+        return {}
+    function = "max" if cue.sense == "high" else "min"
+    if len(query.extremes) == len(unasked) == 1:  # it takes the first in time
+        return {**_keep_all(query, unasked[0]), **_aggregate(query, function)}
+    is_asked = any(pair.query.calls.get(query.output.start) == other.sense for other in pair.list_cues("aggregate"))
+    return {} if query.extremes or is_asked else _aggregate(query, function)
+
+
+def _aggregate(query: Outline, function: str) -> Edits:
+    """Shows this aggregate of the query's only output."""
+    output = query.output
+    if query.only_call is not None:
+        return {} if "count" in (function, query.calls[query.only_call]) else {query.only_call: function.upper()}
+    if not (column := query.read_column(output)) or query.find_outer("group") is not None:
+        return {}
+    if function != "count" and (not query.names.is_number(column) or column in query.names.keys):
+        return {}
+    start = output.start - 1 if query.word(output.start - 1) == "distinct" and function == "count" else output.start
+    places = range(start, output.stop)
+    return dict.fromkeys(places, "") | {start: f"{function.upper()}({query.write(places)})"}
+
+
+def _keep_all(query: Outline, extreme: Extreme) -> Edits:
+    """Removes the outer ORDER BY with its LIMIT."""
+    order = query.find_outer("order")
+    if order is None or extreme.at < order:
+        return {}
+    return dict.fromkeys(range(order, len(query.words)), "")
+
+
+def _limit(query: Outline, rows: str) -> Edits:
+    """Keeps so many rows at the query's end of its order. `rows` is what follows LIMIT."""
+    last = len(query.words) - 1
+    limit = query.find_outer("limit")
+    if limit is not None:
+        return {last: rows} if limit == last - 1 else {}
+    if query.find_outer("order") is not None:
+        return {last: f"{query.tokens[last].text} LIMIT {rows}"}
+    if len(query.extremes) != 1 or not query.extremes[0].column:
+        return {}
+    [extreme] = query.extremes
+    edits: dict[int, str] = {}
+    if extreme.at == query.only_call:
+        key = query.write(range(extreme.at + 2, query.find_end(extreme.at + 2)))
+        edits = dict.fromkeys(query.output, "") | {extreme.at: key}
+    for condition in query.conditions:
+        if extreme.at in condition and not query.depths[condition.start] and query.word(extreme.at - 3) == "=":
+            key = query.write(range(condition.start, extreme.at - 3))
+            edits = dict(query.drop(condition))
+    if not edits:
+        return {}
+    ending = f"ORDER BY {key} {'DESC' if extreme.is_high else 'ASC'} LIMIT {rows}"
+    return edits | {last: f"{edits.get(last, query.tokens[last].text)} {ending}".strip()}

@@ -1,0 +1,149 @@
+"""Reviews the queries that compete for one question, and amends those that conflict with it."""
+
+import re
+import threading
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from weakref import WeakKeyDictionary
+
+from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_of
+from rewards.sql.glossary import stated
+from rewards.sql.probe import Probe
+from rewards.sql.schema import DatabaseSchema
+from selection.lookup import Lookup
+from selection.lookup.literals import Literal
+from selection.meaning.conflict import Comparison, Conflict
+from selection.meaning.cues import find_cues
+from selection.meaning.outline import Names, Outline
+from selection.meaning.usage import Usage
+from selection.wording import Wording, text_key
+
+MOST_STEPS = 3
+"""Changes of one query."""
+SHOWN = 4
+"""Stored texts that are named for a pattern that fits several, and known patterns that are tried."""
+_USAGES: WeakKeyDictionary[Lookup, tuple[tuple[str, DatabaseSchema], Usage]] = WeakKeyDictionary()
+_LEARNING = threading.Lock()
+_CONTAINS = re.compile(r"'%[^%_']+%'")
+_ASKS_FOR_PART = re.compile(r"contain\w*|includ\w*|like|mention\w*|word|match\w*|with|about")
+
+
+def learn_usage(lookup: Lookup, task: SqlTask) -> Usage:
+    """Kept for the latest schema, as long as the look-up lives. Raises DatabaseUnreadable."""
+    dialect = dialect_of(task)
+    key = task.dialect, dialect.schema(task.databases[0])
+    with _LEARNING:
+        if lookup not in _USAGES or _USAGES[lookup][0] != key:
+            _USAGES[lookup] = key, Usage(lookup.known, Names(key[1], dialect))
+        return _USAGES[lookup][1]
+
+
+def find_terms(task: SqlTask) -> dict[str, str]:
+    """The terms of the database's glossary that the question uses, with their meanings. Raises QuorumError."""
+    found = stated(task.databases[0], dialect_of(task))
+    said = f" {text_key(task.question)} "
+    glossary = found.glossary if found else {}
+    return {term: meaning for term, meaning in glossary.items() if f" {text_key(term)} " in said}
+
+
+class Review:
+    """For one question that stands alone. `probe` looks into its database. Its methods raise DatabaseUnreadable.
+
+    >>> review.amend("SELECT max(age) FROM dog")  # doctest: +SKIP
+    'SELECT MIN(age) FROM dog'
+    """
+
+    def __init__(self, task: SqlTask, lookup: Lookup, probe: Probe) -> None:
+        self._task, self._lookup, self._probe = task, lookup, probe
+        self._usage = learn_usage(lookup, task)
+        self._terms = find_terms(task)
+        self._wording = Wording(task.question, " ".join([task.evidence, *self._terms.values()]))
+        self._values = lookup.find_values(task)
+        self._reviewed: dict[str, tuple[Outline, list[Conflict]]] = {}
+
+    @property
+    def plain_task(self) -> SqlTask:
+        """With its values as queries write them, such as 2000 for 2k, and with the meanings of its terms."""
+        question = self._task.question
+        for value in self._values:
+            if value.kind == "text" and text_key(value.written) != value.value:
+                question = question.replace(value.written, next(iter(value.stored.values())))
+            elif value.kind == "number" and value.written[0].isdigit() and value.written[-1].isalpha():
+                question = question.replace(value.written, value.value)
+        return replace(self._task, question=question, evidence=" ".join([self._task.evidence, *self._terms.values()]))
+
+    @property
+    def familiar_task(self) -> SqlTask:
+        """For the look-up, which knows no synonyms: with the known questions' words for its extremes and aggregates."""
+        wording, question = self._wording, self._task.question
+        in_values = {place for value in self._values for place in value.places}
+        for cue in find_cues(wording.words[: wording.asked], in_values):
+            if usual := self._usage.reword(wording, cue):
+                question = re.sub(rf"\b{re.escape(wording.written(cue.start, cue.end))}\b", usual, question, count=1)
+        return replace(self._task, question=question)
+
+    def find_conflicts(self, sql: str) -> Sequence[Conflict]:
+        """None for a known query of this very question."""
+        return self._review(sql)[1]
+
+    def amend(self, sql: str) -> str | None:
+        """The query with fewer conflicts; None if it has none, or if no change is known to end one."""
+        amended = sql
+        for _ in range(MOST_STEPS):
+            outline, conflicts = self._review(amended)
+            changed = (outline.rewrite(conflict.edits) for conflict in conflicts if conflict.edits)
+            better = next((other for other in changed if len(self.find_conflicts(other)) < len(conflicts)), None)
+            if better is None:
+                break
+            amended = better
+        return None if amended == sql else amended
+
+    def _review(self, sql: str) -> tuple[Outline, list[Conflict]]:
+        if sql not in self._reviewed:
+            pair = Comparison(self._wording, self._values, Outline(sql, self._usage.names))
+            conflicts = []
+            if pair.query.tokens and not self._lookup.has_line(self._task, sql):
+                conflicts = [*self._usage.find_conflicts(pair), *self._check_terms(pair), *self._check_patterns(pair)]
+            self._reviewed[sql] = pair.query, conflicts
+        return self._reviewed[sql]
+
+    def _check_terms(self, pair: Comparison) -> Iterator[Conflict]:
+        """A term needs the values of its meaning."""
+        present = {literal.text.casefold() for literal in pair.query.literals}
+        for term, meaning in self._terms.items():
+            literals = Outline(meaning, self._usage.names).literals
+            needed = {literal.text.casefold() for literal in literals if literal.is_text}
+            if not needed <= present:
+                yield Conflict(kind="term", sentence=f"the query does not use {term!r} as the glossary has it")
+
+    def _check_patterns(self, pair: Comparison) -> Iterator[Conflict]:
+        """LIKE '%Ann%' for a name must not find Joanna too."""
+        query = pair.query
+        for literal, places in pair.named.items():
+            if not (literal.is_pattern and literal.column and _CONTAINS.fullmatch(query.words[literal.at])):
+                continue
+            if any(map(_ASKS_FOR_PART.fullmatch, pair.words[max(0, places.start - 3) : places.start])):
+                continue
+            fitting = self._list_fitting(literal)
+            if len(fitting) < 2 or any("," in text for text in fitting) or not self._holds_names(literal.column):
+                continue
+            name = literal.text.strip("%")
+            exact = [text for text in fitting if text.casefold() == name.casefold()]
+            edits = {literal.at: query.names.dialect.quote_text(exact[0])} if exact else {}
+            sentence = f"{name!r} fits several of {literal.column}, such as {', '.join(map(repr, fitting))}"
+            yield Conflict(kind="pattern", sentence=sentence, edits=edits)
+
+    def _holds_names(self, column: str) -> bool:
+        """Whether each known pattern for this column finds one text. Other columns hold lists or descriptions."""
+        known = [literal for literal in self._usage.list_literals(column) if literal.is_pattern]
+        return all(len(self._list_fitting(literal)) < 2 for literal in known[:SHOWN])
+
+    def _list_fitting(self, pattern: Literal) -> list[str]:
+        """The shortest stored texts. A look that fails, as by its time limit, finds none."""
+        dialect = self._probe.dialect
+        table, column = map(dialect.quoted, self._usage.names.declared[pattern.column])
+        fits = f"lower({column}) LIKE lower({dialect.quote_text(pattern.text)})"
+        order = f"ORDER BY length({column}), {column} LIMIT {SHOWN}"
+        [found] = self._probe.run([f"SELECT {column} FROM {table} WHERE {fits} GROUP BY {column} {order}"])
+        return [str(text) for (text,) in found.rows] if found.status == "ok" else []

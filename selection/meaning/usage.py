@@ -1,0 +1,205 @@
+"""How the known questions use words. It excuses the conflicts that they have too, and finds others without any cue.
+
+"The highest point" may be a column and no extreme, and "major" may stand for a condition. The user's queries show that.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import lru_cache
+
+from rollout.tasks.records import evenly_spaced
+from selection.lookup import KnownQuestion
+from selection.lookup.literals import Literal
+from selection.meaning.conditions import check_comparisons, check_negations, check_values
+from selection.meaning.conflict import Comparison, Conflict, object_to_part
+from selection.meaning.cues import Cue, find_cues
+from selection.meaning.names import check_names
+from selection.meaning.outline import Names, Outline, stem
+from selection.meaning.ranks import check_aggregates, check_count_of_rows, check_extremes
+from selection.wording import Wording
+
+CHECKS = (
+    check_values,
+    check_names,
+    check_extremes,
+    check_comparisons,
+    check_negations,
+    check_aggregates,
+    check_count_of_rows,
+)
+"""In the order in which a query is amended."""
+USUAL = 0.15
+"""A conflict is excused if this share of the known questions that could have it do."""
+EXAMPLES = 40
+"""Most known questions that are looked at for one word, or for one part of a query."""
+LEAST_EXAMPLES, ALWAYS = 4, 0.95
+"""A word and a part of queries belong together if so many known questions show it, and this share of them."""
+SPECIAL = 0.3
+"""What a larger share of all known questions has belongs to no word or part in particular."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Example:
+    pair: Comparison
+    parts: frozenset[str]
+    conflicts: frozenset[tuple[str, str, str]]
+
+
+def check_query(pair: Comparison) -> list[Conflict]:
+    """All that the checks find, before any is excused."""
+    return [conflict for check in CHECKS for conflict in check(pair)] if pair.query.tokens else []
+
+
+def compare_known(known: KnownQuestion, names: Names) -> Comparison:
+    """A known question beside its own query."""
+    wording = Wording(known.question, known.evidence)
+    return Comparison(wording, wording.quantities(day_first=False), Outline(known.sql, names))
+
+
+class Usage:
+    """It reads a known query only when a word or a part calls for it. Thread-safe."""
+
+    def __init__(self, known: Sequence[KnownQuestion], names: Names) -> None:
+        self.names = names
+        self._known = known
+        self._by_word: dict[str, list[int]] = {}
+        """By a stem, and by two that follow each other."""
+        self._phrases: dict[tuple[str, str], Counter[str]] = {}
+        """The cues as they were typed, by their kind and sense."""
+        for number, question in enumerate(known):
+            wording = Wording(question.question)
+            for cue in find_cues(wording.words, ()):
+                self._phrases.setdefault((cue.kind, cue.sense), Counter())[_write_cue(wording, cue)] += 1
+            stems = list(map(stem, wording.words))
+            for word in {*stems, *map(" ".join, zip(stems, stems[1:], strict=False))}:
+                self._by_word.setdefault(word, []).append(number)
+        self._texts = [question.sql.lower() for question in known]
+        self._read = lru_cache(maxsize=None)(self._read_example)
+        self._list_users = lru_cache(maxsize=1_000)(self._find_users)
+        self._list_companions = lru_cache(maxsize=10_000)(self._find_companions)
+
+    def find_conflicts(self, pair: Comparison) -> list[Conflict]:
+        """Those that speak against the query, one for each word or part."""
+        parts = _list_parts(pair)
+        found = [conflict for conflict in check_query(pair) if not self._is_usual(conflict, parts, pair.query)]
+        found += self._check_parts(pair)
+        found += self._check_words(pair, parts)
+        distinct: dict[str, Conflict] = {}
+        for conflict in sorted(found, key=lambda conflict: not conflict.edits):
+            distinct.setdefault(conflict.word or conflict.part or conflict.sentence, conflict)
+        return list(distinct.values())
+
+    def reword(self, wording: Wording, cue: Cue) -> str | None:
+        """The usual phrase for a cue that no known question has, such as "last" for "latest"; else None."""
+        phrases = self._phrases.get((cue.kind, cue.sense))
+        if not phrases or cue.kind not in ("extreme", "aggregate") or _write_cue(wording, cue) in phrases:
+            return None
+        return phrases.most_common(1)[0][0]
+
+    def list_literals(self, column: str) -> list[Literal]:
+        """Some of those with which known queries compare a column."""
+        literals = (literal for example in self._list_users(column) for literal in example.pair.query.literals)
+        return [literal for literal in literals if literal.column == column]
+
+    def _read_example(self, number: int) -> _Example:
+        pair = compare_known(self._known[number], self.names)
+        conflicts = frozenset(conflict.key for conflict in check_query(pair))
+        return _Example(pair=pair, parts=_list_parts(pair), conflicts=conflicts)
+
+    def _list_sayers(self, word: str) -> list[_Example]:
+        return [self._read(number) for number in evenly_spaced(self._by_word.get(word, ()), EXAMPLES)]
+
+    def _find_users(self, part: str) -> list[_Example]:
+        """Known questions whose query has a part."""
+        texts = _SPELLINGS.get(part) or [part.rpartition(" ")[2] if " " in part else part.rpartition(".")[2]]
+        numbers = [number for number, sql in enumerate(self._texts) if any(text in sql for text in texts)]
+        examples = map(self._read, evenly_spaced(numbers, 3 * EXAMPLES))
+        return [example for example in examples if part in example.parts]
+
+    def _is_usual(self, conflict: Conflict, parts: frozenset[str], query: Outline) -> bool:
+        """It is judged among all questions with its word or part, and among the likest of these."""
+        if conflict.word:
+            examples = self._list_sayers(conflict.word)
+            groups = [examples, self._list_sayers(f"{conflict.word} {conflict.following}")]
+        else:
+            examples = self._list_users(conflict.part) if conflict.part else []
+            groups = [examples]
+        groups.append([example for example in examples if example.parts == parts])
+        if conflict.kind == "name":
+            tables = {*query.tables.values()}
+            groups.append([example for example in examples if {*example.pair.query.tables.values()} == tables])
+        return any(
+            sum(conflict.key in example.conflicts for example in group) >= USUAL * (len(group) + 1) for group in groups
+        )
+
+    def _find_companions(self, word: str) -> frozenset[str]:
+        """The parts that the query of a question with this word always has."""
+        examples = [example for example in self._list_sayers(word) if word in example.pair.plain]
+        if len(examples) < LEAST_EXAMPLES:
+            return frozenset()
+        counts = Counter(part for example in examples for part in example.parts)
+        common = [part for part, count in counts.items() if count >= ALWAYS * len(examples)]
+        return frozenset(part for part in common if self._is_special(part))
+
+    def _is_special(self, part: str) -> bool:
+        sample = [self._read(number) for number in evenly_spaced(range(len(self._known)), EXAMPLES)]
+        return sum(part in example.parts for example in sample) <= SPECIAL * len(sample)
+
+    def _check_words(self, pair: Comparison, parts: frozenset[str]) -> Iterator[Conflict]:
+        """A word whose questions always have certain parts needs one of them, unless the query has it as a name."""
+        in_cues = {place for cue in pair.cues for place in range(cue.start, cue.end)}
+        for word, place in pair.plain.items():
+            if place in in_cues or word in pair.query.name_stems:
+                continue
+            if (companions := self._list_companions(word)) and companions.isdisjoint(parts):
+                yield pair.object_to("usage", range(place, place + 1), "is unlike those of known questions with {}")
+
+    def _check_parts(self, pair: Comparison) -> Iterator[Conflict]:
+        """A condition without a value of the question needs one of the words that it always comes with."""
+        query = pair.query
+        for condition in query.conditions:
+            if "select" in query.words[condition.start : condition.stop]:
+                continue
+            if any(literal.at in condition for literal in pair.named):
+                continue
+            columns = [column for at, column in query.columns.items() if at in condition]
+            if not columns or not self.names.keys.isdisjoint(columns):
+                continue
+            constants = [f"{literal.column} {literal.text}" for literal in query.literals if literal.at in condition]
+            part = constants[0].lower() if constants else columns[0]
+            witnesses = self._find_witnesses(part)
+            name = {word for column in columns for word in self.names.stem_column(column)}
+            if witnesses & name:
+                witnesses = name
+            if witnesses and pair.said.isdisjoint(witnesses):
+                yield object_to_part("usage", part, f"tests {query.write(condition)}", query.drop(condition))
+
+    def _find_witnesses(self, part: str) -> set[str]:
+        """The words that a question always has if its query has this part, and that few others have."""
+        examples = self._list_users(part)
+        if len(examples) < LEAST_EXAMPLES:
+            return set()
+        counts = Counter(word for example in examples for word in example.pair.plain)
+        common = [word for word, count in counts.items() if count >= ALWAYS * len(examples)]
+        return {word for word in common if part in self._list_companions(word)}
+
+
+_SPELLINGS = {"highest": ["max", "desc"], "lowest": ["min", "order"], "not": ["not", "!=", "<>"]}
+"""What a query with one of these parts has in its text."""
+
+
+def _write_cue(wording: Wording, cue: Cue) -> str:
+    return wording.written(cue.start, cue.end).lower()
+
+
+def _list_parts(pair: Comparison) -> frozenset[str]:
+    """The query's tables, columns, aggregates and ends of orders, and the values that the question does not name."""
+    query = pair.query
+    parts = {*query.tables.values(), *query.columns.values(), *query.calls.values()} - {"min", "max"}
+    parts.update("highest" if extreme.is_high else "lowest" for extreme in query.extremes)
+    unnamed = [literal for literal in query.literals if literal.column and literal not in pair.named]
+    parts.update(f"{literal.column} {literal.text}".lower() for literal in unnamed)
+    if not {"not", "!=", "<>"}.isdisjoint(query.words):
+        parts.add("not")
+    return frozenset(parts)
