@@ -80,7 +80,7 @@ def test_a_project_trains_from_any_folder_and_after_a_move(new, tmp_path, monkey
         assert line in said
     assert all(
         part in said
-        for part in ("grown.jsonl: 8 questions made", "Time: ", "Memory: about ", "Precision: 3 held-out questions")
+        for part in ("grown.jsonl: 12 questions made", "Time: ", "Memory: about ", "Precision: 3 held-out questions")
     )
 
     commands = [shlex.split(line) for line in said.splitlines() if line.startswith("  quorum ")]
