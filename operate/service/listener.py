@@ -2,11 +2,12 @@
 
 import inspect
 from argparse import ArgumentParser
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from pkgutil import resolve_name
-from typing import Any, NoReturn
+from typing import Any, NoReturn, cast
 
 import uvicorn
 from starlette.middleware.base import BaseHTTPMiddleware
@@ -14,6 +15,7 @@ from starlette.middleware.base import BaseHTTPMiddleware
 from conf.web.guard import Application
 from operate.serve_options import ServeRefused
 
+Layer = Callable[[Application], Application]
 LAST_ANSWERS_S = 30
 """How long a server that is stopped goes on with the questions under way."""
 
@@ -31,13 +33,13 @@ class Listener:
     """Arguments of uvicorn."""
     refreshes: bool = False
     """The certificates are read again when their files change."""
-    middleware: Sequence[Any] = ()
-    """Classes and async functions, the innermost first."""
+    middleware: Sequence[Layer] = ()
+    """The innermost first."""
 
     def configure(self, app: Application, host: str, port: int) -> uvicorn.Config:
         """Raises ServeRefused for certificates that cannot be used."""
         for layer in self.middleware:
-            app = layer(app) if inspect.isclass(layer) else BaseHTTPMiddleware(app, dispatch=layer)
+            app = layer(app)
         # A line for each request would slow the refusals of an overloaded server.
         config = uvicorn.Config(
             app, host, port, access_log=False, ws="none", timeout_graceful_shutdown=LAST_ANSWERS_S, **self.tls
@@ -98,11 +100,13 @@ def _spell_with_hyphens(word: str) -> str:
     return name.replace("_", "-") + equals + value
 
 
-def _import_middleware(name: str) -> Any:
+def _import_middleware(name: str) -> Layer:
     try:
-        layer = resolve_name(name)
+        found = resolve_name(name)
     except (ImportError, AttributeError, ValueError) as error:
         raise ServeRefused(f"--middleware {name}: {error}") from error
-    if not inspect.isclass(layer) and not inspect.iscoroutinefunction(layer):
+    if inspect.iscoroutinefunction(found):
+        return partial(BaseHTTPMiddleware, dispatch=found)
+    if not inspect.isclass(found):
         raise ServeRefused(f"--middleware {name} is neither a class nor an async function")
-    return layer
+    return cast(Layer, found)
