@@ -27,6 +27,8 @@ LIKELY, STRANGE = 0.5, 1 / 3
 """Below this chance, a guess is hopeless if this share of the question's words is unknown."""
 FOREIGN, LEAST_FOREIGN = 0.5, 2
 """With this share and number of unknown words it is hopeless at any chance: held-out questions seldom have so many."""
+FEW_KNOWN = 50
+"""With fewer known questions, one unknown word is no sign."""
 
 _SMALL_TALK = frozenset(
     text_key(
@@ -38,6 +40,18 @@ _SMALL_TALK = frozenset(
         "one well done job guten tag danke merci gracias"
     ).split()
 )
+_OPERATIONS = frozenset(
+    word[:STEM]
+    for word in text_key(
+        "not without except only both either every other same different distinct unique top bottom first last latest "
+        "earliest newest oldest recent most least more less fewer fewest highest lowest largest smallest biggest "
+        "greatest higher lower larger smaller bigger greater over under above below between before after since during "
+        "total sum average mean minimum maximum min max count number percentage percent share ratio difference per "
+        "sort sorted order ordered rank ranked ascending descending group grouped"
+    ).split()
+)
+"""Words for what a query does, which fit any database."""
+_ENDINGS = ("ed", "d", "ing", "er", "r")
 _SPOKEN_TO = re.compile(r"\b(?:you|your|yourself|i|me|my|it|this|that|there|anybody|anyone)\b")
 _POLITE = (
     r"(?:(?:hi|hello|hey|ok|okay|now|then|also|just|please|pls|kindly|go ahead and|let'?s|try to|help me(?: to)?"
@@ -105,9 +119,10 @@ def find_objection(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup
         return None
     if is_small_talk(task) and not task.earlier:
         return GREETING
-    if lookup is None or task.earlier:
+    is_misspelled = any("did you mean" in reason for reason in answer.trust.reasons)
+    if lookup is None or task.earlier or is_misspelled:
         return None
-    return judge_words(count_words(task, answer, lookup), answer, is_trained=bool(lookup.known))
+    return judge_words(count_words(task, answer, lookup), answer, known=len(lookup.known))
 
 
 def asks_for_change(question: str, *, is_follow_up: bool = False) -> bool:
@@ -156,27 +171,30 @@ def count_words(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup) -
         for place, word in enumerate(wording.words)
         if len(word) >= LEAST_LETTERS and word.isalpha() and not wording.is_filler(place)
     }
+    names |= {word[:STEM] for word in wording.words if _is_form_of(word, names)}
     others = stems - names - values
     if not lookup.known:
         unknown = others - {word[:STEM] for word in text_key(task.evidence).split()}
     return Familiarity(
         names=len(stems & names),
         values=len(stems & values - names),
-        usual=len(others - unknown),
-        unknown=len(others & unknown),
+        usual=len(others - unknown - _OPERATIONS),
+        unknown=len(others & unknown - _OPERATIONS),
     )
 
 
-def judge_words(words: Familiarity, answer: VotedAnswer | NoAnswer, *, is_trained: bool) -> Declined | None:
-    """Without known questions, nothing says how likely an answer is, and one name or value is enough."""
+def judge_words(words: Familiarity, answer: VotedAnswer | NoAnswer, *, known: int) -> Declined | None:
+    """`known` counts the known questions. Without any, nothing says how likely an answer is: one name is enough."""
     is_anchored = words.names + words.values > 0
-    if not is_trained:
+    if not known:
         return None if is_anchored or not words.unknown else HOPELESS
     is_foreign = words.unknown >= LEAST_FOREIGN and words.unknown_share >= FOREIGN
     if _estimate_chance(answer) >= LIKELY:
         return HOPELESS if is_foreign else None
     if not is_anchored and not words.usual:
         return SUBJECT if words.unknown else HOPELESS
+    if is_anchored and words.unknown == 1 and known < FEW_KNOWN:
+        return None
     loses_nothing = isinstance(answer, NoAnswer) and (words.unknown > 0 or not words.names)
     return HOPELESS if words.unknown_share >= STRANGE or loses_nothing else None
 
@@ -186,6 +204,12 @@ def _estimate_chance(answer: VotedAnswer | NoAnswer) -> float:
     if isinstance(answer, NoAnswer):
         return 0.0
     return estimate_chance(answer.signs, SIGNS) if answer.trust.confidence is None else answer.trust.confidence
+
+
+def _is_form_of(word: str, names: set[str]) -> bool:
+    """As hosted is of host."""
+    roots = (word.removesuffix(ending) for ending in _ENDINGS)
+    return any(len(root) > LEAST_LETTERS and root[:STEM] in names for root in roots)
 
 
 def _list_names(task: SqlTask) -> set[str]:

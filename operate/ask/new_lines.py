@@ -41,13 +41,13 @@ class NewLines:
 
     def _is_near(self, question: str, line: KnownQuestion) -> bool:
         """Also one word is enough, if no line of the training has it."""
-        asked = _read_words(question)
-        shared = asked & _read_words(line.question)
+        asked = read_content_words(question)
+        shared = asked & read_content_words(line.question)
         return bool(shared) and (len(shared) >= NEAR * len(asked) or not shared <= self._trained_words)
 
     @cached_property
     def _trained_words(self) -> frozenset[str]:
-        return frozenset(word for line in self._trained.known for word in _read_words(line.question))
+        return frozenset(word for line in self._trained.known for word in read_content_words(line.question))
 
 
 def join_lines(earlier: Sequence[KnownQuestion], added: Sequence[KnownQuestion]) -> list[KnownQuestion]:
@@ -57,6 +57,6 @@ def join_lines(earlier: Sequence[KnownQuestion], added: Sequence[KnownQuestion])
 
 
 @lru_cache(maxsize=2**16)
-def _read_words(question: str) -> frozenset[str]:
+def read_content_words(question: str) -> frozenset[str]:
     wording = Wording(question)
     return frozenset(word for at, word in enumerate(wording.words) if word.isalpha() and not wording.is_filler(at))

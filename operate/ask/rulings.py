@@ -20,6 +20,7 @@ from rewards.sql.equality import rows_equal
 from selection.answer import NoAnswer, VotedAnswer
 from selection.confidence.declined import Accepted, Declined
 from selection.confidence.rating import DECLINED, REJECTED, rate_verified
+from selection.confidence.trust import Trust
 from selection.declining import decline
 from selection.lookup import KnownQuestion, Verified
 from selection.patterns import Pattern, find_pattern
@@ -156,13 +157,15 @@ def _sum_up(verdicts: Iterable[Said], database: str) -> Ruling:
 
 
 def _run_own(task: SqlTask, said: Said, run: Run) -> VotedAnswer | None:
-    [ran] = run([said.right])
+    trust = rate_verified(Verified(said.right, KnownQuestion(said.question, said.right, said.evidence)))
+    return _run_query(task, said.right, trust, run)
+
+
+def _run_query(task: SqlTask, sql: str, trust: Trust, run: Run) -> VotedAnswer | None:
+    [ran] = run([sql])
     if ran.status != "ok":
         return None
-    trust = rate_verified(Verified(said.right, KnownQuestion(said.question, said.right, said.evidence)))
-    return VotedAnswer(
-        sql=said.right, execution=ran, agreeing=0, ran=0, candidates=0, dialect=task.dialect, trust=trust
-    )
+    return VotedAnswer(sql=sql, execution=ran, agreeing=0, ran=0, candidates=0, dialect=task.dialect, trust=trust)
 
 
 def _gives_result(task: SqlTask, answer: VotedAnswer, sqls: Sequence[str], run: Run) -> bool:
@@ -194,7 +197,9 @@ def _show_accepted(task: SqlTask, answer: VotedAnswer | NoAnswer, ruling: Ruling
     written = json.dumps(accepted.answer, ensure_ascii=False)
     shown = written if len(written) <= SHOWN_CHARS else f"{written[:SHOWN_CHARS]}…"
     sentence = f"The answer that was accepted on {accepted.date} is {shown}; no query gives it yet."
-    objected = _object(answer, Declined(kind="accepted", sentence=sentence), "")
+    if isinstance(answer, NoAnswer) and ruling.wrong:  # programs then get the answer where they look for one
+        answer = _run_query(task, ruling.wrong[-1], answer.trust, run) or answer
+    objected = _object(answer, Declined(kind="accepted", sentence=sentence), sentence)
     if isinstance(objected, VotedAnswer):
         return replace(objected, trust=replace(objected.trust, accepted=accepted))
     objected.trust = replace(objected.trust, accepted=accepted)
@@ -202,7 +207,7 @@ def _show_accepted(task: SqlTask, answer: VotedAnswer | NoAnswer, ruling: Ruling
 
 
 def _object(answer: VotedAnswer | NoAnswer, declined: Declined, reason: str) -> VotedAnswer | NoAnswer:
-    if isinstance(answer, VotedAnswer) and reason:
+    if isinstance(answer, VotedAnswer):
         reasons = tuple(dict.fromkeys((reason, *answer.trust.reasons)))
         answer = replace(answer, trust=replace(answer.trust, reasons=reasons))
     return decline(answer, declined)

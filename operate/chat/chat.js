@@ -41,6 +41,7 @@ async function judge(exchange, verdict) {
   if (!judged) return;
   exchange.replaceWith(judged);
   judged.querySelector("[aria-pressed=true]").focus({ preventScroll: true });
+  judged.scrollIntoView({ block: "end" });
 }
 
 async function download(exchange) {

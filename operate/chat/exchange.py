@@ -1,5 +1,6 @@
 """One question of a chat with its reply, as the terminal, the page and MCP show it."""
 
+import re
 from dataclasses import dataclass, field, replace
 from typing import Literal
 from urllib.parse import urlencode
@@ -17,6 +18,7 @@ KEPT_ROWS = 200
 CELL_CHARS, PAGE_CHARS = 1000, 2**18
 """What a page shows of one value, and of one result. Each cell also counts with its markup."""
 _MARKUP_CHARS = 32
+_INNER = re.compile("the model's|the query was adapted|no known question is close")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -106,6 +108,11 @@ class Reply:
         return "Verified" if trust.certainty == "verified" else "A guess: please check it"
 
     @property
+    def inner_reasons(self) -> list[str]:
+        """Those about how the query was made, which say nothing to whoever only reads the result."""
+        return [reason for reason in self.trust.reasons if _INNER.match(reason)]
+
+    @property
     def accepted_rows(self) -> Result:
         """The operator's answer as a result without a query."""
         rows = self.trust.accepted.rows if self.trust.accepted else ()
@@ -131,6 +138,8 @@ class Exchange:
     typed: str = ""
     """What the user wrote, if `question` is the last one with another value."""
     comment: str | None = None
+    near: list[str] = field(default_factory=list)
+    """Questions that work, to offer beside a guess."""
     is_forgotten: bool = False
     entry: str | None = None
     """Its id in the project's feedback file."""

@@ -2,7 +2,9 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from heapq import nlargest
 
+from operate.ask.new_lines import read_content_words
 from selection.wording import text_key
 
 OFFERED = 5
@@ -30,3 +32,14 @@ def choose_offered(questions: Sequence[str]) -> list[str]:
         chosen.append(max(words, key=lambda question: len(words[question] - seen) / (len(words[question]) + 2)))
         seen |= words.pop(chosen[-1])
     return chosen
+
+
+def choose_near(asked: str, questions: Sequence[str], count: int) -> list[str]:
+    """Those that have the largest share of words in common with `asked`, if they have any."""
+    words = read_content_words(asked)
+    shares = {}
+    for question in questions:
+        own = read_content_words(question)
+        if own & words:
+            shares[question] = len(own & words) / len(own | words)
+    return nlargest(count, shares, key=shares.__getitem__)

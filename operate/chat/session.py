@@ -24,7 +24,7 @@ from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply, Result, Verdict
 from operate.chat.following import exchange_value, is_follow_up
 from operate.chat.names import StoredNames
-from operate.chat.offers import Welcome, choose_offered
+from operate.chat.offers import Welcome, choose_near, choose_offered
 from operate.chat.replies import Replier
 from operate.feedback.carriers import Feedback, Sender
 from operate.feedback.desk import NO_ROWS, Desk, gives_answer
@@ -32,7 +32,8 @@ from rewards.carriers import Execution, SqlTask
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import engine_of, on_server
 from rewards.sql.schema import Table
-from selection.confidence.trust import SIMILAR
+from selection.confidence.trust import SIMILAR, Trust
+from selection.lookup.lookup import fold_question
 
 DEFAULT_FILE = Path("chat.jsonl")
 """The training file of a model that has none of its own."""
@@ -105,17 +106,23 @@ class Session:
         return {name: dialect_named(engine_of(at)).schema(str(at)).tables for name, at in self.databases.items()}
 
     def list_offered(self, db: str | None = None) -> list[str]:
-        """The operator's first questions, or else some verified ones."""
-        database = self.databases[db or next(iter(self.databases))]
-        return list(self._welcome.examples) or choose_offered(self.replier.verified.list_questions(str(database)))
+        """The operator's first questions, or else some known ones."""
+        return list(self._welcome.examples) or choose_offered(self._list_known(db or next(iter(self.databases))))
 
-    def list_near(self, exchange: Exchange) -> list[str]:
-        """Questions to offer beside a guess. Where nothing is shown and none is near, the first ones."""
-        trust = exchange.reply.trust
-        if trust.accepted:
-            return []
-        near = [] if trust.declined and trust.declined.kind == "greeting" else [one.question for one in trust.similar]
-        return near or (self.list_offered(exchange.db)[:SIMILAR] if trust.declined else [])
+    def _list_known(self, db: str) -> list[str]:
+        """The verified questions. If the user gave only answers, those for which a query was found."""
+        verified = self.replier.verified
+        return verified.list_questions(str(self.databases[db])) or [line.question for line in verified.list_kept()]
+
+    def _list_near(self, question: str, db: str, trust: Trust) -> list[str]:
+        """Questions to offer beside a guess. One that is declined gets the first ones if none is near."""
+        near = [] if trust.accepted else [line.question for line in trust.similar]
+        if trust.accepted or not trust.declined:
+            return near
+        if trust.declined.kind == "greeting":
+            return self.list_offered(db)[:SIMILAR]
+        others = [known for known in self._list_known(db) if fold_question(known) != fold_question(question)]
+        return near or choose_near(question, others, SIMILAR) or self.list_offered(db)[:SIMILAR]
 
     @property
     def training(self) -> TrainingFile | None:
@@ -152,7 +159,7 @@ class Session:
         question = Question(text=text, database=self.databases[db])
         reply = self.replier.reply(question, before)
         made = Exchange(id=next(self._ids), db=db, question=text.strip(), reply=reply, follows=before)
-        made.remembered = reply.remembered
+        made.remembered, made.near = reply.remembered, self._list_near(text, db, reply.trust)
         if isinstance(self._filing, Desk):
             sql = reply.result.sql if reply.result else None
             version = reply.version or self.replier.model.version

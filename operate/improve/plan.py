@@ -10,7 +10,7 @@ from conf.schema.data import JsonlData
 from conf.schema.root import TrainConfig
 from conf.terminal import say
 from curation.single_table.splits import normalised
-from operate.ask.journal import Asked, Journal, name_asked
+from operate.ask.journal import Asked, Journal, Lasting, name_asked
 from operate.improve.lines import Line, keep_latest, read_lines, write_snapshot
 from operate.improve.settings import QUESTIONS_FOLDER
 from operate.improve.sides import read_seen, settle_sides
@@ -59,9 +59,10 @@ class Plan:
 def plan_round(project: Path, config: TrainConfig, current: Version) -> Plan:
     """Reads the project's questions, and settles their sides. Raises QuorumError, OSError."""
     assert isinstance(config.data, JsonlData)
-    written, rejected = read_lines(config.data), Journal(Path(config.data.train)).read().rejected
+    written, journal = read_lines(config.data), Journal(Path(config.data.train)).read()
+    withdrawn = _list_withdrawn(journal)
     seen = {one.number: read_seen(one, written) for one in list_versions(project) if one.exists}
-    wrong = [one for one in written if _is_called_wrong(one.task, rejected)]
+    wrong = [one for one in written if _is_called_wrong(one.task, journal.rejected, withdrawn)]
     if wrong:
         places = ", ".join(one.task.id for one in wrong[:SHOWN])
         say(f"{len(wrong)} lines are left out, because accepted feedback calls their query wrong: {places}")
@@ -86,5 +87,12 @@ def plan_round(project: Path, config: TrainConfig, current: Version) -> Plan:
     return plan
 
 
-def _is_called_wrong(task: SqlTask, rejected: frozenset[tuple[Asked, str]]) -> bool:
-    return any((name_asked(task.question, task.evidence), sql) in rejected for sql in task.gold_sqls)
+def _list_withdrawn(journal: Lasting) -> set[Asked]:
+    """The questions whose line the operator has withdrawn, and for which no feedback has given another."""
+    last = {said.asked: said for said in journal.verdicts if said.withdrawal or said.right or said.taught}
+    return {asked for asked, said in last.items() if said.withdrawal}
+
+
+def _is_called_wrong(task: SqlTask, rejected: frozenset[tuple[Asked, str]], withdrawn: set[Asked]) -> bool:
+    asked = name_asked(task.question, task.evidence)
+    return any((asked, sql) in rejected for sql in task.gold_sqls) if task.has_gold else asked in withdrawn

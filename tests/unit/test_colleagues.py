@@ -45,7 +45,8 @@ def test_it_declines_with_a_sentence_and_programs_keep_their_fields(served, ques
 
 
 def test_a_question_about_the_database_is_not_declined_and_its_result_comes_first(served):
-    assert [served.ask(question)["declined"] for question in ("How many vets are there?", "vets")] == [None, None]
+    asked = ("How many vets are there?", "vets", "top 3 vets", "Which dogs were tricked?", "How old is Rexx?")
+    assert [question for question in asked if served.ask(question)["declined"]] == []
     assert show(served, "vets", "b")[0].startswith(
         "vets count(*) 1 A guess: please check it It returns the number of vets."
     )

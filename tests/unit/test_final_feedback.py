@@ -116,6 +116,9 @@ def test_an_accepted_answer_is_shown_until_a_query_gives_it_or_it_is_taken_back(
             later.setitem(served_project.WRITTEN, ANSWERED, (DOGS, 0.99))
             answer = served.ask(ANSWERED)
         assert (answer["rows"], answer["declined"], answer["accepted"]["answer"]) == ([[3]], None, 3)
+        with monkeypatch.context() as later:
+            later.setitem(served_project.WRITTEN, ANSWERED, ("SELECT tune FROM song", 0.99))
+            assert served.ask(ANSWERED)["accepted"]["answer"] == 3
         judge(served, ANSWERED, verdict="wrong")
         assert (served.ask(ANSWERED)["accepted"], read_lines(project)) == (None, [])
 

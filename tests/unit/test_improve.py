@@ -352,3 +352,12 @@ def test_a_line_whose_query_the_operator_has_called_wrong_is_not_trained_on(proj
     plan = plan_round(project, read_settings(project, []), current_version(project))
     assert [one.task.id for one in plan.train] == [f"train:{number}" for number in (1, 3, 4, 5, 6)]
     assert "calls their query wrong: train:2" in capsys.readouterr().err
+
+
+def test_a_withdrawn_line_with_only_an_answer_is_left_out_until_that_is_undone(project):
+    add_lines(project / "train.jsonl", [line := aged(20)])
+    verdict = {"question": line["question"], "database": "dogs.sqlite", "wrong": "SELECT 1", "lasting": True}
+    add_lines(project / "train.verdicts.log", [verdict | {"withdrawal": "a"}])
+    assert line["question"] not in read_sides(project)
+    add_lines(project / "train.verdicts.log", [{"undone": "a"}])
+    assert line["question"] in read_sides(project)
