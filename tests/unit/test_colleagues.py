@@ -10,7 +10,7 @@ from operate.chat.following import is_follow_up
 from operate.chat.offers import Welcome
 from operate.serve_options import keys
 from selection.declining import CHANGE, GREETING, HOPELESS, SUBJECT, asks_for_change
-from tests.served_project import serve, write_project
+from tests.served_project import WRITTEN, serve, write_project
 
 
 @pytest.fixture(scope="module")
@@ -44,7 +44,8 @@ def test_it_declines_with_a_sentence_and_programs_keep_their_fields(served, ques
     assert ("<table" in html.partition("<details")[0], "<table" in html.partition('class="guess"')[2]) == (False, True)
 
 
-def test_a_question_about_the_database_is_not_declined_and_its_result_comes_first(served):
+def test_a_question_about_the_database_is_not_declined_and_its_result_comes_first(served, monkeypatch):
+    monkeypatch.setitem(WRITTEN, "How old is Rexx?", ("SELECT age FROM dog WHERE name = 'Rexx'", 0.9))
     asked = ("How many vets are there?", "vets", "top 3 vets", "Which dogs were tricked?", "How old is Rexx?")
     assert [question for question in asked if served.ask(question)["declined"]] == []
     assert show(served, "vets", "b")[0].startswith(

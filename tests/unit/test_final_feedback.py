@@ -113,7 +113,7 @@ def test_an_accepted_answer_is_shown_until_a_query_gives_it_or_it_is_taken_back(
         assert (re.findall(r"<td.*?>(.*?)<", page), "Accepted answer of 20" in page) == (["3"], True)
         assert "has no query" in judge(served, ANSWERED, verdict="right")["detail"]
         with monkeypatch.context() as later:
-            later.setitem(served_project.WRITTEN, ANSWERED, (DOGS, 0.99))
+            later.setitem(served_project.WRITTEN, ANSWERED, ("SELECT count(*) + 2 FROM vet", 0.99))
             answer = served.ask(ANSWERED)
         assert (answer["rows"], answer["declined"], answer["accepted"]["answer"]) == ([[3]], None, 3)
         with monkeypatch.context() as later:
