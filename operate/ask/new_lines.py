@@ -12,10 +12,14 @@ from operate.ask.journal import name_asked
 from operate.ask.verified import VerifiedQuestions
 from rewards.carriers import SqlTask
 from selection.lookup import KnownQuestion, Lookup
+from selection.lookup.growing import choose_near
 from selection.wording import Wording
 
 NEAR = 0.5
 """The share of a question's words that a near line has."""
+
+MOST_JOINED, NEAR_LINES = 1_000, 100
+"""With more new lines, learning all would take many seconds. Each question then gets a look-up of so many near ones."""
 
 
 class NewLines:
@@ -33,6 +37,9 @@ class NewLines:
         added = self._verified.list_added(database)
         if not any(self._is_near(task.question, line) for line in added):
             return self._trained
+        if len(added) > MOST_JOINED:
+            near = choose_near(join_lines(self._trained.known, added), task, NEAR_LINES)
+            return Lookup(near, unanswerable=self._trained.unanswerable)
         with self._turn:
             if database not in self._grown or self._grown[database][0] != added:
                 known = join_lines(self._trained.known, added)

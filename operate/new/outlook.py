@@ -1,10 +1,12 @@
 """What the training of a project will need, and what its held-out questions can show."""
 
+import math
 from collections.abc import Iterator
 from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.installation import InstallationBroken, check_engines
+from conf.own_data import HELDOUT_SHARE
 from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from records.model_folder import model_folder
@@ -13,6 +15,7 @@ from records.statistics.significance import questions_needed
 from rollout.models.hub import FILES
 from rollout.preflight import check_model_folder
 from rollout.shape import PUBLISHED, ShapeUnknown, shape_of
+from selection.confidence.chance import count_needed
 from trainer.plan.advice import applied, shown
 from trainer.plan.choice import checked_plan, choose
 from trainer.plan.duration import describe_duration
@@ -22,6 +25,8 @@ from trainer.plan.machine import assumed, here
 STAND_IN = "HuggingFaceTB/SmolLM2-135M-Instruct"
 DISCORDANCE = 0.2
 """Assumed share of the questions that only one of two models answers."""
+USUALLY_CONFIDENT = 1 / 3
+"""Assumed share of the held-out answers that count for a threshold."""
 
 
 def open_model(config: TrainConfig) -> Path:
@@ -90,6 +95,20 @@ def smallest_difference(count: int) -> int | None:
         points for points in range(1, 91) if questions_needed(max(DISCORDANCE, points / 100), points / 100) <= count
     )
     return next(shown, None)
+
+
+def describe_sureness(heldout: int, target: float) -> str:
+    """Whether so many held-out questions can support a threshold for sure answers."""
+    needed = count_needed(target)
+    rule = f"Sure answers: they need {needed} confident held-out answers that are not verified"
+    if heldout < needed:
+        return (
+            f"{rule}, so none will be called sure. That takes at least {math.ceil(needed / HELDOUT_SHARE)} questions."
+        )
+    if needed > USUALLY_CONFIDENT * heldout:
+        more = math.ceil(needed / USUALLY_CONFIDENT / HELDOUT_SHARE)
+        return f"{rule}. Of {heldout}, that is likely only if your questions are much alike; {more} questions may do."
+    return f"{rule}, which {heldout:,} give unless your questions are very different from each other."
 
 
 def describe_precision(count: int) -> str:

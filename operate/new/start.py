@@ -10,7 +10,7 @@ from curation.folders import fill_folder
 from operate.new.answers import review_answers
 from operate.new.choice import choose_recipe, describe_choice, find_devices, find_shape
 from operate.new.contradictions import review_lines
-from operate.new.outlook import describe_needs, describe_precision, open_tokenizer_folder
+from operate.new.outlook import describe_needs, describe_precision, describe_sureness, open_tokenizer_folder
 from operate.new.progress import Progress
 from operate.new.project import ONE_DATABASE, Project
 from operate.new.prompts import describe_cut, describe_prompt, fit_schema, open_renderer, render_sample
@@ -86,4 +86,6 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
     yield describe_choice(project, recipe, devices)
     yield from describe_needs(config, own, elsewhere=elsewhere)
     yield describe_precision(len(heldout))
+    if config.evaluation.lookup:
+        yield describe_sureness(len(heldout), config.evaluation.sure)
     yield from ("", *describe_next(project, found, len(train) + len(made), heldout[0].task.question))

@@ -32,7 +32,7 @@ class GrowingLookup(Lookup):
     def _learn(self, task: SqlTask) -> "Learned":
         if len(self.known) <= LEARNED_WHOLE:
             return super()._learn(task)
-        return self._learn_from(_choose_near(self.known, f"{task.question} {task.evidence}"), task)
+        return self._learn_from(choose_near(self.known, task, NEAR), task)
 
 
 @lru_cache(maxsize=4)
@@ -47,9 +47,9 @@ def _read_outline(known: KnownQuestion) -> tuple[frozenset[str], str]:
     return frozenset(word for word in words - QUANTITY_WORDS if not word.isdigit()), _LITERAL.sub("?", known.sql)
 
 
-def _choose_near(known: Sequence[KnownQuestion], asked: str) -> tuple[KnownQuestion, ...]:
-    """In their order. Questions with the same words apart from values mostly get the same ones."""
-    said = _read_words(asked)
+def choose_near(known: Sequence[KnownQuestion], task: SqlTask, count: int) -> tuple[KnownQuestion, ...]:
+    """At most `count` lines, in their order. Questions that differ only in values mostly get the same ones."""
+    said = _read_words(f"{task.question} {task.evidence}")
     ranks = {}
     outlines = set()
     for place in reversed(range(len(known))):
@@ -59,4 +59,4 @@ def _choose_near(known: Sequence[KnownQuestion], asked: str) -> tuple[KnownQuest
             may_match = shared == len(words)
             ranks[place] = may_match, may_match and outline not in outlines, 2 * shared - len(words), place
             outlines.add(outline)
-    return tuple(known[place] for place in sorted(nlargest(NEAR, ranks, key=ranks.__getitem__)))
+    return tuple(known[place] for place in sorted(nlargest(count, ranks, key=ranks.__getitem__)))

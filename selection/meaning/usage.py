@@ -5,8 +5,7 @@
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
-from functools import lru_cache
+from functools import cached_property, lru_cache
 
 from rollout.tasks.records import evenly_spaced
 from selection.lookup import KnownQuestion
@@ -39,11 +38,16 @@ SPECIAL = 0.3
 """What a larger share of all known questions has belongs to no word or part in particular."""
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
 class _Example:
-    pair: Comparison
-    parts: frozenset[str]
-    conflicts: frozenset[tuple[str, str, str]]
+    """A known question with its own query."""
+
+    def __init__(self, pair: Comparison) -> None:
+        self.pair = pair
+        self.parts = _list_parts(pair)
+
+    @cached_property
+    def conflicts(self) -> frozenset[tuple[str, str, str]]:
+        return frozenset(conflict.key for conflict in check_query(self.pair))
 
 
 def check_query(pair: Comparison) -> list[Conflict]:
@@ -103,9 +107,7 @@ class Usage:
         return [literal for literal in literals if literal.column == column]
 
     def _read_example(self, number: int) -> _Example:
-        pair = compare_known(self._known[number], self.names)
-        conflicts = frozenset(conflict.key for conflict in check_query(pair))
-        return _Example(pair=pair, parts=_list_parts(pair), conflicts=conflicts)
+        return _Example(compare_known(self._known[number], self.names))
 
     def _list_sayers(self, word: str) -> list[_Example]:
         return [self._read(number) for number in evenly_spaced(self._by_word.get(word, ()), EXAMPLES)]
@@ -135,6 +137,12 @@ class Usage:
 
     def _find_companions(self, word: str) -> frozenset[str]:
         """The parts that the query of a question with this word always has."""
+        # For most words, a few examples show that there are none.
+        numbers = self._by_word.get(word, ())
+        first = [self._read(number) for number in evenly_spaced(numbers, LEAST_EXAMPLES)]
+        shared = frozenset.intersection(*(example.parts for example in first)) if first else frozenset()
+        if not any(map(self._is_special, shared)):
+            return frozenset()
         examples = [example for example in self._list_sayers(word) if word in example.pair.plain]
         if len(examples) < LEAST_EXAMPLES:
             return frozenset()

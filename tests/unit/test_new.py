@@ -23,7 +23,7 @@ from conf.schema.root import TrainConfig
 from operate.ask.project import find_database
 from operate.new import choice
 from operate.new.__main__ import main
-from operate.new.outlook import describe_precision
+from operate.new.outlook import describe_precision, describe_sureness
 from operate.new.progress import Progress
 from operate.new.project import WITH_SCHEMA, Project
 from rewards.sql.schema import DatabaseUnreadable
@@ -317,3 +317,9 @@ def test_lines_that_contradict_each_other_are_listed(new):
     assert "2 kept, but a like line gives another result" in told
     listed = Path("kennel/to_check.txt").read_text()
     assert re.findall(r"than (\d+)", listed) == ["3", "3", "18", "0"]
+
+
+def test_it_says_beforehand_whether_answers_can_be_sure():
+    assert describe_sureness(21, 0.9).endswith("so none will be called sure. That takes at least 147 questions.")
+    assert describe_sureness(45, 0.9).endswith("only if your questions are much alike; 440 questions may do.")
+    assert "which 79 give unless" in describe_sureness(79, 0.9)
