@@ -60,7 +60,7 @@ def with_sft_minutes(config: TrainConfig, tasks: TaskSet, *, elapsed_s: float) -
         return config
     asked = min(len(tasks.heldout), config.evaluation.tasks or len(tasks.heldout)) if config.evaluation.before else 0
     if config.evaluation.lookup:
-        asked += count_fit_contrasts(asked)
+        asked += 2 * count_fit_contrasts(asked) // 3  # these need no greedy answer first
     each_s = max(QUESTION_S, fmean(len(trace_of(task, tasks).sql) for task in tasks.sft) / CHARS_S)
     if config.model.type == "pretrained" and evaluates_natively(config, Path(config.model.path)):
         end_s = NATIVE_START_S + NATIVE_SHARE * asked * each_s

@@ -51,8 +51,8 @@ LED_SIGNS: Signs = {
 EXCHANGED = 0.98
 """The confidence of the user's query with other values. A run reports how often such answers were right."""
 CEILINGS = {"unstored": (1.0, 0.49), "unknown": (math.log(10), 0.85), "conflicts": (1.0, 0.7), "amended": (1.0, 0.85)}
-"""From this value of a sign on, the highest confidence: for a text that the database lacks, and for more unknown words
-than nine of ten known questions have. Held-out questions hardly show these cases, which users meet every day."""
+"""From this value of a sign on, the highest confidence. That of `unknown` is more unknown words than nine of ten known
+questions have. Held-out questions hardly show these cases, which users meet every day."""
 RISK = 0.1
 """How often a model that is no better than the target may get so many answers right in a row as `count_needed` asks."""
 Share = Annotated[float, Field(ge=0, le=1)]

@@ -76,7 +76,7 @@ class Names(Columns):
 
 
 class Extreme(NamedTuple):
-    """A call of min or max, or the first key of an ORDER BY."""
+    """A call of min or max, or a key of an ORDER BY."""
 
     at: int
     """The place of the function, or the key's last token, which may be ASC or DESC."""
@@ -185,12 +185,14 @@ class Outline:
                 column = self.read_column(range(at + 2, self.find_end(at + 2)))
                 found.append(Extreme(at, is_high=word == "max", column=column, keeps_few=True))
             elif (word, self.word(at + 1)) == ("order", "by"):
-                end = self.find_end(at + 2, frozenset({",", "limit", "nulls", "fetch"}))
-                direction = self.word(end - 1)
-                column = self.read_column(range(at + 2, end - 1 if direction in ("asc", "desc") else end))
-                is_limited = self.word(self.find_end(at, frozenset({"limit"}))) == "limit"
-                found.append(Extreme(end - 1, is_high=direction == "desc", column=column, keeps_few=is_limited))
+                found.append(self._read_key(at + 2))
         return found
+
+    @cached_property
+    def tie_breakers(self) -> list[Extreme]:
+        """The second key of each ORDER BY."""
+        firsts = [extreme.at for extreme in self.extremes if extreme.at not in self.calls]
+        return [self._read_key(at + 2) for at in firsts if self.word(at + 1) == "," and self.word(at + 2)]
 
     @cached_property
     def conditions(self) -> list[range]:
@@ -217,6 +219,13 @@ class Outline:
         if self.words[extreme.at] in ("asc", "desc"):
             return {extreme.at: "ASC" if extreme.is_high else "DESC"}
         return {extreme.at: f"{self.tokens[extreme.at].text} DESC"}
+
+    def _read_key(self, start: int) -> Extreme:
+        end = self.find_end(start, frozenset({",", "limit", "nulls", "fetch"}))
+        direction = self.word(end - 1)
+        column = self.read_column(range(start, end - 1 if direction in ("asc", "desc") else end))
+        is_limited = self.word(self.find_end(start, frozenset({"limit"}))) == "limit"
+        return Extreme(end - 1, is_high=direction == "desc", column=column, keeps_few=is_limited)
 
     def _may_be_table(self, at: int) -> bool:
         before = at - 3 if self.word(at - 1) == "." else at - 1

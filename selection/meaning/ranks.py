@@ -24,7 +24,8 @@ def check_extremes(pair: Comparison) -> Iterator[Conflict]:
     query, cues = pair.query, pair.list_cues("extreme")
     unasked = [extreme for extreme in query.extremes if not any(_agrees(pair, cue, extreme) for cue in cues)]
     binding = [cue for cue in cues if not _is_part_of_name(pair, cue) and not _is_period(pair, cue)]
-    unserved = [cue for cue in binding if not any(_agrees(pair, cue, extreme) for extreme in query.extremes)]
+    orders = [*query.extremes, *query.tie_breakers]
+    unserved = [cue for cue in binding if not any(_agrees(pair, cue, extreme) for extreme in orders)]
     for cue in unserved:
         edits = _serve_extreme(pair, cue, unasked)
         yield pair.object_to("extreme", range(cue.start, cue.end), "does not take the {}", edits)

@@ -30,8 +30,8 @@ CHECKS = (
 """In the order in which a query is amended."""
 USUAL = 0.15
 """A conflict is excused if this share of the known questions that could have it do."""
-EXAMPLES = 40
-"""Most known questions that are looked at for one word, or for one part of a query."""
+EXAMPLES, MOST_EXAMPLES = 40, 120
+"""Most known questions that are looked at for a share, and for an exception."""
 LEAST_EXAMPLES, ALWAYS = 4, 0.95
 """A word and a part of queries belong together if so many known questions show it, and this share of them."""
 SPECIAL = 0.3
@@ -116,7 +116,7 @@ class Usage:
         """Known questions whose query has a part."""
         texts = _SPELLINGS.get(part) or [part.rpartition(" ")[2] if " " in part else part.rpartition(".")[2]]
         numbers = [number for number, sql in enumerate(self._texts) if any(text in sql for text in texts)]
-        examples = map(self._read, evenly_spaced(numbers, 3 * EXAMPLES))
+        examples = map(self._read, evenly_spaced(numbers, MOST_EXAMPLES))
         return [example for example in examples if part in example.parts]
 
     def _is_usual(self, conflict: Conflict, parts: frozenset[str], query: Outline) -> bool:
@@ -141,14 +141,13 @@ class Usage:
         numbers = self._by_word.get(word, ())
         first = [self._read(number) for number in evenly_spaced(numbers, LEAST_EXAMPLES)]
         shared = frozenset.intersection(*(example.parts for example in first)) if first else frozenset()
-        if not any(map(self._is_special, shared)):
-            return frozenset()
-        examples = [example for example in self._list_sayers(word) if word in example.pair.plain]
-        if len(examples) < LEAST_EXAMPLES:
-            return frozenset()
-        counts = Counter(part for example in examples for part in example.parts)
-        common = [part for part, count in counts.items() if count >= ALWAYS * len(examples)]
-        return frozenset(part for part in common if self._is_special(part))
+        common, count = frozenset(filter(self._is_special, shared)), 0
+        for example in map(self._read, evenly_spaced(numbers, MOST_EXAMPLES)):
+            if word in example.pair.plain:
+                common, count = common & example.parts, count + 1
+            if not common:
+                break
+        return common if count >= LEAST_EXAMPLES else frozenset()
 
     def _is_special(self, part: str) -> bool:
         sample = [self._read(number) for number in evenly_spaced(range(len(self._known)), EXAMPLES)]
@@ -160,7 +159,9 @@ class Usage:
         for word, place in pair.plain.items():
             if place in in_cues or word in pair.query.name_stems:
                 continue
-            if (companions := self._list_companions(word)) and companions.isdisjoint(parts):
+            companions = self._list_companions(word)
+            # With a few examples, any rare word seems to belong to something.
+            if companions and companions.isdisjoint(parts) and len(self._by_word[word]) >= 2 * LEAST_EXAMPLES:
                 yield pair.object_to("usage", range(place, place + 1), "is unlike those of known questions with {}")
 
     def _check_parts(self, pair: Comparison) -> Iterator[Conflict]:

@@ -109,6 +109,7 @@ def answer(task, lookup, pool, reply):
         ("How many cats weigh no more than 3?", f"{CATS} WHERE weight > 3", [(1,)]),
         ("How many cats were born after 2019?", f"{CATS} WHERE strftime('%Y', born) = '2019'", [(2,)]),
         ("How many cats were born after 2019?", f"{CATS} WHERE born LIKE '2019%'", [(2,)]),
+        ("How many cats in Germany have a weight under 4?", f"{CATS} WHERE home = 'Germany'", [(1,)]),
         ("How many cats weigh over 2k?", f"{CATS} WHERE weight > 2", [(1,)]),
         ("How many cats are not in Peru?", f"{CATS} WHERE home = 'Peru'", [(3,)]),
         ("How many cats are in Peru?", f"{CATS} WHERE home != 'Peru'", [(1,)]),
