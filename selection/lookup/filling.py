@@ -115,7 +115,7 @@ class Roles:
             return slot.write(mention.stored[role], quote_text)
         counts = self._spellings.get(role, Counter())
         usual = max(_SPELLINGS, key=lambda spelling: counts[spelling])
-        is_misspelt = text_key(mention.written) != mention.value
+        is_misspelt = mention.stored and text_key(mention.written) != mention.value
         meant = next(iter(mention.stored.values())) if is_misspelt else mention.written
         return slot.write(_SPELLINGS[usual](meant), quote_text)
 
