@@ -206,8 +206,13 @@ class Project:
     def write_grown(self, made: Sequence[Grown]) -> None:
         """Raises OSError."""
         lines = (
-            {"question": one.question, "evidence": one.evidence or None, "sql": one.sql}
-            | {"ordered": one.ordered or None, "source": one.source}
+            {
+                "question": one.question,
+                "evidence": one.evidence or None,
+                "sql": one.sql,
+                "ordered": one.ordered or None,
+                "source": one.source,
+            }
             for one in made
         )
         write_lines(self.folder / GROWN, (line | {"database": self._locate(self.database)} for line in lines))

@@ -70,7 +70,7 @@ def describe_ranges(probe: Probe) -> Iterator[str]:
             continue
         [(least, most)] = ends.rows
         if outside := next((literal.text for literal in literals if _is_outside(literal, least, most)), None):
-            yield f"{table}.{column} goes from {least} to {most}, and {outside.rstrip('%')} lies outside"
+            yield f"{table}.{column} goes from {least!s} to {most!s}, and {outside.rstrip('%')} lies outside"
 
 
 def _is_outside(literal: Literal, least: object, most: object) -> bool:

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from selection.lookup.reading import LIKELY, Reading, kind_word, list_covered
 from selection.lookup.slots import Link, Slot, Variable
-from selection.wording import Mention, Wording, text_key
+from selection.wording import Mention, Wording
 
 BEAM = 6
 UNSTORED = 3.0
@@ -115,8 +115,9 @@ class Roles:
             return slot.write(mention.stored[role], quote_text)
         counts = self._spellings.get(role, Counter())
         usual = max(_SPELLINGS, key=lambda spelling: counts[spelling])
-        is_misspelt = mention.stored and text_key(mention.written) != mention.value
-        meant = next(iter(mention.stored.values())) if is_misspelt else mention.written
+        stored = mention.stored.get(role, mention.written)
+        # A pattern finds nothing with a slip, a plural or a lost accent.
+        meant = mention.written if stored.casefold() == mention.written.casefold() else stored
         return slot.write(_SPELLINGS[usual](meant), quote_text)
 
     def _count_values(self, wording: Wording, values: Values) -> None:

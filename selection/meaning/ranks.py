@@ -28,7 +28,9 @@ def check_extremes(pair: Comparison) -> Iterator[Conflict]:
     unserved = [cue for cue in binding if not any(_agrees(pair, cue, extreme) for extreme in orders)]
     for cue in unserved:
         edits = _serve_extreme(pair, cue, unasked)
-        yield pair.object_to("extreme", range(cue.start, cue.end), "does not take the {}", edits)
+        # A known question whose query has no order does not excuse the opposite one.
+        kind = "opposite" if any(_fits_column(pair, cue, extreme.column) for extreme in unasked) else "extreme"
+        yield pair.object_to(kind, range(cue.start, cue.end), "does not take the {}", edits)
     if unserved or any(map(_MAY_RANK.fullmatch, pair.said | {*pair.words})):
         return
     for extreme in unasked:

@@ -161,6 +161,16 @@ def test_a_conflict_that_the_users_own_queries_have_is_none(asking, lookup, pool
     assert [len(review.find_conflicts(sql)) for review in reviews] == [2, 0]
 
 
+def test_a_known_query_without_an_order_does_not_excuse_the_opposite_one(asking, pool):
+    stale = Lookup([KnownQuestion("Who is the last cat?", "SELECT name FROM cat WHERE age = 1")], pool=pool)
+    review, _ = open_review(asking("When was the last cat born?"), stale, pool)
+    assert review.amend("SELECT min(born) FROM cat") == "SELECT MAX(born) FROM cat"
+
+
+def test_a_pattern_gets_the_stored_spelling_of_a_name(asking, lookup):
+    assert lookup.propose(asking("When was Jóanna born?"), 1)[0].sql.endswith("LIKE '%Joanna%'")
+
+
 def test_a_near_miss_is_answered_rightly_and_is_not_sure_though_both_sources_miss_it(asking, lookup, pool):
     highest = "SELECT max(age) FROM cat WHERE home = 'Germany'"
     natural = answer(asking("What is the highest age of cats in Germany?"), lookup, pool, highest)
