@@ -71,8 +71,8 @@ class Answering:
         except Unanswered as error:
             unanswered = NoAnswer(str(error))
             unanswered.id = desk.note(question, None, error.trust, version) if desk else None
-            unanswered.declined = error.trust.declined and error.trust.declined.sentence
-            unanswered.accepted = error.trust.accepted and asdict(error.trust.accepted)
+            unanswered.declined = error.trust.declined.sentence if error.trust.declined else None
+            unanswered.accepted = asdict(error.trust.accepted) if error.trust.accepted else None
             return unanswered
         id = desk.note(question, voted.sql, voted.trust, version) if desk else None
         return replace(_answer(voted), id=id, version=version)
@@ -108,6 +108,6 @@ def _answer(voted: "VotedAnswer") -> Answer:
         cost_usd=voted.trust.cost_usd,
         formatted_sql=format_query(voted.sql, voted.dialect),
         meaning=tell_meaning(voted.sql, voted.dialect),
-        declined=voted.trust.declined and voted.trust.declined.sentence,
-        accepted=voted.trust.accepted and asdict(voted.trust.accepted),
+        declined=voted.trust.declined.sentence if voted.trust.declined else None,
+        accepted=asdict(voted.trust.accepted) if voted.trust.accepted else None,
     )

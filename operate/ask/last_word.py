@@ -33,7 +33,7 @@ class LastWord:
 
     def choose_lookup(self, task: SqlTask) -> Lookup | None:
         """The model's, with the new lines if they matter for this question."""
-        return self._new_lines and self._new_lines.choose_lookup(task)
+        return self._new_lines.choose_lookup(task) if self._new_lines else None
 
     def check(self, task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup | None) -> VotedAnswer | NoAnswer:
         """The answer as the verdicts leave it, and declined if it should not be shown."""

@@ -161,7 +161,7 @@ class Session:
         made = Exchange(id=next(self._ids), db=db, question=text.strip(), reply=reply, follows=before)
         made.remembered, made.near = reply.remembered, self._list_near(text, db, reply.trust)
         if isinstance(self._filing, Desk):
-            sql = reply.result.sql if reply.result else None
+            sql = made.shown.sql if made.shown else None  # feedback is on what was shown
             version = reply.version or self.replier.model.version
             made.entry = self._filing.note(question, sql, reply.trust, version, follow_up=before is not None)
         self.exchanges.append(made)

@@ -54,9 +54,6 @@ class Desk:
         self, question: Question, sql: str | None, trust: Trust, version: int | None, *, follow_up: bool = False
     ) -> str | None:
         """Stores an answer, and returns its id. If the file fails, the answer is still worth giving: None."""
-        outcome = name_outcome(sql, trust)
-        if outcome == "accepted":  # feedback is then on that answer, and not on the guess behind it
-            sql = None
         entry = Entry(
             id=secrets.token_hex(12),
             time=format_time(),
@@ -66,7 +63,7 @@ class Desk:
             evidence=question.evidence.strip(),
             follow_up=follow_up,
             sql=sql and sql.encode("utf-8", "backslashreplace").decode(),
-            outcome=outcome,
+            outcome=name_outcome(sql, trust),
             confidence=trust.confidence,
         )
         try:
@@ -153,7 +150,7 @@ class Desk:
             source=f"{given.sender}: {'corrected' if said.sql or said.answer is not None else said.verdict}",
             withheld=NO_ROWS if right and not self.execute(entry, right).rows else "",
             reworded=None if before == (given.question, agreeing) else before,
-            retracts=entry.outcome == "accepted" and not said.teaches,
+            retracts=entry.outcome == "accepted" and entry.sql is None and not said.teaches,
             lasting=not entry.follow_up or said.question is not None,
         )
 

@@ -111,7 +111,8 @@ def test_an_accepted_answer_is_shown_until_a_query_gives_it_or_it_is_taken_back(
         judge(served, ANSWERED, answer=3)
         page = served.call("chat/ask", {"question": ANSWERED}).text.partition("<details")[0]
         assert (re.findall(r"<td.*?>(.*?)<", page), "Accepted answer of 20" in page) == (["3"], True)
-        assert "has no query" in judge(served, ANSWERED, verdict="right")["detail"]
+        assert "has no query" in served.call("chat/verdict", {"id": 1, "verdict": "right"}).text
+        judge(served, ANSWERED, verdict="wrong")  # a program means the guess, whose rows it has got
         with monkeypatch.context() as later:
             later.setitem(served_project.WRITTEN, ANSWERED, ("SELECT count(*) + 2 FROM vet", 0.99))
             answer = served.ask(ANSWERED)
@@ -119,7 +120,9 @@ def test_an_accepted_answer_is_shown_until_a_query_gives_it_or_it_is_taken_back(
         with monkeypatch.context() as later:
             later.setitem(served_project.WRITTEN, ANSWERED, ("SELECT tune FROM song", 0.99))
             assert served.ask(ANSWERED)["accepted"]["answer"] == 3
-        judge(served, ANSWERED, verdict="wrong")
+        served.call("chat/verdict", {"id": 1, "verdict": "wrong"})
+        [waiting] = served.service.desk.store.list_waiting(9)
+        served.service.desk.accept([waiting.number])
         assert (served.ask(ANSWERED)["accepted"], read_lines(project)) == (None, [])
 
 
