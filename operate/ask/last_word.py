@@ -29,7 +29,7 @@ class LastWord:
         self._model, self._verified, self._executors = model, verified, executors
         self._new_lines = NewLines(lookup, verified) if lookup else None
         if model.folder:
-            verified.rulings.add_journal(Journal(model.folder / EXPORTED))
+            verified.add_export(Journal(model.folder / EXPORTED))
 
     def choose_lookup(self, task: SqlTask) -> Lookup | None:
         """The model's, with the new lines if they matter for this question."""

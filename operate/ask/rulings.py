@@ -19,10 +19,9 @@ from rewards.carriers import Execution, SqlTask
 from rewards.sql.equality import rows_equal
 from selection.answer import NoAnswer, VotedAnswer
 from selection.confidence.declined import Accepted, Declined
-from selection.confidence.rating import DECLINED, REJECTED, rate_verified
+from selection.confidence.rating import DECLINED, REJECTED
 from selection.confidence.trust import Trust
 from selection.declining import decline
-from selection.lookup import KnownQuestion, Verified
 from selection.patterns import Pattern, find_pattern
 
 Run = Callable[[Sequence[str]], list[Execution]]
@@ -110,17 +109,12 @@ class Rulings:
         """
         verdicts = self._read().by_question.get(name_asked(task.question, task.evidence), [])
         ruling = _sum_up(verdicts, task.databases[0])
-        last = ruling.last
-        # An export has no training file, whose lines could be changed since.
-        exported = last if last and not last.database else None
-        if exported and exported.right and not is_own and (own := _run_own(task, exported, run)):
-            return own
         is_rejected = isinstance(answer, VotedAnswer) and _is_rejected(task, answer, ruling, run)
         if is_own and not is_rejected:
             return answer
         if ruling.accepted:
             return _show_accepted(task, answer, ruling, run)
-        if (exported and exported.unanswerable) or (is_unanswerable and (last is None or last.unanswerable)):
+        if is_unanswerable and (ruling.last is None or ruling.last.unanswerable):
             return _object(answer, UNANSWERABLE, DECLINED)
         if is_rejected:
             return _object(answer, CALLED_WRONG, REJECTED)
@@ -154,11 +148,6 @@ def _sum_up(verdicts: Iterable[Said], database: str) -> Ruling:
         if said.database in ("", str(place)) or has_moved:
             ruling.add(said)
     return ruling
-
-
-def _run_own(task: SqlTask, said: Said, run: Run) -> VotedAnswer | None:
-    trust = rate_verified(Verified(said.right, KnownQuestion(said.question, said.right, said.evidence)))
-    return _run_query(task, said.right, trust, run)
 
 
 def _run_query(task: SqlTask, sql: str, trust: Trust, run: Run) -> VotedAnswer | None:

@@ -124,7 +124,8 @@ class TrainingFile:
             with _locked(self.journal.absolute().parent):
                 if said.lasting:
                     self.check()
-                    held_out = not said.withheld and self._is_held_out(task, said.right)
+                    # The journal then verifies what the file does not take.
+                    held_out = bool(said.withheld) or self._is_held_out(task, said.right)
                     verdict |= {"lasting": True, "heldout": held_out, "agreeing": said.agreeing}
                 with closing(RowWriter(self.journal)) as journal:
                     journal.append(verdict)

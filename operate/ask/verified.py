@@ -54,7 +54,7 @@ class VerifiedQuestions:
         self._data = data if isinstance(data, JsonlData) else None
         self._files = _open_files(self._data, lookup) if self._data else []
         self._journal = Journal(Path(self._data.train)) if self._data else None
-        self.rulings = Rulings(self._journal)
+        self.rulings, self._exported = Rulings(self._journal), Lasting()
         self._confirmed: dict[str, Lookup] = {}
         self._rejected: set[tuple[str, str]] = set()
 
@@ -85,7 +85,9 @@ class VerifiedQuestions:
     def is_unanswerable(self, task: SqlTask) -> bool:
         """Whether the user has said so of this very question."""
         sources = (self._lookup or NO_LOOKUP, *(file.read().unanswerable for file in self._files))
-        held_out = name_asked(task.question, task.evidence) in self._read_journal().unanswerable
+        held_out = (
+            name_asked(task.question, task.evidence) in self._read_journal().unanswerable | self._exported.unanswerable
+        )
         return held_out or any(one.is_unanswerable(task) for one in sources)
 
     def is_withdrawn(self, task: SqlTask, sql: str, known: KnownQuestion | None = None) -> bool:
@@ -113,7 +115,8 @@ class VerifiedQuestions:
         """The lines about a database that hold beside the model's look-up, the newest last."""
         journal, place = self._read_journal(), os.path.realpath(database)
         sources = (*(file.read().added for file in self._files), journal.confirmed, self._confirmed)
-        added = (known for source in sources for known in source.get(place, NO_LOOKUP).known)
+        lookups = (self._exported.confirmed.get(""), *(source.get(place) for source in sources))
+        added = (known for lookup in lookups if lookup for known in lookup.known)
         return [known for known in added if not self._is_rejected(known, known.sql, journal)]
 
     def list_unanswerable(self) -> list[str]:
@@ -127,15 +130,23 @@ class VerifiedQuestions:
             whole = dict.fromkeys(("heldout_share", "heldout_databases", "sft")) | {"train": str(file)}
             self._files += _open_files(self._data.model_copy(update=whole), self._lookup)
 
+    def add_export(self, journal: Journal) -> None:
+        """The verdicts that an export has brought along. They name no database, and all others are newer."""
+        self._exported = journal.read()
+        self.rulings.add_journal(journal)
+
     def judge(self, task: SqlTask, *, right: str | None, wrong: str | None) -> None:
         """Takes a verdict for as long as this process runs, also one that the training file does not take."""
         place, words = _place(task), fold_question(task.question)
         known = [one for one in self._confirmed.get(place, NO_LOOKUP).known if fold_question(one.question) != words]
         self._confirmed[place] = Lookup([*known, KnownQuestion(task.question, right)] if right else known)
         self._rejected = (self._rejected | {(words, wrong or "")}) - {(words, right or "")}
+        lifted = {(name_asked(task.question, task.evidence), right or "")}
+        self._exported = replace(self._exported, rejected=self._exported.rejected - lifted)
 
     def _is_rejected(self, asked: SqlTask | KnownQuestion, sql: str, journal: Lasting | None = None) -> bool:
-        lasting = (name_asked(asked.question, asked.evidence), sql) in (journal or self._read_journal()).rejected
+        pair = name_asked(asked.question, asked.evidence), sql
+        lasting = pair in (journal or self._read_journal()).rejected or pair in self._exported.rejected
         return lasting or (fold_question(asked.question), sql) in self._rejected
 
     def _read_journal(self) -> Lasting:
@@ -160,7 +171,8 @@ class VerifiedQuestions:
             self._read_journal().confirmed,
             *(file.read().added for file in reversed(self._files)),
         )
-        return [found for one in sources if (found := one.get(_place(task)))]
+        found = (*(one.get(_place(task)) for one in sources), self._exported.confirmed.get(""))
+        return [lookup for lookup in found if lookup]
 
 
 class _File:

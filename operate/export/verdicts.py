@@ -1,4 +1,4 @@
-"""Takes the user's lines and accepted verdicts into an export, so that it answers as the project does on that day."""
+"""Takes the accepted verdicts into an export, as a journal beside the model's own files, which stay as they are."""
 
 import json
 import os
@@ -10,19 +10,16 @@ from conf.terminal import say, visible
 from operate.ask.journal import Said, find_journal
 from operate.ask.last_word import EXPORTED
 from operate.ask.model import PLAIN, AskedModel
-from operate.ask.new_lines import join_lines
 from operate.ask.verified import VerifiedQuestions
 from records.files import Json
 from records.project_paths import find_project
 from records.trained_run import TrainedRun
 from records.versions import list_versions
-from selection.lookup import KnownQuestion, Lookup, read_lookup, write_lookup
+from selection.lookup import read_lookup
 
 
 def write_verdicts(run: TrainedRun, folder: Path) -> int:
-    """Brings the look-up in `folder` up to date, and writes the journal. Returns the number of its verdicts, which
-    name no path. Raises QuorumError, OSError.
-    """
+    """Returns their number. They name no path. Raises QuorumError, OSError."""
     try:
         model = AskedModel(name="", carried=PLAIN, folder=run.policy, project=_find_own_project(run))
         data, other = model.read_data(), model.read_other_data()
@@ -31,16 +28,12 @@ def write_verdicts(run: TrainedRun, folder: Path) -> int:
         return 0
     if not isinstance(data, JsonlData):
         return 0
-    trained = read_lookup(folder)
-    verified = VerifiedQuestions(trained, data, other)
+    verified = VerifiedQuestions(read_lookup(folder), data, other)
     verdicts = verified.rulings.list_verdicts()
     databases = [os.path.realpath(data.database)] if data.database else sorted({said.database for said in verdicts})
-    known = join_lines([], [line for database in databases for line in verified.list_added(database)])
+    added = (line for database in databases for line in verified.list_added(database))
+    known = {line.sql for line in (*verified.list_kept(), *added)}
     unanswerable = verified.list_unanswerable()
-    if trained is not None:
-        known = join_lines(verified.list_kept(), known)
-        if (tuple(known), tuple(unanswerable)) != (trained.known, trained.unanswerable):
-            write_lookup(folder, Lookup(known, unanswerable=unanswerable, replies=trained.replies))
     # A database that has moved keeps its name.
     names = {Path(database).name for database in databases}
     rows = [_write_row(said, known, unanswerable) for said in verdicts if Path(said.database).name in names]
@@ -58,16 +51,16 @@ def _find_own_project(run: TrainedRun) -> Path | None:
     return found[0] if is_version else None
 
 
-def _write_row(said: Said, known: list[KnownQuestion], unanswerable: list[str]) -> Json:
+def _write_row(said: Said, known: set[str], unanswerable: list[str]) -> Json:
     """Without what the user has since removed from the training file."""
-    is_right = any(line.sql == said.right for line in known)
     is_unanswerable = said.unanswerable and (said.heldout or said.question in unanswerable)
     row = {
         "lasting": True,
+        "heldout": True,  # as for a held-out question, no training file holds it
         "time": said.time,
         "question": said.question,
         "evidence": said.evidence,
-        "right": is_right and said.right,
+        "right": said.right in known and said.right,
         "wrong": said.wrong,
         "agreeing": said.agreeing,
         "kept": said.kept,

@@ -101,7 +101,8 @@ def test_each_kind_of_feedback_becomes_a_line_that_training_reads(project, serve
     assert found == [((DOGS,), None, False), ((), ["sit", "roll"], False), ((), None, True), ((), ["1"], False)]
     # The shown query gave that answer, so it is not called wrong.
     called_wrong = ["you have called this query wrong" in served.ask(question)["reasons"] for question in said]
-    assert called_wrong == [False, True, False, False, True, True]
+    assert called_wrong == [False, True, False, False, True, False]
+    assert served.ask("Who is nobody?")["certainty"] == "verified"
 
 
 def test_the_operators_word_outlasts_the_server_also_where_the_training_file_cannot_hold_it(project):
