@@ -46,6 +46,7 @@ def test_a_correction_goes_from_a_visitor_through_the_review_into_the_answers(br
         browser.wait(f"question.value === '{SLOW}' && !document.querySelector('.waiting')")
         ask(MARKUP)
         browser.wait(f"{LAST}.dataset.id === '{2**52 + 1}'")
+        guess = browser.js(f"{LAST}.querySelector('td').textContent")
         press(LAST, "answer", "answer", "sit\nroll")
         browser.wait(f"{LAST}.querySelector('.filed')?.textContent.includes('waits for the operator')")
         ask("Sing!")
@@ -58,7 +59,7 @@ def test_a_correction_goes_from_a_visitor_through_the_review_into_the_answers(br
         sign_in(OPERATOR, "document.querySelectorAll('article').length === 2")
         assert browser.js(f"{CARD}.querySelector('h3').textContent.trim()") == MARKUP
         press(CARD, "rows")
-        browser.wait(f"{CARD}.querySelector('td')?.textContent === '1'")
+        browser.wait(f"{CARD}.querySelector('td')?.textContent === {json.dumps(guess)}")
         assert browser.js(OVERFLOW) == 0
         press(CARD, "accept")
         browser.wait("told.textContent === 'Added to train.jsonl.'")
