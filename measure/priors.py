@@ -21,7 +21,7 @@ import json
 import sys
 from argparse import ArgumentParser, RawDescriptionHelpFormatter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import fsum, log
 from statistics import fmean
 
@@ -47,6 +47,7 @@ from selection.fitting import JudgedOptions, fit_weights
 from selection.lookup import Lookup, Proposal
 from selection.lookup.ranking import COEFFICIENTS, Features
 from selection.lookup.search import KEPT
+from selection.meaning.review import Review
 from selection.replies import Sampled
 from selection.weighing import PROPOSALS, start_weights
 from trainer.evaluation.evaluate import evaluation_reward
@@ -147,12 +148,14 @@ class Database:
             task, proposals = trial.task, trial.proposals[:PROPOSALS]
             if not proposals:
                 continue
+            query = Query(database=task.databases[0], sql="", budget=carried.budget, dialect=task.dialect)
+            review = Review(task, trial.lookup, Probe(query=query, executors=self._pool))
             answer = choose(
-                task, Sampled(), proposals, carried=carried, executors=self._pool, budget=carried.budget
+                task, Sampled(), proposals, carried=carried, executors=self._pool, budget=carried.budget, review=review
             ).answer
             if isinstance(answer, NoAnswer):
                 continue
-            query = Query(database=task.databases[0], sql=answer.sql, budget=carried.budget, dialect=task.dialect)
+            query = replace(query, sql=answer.sql)
             doubts = find_doubts(task, trial.lookup, Probe(query=query, executors=self._pool))
             [right] = self._judge(task, [answer.sql])
             answers.append(({**answer.signs, **doubts.signs}, right))

@@ -2,7 +2,7 @@
 
 loop.py takes a question to its answer. lookup/ proposes queries from the known questions, and choice.py lets them
 compete with the model's replies: by a voter of `selection.voters.VOTERS`, or by the coefficients of weighing.py.
-confidence/ says how likely the answer is right.
+meaning/ amends queries that conflict with the question, and confidence/ says how likely the answer is right.
 """
 
 from conf.moved_modules import install
