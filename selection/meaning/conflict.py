@@ -69,6 +69,11 @@ class Comparison:
         return {self.stems[place]: place for place in reversed(places) if not self.wording.is_filler(place)}
 
     @cached_property
+    def text_stems(self) -> frozenset[str]:
+        """Those that stand only within texts."""
+        return frozenset(self.stems[place] for place in self.in_texts).difference(self.plain)
+
+    @cached_property
     def said(self) -> frozenset[str]:
         """All stems of question and evidence. Two words may be one in a name: "stop time" is stoptime."""
         words = self.wording.words

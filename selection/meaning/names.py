@@ -26,6 +26,22 @@ def check_names(pair: Comparison) -> Iterator[Conflict]:
                 yield pair.object_to("name", range(place, place + 1), f"lacks {_escape(column)}, for {{}}", edits)
 
 
+def check_doubtful_values(pair: Comparison) -> Iterator[Conflict]:
+    """Words that are both a stored text and the whole name of a column may mean the column."""
+    for places in dict.fromkeys(pair.named.values()):
+        run = tuple(pair.stems[places.start : places.stop])
+        is_name = len(run) > 1 and any(stem_name(name) == run for name in pair.names.written)
+        if is_name and not pair.query.name_stems.issuperset(run):
+            yield pair.object_to("doubtful value", places, "takes {} for a value, and not for the column")
+
+
+def check_time_asked(pair: Comparison) -> Iterator[Conflict]:
+    """A question that begins with "when" is not answered with a key or an amount."""
+    shown, names = pair.query.read_column(pair.query.output), pair.names
+    if pair.word(0) == "when" and (shown in names.keys or names.is_number(shown)) and not names.is_time(shown):
+        yield pair.object_to("time", range(1), "shows no time for {}")
+
+
 def exchange_column(query: Outline, old: str, new: str) -> Edits:
     """Writes a column of the same table in place of another, everywhere."""
     return {at: query.names.write(new) for at, column in query.columns.items() if column == old}

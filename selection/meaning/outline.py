@@ -52,6 +52,8 @@ class Names(Columns):
         self.dialect = dialect
         columns = {(table.name, column.name): column for table in schema.tables for column in table.columns}
         self._types = {name: columns[declared].type for name, declared in self.declared.items()}
+        self.written = {column for _, column in self.declared.values()}
+        """The names of all columns, as the schema has them."""
         self.parents = {f"{key.child}.{key.columns[0][0].lower()}": key.parent for key in declared_keys(schema)}
         """The table that a foreign key refers to."""
         primary = {name for name, declared in self.declared.items() if columns[declared].primary_key}

@@ -31,7 +31,7 @@ def check_extremes(pair: Comparison) -> Iterator[Conflict]:
         # A known question whose query has no order does not excuse the opposite one.
         kind = "opposite" if any(_fits_column(pair, cue, extreme.column) for extreme in unasked) else "extreme"
         yield pair.object_to(kind, range(cue.start, cue.end), "does not take the {}", edits)
-    if unserved or any(map(_MAY_RANK.fullmatch, pair.said | {*pair.words})):
+    if unserved or any(map(_MAY_RANK.fullmatch, pair.wording.words)):
         return
     for extreme in unasked:
         if extreme.keeps_few:

@@ -13,7 +13,7 @@ from selection.lookup.literals import Literal
 from selection.meaning.conditions import check_comparisons, check_negations, check_values
 from selection.meaning.conflict import Comparison, Conflict, object_to_part
 from selection.meaning.cues import Cue, find_cues
-from selection.meaning.names import check_names
+from selection.meaning.names import check_doubtful_values, check_names, check_time_asked
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.ranks import check_aggregates, check_count_of_rows, check_extremes
 from selection.wording import Wording
@@ -26,6 +26,8 @@ CHECKS = (
     check_negations,
     check_aggregates,
     check_count_of_rows,
+    check_doubtful_values,
+    check_time_asked,
 )
 """In the order in which a query is amended."""
 USUAL = 0.15
@@ -149,6 +151,11 @@ class Usage:
                 break
         return common if count >= LEAST_EXAMPLES else frozenset()
 
+    def _is_only_in_values(self, word: str) -> bool:
+        """Such a word counts as known, and yet nothing says what it means on its own."""
+        examples = map(self._read, evenly_spaced(self._by_word.get(word, ()), MOST_EXAMPLES))
+        return word in self._by_word and all(word in example.pair.text_stems for example in examples)
+
     def _is_special(self, part: str) -> bool:
         sample = [self._read(number) for number in evenly_spaced(range(len(self._known)), EXAMPLES)]
         return sum(part in example.parts for example in sample) <= SPECIAL * len(sample)
@@ -159,6 +166,8 @@ class Usage:
         for word, place in pair.plain.items():
             if place in in_cues or word in pair.query.name_stems:
                 continue
+            if self._is_only_in_values(word):
+                yield pair.object_to("usage", range(place, place + 1), "has no value with {}, as known ones do")
             companions = self._list_companions(word)
             # With a few examples, any rare word seems to belong to something.
             if companions and companions.isdisjoint(parts) and len(self._by_word[word]) >= 2 * LEAST_EXAMPLES:

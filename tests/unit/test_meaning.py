@@ -155,6 +155,20 @@ def test_a_right_query_is_left_alone_and_a_broken_one_raises_nothing(question, s
     assert bool(conflicts) == sql.endswith("BY"), conflicts
 
 
+@pytest.mark.parametrize(
+    ("question", "sql", "said"),
+    [
+        ("When did Kit come?", "SELECT age FROM cat WHERE name = 'Kit'", "shows no time for 'When'"),
+        ("How many Berg cats are there?", CATS, "has no value with 'Berg', as known ones do"),
+        ("Kit's last meal?", "SELECT age FROM cat WHERE name = 'last meal'", "takes 'last meal' for a value, and not"),
+        ("Which ages did the food test find?", "SELECT max(age) FROM cat", "keeps only the highest, which"),
+    ],
+)
+def test_a_conflict_has_its_sentence(question, sql, said, asking, lookup, pool):
+    [conflict] = open_review(asking(question), lookup, pool)[0].find_conflicts(sql)
+    assert conflict.sentence.startswith(f"the query {said}")
+
+
 def test_a_conflict_that_the_users_own_queries_have_is_none(asking, lookup, pool):
     task, sql = asking("Which is the dog of the lowest trick?"), KNOWN[-1].sql
     reviews = [open_review(task, own, pool)[0] for own in (lookup, Lookup(KNOWN, pool=pool))]
