@@ -232,6 +232,8 @@ class Replica:
             report = call.result()
         finally:
             call.cancel()
+        if port is not self._port:  # its successor has not got these weights
+            raise WeightUpdateFailed(f"rollout worker {self.index} was replaced while it took weights")
         self.health.updated(version=report.version, newest=self._owner.newest()[0])
         return report
 

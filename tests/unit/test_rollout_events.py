@@ -113,3 +113,36 @@ async def play(events: Sequence[str], workers: int) -> None:
 @given(EVENTS, st.integers(1, 3))
 def test_every_group_arrives_once_or_with_an_error_and_none_begins_stale(events: list[str], workers: int) -> None:
     asyncio.run(play(events, workers))
+
+
+def test_weights_that_a_lost_worker_reports_late_do_not_count_for_its_successor() -> None:
+    async def sample_after_late_report() -> int:
+        trouble, replaced = Trouble(), asyncio.Event()
+
+        class Late(Worker):
+            async def update_weights(self, handle: WeightHandle, rank_offset: int) -> SyncReport:
+                trouble.die = True
+                await replaced.wait()
+                return SyncReport(version=handle.version, pause_s=0.0, transfer_s=0.0, resume_s=0.0)
+
+            async def collect(self, wait_s: float) -> tuple[SampledGroup, ...]:
+                self._queue.clear()
+                return await super().collect(wait_s)
+
+        def make_workers():
+            yield Late(trouble)
+            replaced.set()
+            yield Worker(trouble)
+
+        pool = RolloutPool(RolloutConfig(), [make_workers().__next__], max_model_len=100)
+        await pool.start()
+        prompt, sampling = Prompt(task=TASK, text="", token_ids=(1,)), SamplingConfig(max_tokens=1)
+        waiting = asyncio.create_task(Episodes(pool).group(prompt, id="before", n=2, sampling=sampling))
+        await asyncio.sleep(0.003)
+        await pool.update_weights(handle(1))
+        await waiting
+        group = await Episodes(pool).group(prompt, id="after", n=2, sampling=sampling)
+        await pool.close()
+        return group.oldest_version
+
+    assert asyncio.run(asyncio.wait_for(sample_after_late_report(), 20)) == 1
