@@ -95,9 +95,10 @@ class Familiarity:
 
 
 def decline(answer: VotedAnswer | NoAnswer, declined: Declined) -> VotedAnswer | NoAnswer:
-    """The answer as a guess that is not shown. Only a hopeless one keeps a chance to be right."""
+    """The answer as a guess that is not shown. Unknown words prove no guess wrong, so these keep their confidence."""
     trust = answer.trust
-    confidence = trust.confidence if declined.kind == "hopeless" or trust.confidence is None else 0.0
+    may_be_right = declined in (HOPELESS, SUBJECT)
+    confidence = trust.confidence if may_be_right or trust.confidence is None else 0.0
     author = "lookup" if trust.author == "user" else trust.author
     trust = replace(trust, certainty="unsure", confidence=confidence, author=author, declined=declined)
     if isinstance(answer, VotedAnswer):

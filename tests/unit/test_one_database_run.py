@@ -274,8 +274,6 @@ def test_a_runs_fit_and_ask_give_the_same_query_and_confidence(engine, settings,
             is_verified = verdict.certainty == "verified"
             confidence = verdict.confidence if is_verified else model.carried.confidence.estimate(signs)
             asked = asker.ask(Question(text=question, database=Path("pack.sqlite")))
-            if asked.trust.declined and asked.trust.declined.kind != "hopeless":  # that comes after the loop
-                confidence = 0.0
             assert (asked.sql, asked.trust.confidence) == (sql, confidence), question
 
 
