@@ -83,7 +83,7 @@ def main(arguments: Sequence[str]) -> int:
     if output.resolve().parent != file.resolve().parent:
         raise QuorumError(f"OUTPUT must lie in the folder of {file}")
     try:
-        selector = read_selector(arguments[1])
+        selector = str(read_selector(arguments[1]))
     except ValueError as error:
         raise QuorumError(f"SELECTOR: {error}") from error
     found, _ = read_split(JsonlData(train=str(file)), file, "train", None)
