@@ -62,6 +62,9 @@ def rate_answers(
         sql, signs_of_choice = question.queries[place]
         numbers.append(number)
         signs.append({**signs_of_choice, **find_doubts(question.task, sql).signs})
+        if number >= natural:
+            # Its new words are those that the checks know best, and would teach that unknown words do no harm.
+            signs[-1] = {**signs[-1], "unknown": 0.0}
         rights.append(question.both.right[place])
 
     prior = LED_SIGNS if lookup_leads else SIGNS

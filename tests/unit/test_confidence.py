@@ -90,3 +90,17 @@ def test_the_reliability_score_pays_refusals_and_punishes_wrong_answers():
     assert figures["all"]["curve"] == [(0.75, pytest.approx(14 / 15)), (0.8, 15 / 16), (1.0, 0.75)]
     assert figures["all"]["roc_area"] == pytest.approx((14 * 4.5 + 4) / (15 * 5))
     assert (figures["unseen_shape"]["roc_area"], figures["unanswerable"]["roc_area"]) == (0.0, None)
+
+
+def test_contrast_questions_teach_the_weights_and_set_no_threshold():
+    task = SqlTask(id="a", db_id="", question="", gold_sqls=("SELECT 1",), databases=())
+    judged, queries = JudgedOptions(signals=({},), right=(True,)), (("SELECT 1", {"constant": 1.0, "model": 5.0}),)
+    right = Answered(task=task, both=judged, queries=queries, model=judged, lookup=True, verified=None)
+    settings = {"candidates": 1, "lookup_leads": False, "target": 0.9}
+    alone, rated = (
+        rate_answers(0, [right], Lookup(()), lambda *_: Doubts(surprise=1.0), contrasts=made, **settings)
+        for made in ([], [right] * 40)
+    )
+    assert (rated.confidence.threshold, len(rated.verdicts), len(rated.contrasts)) == (None, 1, 40)
+    assert rated.confidence.weights["model"] > alone.confidence.weights["model"]
+    assert rated.confidence.weights["unknown"] <= alone.confidence.weights["unknown"]
