@@ -41,6 +41,8 @@ PARSER_PARTS = {
     "ToolParserManager": "vllm.tool_parsers",
 }
 """What environment.parser imports."""
+LISTENER_PARTS = {"SSLCertRefresher": "vllm.entrypoints.launchers.utils.ssl"}
+"""What --enable-ssl-refresh imports."""
 ENGINE_MEMBERS = ("output_processor", "add_request", "abort_request", "step", "reset_prefix_cache", "collective_rpc")
 WORKER_METHODS = ("init_weight_transfer_engine", "start_weight_update", "update_weights", "finish_weight_update")
 """Called by name in an update of the weights."""
@@ -48,7 +50,7 @@ WORKER_METHODS = ("init_weight_transfer_engine", "start_weight_update", "update_
 
 def part(name: str) -> Any:
     """One of the parts above. Raises EngineStartFailed."""
-    module = (PARTS | NCCL_PARTS | PARSER_PARTS)[name]
+    module = (PARTS | NCCL_PARTS | PARSER_PARTS | LISTENER_PARTS)[name]
     try:
         return getattr(import_module(module), name)
     except (ImportError, AttributeError) as error:

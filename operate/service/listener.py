@@ -14,6 +14,7 @@ from starlette.middleware.base import BaseHTTPMiddleware
 
 from conf.web.guard import Application
 from operate.serve_options import ServeRefused
+from rollout.vllm_parts import part
 
 Layer = Callable[[Application], Application]
 LAST_ANSWERS_S = 30
@@ -61,11 +62,9 @@ class Listener:
 
 class _RefreshingServer(uvicorn.Server):
     async def main_loop(self) -> None:
-        from vllm.entrypoints.launchers.utils.ssl import SSLCertRefresher  # slow to import
-
         config = self.config
         files = (config.ssl_keyfile, config.ssl_certfile, config.ssl_ca_certs)
-        refresher = SSLCertRefresher(config.ssl, *files)
+        refresher = part("SSLCertRefresher")(config.ssl, *files)
         try:
             await super().main_loop()
         finally:

@@ -146,7 +146,7 @@ def test_the_installed_vllm_has_every_listed_part():
         path = root / module.replace(".", "/")
         return (path / "__init__.py" if path.is_dir() else path.with_suffix(".py")).read_text()
 
-    parts = vllm_parts.PARTS | vllm_parts.NCCL_PARTS | vllm_parts.PARSER_PARTS
+    parts = vllm_parts.PARTS | vllm_parts.NCCL_PARTS | vllm_parts.PARSER_PARTS | vllm_parts.LISTENER_PARTS
     parts |= {f"def {name}(": "vllm.v1.worker.gpu_worker" for name in vllm_parts.WORKER_METHODS}
     parts |= dict.fromkeys(vllm_parts.ENGINE_MEMBERS, parts["LLMEngine"])
     assert [name for name, module in parts.items() if name not in source(module)] == []
