@@ -6,6 +6,13 @@ from rollout.weights.handle import SharedMemoryHandle
 from tests.unit.fake_workers import Fleet, ask, broadcast, handle, started, strand
 
 
+async def wait_until_stranded(pool) -> None:
+    """A fixed pause is too short on a busy machine."""
+    async with asyncio.timeout(20):
+        while not pool.stranded:
+            await asyncio.sleep(0.005)
+
+
 def test_update_reports_the_slowest_worker_and_replaces_one_that_missed() -> None:
     async def run() -> None:
         fleet = Fleet()
@@ -37,9 +44,8 @@ def test_a_replacement_whose_weights_are_gone_waits_for_the_next_publication() -
         async with started(fleet, 1) as pool:
             await strand(fleet, pool, "g")
             job = asyncio.create_task(ask(pool, "g"))
-            await asyncio.sleep(0.05)
+            await wait_until_stranded(pool)
             assert pool.states() == ["stale (0 groups)"]
-            assert pool.stranded
             await pool.update_weights(handle(2))
             assert (await job).oldest_version == 2
 
@@ -138,8 +144,7 @@ def test_a_replaced_worker_takes_no_part_in_a_broadcast_that_does_not_know_it() 
             before = pool.engines
             fleet.deadly_once = {"g"}
             job = asyncio.create_task(ask(pool, "g"))
-            await asyncio.sleep(0.05)
-            assert pool.stranded
+            await wait_until_stranded(pool)
             await pool.update_weights(broadcast(2, before))
             assert pool.stranded
             await pool.update_weights(broadcast(2, pool.engines))
