@@ -46,6 +46,7 @@ from operate.serve_options import UNGUARDED as UNGUARDED
 from operate.serve_options import ServeRefused, access, check_options, served_name, sets_only_keys, split
 from operate.serve_options import check_host as check_host
 from operate.serve_options import keys as keys
+from rollout.models.leftovers import check_files_for_vllm
 from rollout.vllm_parts import cpu_misfit
 
 LOOPBACK = "127.0.0.1"
@@ -204,8 +205,6 @@ def _launch_behind(
 
 def _launch(model: AskedModel, guard: Access, more: Sequence[str], *, host: str) -> tuple[list[str], dict[str, str]]:
     """vLLM's command and environment. Raises QuorumError."""
-    from rollout.leftovers import check_files_for_vllm  # it imports numpy
-
     check_files_for_vllm(model.policy)
     # vLLM's own options may name another dtype.
     check_engines(model.accelerator, None if more else model.engine.dtype)

@@ -24,7 +24,7 @@ from rewards.sql.completion import END_THINK, THINK
 from rollout.carriers import Completion
 from rollout.collector import Collector, Sampled
 from rollout.errors import GenerationFailed, RolloutError, WeightUpdateFailed
-from rollout.leftovers import check_files_for_vllm
+from rollout.models.leftovers import check_files_for_vllm
 from rollout.port import EngineSpec, GenerationRequest, SampledGroup, check_length
 from rollout.preflight import check_context, check_model_folder, stop_tokens
 from rollout.tools.calls import BEGIN, END

@@ -13,6 +13,7 @@ _LONGEST_HEADER = 100_000_000
 """Bytes; the limit of the safetensors format."""
 _HEADROOM = 1.15
 """Memory for activations and the loader's temporary copies, as a share of weights and cache."""
+_COMPARED_BYTES = 2**20
 
 
 def check_model_folder(folder: Path, *, weights: bool = True) -> dict[str, Any]:
@@ -164,3 +165,15 @@ def check_memory(folder: Path | None, engine: EngineConfig) -> None:
             f"the engine needs {need / GIB:.1f} GiB (weights {weights / GIB:.1f}, rollout.engine.kv_cache_gib="
             f"{engine.kv_cache_gib:g}) but {free / GIB:.1f} GiB are free: lower rollout.engine.kv_cache_gib"
         )
+
+
+def hold_same_bytes(first: tuple[Path, int], second: tuple[Path, int], size: int) -> bool:
+    """Compares `size` bytes of two files, each from its offset. Raises OSError."""
+    with first[0].open("rb") as one, second[0].open("rb") as other:
+        one.seek(first[1])
+        other.seek(second[1])
+        for done in range(0, size, _COMPARED_BYTES):
+            part = min(_COMPARED_BYTES, size - done)
+            if one.read(part) != other.read(part):
+                return False
+    return True

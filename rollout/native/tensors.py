@@ -10,12 +10,11 @@ import numpy as np
 
 from rollout.errors import ModelFolderMissing
 from rollout.native.shape import Shape, Unsupported
-from rollout.preflight import list_weight_files, read_header
+from rollout.preflight import hold_same_bytes, list_weight_files, read_header
 
 FORMATS = {"F32": "<f4", "BF16": "<u2", "F16": "<f2"}
 """How numpy reads each, in the order of `enum format` in weights.h."""
 EMBEDDING, OUTPUT, FINAL_NORM = "model.embed_tokens.weight", "lm_head.weight", "model.norm.weight"
-_COMPARED_BYTES = 2**20
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -66,18 +65,6 @@ def drop_repeated_head(tensors: dict[str, Tensor]) -> dict[str, Tensor]:
     if not hold_same_bytes((head.file, head.offset), (embedding.file, embedding.offset), size):
         return tensors
     return {name: tensor for name, tensor in tensors.items() if name != OUTPUT}
-
-
-def hold_same_bytes(first: tuple[Path, int], second: tuple[Path, int], size: int) -> bool:
-    """Compares `size` bytes of two files, each from its offset. Raises OSError."""
-    with first[0].open("rb") as one, second[0].open("rb") as other:
-        one.seek(first[1])
-        other.seek(second[1])
-        for done in range(0, size, _COMPARED_BYTES):
-            part = min(_COMPARED_BYTES, size - done)
-            if one.read(part) != other.read(part):
-                return False
-    return True
 
 
 def _list_tensors(shape: Shape) -> Iterator[tuple[str, tuple[int, ...]]]:

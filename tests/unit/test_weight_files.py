@@ -14,7 +14,7 @@ from conf.schema.rollout import EngineConfig
 from operate.ask.model import open_model
 from rollout.engine import RolloutEngine
 from rollout.errors import ModelFolderMissing
-from rollout.leftovers import check_files_for_vllm
+from rollout.models.leftovers import check_files_for_vllm
 from rollout.native.engine import NativeEngine, find_obstacle
 from rollout.native.shape import read_shape
 from rollout.native.tensors import EMBEDDING, OUTPUT, drop_repeated_head, find_tensors
