@@ -105,10 +105,11 @@ def _qualify(
     pieces: Pieces,
     catalog: Catalog,
 ) -> None:
-    """Gives a column its table if a join or an added table would make it ambiguous. One that the reply itself leaves
-    open stays so, and fails.
+    """Gives a column its table if a join or an added table would make it ambiguous. Tables are listed in the order of
+    their use, so the first column is of the first table. Another that the reply leaves open stays so, and fails.
     """
     same, results, quoted = equated_by(keys), result_names(select), catalog.dialect.quoted
+    first_span = min(filter(None, map(span_of, own_columns(select))), default=None)
     for column in own_columns(select):
         name, span = fold(column.name), span_of(column)
         if column.table or span is None or (name in results and not column.find_ancestor(exp.Alias)):
@@ -116,7 +117,9 @@ def _qualify(
         having = [one.table for one in owners(column, sources) if one.table is not None]
         places = {(fold(table.name), name) for table in having}
         beside = any(fold(one.name) == name for table in added for one in table.columns)
-        if (len(having) == 1 and beside) or (len(having) > 1 and any(places <= one for one in same)):
+        is_first = span == first_span and sources[0].has(name)
+        is_equated = any(places <= one for one in same)
+        if (len(having) == 1 and beside) or (len(having) > 1 and (is_first or is_equated)):
             pieces.replace(span, f"{quoted(having[0].name)}.{pieces.within(span)[0].text}")
     for star in select.expressions:
         if added and isinstance(star, exp.Star) and (span := span_of(star)) is not None:

@@ -10,6 +10,7 @@ from rewards.sql.gold_joins import rank_keys, read_selects
 from rewards.sql.keys import Key, read_keys
 from rewards.sql.schema import DatabaseSchema, fold
 from rollout.short.graph import JoinGraph
+from rollout.short.named_keys import find_named_keys
 from rollout.short.periods import learn_period
 from rollout.short.ways import Way
 
@@ -49,7 +50,8 @@ def seen_joins(learned: str | None) -> tuple[Key, ...]:
 def read_graph(learned: str | None, database: str, dialect: Dialect) -> JoinGraph:
     """The keys of a database, with what gold queries have shown of them. Raises QuorumError."""
     if learned is None:
-        return JoinGraph(keys=read_keys(database, dialect))
+        keys = read_keys(database, dialect)
+        return JoinGraph(keys=(*keys, *find_named_keys(dialect.schema(database), keys)))
     known = read_learned(learned)
     seen = [_to_key(join) for join in known.joins]
     unseen = {key.equalities: key for key in read_keys(database, dialect, seen=seen)}

@@ -12,6 +12,7 @@ from conf.schema.root import TrainConfig
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
+from rewards.sql.repair import repair_query
 from rollout.carriers import Completion, Group, Prompt
 from rollout.short.learned import describe_difference, learn_database, seen_joins
 from rollout.short.replies import compile_reply, find_fault, write_reply
@@ -151,6 +152,11 @@ def test_a_reply_that_was_not_expanded_runs_on_no_engine(any_engine, pool):
             "SELECT trick.*, dog.* FROM trick JOIN skill ON trick.trick_id = skill.trick_id "
             "JOIN dog ON skill.dog_id = dog.dog_id",
         ),
+        # Both tables have a name. The first column is of the first table, and the form says nothing of the second.
+        (
+            "SELECT name FROM owner AND dog ORDER BY name",
+            "SELECT owner.name FROM owner JOIN dog ON owner.owner_id = dog.owner_id ORDER BY name",
+        ),
         ("SELECT max( dog . age) FROM dog WHERE name = 'a . b'", "SELECT max(dog.age) FROM dog WHERE name = 'a . b'"),
         ("SELECT 1 FROM dog WHERE age IS DISTINCT FROM owner_id AND age", None),
     ],
@@ -177,6 +183,26 @@ def test_what_cannot_be_joined_fails_with_its_reason(reply, reason, task, pool):
     assert compile_reply(reply, task, None) == reply
     assert sorted(find_fault(reply, task, None).split()) == sorted(reason.split())
     assert run(reply, task, pool).status == "error"
+
+
+WITHOUT_KEYS = """
+CREATE TABLE shops (id INTEGER, town TEXT); INSERT INTO shops VALUES (1, 'Hull'), (2, 'York');
+CREATE TABLE bone (id INTEGER, ShopID INTEGER, grams INTEGER); INSERT INTO bone VALUES (1, 2, 50), (2, 1, 70);
+CREATE TABLE lead (id INTEGER, metres INTEGER);
+"""
+
+
+def test_names_join_the_tables_of_a_database_that_was_not_learned(tmp_path, pool):
+    task, reply = write_kennel(tmp_path, more=WITHOUT_KEYS), "SELECT grams FROM bone AND shops WHERE town = 'York'"
+    assert run(compile_reply(reply, task, None), task, pool).rows == ((50,),)
+    assert find_fault("SELECT grams FROM bone AND lead", task, None) == "no key connects lead with bone"
+    assert find_fault(reply, task, learn(task, [])) == "no key connects shops with bone"
+
+
+def test_repair_gives_an_open_column_to_the_table_that_stores_its_text(task, pool):
+    sql = compile_reply("SELECT age FROM dog AND owner WHERE name = 'Ben'", task, None)
+    repaired = repair_query(Query(database=task.databases[0], sql=sql, budget=BudgetConfig(), dialect="sqlite"), pool)
+    assert (repaired.execution.rows, repaired.changes) == (((4,),), ("read name as owner.name",))
 
 
 @pytest.mark.parametrize("output", ["sum( age)", "avg( age)", "count(*)", "count( title)", "sum( age) OVER ()"])

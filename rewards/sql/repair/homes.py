@@ -88,7 +88,7 @@ def find_homes(scope: Scope, column: exp.Column, sources: Sequence[Source]) -> l
     if found := _having(column, meant):
         return found
     if found := [*_forms(column, meant), *_having(column, sources)]:
-        return found
+        return _keep_holders(scope, column, found)
     if not column.table and (found := _forms(column, sources)):
         return found
     around = _having(column, [one for one in scope.outer if one.columns is not None])
@@ -126,9 +126,7 @@ def _forms(column: exp.Column, sources: Sequence[Source]) -> list[Home]:
 
 
 def _elsewhere(scope: Scope, column: exp.Column, sources: Sequence[Source]) -> list[Home]:
-    """The nearest tables with the column that FROM lacks. If the column is to equal a text, and only some of them store
-    it, then these. Raises Unconnected.
-    """
+    """The nearest tables with the column that FROM lacks. Raises Unconnected."""
     present = {fold(one.table.name) for one in sources if one.table is not None}
     name = fold(column.name)
     having = {fold(one.name): one for one in scope.facts.catalog.schema.tables if name in column_names(one)}
@@ -136,10 +134,20 @@ def _elsewhere(scope: Scope, column: exp.Column, sources: Sequence[Source]) -> l
     if not nearest and having.keys() - present:
         raise Unconnected
     tables = [table for folded, table in having.items() if folded in nearest]
-    other = column.parent.expression if isinstance(column.parent, exp.EQ) else None
-    if len(tables) > 1 and other is not None and other.is_string:
-        tables = [table for table in tables if scope.facts.stores(table, name, other.name)] or tables
-    return [(scope.facts.catalog.source(table, sources), column.name) for table in tables]
+    return _keep_holders(scope, column, [(scope.facts.catalog.source(table, sources), column.name) for table in tables])
+
+
+def _keep_holders(scope: Scope, column: exp.Column, homes: list[Home]) -> list[Home]:
+    """If the column is to equal a text, and only some of the places store it, then these."""
+    value = column.parent.expression if isinstance(column.parent, exp.EQ) else None
+    if len(homes) < 2 or value is None or not value.is_string:
+        return homes
+    holders = [
+        (source, name)
+        for source, name in homes
+        if source.table is None or scope.facts.stores(source.table, fold(name), value.name)
+    ]
+    return holders or homes
 
 
 def is_form_of(written: str, column: str, table: str) -> bool:
