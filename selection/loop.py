@@ -1,7 +1,8 @@
 """The one loop from a question to its answer, behind `quorum ask`, the service, the chat, Python and a run's fit.
 
 1. `run_verified`: a question that the user has verified gets that query, and needs no model.
-2. `gather`: for any other, the look-up proposes queries. The surer it is, the fewer replies the model adds.
+2. `gather`: any other is read once (inquiry.py), and the look-up proposes queries. The surer it is, the fewer replies
+   the model adds.
 3. `choose`: queries that conflict with the question get an amended twin (meaning/). All are executed, and the best
    result answers (choice.py).
 4. `rate`: the checks and the confidence say how sure that answer is (confidence/).
@@ -14,25 +15,21 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from conf.schema.learned import read_learned
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import SamplingConfig
 from conf.terminal import visible
-from rewards.carriers import Execution, SqlTask
-from rewards.sql.dialect import dialect_of
+from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rollout.short.learned import describe_difference, lacks_tables
 from selection.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.carried import Carried
 from selection.choice import Choice, choose
-from selection.confidence.doubts import Doubts, find_doubts
+from selection.confidence.doubts import Doubts
 from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_verified
-from selection.confidence.stored import describe_ranges, find_lost_column
 from selection.confidence.trust import Trust
-from selection.lookup import LOOKUP, NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
-from selection.meaning.review import Review
+from selection.inquiry import Inquiry
+from selection.lookup import KnownQuestion, Lookup, Proposal, Verified
 from selection.replies import Sampled, Sampler, find_candidates
 from selection.weighing import PROPOSALS, REWORDED, count_replies
 
@@ -58,11 +55,15 @@ class UserVerdicts(Protocol):
 class Gathered:
     """What competes for one question."""
 
-    task: SqlTask
+    inquiry: Inquiry
     proposals: Sequence[Proposal]
     sampled: Sampled
     count: int
     """The replies that the model was asked for; 0 if the look-up answers alone."""
+
+    @property
+    def task(self) -> SqlTask:
+        return self.inquiry.task
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -93,18 +94,24 @@ class Answerer:
             if isinstance(own, VotedAnswer):
                 yield own
                 continue
-            gathered, choice = self.choose(next(waiting))
-            yield _add_notes(self.rate(gathered, choice), own)
+            yield _add_notes(self.answer(next(waiting)), own)
+
+    def answer(self, gathered: Gathered) -> VotedAnswer | NoAnswer:
+        """One question from its replies and proposals to its rated answer."""
+        gathered, choice = self.choose(gathered)
+        return self.rate(gathered, choice)
 
     def run_verified(self, task: SqlTask) -> VotedAnswer | tuple[str, ...]:
         """The user's own query with its result, or else the notes on why there is none."""
-        verified = self.verdicts.verify(task)
-        if verified is None or self._is_other_database(task):
+        if (verified := self.verdicts.verify(task)) is None:
+            return ()
+        inquiry = self.read(task)
+        if inquiry.is_other_database:
             return ()
         fails = f"your own query for {verified.known.question!r} fails here"
-        if lost := self._find_lost_column(task, verified.sql):
+        if lost := inquiry.find_lost_column(verified.sql):
             return (visible(f"{fails}: no such column: {lost}"),)
-        [execution] = self._probe(task, verified.sql).run([verified.sql])
+        [execution] = inquiry.probe.run([verified.sql])
         if execution.status != "ok":
             return (visible(f"{fails}: {execution.error}"),)
         return VotedAnswer(
@@ -113,15 +120,16 @@ class Answerer:
             agreeing=0,
             ran=0,
             candidates=0,
-            notes=self._list_remarks(task),
+            notes=inquiry.remarks,
             dialect=task.dialect,
-            trust=replace(rate_verified(verified), reasons=self._explain_nothing(task, verified.sql, execution)),
+            trust=replace(rate_verified(verified), reasons=inquiry.explain_nothing(verified.sql, execution)),
         )
 
     def gather(self, tasks: Sequence[SqlTask], n: int | None = None) -> list[Gathered]:
         """The look-up's proposals and the model's replies for each question."""
-        proposed = [self.propose(task) for task in tasks]
-        counts = [self._count_for(task, proposals, n) for task, proposals in zip(tasks, proposed, strict=True)]
+        inquiries = [self.read(task) for task in tasks]
+        proposed = [self._propose(inquiry) for inquiry in inquiries]
+        counts = [self._count_for(*pair, n) for pair in zip(inquiries, proposed, strict=True)]
         search = n is None and self.carried.takes_likeliest
 
         replies = [Sampled()] * len(tasks)
@@ -134,8 +142,8 @@ class Answerer:
                 replies[place] = sampled
 
         return [
-            Gathered(task=task, proposals=proposals, sampled=sampled, count=count)
-            for task, proposals, sampled, count in zip(tasks, proposed, replies, counts, strict=True)
+            Gathered(inquiry=inquiry, proposals=proposals, sampled=sampled, count=count)
+            for inquiry, proposals, sampled, count in zip(inquiries, proposed, replies, counts, strict=True)
         ]
 
     def choose(self, gathered: Gathered) -> tuple[Gathered, Choice]:
@@ -151,39 +159,26 @@ class Answerer:
 
     def rate(self, gathered: Gathered, choice: Choice) -> VotedAnswer | NoAnswer:
         """The chosen answer with its trust and its notes."""
-        task, sampled, answer = gathered.task, gathered.sampled, choice.answer
-        # The confidence was fitted on single questions about one database, with the look-up beside the model.
-        is_measured = self.lookup is not None and not task.earlier and not self._is_other_database(task)
-        confidence = self.carried.confidence if is_measured else None
-        notes = () if sampled.refusal else sampled.notes + self._list_remarks(task)
+        inquiry, sampled, answer = gathered.inquiry, gathered.sampled, choice.answer
+        confidence = self.carried.confidence if inquiry.is_measured else None
+        notes = () if sampled.refusal else sampled.notes + inquiry.remarks
         if isinstance(answer, NoAnswer):
             answer.trust = Trust(confidence=0.0 if confidence else None, basis=answer.sentence)
             return _add_notes(answer, notes)
 
-        doubts = self.find_doubts(task, answer.sql)
+        doubts = inquiry.find_doubts(answer.sql)
         notes += tuple(visible(f"{typed!r} is read as {stored!r}") for typed, stored in doubts.respelt)
-        objection = self._find_objection(task, answer.sql)
-        hasty = not sampled.distinct and answer.candidates < self._count_for(task, gathered.proposals)
+        objection = self._find_objection(inquiry.task, answer.sql)
+        hasty = not sampled.distinct and answer.candidates < self._count_for(inquiry, gathered.proposals)
         trust = rate_answer(answer, doubts, confidence, objection=objection, hasty=hasty)
-        trust = replace(trust, reasons=trust.reasons + self._explain_nothing(task, answer.sql, answer.execution))
-        if self.carried.confidence and self.lookup and not is_measured:
+        trust = replace(trust, reasons=trust.reasons + inquiry.explain_nothing(answer.sql, answer.execution))
+        if self.carried.confidence and self.lookup and not inquiry.is_measured:
             trust = replace(trust, basis="no confidence is measured for a follow-up, or for another database")
         return _add_notes(replace(answer, trust=trust), notes)
 
     def propose(self, task: SqlTask) -> list[Proposal]:
         """The look-up's queries that the user has not withdrawn; none for a follow-up."""
-        if self.lookup is None or (review := self._review(task)) is None:
-            return []
-        familiar = review.familiar_task
-        proposals = self.lookup.propose(familiar, PROPOSALS)
-        if familiar.question != task.question:  # "longest" may not mean what "largest" does
-            proposals = [replace(proposal, probability=REWORDED * proposal.probability) for proposal in proposals]
-        return [
-            proposal
-            for proposal in proposals
-            if not self.verdicts.is_withdrawn(task, proposal.sql, proposal.known)
-            and not self._find_lost_column(task, proposal.sql)
-        ]
+        return self._propose(self.read(task))
 
     def count_replies(self, proposals: Sequence[Proposal], n: int | None = None) -> int:
         """How many replies the model adds to these proposals, if the user has asked for `n`."""
@@ -194,17 +189,30 @@ class Answerer:
 
     def find_doubts(self, task: SqlTask, sql: str) -> Doubts:
         """What speaks against a query as the answer."""
-        return find_doubts(task, self.lookup or NO_LOOKUP, self._probe(task, sql))
+        return self.read(task).find_doubts(sql)
 
-    def _review(self, task: SqlTask) -> Review | None:
-        """None for a follow-up, whose words are not all that it says."""
-        if self.lookup is None or not self.lookup.known or task.earlier:
-            return None
-        return Review(task, self.lookup, self._probe(task, ""))
+    def read(self, task: SqlTask) -> Inquiry:
+        """The question as this answerer's look-up reads it."""
+        query = Query(database=task.databases[0], sql="", budget=self.budget(task), dialect=task.dialect)
+        return Inquiry(task, self.carried, self.lookup, Probe(query=query, executors=self.executors))
 
-    def _count_for(self, task: SqlTask, proposals: Sequence[Proposal], n: int | None = None) -> int:
+    def _propose(self, inquiry: Inquiry) -> list[Proposal]:
+        if self.lookup is None or inquiry.review is None:
+            return []
+        task, familiar = inquiry.task, inquiry.review.familiar_task
+        proposals = self.lookup.propose(familiar, PROPOSALS)
+        if familiar.question != task.question:  # "longest" may not mean what "largest" does
+            proposals = [replace(proposal, probability=REWORDED * proposal.probability) for proposal in proposals]
+        return [
+            proposal
+            for proposal in proposals
+            if not self.verdicts.is_withdrawn(task, proposal.sql, proposal.known)
+            and not inquiry.find_lost_column(proposal.sql)
+        ]
+
+    def _count_for(self, inquiry: Inquiry, proposals: Sequence[Proposal], n: int | None = None) -> int:
         """A proposal that conflicts with the question does not spare the model its replies."""
-        if review := self._review(task):
+        if review := inquiry.review:
             proposals = [proposal for proposal in proposals[:1] if not review.find_conflicts(proposal.sql)]
         return self.count_replies(proposals, n)
 
@@ -218,15 +226,14 @@ class Answerer:
         return self.sampler.sample(tasks, n=count, sampling=sampling)
 
     def _choose_once(self, gathered: Gathered) -> Choice:
-        task, budget = gathered.task, self.budget(gathered.task)
         return choose(
-            task,
+            gathered.task,
             gathered.sampled,
             gathered.proposals,
             carried=self.carried,
             executors=self.executors,
-            budget=budget,
-            review=self._review(task),
+            budget=gathered.inquiry.probe.query.budget,
+            review=gathered.inquiry.review,
         )
 
     def _find_objection(self, task: SqlTask, sql: str) -> str:
@@ -235,36 +242,6 @@ class Answerer:
         if self.verdicts.is_withdrawn(task, sql):
             return REJECTED
         return ""
-
-    def _find_lost_column(self, task: SqlTask, sql: str) -> str | None:
-        dialect, learned = dialect_of(task), self.carried.prompt.database
-        earlier = read_learned(learned).tables if learned else {}
-        return find_lost_column(sql, dialect, dialect.schema(task.databases[0]), earlier)
-
-    def _explain_nothing(self, task: SqlTask, sql: str, execution: Execution) -> tuple[str, ...]:
-        """For a result without rows, or with only NULL and zeros: the values that lie outside of the stored ones."""
-        if any(cell for row in execution.rows for cell in row):
-            return ()
-        return tuple(describe_ranges(self._probe(task, sql)))
-
-    def _probe(self, task: SqlTask, sql: str) -> Probe:
-        query = Query(database=task.databases[0], sql=sql, budget=self.budget(task), dialect=task.dialect)
-        return Probe(query=query, executors=self.executors)
-
-    def _is_other_database(self, task: SqlTask) -> bool:
-        learned = self.carried.prompt.database
-        tables = read_learned(learned).tables if learned else self.carried.tables
-        return bool(tables) and lacks_tables(tables, dialect_of(task).schema(task.databases[0]))
-
-    def _list_remarks(self, task: SqlTask) -> tuple[str, ...]:
-        remarks = []
-        if (learned := self.carried.prompt.database) is not None:
-            schema = dialect_of(task).schema(task.databases[0])
-            if difference := describe_difference(read_learned(learned), schema):
-                remarks.append(difference)
-        if self.carried.weights is not None and self.lookup is None:
-            remarks.append(f"the model answers without its known questions, because its {LOOKUP} is not here")
-        return tuple(remarks)
 
 
 def _add_notes(answer: VotedAnswer | NoAnswer, notes: tuple[str, ...]) -> VotedAnswer | NoAnswer:

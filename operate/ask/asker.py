@@ -161,7 +161,7 @@ class Asker:
         self._verified.verify(task)
         answerer = self._with_repair(False)
         [gathered] = answerer.gather([task], n=1)  # the model is asked even if the question is verified
-        answerer.rate(*answerer.choose(gathered))
+        answerer.answer(gathered)
 
     def close(self) -> None:
         if self._own_fallback:

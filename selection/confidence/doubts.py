@@ -80,9 +80,9 @@ def _list_quoted(texts: Sequence[str]) -> str:
     return ", ".join(map(repr, texts))
 
 
-def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe) -> Doubts:
-    """For the query of `probe`. A look-up without known questions finds no unknown words, and no missed texts. Raises
-    DatabaseUnreadable.
+def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | None = None) -> Doubts:
+    """For the query of `probe`. A look-up without known questions finds no unknown words, and no missed texts. `review`
+    is that of the question, if it has one already. Raises DatabaseUnreadable.
     """
     schema = probe.dialect.schema(probe.query.database)
     tokens = probe.dialect.lex(probe.query.sql) or []
@@ -96,7 +96,9 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe) -> Doubts:
 
     vocabulary = lookup.vocabulary(schema)
     explained = literal_words | _collect_words([*(value.written for value in values), *find_terms(task)])
-    conflicts = Review(task, lookup, probe).find_conflicts(probe.query.sql) if lookup.known and not task.earlier else ()
+    if review is None and lookup.known and not task.earlier:
+        review = Review(task, lookup, probe)
+    conflicts = review.find_conflicts(probe.query.sql) if review else ()
     misspelt = [value for value in values if value.kind == "text" and text_key(value.written) != value.value]
     unknown = vocabulary.find_unknown(task.question, task.evidence, explained)
     return Doubts(

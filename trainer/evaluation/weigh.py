@@ -139,7 +139,7 @@ def _judge(answerer: Answerer, gathered: Gathered, greedy_reply: Sampled | None,
     model_ballots = list_model_ballots(choice.ballots)
     if gathered.count == 0 and greedy_reply:
         # The look-up has answered alone. The model's own score still needs its reply.
-        _, unaided = answerer.choose(Gathered(task=task, proposals=(), sampled=greedy_reply, count=1))
+        _, unaided = answerer.choose(replace(gathered, proposals=(), sampled=greedy_reply, count=1))
         model_ballots = list(unaided.ballots)
     model_options = list_options(model_ballots, task)
 

@@ -1,0 +1,76 @@
+"""One question, read once: all that the loop needs to know of it, of its database, and of any query for it."""
+
+from dataclasses import replace
+from functools import cached_property
+
+from conf.schema.learned import read_learned
+from rewards.carriers import Execution, SqlTask
+from rewards.sql.probe import Probe
+from rewards.sql.schema import DatabaseSchema
+from rollout.short.learned import describe_difference, lacks_tables
+from selection.carried import Carried
+from selection.confidence.doubts import Doubts, find_doubts
+from selection.confidence.stored import describe_ranges, find_lost_column
+from selection.lookup import LOOKUP, NO_LOOKUP, Lookup
+from selection.meaning.review import Review
+
+
+class Inquiry:
+    """`probe` looks into the task's database. Each part is worked out when it is first needed, so a verified question
+    never waits for the look-up to learn. All raise DatabaseUnreadable.
+    """
+
+    def __init__(self, task: SqlTask, carried: Carried, lookup: Lookup | None, probe: Probe) -> None:
+        self.task, self.probe = task, probe
+        self._carried, self._lookup = carried, lookup
+        self._learned = read_learned(carried.prompt.database) if carried.prompt.database else None
+
+    @cached_property
+    def review(self) -> Review | None:
+        """None without known questions, and for a follow-up, whose words are not all that it says."""
+        if self._lookup is None or not self._lookup.known or self.task.earlier:
+            return None
+        return Review(self.task, self._lookup, self.probe)
+
+    @cached_property
+    def is_other_database(self) -> bool:
+        """Whether it lacks a table of the one that the model has learned."""
+        tables = self._learned.tables if self._learned else self._carried.tables
+        return bool(tables) and lacks_tables(tables, self._schema)
+
+    @property
+    def is_measured(self) -> bool:
+        """A confidence is fitted on single questions about one database, with the look-up beside the model."""
+        return self._lookup is not None and not self.task.earlier and not self.is_other_database
+
+    @property
+    def remarks(self) -> tuple[str, ...]:
+        """What is not as it was in the training, as notes for the user."""
+        remarks = []
+        if self._learned and (difference := describe_difference(self._learned, self._schema)):
+            remarks.append(difference)
+        if self._carried.weights is not None and self._lookup is None:
+            remarks.append(f"the model answers without its known questions, because its {LOOKUP} is not here")
+        return tuple(remarks)
+
+    def find_lost_column(self, sql: str) -> str | None:
+        """One that the query names and the database lacks, and without which the query would still run."""
+        earlier = self._learned.tables if self._learned else {}
+        return find_lost_column(sql, self.probe.dialect, self._schema, earlier)
+
+    def find_doubts(self, sql: str) -> Doubts:
+        """What speaks against a query as the answer."""
+        return find_doubts(self.task, self._lookup or NO_LOOKUP, self._probe_for(sql), self.review)
+
+    def explain_nothing(self, sql: str, execution: Execution) -> tuple[str, ...]:
+        """For a result without rows, or with only NULL and zeros: the values that lie outside of the stored ones."""
+        if any(cell for row in execution.rows for cell in row):
+            return ()
+        return tuple(describe_ranges(self._probe_for(sql)))
+
+    @cached_property
+    def _schema(self) -> DatabaseSchema:
+        return self.probe.dialect.schema(self.probe.query.database)
+
+    def _probe_for(self, sql: str) -> Probe:
+        return replace(self.probe, query=replace(self.probe.query, sql=sql))
