@@ -50,7 +50,7 @@ _NUMBER_WORDS = {
 }
 _SCALES = {"hundred": 100, "thousand": 10**3, "million": 10**6, "billion": 10**9}
 _SHORT_SCALES = {"k": 10**3, "K": 10**3, "M": 10**6, "mn": 10**6, "bn": 10**9}
-"""Those that stand right after the digits. A small m may be metres or minutes."""
+"""Those that stand right after the digits; k may follow a space. A small m may be metres or minutes."""
 _DASHES = str.maketrans("\u2212\u2013", "--")
 """The minus sign and the en dash, which word processors put in place of a hyphen."""
 _MINUS = r"(?:(?<![\w)/-])-)?"  # that of 10-20 is none
@@ -59,7 +59,7 @@ _NUMBER = re.compile(
     rf"(?:(?P<digits>{_MINUS}{_DIGITS})"
     rf"|\b(?P<tens>{'|'.join(_TENS)})[ -](?P<ones>{'|'.join(_BELOW_TWENTY[1:10])})\b"
     rf"|\b(?P<word>{'|'.join(_NUMBER_WORDS)})\b)"
-    rf"(?: (?P<scale>{'|'.join(_SCALES)})\b|(?<=[0-9])(?P<short>(?-i:{'|'.join(_SHORT_SCALES)}))\b)?",
+    rf"(?: (?P<scale>{'|'.join(_SCALES)})\b|(?<=[0-9])(?: (?=(?-i:k)))?(?P<short>(?-i:{'|'.join(_SHORT_SCALES)}))\b)?",
     re.IGNORECASE | re.ASCII,
 )
 MAX_DIGITS = 40

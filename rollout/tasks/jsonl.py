@@ -140,7 +140,14 @@ def read_question_records(
     named = columns.model_dump() if columns else None
     # The turns of a conversation get their history from each other, so they have no messages of their own.
     records = read_keyed(file, FIELDS | also, named, needed=NEEDED, with_messages=() if also else MESSAGE_FIELDS)
-    return [parse_cells(record) for record in records]
+    return [parse_cells(_add_lost_source(record)) for record in records]
+
+
+def _add_lost_source(record: Record) -> Record:
+    """The grown.jsonl of release 87081140 has no `source`. Wherever its lines were copied, their form shows them."""
+    if tuple(record.fields) == ("question", "sql", "ordered", "database") and record.fields["ordered"] is None:
+        return replace(record, fields={**record.fields, "source": "template: of an earlier release"})
+    return record
 
 
 def read_tasks(

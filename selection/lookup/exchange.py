@@ -13,6 +13,7 @@ of that currency, so 'USD' stays. What is not exchanged here is still proposed, 
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import combinations
 
 from rewards.words import split_words
 from selection.lookup.literals import Literal
@@ -25,7 +26,8 @@ _LAST_DAY = re.compile(r"-(2[89]|3[01])")
 _DATE_FORMAT = re.compile(r"(%[a-zA-Z][-/: ]?)+")
 _GROUPED_OR_DECIMAL = re.compile(r"-?[1-9][0-9]{0,2}[.,][0-9]{3}")
 """2.500 and 2,500 are each 2500 in one country, and 2.5 in another."""
-_HAS_LETTER_SCALE = re.compile(r"[0-9][A-Za-z]")
+_HAS_LETTER_SCALE = re.compile(r"[0-9](?:[A-Za-z]| k$)")
+_SCALE_WORD = re.compile(" (?:hundred|thousand|[mb]illion)$", re.IGNORECASE)
 _DAY_AND_MONTH = re.compile(r"([0-9]{1,2})[-/.]([0-9]{1,2})(?![0-9])")
 _OPERATORS = frozenset({"+", "-", "*", "/", "%", "||"})
 _SAME_IN_ANY_UNIT = ("0", "1")
@@ -46,6 +48,11 @@ class Blank:
     """The query has a number or date as a text, so another must have the same form: '12' may go on as '3' or '03'."""
     changes_case: bool
     """The query calls lower() or upper(), which some engines apply only to ASCII."""
+
+    @property
+    def roles(self) -> set[str]:
+        """The columns that it is compared with."""
+        return {variable.role for variable in self.variables}
 
     def takes(self, mention: Mention, wording: Wording) -> bool:
         """Whether a value of the new question is of this sort."""
@@ -73,7 +80,7 @@ class Blank:
         return is_stored and in_all_columns and mention.written.casefold() == self.known.written.casefold()
 
     def _proves_text(self, mention: Mention) -> bool:
-        columns = {variable.role for variable in self.variables}
+        columns = self.roles
         if columns & mention.ambiguous:
             return False
         if self.changes_case and not all(mention.stored[column].isascii() for column in columns):
@@ -92,6 +99,24 @@ class Blank:
             first, second = map(int, found.groups())
             return first == second or max(first, second) > 12
         return True
+
+
+def fit_together(blanks: Sequence[Blank], mentions: Sequence[Mention]) -> bool:
+    """Whether new values keep the order of the known ones, and lend each other no word: "from 3 to 6 thousand"."""
+    for (first, low), (second, high) in combinations(zip(blanks, mentions, strict=True), 2):
+        if low.kind == "text" or low.kind != high.kind or not first.roles & second.roles:
+            continue
+        if _is_rising(first.known, second.known) != _is_rising(low, high):
+            return False
+        if _SCALE_WORD.search(high.written) and not _SCALE_WORD.search(low.written):
+            return False
+    return True
+
+
+def _is_rising(first: Mention, second: Mention) -> bool:
+    if first.kind == "number":
+        return float(first.value) <= float(second.value)
+    return first.value <= second.value
 
 
 def find_blanks(pair: Pair, links: Sequence[Link]) -> tuple[Blank, ...]:

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import NamedTuple
 
-from selection.lookup.exchange import Blank, find_blanks
+from selection.lookup.exchange import Blank, find_blanks, fit_together
 from selection.lookup.slots import Link, Pair, Variable
 from selection.wording import Mention, Wording, plain_words
 
@@ -53,7 +53,9 @@ class Phrasings:
                     values: dict[Variable, Mention] = {}
                     for blank, mention in zip(phrasing.blanks, chosen, strict=True):
                         values |= dict.fromkeys(blank.variables, mention)
-                    is_proven = all(map(Blank.proves, phrasing.blanks, chosen))
+                    is_proven = all(map(Blank.proves, phrasing.blanks, chosen)) and fit_together(
+                        phrasing.blanks, chosen
+                    )
                     yield Match(phrasing.number, values, is_proven)
 
 

@@ -136,11 +136,12 @@ def test_tables_of_one_name_in_several_schemas_are_told_apart(rest, table):
     assert columns.declared[literal.column] == (table, "city")
 
 
-@pytest.mark.parametrize("source", ["template: detail", "variant of 7", "contrast: negation"])
+@pytest.mark.parametrize("source", ["template: detail", "variant of 7", "contrast: negation", None])
 def test_a_made_line_verifies_nothing_wherever_it_lies(source, asking, pool, tmp_path):
     task, file = asking("How old is Rex?"), tmp_path / "train.jsonl"
     line = {"question": task.question, "sql": AGE.format("Rex"), "database": task.databases[0]}
-    file.write_text(json.dumps(line | {"source": source}) + "\n")
+    earlier_form = {"question": "", "sql": "", "ordered": None} | line  # that of release 87081140's grown.jsonl
+    file.write_text(json.dumps(line | {"source": source} if source else earlier_form) + "\n")
     data = JsonlData(train=str(file))
     write_lookup(tmp_path, Lookup(known_questions(load_jsonl(data).train)))
     earlier = Lookup([KnownQuestion(task.question, line["sql"])], pool=pool)
@@ -150,6 +151,17 @@ def test_a_made_line_verifies_nothing_wherever_it_lies(source, asking, pool, tmp
 
     file.write_text(json.dumps(line | {"source": "chat"}) + "\n")  # the user has confirmed it
     assert VerifiedQuestions(read_lookup(tmp_path), data).verify(task).sql == line["sql"]
+
+
+@pytest.mark.parametrize(
+    ("typed", "values"),
+    [("3 and 6", "3 AND 6"), ("3 thousand and 6 thousand", "3000 AND 6000"), ("6 and 3", ""), ("3 and 6 thousand", "")],
+)
+def test_the_ends_of_a_range_are_exchanged_only_if_each_has_one_reading(typed, values, asking, pool):
+    between = "SELECT name FROM dog WHERE age BETWEEN "
+    lookup = Lookup([KnownQuestion("Which dogs are between 4 and 9?", between + "4 AND 9")], pool=pool)
+    verified = lookup.verify(asking(f"Which dogs are between {typed}?"))
+    assert (verified.sql.removeprefix(between) if verified else "") == values
 
 
 def test_of_many_added_lines_only_the_near_ones_are_learned(asking, pool, monkeypatch):
