@@ -3,6 +3,8 @@
 The checks compare words, so they know no synonyms. Each is a sign for chance.py, and a reason to show.
 """
 
+import math
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
@@ -20,6 +22,9 @@ MOST = 3
 """Of each kind, the doubts that are counted and told."""
 LEAST_LIKENESS = 0.7
 """Of a stored text that is offered in place of another."""
+UNKNOWN_SUBJECT = math.log(10)
+"""The least surprise if nothing knows what is counted or sought. No such answer is sure (CEILINGS in chance.py)."""
+_SUBJECT = re.compile(r"(?:\bhow many|\bnumber of|^which) (\w+)", re.IGNORECASE)
 _EQUAL = ("=", "==", "!=", "<>", "(", ",")
 
 
@@ -101,14 +106,22 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
     conflicts = review.find_conflicts(probe.query.sql) if review else ()
     misspelt = [value for value in values if value.kind == "text" and text_key(value.written) != value.value]
     unknown = vocabulary.find_unknown(task.question, task.evidence, explained)
+    surprise = vocabulary.measure_surprise(len(unknown))
+    if _has_unknown_subject(task.question, unknown):
+        surprise = max(surprise, UNKNOWN_SUBJECT)
     return Doubts(
         missed=tuple(dict.fromkeys(missed))[:MOST],
         unstored=tuple(_find_unstored(tokens, literals, columns, probe)),
         unknown=unknown,
-        surprise=vocabulary.measure_surprise(len(unknown)),
+        surprise=surprise,
         conflicts=tuple(conflict.sentence for conflict in conflicts[:MOST]),
         respelt=tuple((value.written, min(value.stored.values())) for value in misspelt if value.written not in missed),
     )
+
+
+def _has_unknown_subject(question: str, unknown: Sequence[str]) -> bool:
+    found = _SUBJECT.search(question)
+    return found is not None and text_key(found[1]) in map(text_key, unknown)
 
 
 def _collect_words(texts: Iterable[str]) -> set[str]:

@@ -7,7 +7,7 @@ they write that of the known "highest price of a lamp":
 
 1. cues.py reads the words of the question that decide an operator: "lowest". outline.py reads the query: max.
 2. The checks compare the two, and find a conflict (conflict.py): ranks.py for extremes and aggregates, conditions.py
-   for comparisons, negations and values, names.py for tables and columns.
+   for comparisons, negations and values, written.py for signs, ranges and lists, names.py for tables and columns.
 3. usage.py drops a conflict that the user's own queries have too, and finds words that these always serve otherwise.
 4. review.py amends the query, here to min(price). Both then compete, and the conflict counts against the first.
 

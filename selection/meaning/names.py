@@ -9,6 +9,11 @@ _GENERAL = frozenset(
     map(stem, "name number type date time year month day value total count code title list detail record data".split())
 )
 """Alone, these words say too little to mean one column."""
+_ENDS = {
+    "from": frozenset("from origin source src departure sender".split()),
+    "to": frozenset("to destination dest dst target arrival recipient receiver".split()),
+}
+"""The words by which columns name the two ends of a way."""
 
 
 def check_names(pair: Comparison) -> Iterator[Conflict]:
@@ -24,6 +29,30 @@ def check_names(pair: Comparison) -> Iterator[Conflict]:
             if (place := _find_unserved(pair, names.stem_column(column))) is not None:
                 edits = _exchange_column(pair, column)
                 yield pair.object_to("name", range(place, place + 1), f"lacks {_escape(column)}, for {{}}", edits)
+
+
+def check_directions(pair: Comparison) -> Iterator[Conflict]:
+    """The words "to Kiel" do not mean from_port, where its table has a to_port too."""
+    query, names = pair.query, pair.names
+    said = {pair.word(places.start - 1): places for literal, places in pair.named.items() if literal.is_text}
+    for end, other_end in (("to", "from"), ("from", "to")):
+        if end not in said or other_end in pair.words:
+            continue
+        used = dict.fromkeys(column for at, column in query.columns.items() if at not in query.output)
+        if any(_is_end(names, column, end) for column in used):
+            continue
+        for old in (column for column in used if _is_end(names, column, other_end)):
+            table = old.partition(".")[0]
+            columns = (f"{table}.{name}" for name in names.of_table[table])
+            others = [column for column in columns if _is_end(names, column, end) and are_alike(names, column, old)]
+            if len(others) == 1 and not names.is_time(old):
+                places = range(said[end].start - 1, said[end].stop)
+                edits = {**exchange_column(query, old, others[0]), **exchange_column(query, others[0], old)}
+                yield pair.object_to("direction", places, "goes the other way than {}", edits)
+
+
+def _is_end(names: Names, column: str, end: str) -> bool:
+    return not _ENDS[end].isdisjoint(names.speak(column).split())
 
 
 def check_doubtful_values(pair: Comparison) -> Iterator[Conflict]:

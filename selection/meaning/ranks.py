@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator
 
+from selection.lookup.literals import Literal
 from selection.meaning.conflict import Comparison, Conflict, object_to_part
 from selection.meaning.cues import ORDINALS, Cue
 from selection.meaning.outline import Edits, Extreme, Outline, stem_name
@@ -13,6 +14,10 @@ _MAY_RANK = re.compile(
     r"|more|less|fewer|(?:high|low|great|larg|small|bigg|long|short|old|young|cheap|earli|lat)er|popular|common\w*"
 )
 """Words that may ask for either end of an order, or that need one on the way."""
+_BOOKKEEPING = re.compile("update|modif")
+"""In the name of a time that tells only when a row was written."""
+_EVENT = re.compile(r"\w\w[^e]ed$")
+"""A text with a name such as hired may be a time."""
 _MAY_AVERAGE = frozenset("average avg mean per typical usual".split())
 _ASKS_FOR_ROWS = frozenset("which who list name".split())
 _DISTINCT = frozenset("different distinct unique".split())
@@ -28,9 +33,9 @@ def check_extremes(pair: Comparison) -> Iterator[Conflict]:
     unserved = [cue for cue in binding if not any(_agrees(pair, cue, extreme) for extreme in orders)]
     for cue in unserved:
         edits = _serve_extreme(pair, cue, unasked)
-        # A known question whose query has no order does not excuse the opposite one.
-        kind = "opposite" if any(_fits_column(pair, cue, extreme.column) for extreme in unasked) else "extreme"
-        yield pair.object_to(kind, range(cue.start, cue.end), "does not take the {}", edits)
+        yield pair.object_to(
+            _name_failure(pair, cue, unasked), range(cue.start, cue.end), "does not take the {}", edits
+        )
     if unserved or any(map(_MAY_RANK.fullmatch, pair.wording.words)):
         return
     for extreme in unasked:
@@ -84,9 +89,20 @@ def check_aggregates(pair: Comparison) -> Iterator[Conflict]:
         yield object_to_part("aggregate", call, _DOING[call])
     if call == "count" and not cues and pair.word(0) in _ASKS_FOR_ROWS:
         yield object_to_part("aggregate", call, _DOING[call])
+    if call in ("min", "max") and _asks_for_table(pair):
+        yield pair.object_to("aggregate", range(2), "shows only an amount for {}")
     if call == "count" and not {"distinct", "group"} & {*query.words}:
         for place in (pair.plain[word] for word in pair.plain if pair.words[pair.plain[word]] in _DISTINCT):
             yield pair.object_to("aggregate", range(place, place + 1), "does not count only {} ones")
+
+
+def _asks_for_table(pair: Comparison) -> bool:
+    """As "Which pilot has" does."""
+    if pair.word(0) != "which" or len(pair.words) < 3 or not pair.wording.is_filler(2):
+        return False
+    subject, query = (pair.stems[1],), pair.query
+    is_column = any(pair.names.stem_column(column) == subject for column in query.columns.values())
+    return subject in map(stem_name, query.tables.values()) and not is_column
 
 
 def _find_test_for_any(query: Outline) -> Edits:
@@ -127,17 +143,70 @@ def _is_period(pair: Comparison, cue: Cue) -> bool:
     return cue.sense in ("late", "early") and not _PERIODS.isdisjoint(pair.words[cue.end : cue.end + 2])
 
 
+def _name_failure(pair: Comparison, cue: Cue, unasked: list[Extreme]) -> str:
+    """A known question excuses only its own way to fail an extreme: "the last prize" may be written as a fixed year."""
+    if any(_fits_column(pair, cue, extreme.column) for extreme in unasked):
+        return "opposite"
+    return "fixed time" if cue.sense in ("late", "early") and _find_fixed_times(pair) else "extreme"
+
+
+def _find_fixed_times(pair: Comparison) -> list[Literal]:
+    """The times that the query tests for, though the question does not name them."""
+    query = pair.query
+    equal = [literal for literal in query.literals if query.word(literal.at - 1) == "="]
+    return [literal for literal in equal if pair.names.is_time(literal.column) and literal not in pair.named]
+
+
+def _add_order(pair: Comparison, cue: Cue) -> Edits:
+    """Keeps the row at the cue's end of an order, for a plain query on one table."""
+    query = pair.query
+    if len(query.tables) != 1 or query.calls or not {"group", "order", "or"}.isdisjoint(query.words):
+        return {}
+    if (key := _find_key(pair, cue)) is None or len(pair.list_cues("extreme")) > 1:
+        return {}
+    column, is_high = pair.names.write(key), _wants_high(pair, cue, key)
+    if fixed := [literal for literal in _find_fixed_times(pair) if literal.column == key]:
+        table = pair.names.dialect.quoted(pair.names.declared[key][0])
+        return {fixed[0].at: f"(SELECT {'MAX' if is_high else 'MIN'}({column}) FROM {table})"}
+    end = query.find_end(0, frozenset({"limit"}))
+    # Most engines put NULL at one end of an order.
+    keyword = "WHERE" if query.find_outer("where") is None else "AND"
+    ending = f"{keyword} {column} IS NOT NULL ORDER BY {column} {'DESC' if is_high else 'ASC'} LIMIT 1"
+    return dict.fromkeys(range(end, len(query.words)), "") | {end - 1: f"{query.tokens[end - 1].text} {ending}"}
+
+
+def _find_key(pair: Comparison, cue: Cue) -> str | None:
+    """The amount that follows "lowest", or for "last" the table's only time, or the only one that is named."""
+    names = pair.names
+    [table] = pair.query.tables.values()
+    columns = [f"{table}.{name}" for name in names.of_table[table]]
+    if cue.sense in ("high", "low"):
+        following = set(pair.stems[cue.end : cue.end + 2])
+        amounts = [column for column in columns if names.is_number(column) and column not in names.keys]
+        keys = [column for column in amounts if following >= {*names.stem_column(column)}]
+    else:
+        times = [column for column in columns if names.is_time(column) and not _BOOKKEEPING.search(column)]
+        events = [column for column in columns if _EVENT.search(column) and not names.is_number(column)]
+        keys = [column for column in {*times, *events} if pair.said.issuperset(names.stem_column(column))]
+        if not keys and pair.word(0) == "when":
+            keys = [column for column in {*times, *events} if column == pair.query.read_column(pair.query.output)]
+        keys = keys or times
+    return keys[0] if len(keys) == 1 else None
+
+
 def _serve_extreme(pair: Comparison, cue: Cue, unasked: list[Extreme]) -> Edits:
     query = pair.query
     if fitting := [extreme for extreme in unasked if _fits_column(pair, cue, extreme.column)]:
         return {at: text for extreme in fitting for at, text in query.turn(extreme).items()}
     if cue.sense not in ("high", "low"):
-        return {}
+        return _add_order(pair, cue) if cue.sense in ("late", "early") else {}
     function = "max" if cue.sense == "high" else "min"
     if len(query.extremes) == len(unasked) == 1:  # it takes the first in time
         return {**_keep_all(query, unasked[0]), **_aggregate(query, function)}
     is_asked = any(pair.query.calls.get(query.output.start) == other.sense for other in pair.list_cues("aggregate"))
-    return {} if query.extremes or is_asked else _aggregate(query, function)
+    if query.extremes or is_asked:
+        return {}
+    return _aggregate(query, function) or _add_order(pair, cue)
 
 
 def _aggregate(query: Outline, function: str) -> Edits:

@@ -93,10 +93,10 @@ class Review:
         for _ in range(MOST_STEPS):
             outline, conflicts = self._review(amended)
             changed = (outline.rewrite(conflict.edits) for conflict in conflicts if conflict.edits)
-            better = next((other for other in changed if len(self.find_conflicts(other)) < len(conflicts)), None)
-            if better is None:
+            best = min((amended, *changed), key=lambda other: len(self.find_conflicts(other)))
+            if best == amended:
                 break
-            amended = better
+            amended = best
         return None if amended == sql else amended
 
     def _review(self, sql: str) -> tuple[Outline, list[Conflict]]:

@@ -13,21 +13,27 @@ from selection.lookup.literals import Literal
 from selection.meaning.conditions import check_comparisons, check_negations, check_values
 from selection.meaning.conflict import Comparison, Conflict, object_to_part
 from selection.meaning.cues import Cue, find_cues
-from selection.meaning.names import check_doubtful_values, check_names, check_time_asked
+from selection.meaning.names import check_directions, check_doubtful_values, check_names, check_time_asked
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.ranks import check_aggregates, check_count_of_rows, check_extremes
+from selection.meaning.written import check_alternatives, check_exact_values, check_marks, check_ranges
 from selection.wording import Wording
 
 CHECKS = (
     check_values,
     check_names,
+    check_directions,
     check_extremes,
     check_comparisons,
+    check_exact_values,
+    check_ranges,
+    check_alternatives,
     check_negations,
     check_aggregates,
     check_count_of_rows,
     check_doubtful_values,
     check_time_asked,
+    check_marks,
 )
 """In the order in which a query is amended."""
 USUAL = 0.15
@@ -91,9 +97,12 @@ class Usage:
         found = [conflict for conflict in check_query(pair) if not self._is_usual(conflict, parts, pair.query)]
         found += self._check_parts(pair)
         found += self._check_words(pair, parts)
-        distinct: dict[str, Conflict] = {}
+        distinct: dict[tuple[str, bool], Conflict] = {}
         for conflict in sorted(found, key=lambda conflict: not conflict.edits):
-            distinct.setdefault(conflict.word or conflict.part or conflict.sentence, conflict)
+            # "Bottom 3" asks for two things, which are amended one by one.
+            distinct.setdefault(
+                (conflict.word or conflict.part or conflict.sentence, conflict.kind == "rows"), conflict
+            )
         return list(distinct.values())
 
     def reword(self, wording: Wording, cue: Cue) -> str | None:
@@ -133,9 +142,10 @@ class Usage:
         if conflict.kind == "name":
             tables = {*query.tables.values()}
             groups.append([example for example in examples if {*example.pair.query.tables.values()} == tables])
-        return any(
-            sum(conflict.key in example.conflicts for example in group) >= USUAL * (len(group) + 1) for group in groups
-        )
+        # One line with a fixed year for "the last" is likelier stale than a convention.
+        least = 2 if conflict.kind == "fixed time" else 1
+        counts = ((sum(conflict.key in example.conflicts for example in group), len(group)) for group in groups)
+        return any(count >= max(least, USUAL * (size + 1)) for count, size in counts)
 
     def _find_companions(self, word: str) -> frozenset[str]:
         """The parts that the query of a question with this word always has."""

@@ -28,7 +28,9 @@ MORE = """CREATE TABLE cat (name TEXT, age INT, weight INT, born TEXT, home TEXT
 INSERT INTO cat VALUES ('Ann', 1, 3, '2023-01-05', 'Germany', 'fish', 1),
   ('Joanna', 9, 6, '2015-06-01', 'Peru', 'rat', 0),
   ('Tom Berg', 5, 4, '2019-03-01', 'Germany', 'milk', 1),
-  ('Kit', 3, 2500, '2021-07-01', 'Norway', 'fish', 1);"""
+  ('Kit', 3, 2500, '2021-07-01', 'Norway', 'fish', 1);
+CREATE TABLE trip (year INT, origin TEXT, destination TEXT);
+INSERT INTO trip VALUES (2015, 'Oslo', 'Lima'), (2021, 'Oslo', 'Bonn'), (2023, 'Lima', 'Oslo');"""
 CATS = "SELECT count(*) FROM cat"
 BY_OWNER = "SELECT sum(price) FROM sale JOIN owner ON sale.{}_id = owner.owner_id WHERE name = '{}'"
 KNOWN = [
@@ -45,6 +47,7 @@ KNOWN = [
     KnownQuestion("When was Tom Berg born?", "SELECT born FROM cat WHERE name LIKE '%Tom Berg%'"),
     KnownQuestion("What is the sum of prices with the seller Ann?", BY_OWNER.format("seller", "Ann")),
     KnownQuestion("What is the average age of the dogs?", "SELECT avg(age) FROM dog"),
+    KnownQuestion("Where did the last trip end?", "SELECT destination FROM trip WHERE year = 2021"),  # a stale line
     KnownQuestion("Who is the top dog by its lowest trick?", "SELECT max(age) FROM dog"),
 ]
 
@@ -122,6 +125,19 @@ def answer(task, lookup, pool, reply):
         ("What is the sum of prices with the buyer Ben?", BY_OWNER.format("seller", "Ben"), [(100,)]),
         ("How many cats are from Peru?", f"{CATS} WHERE neutered = 1 AND home = 'Peru'", [(1,)]),
         ("When was Ann born?", "SELECT born FROM cat WHERE name LIKE '%Ann%'", [("2023-01-05",)]),
+        ("When was the last trip?", "SELECT year FROM trip LIMIT 1", [(2023,)]),
+        ("When was the last trip?", "SELECT year FROM trip", [(2023,)]),
+        ("When was the last trip?", "SELECT year FROM trip WHERE year = 2021", [(2023,)]),
+        ("Where did the first trip end?", "SELECT destination FROM trip WHERE year = 2021", [("Lima",)]),
+        ("Which cat has the lowest weight?", "SELECT name FROM cat", [("Ann",)]),
+        ("The bottom 2 cats by age", "SELECT name FROM cat ORDER BY age DESC LIMIT 1", [("Ann",), ("Kit",)]),
+        ("How many trips went to Oslo?", "SELECT count(*) FROM trip WHERE origin = 'Oslo'", [(1,)]),
+        ("How many cats have weight < 4?", f"{CATS} WHERE weight > 4", [(1,)]),
+        ("How many cats weigh exactly 4?", f"{CATS} WHERE weight > 4", [(1,)]),
+        ("How many cats have a weight of 4?", f"{CATS} WHERE weight > 4", [(1,)]),
+        ("How many cats weigh between 4 and 5?", f"{CATS} WHERE weight > 4", [(1,)]),
+        ("How many cats weigh over 2 k?", f"{CATS} WHERE weight > 2", [(1,)]),
+        ("How many cats live in Peru or Norway?", f"{CATS} WHERE home = 'Peru'", [(2,)]),
     ],
 )
 def test_the_query_of_a_near_question_is_amended(question, wrong, rows, asking, lookup, pool):
@@ -161,6 +177,8 @@ def test_a_right_query_is_left_alone_and_a_broken_one_raises_nothing(question, s
         ("When did Kit come?", "SELECT age FROM cat WHERE name = 'Kit'", "shows no time for 'When'"),
         ("How many Berg cats are there?", CATS, "has no value with 'Berg', as known ones do"),
         ("Kit's last meal?", "SELECT age FROM cat WHERE name = 'last meal'", "takes 'last meal' for a value, and not"),
+        ("How many cats weigh more than 2.500?", f"{CATS} WHERE weight > 2.500", "reads '2.500' as 2.5"),
+        ("Which cat has the lowest age?", "SELECT min(age) FROM cat", "shows only an amount for 'Which cat'"),
         ("Which ages did the food test find?", "SELECT max(age) FROM cat", "keeps only the highest, which"),
     ],
 )
@@ -197,6 +215,11 @@ def test_a_conflict_that_nothing_ends_is_said(asking, lookup, pool):
     found = answer(asking("How many vets live in Germany?"), lookup, pool, KNOWN[0].sql)
     assert found.trust.confidence <= 0.7
     assert "the query does not read vet, for 'vets'" in found.trust.reasons
+
+
+def test_an_answer_about_an_unknown_subject_is_not_sure(asking, lookup, pool):
+    found = answer(asking("How many parrots live in Germany?"), lookup, pool, KNOWN[0].sql)
+    assert (found.trust.certainty, found.trust.confidence) == ("unsure", 0.85)
 
 
 def test_a_misspelt_name_is_read_as_the_stored_one_and_is_not_verified(asking, lookup, pool):
