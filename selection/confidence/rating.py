@@ -38,7 +38,7 @@ def rate_answer(
     if confidence.is_sure(chance):
         return replace(rated, certainty="sure", basis=confidence.meaning)
     if confidence.threshold is None and chance >= confidence.target:
-        return replace(rated, basis=confidence.meaning, reasons=reasons)
+        return replace(rated, basis="this is a good guess, but this model calls no answer sure", reasons=reasons)
     return replace(rated, basis="this is only a best guess", reasons=reasons or (_describe_sources(answer),))
 
 

@@ -45,8 +45,8 @@ class Trust:
 
     @property
     def label(self) -> str:
-        """No estimate is shown as 100 %."""
-        if self.confidence is None or self.certainty == "verified":
+        """Only the percentage of a sure answer was measured on held-out questions. None is shown as 100 %."""
+        if self.confidence is None or self.certainty != "sure":
             return self.certainty.capitalize()
         return f"{self.certainty.capitalize()} ({min(99, round(100 * self.confidence))} %)"
 

@@ -146,7 +146,7 @@ def test_the_terminal_says_how_sure_an_answer_is_before_it_shows_it(run_ask):
     assert (out.startswith("Sure ("), out.splitlines()[2:4]) == (True, ["It returns the number of dogs:", DOGS])
 
     _, out, _ = run_ask("How many parrots are there?")
-    assert out.startswith("Unsure (")
+    assert out.startswith("Unsure: this is only a best guess\n")
     assert "  - no known question and no name in the database has 'parrots'\n" in out
     assert "Verified questions like it:\n  How many dogs are there?\n" in out
 
@@ -156,7 +156,7 @@ def test_the_terminal_says_how_sure_an_answer_is_before_it_shows_it(run_ask):
     assert found["reasons"][0] == "no dog.name is 'Rexx': did you mean 'Rex'?"
 
     _, out, err = run_ask("What colour is Rex?", "--format", "csv")
-    assert "Unsure (0 %): The database cannot answer this" in err
+    assert "Unsure: The database cannot answer this" in err
     assert ("you have marked this question" in err, len(out.splitlines())) == (True, 1)
 
 
