@@ -12,11 +12,12 @@ from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.words import spoken
 from selection.answer import NoAnswer, VotedAnswer
+from selection.change_requests import asks_for_change
 from selection.confidence.chance import SIGNS, estimate_chance
 from selection.confidence.declined import Declined
 from selection.lookup import Lookup
 from selection.lookup.vocabulary import LEAST_LETTERS, STEM
-from selection.wording import MAX_CHARS, Wording, text_key
+from selection.wording import Wording, text_key
 
 GREETING = Declined(kind="greeting", sentence="I answer questions about this database: ask me one.")
 CHANGE = Declined(kind="change", sentence="I only read the database, and cannot change it.")
@@ -53,28 +54,11 @@ _OPERATIONS = frozenset(
 """Words for what a query does, which fit any database."""
 _ENDINGS = ("ed", "d", "ing", "er", "r")
 _SPOKEN_TO = re.compile(r"\b(?:you|your|yourself|i|me|my|it|this|that|there|anybody|anyone)\b")
-_POLITE = (
-    r"(?:(?:hi|hello|hey|ok|okay|now|then|also|just|please|pls|kindly|go ahead and|let'?s|try to|help me(?: to)?"
-    r"|(?:can|could|would|will) (?:you|we|i)|how (?:do|can) (?:i|we)|(?:you|we) (?:should|must)"
-    r"|(?:i|we)(?: would|'d)? (?:want|need|like|have)(?: you)? to)\b[\s,!]*)*"
+_ASKS_FOR_DATA = re.compile(
+    r"\b(?:how many|number of|average|total|sum|add up|their|them|those)\b|^\W*(?:list|count)\b", re.IGNORECASE
 )
-_DESTROYING = r"(?:delete|erase|wipe|purge|truncate|destroy|overwrite|insert|drop (?:the )?(?:\w+ )?table)\b"
-_CHANGING = (
-    "activate add adjust admit alter amend append apply approve archive assign ban block book cancel change charge "
-    "clear close correct create deactivate decrease disable discharge double drop edit enable enrol enroll enter fire "
-    "fix halve hire increase lower make mark merge modify move prescribe promote put raise reassign reduce refund "
-    "register remove rename replace reschedule reset restore save schedule set swap switch transfer undo update upload"
-).split()
-_READING = (
-    r"up|together|sure|me|us|of|in|by|per|for|from|between|over|with|and|is|are|was|were|dates?|times?|rates?"
-    r"|(?:an? |the )?(?:\w+ )?(?:list|report|chart|graph|plot|summary|overview|ranking|breakdown|query|table of)"
-)
-"""After such a word, these show that it is a noun, or that it asks for a result: "change in price", "make a list"."""
-_DESTROYS = re.compile(rf"(?:^|[.;!?]\s+|\b(?:and|then) ){_POLITE}{_DESTROYING}(?! (?:{_READING})\b(?<!from))")
-_CHANGES = re.compile(rf"{_POLITE}(?P<verb>get rid of|{'|'.join(_CHANGING)}) (?!(?:{_READING})\b)(?P<rest>.+)", re.S)
-_OBJECT = re.compile(r"(?:an?|the|all|every|each|any|new|this|that|these|those|my|our|it|them|everything)\b")
-_TARGET = re.compile(r"\b(?:to|as|into|by|from)\b|[0-9]")
-_ONLY_VERBS = frozenset("add alter amend cancel create deactivate edit modify remove rename replace update".split())
+"""A question with such words may have only its own synonyms for what the database holds."""
+_ASKS_FOR_ROWS = re.compile(r"\W*(?:which|when|show|is (?:there|any\w+) \w+ing|are there)\b", re.IGNORECASE)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -114,7 +98,7 @@ def find_objection(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup
     """
     if answer.trust.certainty == "verified":
         return None
-    if asks_for_change(task.question, is_follow_up=bool(task.earlier)):
+    if asks_for_change(task.question, _spell_names(task), is_follow_up=bool(task.earlier)):
         return CHANGE
     if answer.trust.certainty == "sure":
         return None
@@ -123,22 +107,10 @@ def find_objection(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup
     is_misspelled = any("did you mean" in reason for reason in answer.trust.reasons)
     if lookup is None or task.earlier or is_misspelled:
         return None
-    return judge_words(count_words(task, answer, lookup), answer, known=len(lookup.known))
-
-
-def asks_for_change(question: str, *, is_follow_up: bool = False) -> bool:
-    """In a follow-up, "add the city" and "remove the old ones" are about the last result.
-
-    >>> [asks_for_change(text) for text in ("Please remove Rex", "Change in weight by year", "Mark Twain's books")]
-    [True, False, False]
-    """
-    text = " ".join(question[:MAX_CHARS].casefold().replace("’", "'").split())
-    if _DESTROYS.search(text):
-        return True
-    if is_follow_up or (found := _CHANGES.match(text)) is None:
-        return False
-    is_verb = found.start("verb") > 0 or found["verb"] in _ONLY_VERBS or " " in found["verb"]
-    return is_verb or bool(_OBJECT.match(found["rest"]) or (_TARGET.search(found["rest"]) and "?" not in text))
+    objection = judge_words(count_words(task, answer, lookup), answer, known=len(lookup.known))
+    if objection == SUBJECT and _may_be_right(task.question, answer):
+        return HOPELESS  # so that programs keep the rows
+    return objection
 
 
 def is_small_talk(task: SqlTask) -> bool:
@@ -146,6 +118,8 @@ def is_small_talk(task: SqlTask) -> bool:
     wording = Wording(task.question)
     words = [word for place, word in enumerate(wording.words) if not wording.is_filler(place)]
     if not set(words) <= _SMALL_TALK | {"name"} or task.evidence:
+        return False
+    if _ASKS_FOR_DATA.search(task.question) or _ASKS_FOR_ROWS.match(task.question):  # "how many tests are there?"
         return False
     is_personal = _SPOKEN_TO.search(task.question.casefold()) is not None
     if not words:
@@ -190,6 +164,8 @@ def judge_words(words: Familiarity, answer: VotedAnswer | NoAnswer, *, known: in
     if not known:
         return None if is_anchored or not words.unknown else HOPELESS
     is_foreign = words.unknown >= LEAST_FOREIGN and words.unknown_share >= FOREIGN
+    if is_foreign and not is_anchored and not words.usual:
+        return SUBJECT
     if _estimate_chance(answer) >= LIKELY:
         return HOPELESS if is_foreign else None
     if not is_anchored and not words.usual:
@@ -198,6 +174,14 @@ def judge_words(words: Familiarity, answer: VotedAnswer | NoAnswer, *, known: in
         return None
     loses_nothing = isinstance(answer, NoAnswer) and (words.unknown > 0 or not words.names)
     return HOPELESS if words.unknown_share >= STRANGE or loses_nothing else None
+
+
+def _may_be_right(question: str, answer: VotedAnswer | NoAnswer) -> bool:
+    """For a question without one known word, such as "Who earns most?" about wages."""
+    if _ASKS_FOR_DATA.search(question):
+        return True
+    has_operation = any(word[:STEM] in _OPERATIONS for word in text_key(question).split())
+    return (has_operation or bool(_ASKS_FOR_ROWS.match(question))) and _estimate_chance(answer) >= LIKELY
 
 
 def _estimate_chance(answer: VotedAnswer | NoAnswer) -> float:
@@ -213,8 +197,13 @@ def _is_form_of(word: str, names: set[str]) -> bool:
     return any(len(root) > LEAST_LETTERS and root[:STEM] in names for root in roots)
 
 
-def _list_names(task: SqlTask) -> set[str]:
-    """The stems of the names of tables and columns."""
+def _spell_names(task: SqlTask) -> set[str]:
+    """The words of each table's and column's name."""
     tables = dialect_of(task).schema(task.databases[0]).tables
     names = [name for table in tables for name in (str(table.name), *(column.name for column in table.columns))]
-    return {word[:STEM] for word in text_key(" ".join([*names, *map(spoken, names)])).split()}
+    return set(map(text_key, [*names, *map(spoken, names)]))
+
+
+def _list_names(task: SqlTask) -> set[str]:
+    """The stems of the names of tables and columns."""
+    return {word[:STEM] for name in _spell_names(task) for word in name.split()}

@@ -9,7 +9,8 @@ from operate.ask.model import AskedModel
 from operate.chat.following import is_follow_up
 from operate.chat.offers import Welcome
 from operate.serve_options import keys
-from selection.declining import CHANGE, GREETING, HOPELESS, SUBJECT, asks_for_change
+from selection.change_requests import asks_for_change
+from selection.declining import CHANGE, GREETING, HOPELESS, SUBJECT
 from tests.served_project import WRITTEN, serve, write_project
 
 
@@ -58,8 +59,17 @@ def test_requests_to_change_data_are_told_from_questions_with_their_words():
     changes = ("Can you remove Rex?", "set the age of Ace to 5", "Find old dogs and delete them", "DELETE FROM dog")
     questions = ("Add up all ages", "Make a list of dogs", "Increase in weight by year", "Which rows were deleted?")
     questions += ("List the names. Remove duplicates.", "Update me on Rex", "Transfer fees in 2020?", "Book titles")
-    assert [text for text in (*changes, *questions) if asks_for_change(text)] == list(changes)
+    changes += ("Refund order 5", "Transfer patient 7 to the ICU", "Add the dog Rex", "update reason to 'late'")
+    questions += ("Add the ages of Rex and Ace", "Book titles from 2019 to 2021", "Discharge location for patient 12")
+    questions += ("Who can create and delete files?", "Put the names in alphabetical order", "Update reason of order 5")
+    questions += ("Double the price and show it", "Charge amounts by patient", "Add their years")
+    assert [text for text in (*changes, *questions) if asks_for_change(text, {"update reason"})] == list(changes)
     assert not asks_for_change("add the town", is_follow_up=True)
+
+
+@pytest.mark.parametrize("question", ["How many tests are there?", "Add up their years.", "List every single pooch"])
+def test_programs_keep_the_rows_of_a_question_that_has_only_other_words(served, question):
+    assert len(served.ask(question)["rows"]) == 1
 
 
 def test_the_words_decide_what_follows_up(served):
