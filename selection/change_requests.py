@@ -31,6 +31,8 @@ _TARGET = re.compile(r"\b(?:as|into)\b|\bby [0-9]|^(?!.*\bfrom [0-9]).*\bto\b")
 """What something should become. "From 2019 to 2021" is none."""
 _NUMBERED = re.compile(r"\w+(?<!s) #?[0-9]+\b")
 """One row, as in "refund order 5"."""
+_GETS_ROLE = re.compile(r"(?:\w+ ){1,3}(?<!of )(?:an?|the) ")
+"""As in "make Ann the manager"."""
 _SHAPES_RESULT = re.compile(
     r"\bin \w+ order\b|\bin order of\b|\bside by side\b|(?:\band|\bthen|[,.:]) (?:show|list|display|tell|what|how)\b"
 )
@@ -61,4 +63,6 @@ def asks_for_change(question: str, names: Collection[str] = (), *, is_follow_up:
     has_target = _TARGET.search(rest) is not None and "?" not in text
     if text_key(f"{verb} {rest.split()[0]}") in names:
         return has_target
+    if verb == "make" and _GETS_ROLE.match(rest):
+        return True
     return has_target or verb in _ONLY_VERBS or _NUMBERED.match(rest) is not None

@@ -60,6 +60,7 @@ def test_requests_to_change_data_are_told_from_questions_with_their_words():
     questions = ("Add up all ages", "Make a list of dogs", "Increase in weight by year", "Which rows were deleted?")
     questions += ("List the names. Remove duplicates.", "Update me on Rex", "Transfer fees in 2020?", "Book titles")
     changes += ("Refund order 5", "Transfer patient 7 to the ICU", "Add the dog Rex", "update reason to 'late'")
+    changes += ("Make Jon Lee the manager of store 1",)
     questions += ("Add the ages of Rex and Ace", "Book titles from 2019 to 2021", "Discharge location for patient 12")
     questions += ("Who can create and delete files?", "Put the names in alphabetical order", "Update reason of order 5")
     questions += ("Double the price and show it", "Charge amounts by patient", "Add their years")
