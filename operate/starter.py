@@ -14,10 +14,10 @@ from records.carried import CARRIED, read_carried
 from records.digests import weights_digest
 from records.model_folder import model_folder
 from rollout.models.starter import About
-from rollout.models.summed import DOWN, UP
+from rollout.models.summed import COLUMNS, DOWN, MOST_RANK, ROWS, UP
 
-MOST_BYTES = 11_500_000
-"""The adapters get the highest rank that fits."""
+MOST_BYTES = 29_500_000
+"""Of all adapters together."""
 
 
 def write_starter(trained: str, base: PretrainedModel, file: Path, *, credit: str) -> str:
@@ -28,14 +28,7 @@ def write_starter(trained: str, base: PretrainedModel, file: Path, *, credit: st
     if carried is None:
         raise QuorumError(f"{trained} carries no {CARRIED}: name a run of Quorum")
     changes = _changes(_load(tuned), _load(published))
-    rank = MOST_BYTES // (torch.bfloat16.itemsize * sum(sum(one.shape) for one in changes.values() if one.ndim == 2))
-    adapters, kept = dict[str, torch.Tensor](), 0.0
-    for name, change in changes.items():
-        if change.ndim == 2:
-            left, sizes, right = torch.linalg.svd(change, full_matrices=False)
-            roots = sizes[:rank].sqrt()
-            adapters |= {name + UP: left[:, :rank] * roots, name + DOWN: roots[:, None] * right[:rank]}
-            kept += float(sizes[:rank].square().sum())
+    adapters, share = _make_adapters({name: change for name, change in changes.items() if change.ndim == 2})
     about = About(
         base=base.path,
         revision=base.revision or published.name,
@@ -43,16 +36,55 @@ def write_starter(trained: str, base: PretrainedModel, file: Path, *, credit: st
         carried=carried.model_dump_json(indent=1) + "\n",
         credit=credit,
     )
-    content = save({name: one.bfloat16().contiguous() for name, one in adapters.items()}, about.model_dump())
+    content = save({name: tensor.contiguous() for name, tensor in adapters.items()}, about.model_dump())
     try:
         file.write_bytes(content)
     except OSError as error:
         raise OutputRefused(f"--to {file} cannot be written: {error.strerror}") from error
-    share = kept / sum(float(one.square().sum()) for one in changes.values())
+    ranks = [factor.shape[1] for name, factor in adapters.items() if name.endswith(UP)]
     return (
-        f"{file}: {len(adapters) // 2} adapters of rank {rank}, {len(content) / 1e6:.1f} MB, with {100 * share:.0f} % "
-        "of the squared change"
+        f"{file}: {len(ranks)} adapters of rank {min(ranks)} to {max(ranks)}, {len(content) / 1e6:.1f} MB, with "
+        f"{100 * share:.0f} % of the squared change"
     )
+
+
+def _make_adapters(changes: dict[str, torch.Tensor]) -> tuple[dict[str, torch.Tensor], float]:
+    """The tensors of the file, and the share of the squared change that they hold."""
+    decomposed = {name: torch.linalg.svd(change, full_matrices=False) for name, change in changes.items()}
+    ranks = _choose_ranks({name: sizes for name, (_, sizes, _) in decomposed.items()}, changes)
+    adapters, lost = dict[str, torch.Tensor](), 0.0
+    for name, (left, sizes, right) in decomposed.items():
+        rank = ranks[name]
+        roots = sizes[:rank].sqrt()
+        up, row_scales = _quantize(left[:, :rank] * roots, dim=1)
+        down, column_scales = _quantize(roots[:, None] * right[:rank], dim=0)
+        adapters |= {name + UP: up, name + DOWN: down, name + ROWS: row_scales, name + COLUMNS: column_scales}
+        lost += float((changes[name] - (up * row_scales) @ (down * column_scales)).square().sum())
+    return adapters, 1 - lost / sum(float(change.square().sum()) for change in changes.values())
+
+
+def _choose_ranks(singular_values: dict[str, torch.Tensor], changes: dict[str, torch.Tensor]) -> dict[str, int]:
+    """Every matrix gets one direction, and the other bytes go to those with the largest squared change for a byte."""
+    rank_bytes = {name: sum(change.shape) for name, change in changes.items()}
+    free_bytes = MOST_BYTES - (1 + torch.float32.itemsize) * sum(rank_bytes.values())
+    directions = [
+        (size**2 / rank_bytes[name], name)
+        for name, sizes in singular_values.items()
+        for size in sizes[1:MOST_RANK].tolist()
+    ]
+    ranks = dict.fromkeys(changes, 1)
+    for _, name in sorted(directions, reverse=True):
+        free_bytes -= rank_bytes[name]
+        if free_bytes < 0:
+            break
+        ranks[name] += 1
+    return ranks
+
+
+def _quantize(factor: torch.Tensor, *, dim: int) -> tuple[torch.Tensor, torch.Tensor]:
+    """The factor in int8, and its scales."""
+    scales = (factor.abs().amax(dim, keepdim=True) / 127).clamp(min=torch.finfo(torch.float32).tiny)
+    return (factor / scales).round().to(torch.int8), scales
 
 
 def _load(folder: Path) -> dict[str, torch.Tensor]:

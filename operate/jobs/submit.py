@@ -59,8 +59,6 @@ def stage(root: Path, folder: Path, module: str = "trainer", starter: str | None
     the size in bytes. Raises PackageTooLarge.
     """
     files = source_files(root, module)
-    if starter is not None and (adapters := starter_file(starter)).parent == SHIPPED:
-        files.append(adapters.relative_to(SHIPPED.parents[2]))
     sizes = {file: (root / file).stat().st_size for file in files}
     total = sum(sizes.values())
     if total > MAX_BYTES:
@@ -69,6 +67,9 @@ def stage(root: Path, folder: Path, module: str = "trainer", starter: str | None
             f"the source to send has {total / 2**20:.0f} MiB, the limit is {MAX_BYTES / 2**20:.0f}: "
             f"the largest file is {largest} with {sizes[largest] / 2**20:.0f} MiB"
         )
+    if starter is not None and (adapters := starter_file(starter)).parent == SHIPPED:
+        files.append(adapters.relative_to(SHIPPED.parents[2]))
+        total += adapters.stat().st_size
     for file in files:
         (folder / file).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(root / file, folder / file)

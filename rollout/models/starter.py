@@ -1,8 +1,9 @@
-"""Starter adapters (model.starter): what a model has learned on Spider, as low-rank changes of its published weights.
+"""Starter adapters (model.starter): what a model has learned of SQL, as low-rank changes of its published weights.
 
 A file of adapters is a safetensors file. For each changed matrix NAME it has NAME.up and NAME.down, whose product is
-added. Its metadata name the base, the digest of the base's weights, and the settings that the model carries. The sum is
-written once, into a cache beside that of the model hub.
+added. If they are int8, it is multiplied by NAME.row_scales and NAME.column_scales first. The metadata name the base,
+the digest of the base's weights, and the settings that the model carries. The sum is written once, into a cache beside
+that of the model hub.
 """
 
 import hashlib

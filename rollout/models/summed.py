@@ -15,6 +15,9 @@ from safetensors import safe_open
 from rollout.preflight import read_header
 
 UP, DOWN = ".up", ".down"
+ROWS, COLUMNS = ".row_scales", ".column_scales"
+MOST_RANK = 2**24 // 128**2
+"""Up to this rank, float32 holds every sum of products of int8 exactly."""
 _ALIGNMENT = 8
 """safetensors pads its header to a multiple of this many bytes."""
 
@@ -44,7 +47,7 @@ class _Stored:
 def write_sum(adapters: Path, base: Path, file: Path) -> None:
     """Writes the weights of the folder `base` to `file`. Raises AdapterDamaged, ModelFolderMissing and OSError."""
     weights, factors = _list_tensors(sorted(base.glob("*.safetensors"))), _list_tensors([adapters])
-    adapted = {name.removesuffix(UP).removesuffix(DOWN) for name in factors}
+    adapted = {name.rpartition(".")[0] or name for name in factors}
     if unknown := sorted(adapted - weights.keys()):
         raise AdapterDamaged(f"its adapter of {unknown[0]} fits no matrix")
     with file.open("wb") as opened:
@@ -71,12 +74,23 @@ def _list_tensors(files: Iterable[Path]) -> dict[str, _Stored]:
 def _add_product(matrix: np.ndarray, name: str, factors: dict[str, _Stored]) -> None:
     try:
         with np.errstate(all="ignore"):  # the check below names it
-            # einsum adds rank by rank on every processor. BLAS does not, and a run knows its start by these bits.
-            matrix += np.einsum("ik,kj->ij", factors[name + UP].read(), factors[name + DOWN].read())
+            matrix += _multiply(name, factors)
     except (KeyError, ValueError) as error:
         raise AdapterDamaged(f"its adapter of {name} fits no matrix") from error
     if not np.isfinite(matrix).all():
         raise AdapterDamaged(f"its adapter of {name} is not finite")
+
+
+def _multiply(name: str, factors: dict[str, _Stored]) -> np.ndarray:
+    """The same bits on every processor, since a run knows its start by them."""
+    up, down = factors[name + UP], factors[name + DOWN]
+    if up.dtype != "I8":
+        # einsum adds rank by rank. BLAS is far faster, but its order differs, which only whole numbers can bear.
+        return np.asarray(np.einsum("ik,kj->ij", up.read(), down.read()))
+    product = up.read() @ down.read()
+    product *= factors[name + ROWS].read()
+    product *= factors[name + COLUMNS].read()
+    return np.asarray(product)
 
 
 def _format_header(tensors: Iterable[_Stored]) -> bytes:
