@@ -1,6 +1,6 @@
 """The keys that only names show, for a database that declares too few and whose joins no gold query has taught.
 
-Nothing is executed, so the rule is narrow: `owner_id` refers to the table `owner`, if that has such an id.
+Nothing is executed, so the rule is narrow: `owner_id` refers to the table `owner`, if that identifies its rows so.
 """
 
 from collections.abc import Sequence
@@ -10,6 +10,9 @@ from rewards.sql.keys import Key
 from rewards.sql.repair.keys import component_of
 from rewards.sql.schema import Column, DatabaseSchema, Table, fold, name_parts
 from rewards.words import name_stem
+
+ENDINGS = ("id", "key", "code", "no", "number", "name")
+"""Of a column that identifies the rows of its table, the surest first."""
 
 
 def find_named_keys(schema: DatabaseSchema, known: Sequence[Key]) -> list[Key]:
@@ -22,8 +25,9 @@ def find_named_keys(schema: DatabaseSchema, known: Sequence[Key]) -> list[Key]:
 def _list_named_keys(schema: DatabaseSchema) -> tuple[Key, ...]:
     parents: dict[str, list[tuple[Table, Column]]] = {}
     for table in schema.tables:
-        if (own_id := _find_own_id(table)) is not None:
-            parents.setdefault(_name_id(table), []).append((table, own_id))
+        if (identifier := _find_identifier(table)) is not None:
+            stem, column = identifier
+            parents.setdefault(stem, []).append((table, column))
     keys = []
     for child in schema.tables:
         declared = {fold(key.column) for key in child.foreign_keys}
@@ -31,20 +35,23 @@ def _list_named_keys(schema: DatabaseSchema) -> tuple[Key, ...]:
             named = parents.get(name_stem(column.name), [])
             if len(named) != 1 or fold(column.name) in declared:
                 continue
-            [(parent, own_id)] = named
+            [(parent, referred)] = named
             if parent is not child:
-                columns = ((column.name, own_id.name),)
+                columns = ((column.name, referred.name),)
                 keys.append(Key(child=fold(child.name), parent=fold(parent.name), columns=columns, inferred=True))
     return tuple(keys)
 
 
-def _name_id(table: Table) -> str:
-    return f"{name_stem(name_parts(table.name)[-1])}id"
-
-
-def _find_own_id(table: Table) -> Column | None:
-    """The column `id` or `owner_id` of the table `owner`, unless its primary key is another."""
-    candidates = [column for column in table.columns if column.primary_key] or table.columns
-    ids = [column for column in candidates if name_stem(column.name) in ("id", _name_id(table))]
-    is_part_of_key = len(candidates) > 1 and candidates[0].primary_key
-    return ids[0] if len(ids) == 1 and not is_part_of_key else None
+def _find_identifier(table: Table) -> tuple[str, Column] | None:
+    """The stem by which other tables would refer to this one, and the column that they would mean. A primary key
+    leaves no other choice.
+    """
+    primary = [column for column in table.columns if column.primary_key]
+    if len(primary) > 1:
+        return None
+    subject = name_stem(name_parts(table.name)[-1])
+    for ending in ENDINGS:
+        for column in primary or table.columns:
+            if name_stem(column.name) in (ending, subject + ending):
+                return subject + ending, column
+    return None

@@ -188,13 +188,16 @@ def test_what_cannot_be_joined_fails_with_its_reason(reply, reason, task, pool):
 WITHOUT_KEYS = """
 CREATE TABLE shops (id INTEGER, town TEXT); INSERT INTO shops VALUES (1, 'Hull'), (2, 'York');
 CREATE TABLE bone (id INTEGER, ShopID INTEGER, grams INTEGER); INSERT INTO bone VALUES (1, 2, 50), (2, 1, 70);
-CREATE TABLE lead (id INTEGER, metres INTEGER);
+CREATE TABLE lead (id INTEGER, metres INTEGER, shop_name TEXT);
+CREATE TABLE brand (brand_name TEXT, founded INTEGER); INSERT INTO brand VALUES ('Wag', 1990), ('Fur', 2001);
+CREATE TABLE toy (brand_name TEXT, cents INTEGER); INSERT INTO toy VALUES ('Fur', 99);
 """
 
 
 def test_names_join_the_tables_of_a_database_that_was_not_learned(tmp_path, pool):
     task, reply = write_kennel(tmp_path, more=WITHOUT_KEYS), "SELECT grams FROM bone AND shops WHERE town = 'York'"
     assert run(compile_reply(reply, task, None), task, pool).rows == ((50,),)
+    assert run(compile_reply("SELECT founded FROM brand AND toy", task, None), task, pool).rows == ((2001,),)
     assert find_fault("SELECT grams FROM bone AND lead", task, None) == "no key connects lead with bone"
     assert find_fault(reply, task, learn(task, [])) == "no key connects shops with bone"
 
