@@ -50,7 +50,7 @@ def made(tmp_path, monkeypatch):
 
 def test_the_base_with_its_adapters_is_the_trained_model_and_carries_its_prompt(made):
     base, tuned, file = made
-    assert sorted(load_file(file)) == ["changed.down", "changed.up"]
+    assert sorted(load_file(file)) == ["changed.column_scales", "changed.down", "changed.row_scales", "changed.up"]
     folder = model_folder(PretrainedModel(path=base, starter=str(file)))
     weights = load_file(folder / "model.safetensors")
     assert torch.allclose(weights["changed"], tuned["changed"], atol=0.02)
