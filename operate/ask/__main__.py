@@ -98,13 +98,14 @@ def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
         for line in (*declined, *error.trust.reasons, *error.trust.offer):
             say(visible(line))
         raise QuorumError(f"{error.sentence}; --format json tells more") from error
-    for note in answer.notes:
-        say(note)
-    found = answer_json(_question(arguments), answer)
     if arguments.format is None and answer.trust.declined and not arguments.log:
         lines = (answer.trust.declined.sentence, *answer.trust.offer, "--format json has the guess.")
         sys.stdout.writelines(f"{visible(line)}\n" for line in lines)
-    elif arguments.format is None:
+        return 0
+    for note in answer.notes:
+        say(note)
+    found = answer_json(_question(arguments), answer)
+    if arguments.format is None:
         show(answer, Console())
     elif arguments.format == "csv":
         _write(format_table([found["columns"], *found["rows"]]), arguments.output)
