@@ -33,7 +33,7 @@ from conf.installation import check_engines, hiding_environment
 from conf.processes import module_command, new_short_folder, room_in
 from conf.terminal import say, tell_errors
 from conf.web.access import Access
-from conf.web.address import authority, check_port
+from conf.web.address import authority, check_port, reserve_port
 from operate.ask.asker import check_single_turn
 from operate.ask.databases import name_databases as name_databases
 from operate.ask.engine import needs_vllm
@@ -225,6 +225,7 @@ def main() -> int:
     own, more = split(sys.argv[1:])
     arguments = parser("operate.serve").parse_args(own)
     check_options(more)
+    arguments.port = arguments.port or reserve_port()  # the address is told before the server listens
     guard = access(arguments.host, arguments.port, more, os.environ)
     check_port(arguments.host, arguments.port, host_setting="--host", port_setting="--port")
     asked = _open_asked(arguments, more)

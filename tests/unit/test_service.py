@@ -223,6 +223,16 @@ def test_wrong_options_are_refused_before_a_model_loads(project, monkeypatch, ca
     assert (operate.serve.main(), told in capsys.readouterr().err) == (1, True)
 
 
+def test_with_port_0_the_told_address_is_the_one_that_is_served(project, monkeypatch, capsys):
+    ports = []
+    monkeypatch.setattr("operate.service.service.Service", lambda model, databases, guard, **_: guard.port)
+    monkeypatch.setattr("operate.service.app.serve", lambda port, *_: ports.append(port))
+    monkeypatch.setattr(sys, "argv", ["serve", str(project), "--port", "0"])
+    operate.serve.main()
+    assert ports[0] > 0
+    assert f"the chat: http://127.0.0.1:{ports[0]}/" in capsys.readouterr().err
+
+
 def test_a_project_opens_its_current_model_and_an_untrained_one_says_what_to_do(project):
     policy = add_round(project, 1)
     model = open_model(str(project))
