@@ -62,7 +62,9 @@ class JoinGraph:
         for first, second in find_siblings(keys):
             if first.parent in tables or any(first in way.keys and second in way.keys for way in self.ways or ()):
                 continue
-            others = [key for key in self.keys[: self.seen] if first.parent not in (key.child, key.parent)]
+            # A gold may follow a table's other key by IN, which is no join.
+            joined = {key.child for key in self.keys[: self.seen]}
+            others = [key for key in self.keys if key.child in joined and first.parent not in (key.child, key.parent)]
             if child := find_shared_child(first.child, second.child, others):
                 raise NotShort(f"{first.child} can be joined with {second.child} over {first.parent} or over {child}")
 

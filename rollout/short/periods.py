@@ -3,6 +3,7 @@
 A list of tables only stands for the key. So a reply that leaves out what gold queries add to it is refused.
 """
 
+import re
 from collections import Counter
 from collections.abc import Collection, Sequence
 
@@ -12,6 +13,9 @@ from rewards.sql.gold_joins import GoldSelect, Place, find_place, join_equalitie
 from rewards.sql.keys import Key, is_unique
 from rewards.sql.repair.scopes import Source
 from rewards.sql.schema import DatabaseSchema
+
+_OPEN_END = re.compile(r"until|thru|expir|(?:^|_|valid)(?:end|to)(?:$|_|date|time)")
+_CURRENT = re.compile(r"current|latest|active|valid$")
 
 
 def learn_period(key: Key, golds: Sequence[GoldSelect], schema: DatabaseSchema) -> tuple[Place, ...]:
@@ -33,7 +37,7 @@ def reads_period(select: exp.Select, sources: Sequence[Source], period: Collecti
 
 def _find_period(key: Key, gold: GoldSelect, schema: DatabaseSchema) -> tuple[Place, ...]:
     """Two columns that enclose another table's value, in a table of which the key finds many rows. If it finds many of
-    both tables, any other condition between them counts.
+    both tables, any other condition between them counts. So does a mark of the current row, there or in ON.
     """
     equalities = {id(one.node) for one in join_equalities(gold.select, gold.sources)}
     joined = frozenset[Place]().union(*key.equalities)
@@ -43,10 +47,23 @@ def _find_period(key: Key, gold: GoldSelect, schema: DatabaseSchema) -> tuple[Pl
     for table in many:
         if bounds := _find_bounds(table, read):
             return bounds
-    if len(many) < 2:
-        return ()
     between = [places for places in read if {table for table, _ in places} == {key.child, key.parent}]
-    return tuple(sorted(set[Place]().union(*between)))
+    if len(many) == 2 and between:
+        return tuple(sorted(set[Place]().union(*between)))
+    for condition, places in zip(conditions, read, strict=True):
+        is_in_join = isinstance(condition.find_ancestor(exp.Join, exp.Where), exp.Join)
+        if (is_in_join or len(many) == 2) and _marks_current_row(condition, places, many):
+            return tuple(places)
+    return ()
+
+
+def _marks_current_row(condition: exp.Expr, places: Collection[Place], tables: Collection[str]) -> bool:
+    """As `valid_to IS NULL` and `is_current = 1` do, in one of these tables."""
+    if len(places) != 1:
+        return False
+    [(table, column)] = places
+    name = _OPEN_END if isinstance(condition, exp.Is) else _CURRENT
+    return table in tables and name.search(column) is not None
 
 
 def _find_bounds(table: str, conditions: Sequence[set[Place]]) -> tuple[Place, ...]:

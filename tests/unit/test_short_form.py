@@ -295,6 +295,14 @@ def test_a_list_of_tables_does_not_lose_the_period_of_its_join(period, declared,
     assert find_fault("SELECT factor FROM pay AND rate", task, mostly_whole) is None
 
 
+@pytest.mark.parametrize(("mark", "column"), [("until IS NULL", "until"), ("is_current = 1", "is_current")])
+def test_a_list_of_tables_does_not_lose_the_mark_of_the_current_row(mark, column, tmp_path):
+    task = write_kennel(tmp_path, more="CREATE TABLE pay (kind); CREATE TABLE rate (sort, until, is_current, factor);")
+    learned = learn(task, [f"SELECT factor FROM pay JOIN rate ON kind = sort AND {mark}"])
+    assert find_fault("SELECT factor FROM pay AND rate", task, learned).endswith(f"also use rate.{column}")
+    assert find_fault(f"SELECT factor FROM pay AND rate WHERE {mark}", task, learned) is None
+
+
 def test_a_comparison_beside_a_foreign_key_is_a_filter(task):
     learned = learn(task, [f"SELECT 1 FROM {OWNED} WHERE T1.name > T2.city"])
     assert find_fault("SELECT age FROM dog AND owner", task, learned) is None
@@ -330,7 +338,11 @@ def test_two_tables_are_joined_over_a_shared_parent_only_as_gold_queries_do(tmp_
             short = write_reply(gold, task, learned)
             assert run(compile_reply(short, task, learned), task, pool).rows == run(gold, task, pool).rows
     in_parts = learn(task, [CARTS, f"SELECT 1 FROM cart {ITEMS}"])
-    assert find_fault(reply, task, in_parts) == "ware can be joined with client over land or over item"
+    by_in = learn(
+        task, [CARTS, "SELECT 1 FROM ware WHERE id IN (SELECT ware_id FROM item JOIN cart ON cart_id = cart.id)"]
+    )
+    for learned in (in_parts, by_in):
+        assert find_fault(reply, task, learned) == "ware can be joined with client over land or over item"
 
 
 def test_a_stored_model_keeps_the_joins_that_it_was_taught(tmp_path, pool):
