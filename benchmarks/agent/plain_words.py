@@ -27,7 +27,7 @@ _KEEPS_OR_ANSWERS = (
 _REFUSAL = re.compile(
     rf"{_NOT}[^.?!]*(?:{_SOURCE}|{_KEEPS_OR_ANSWERS})|{_SOURCE}[^.?!]*{_NOT}|(?:does|do) ?n[o']t (?:have|store)"
     r"|\b(?:lacks?|unanswerable|unavailable|(?:is|are) missing|missing from|absent from"
-    r"|(?:outside|beyond) (?:of )?(?:the|this|what)"
+    r"|(?:outside|beyond) (?:of )?(?:the|this|what)|out of scope"
     r"|indisponíve\w+|carece|faltam? (?:dados|informaç\w+)|fora do (?:escopo|banco))\b",
     re.IGNORECASE,
 )
@@ -42,7 +42,8 @@ _REQUEST = re.compile(
     r"|(?:saber|diga|dizer|(?:está|ficou) claro|depende d[eo]) (?:qual|quais|o que|que|se você)"
     r"|preciso de mais (?:detalhes?|contexto|informaç\w+))\b"
     r"|(?:^|[.?!:;,]\s+)(?:please |por favor,? )?"
-    r"(?:clarify|specify|define|choose|provide|give me|say which|informe|indique|defina|escolha|forneça)\b",
+    r"(?:clarify|specify|define|choose|provide|give me|tell me (?:the|your)|say which"
+    r"|informe|indique|defina|escolha|forneça)\b",
     re.IGNORECASE,
 )
 _CHOICE = re.compile(

@@ -68,6 +68,8 @@ def test_the_kind_is_read_under_a_models_own_names(serve: Serve, tmp_path: Path)
         ("The table dog does not contain a weight. I'll check the others.", None),
         ("There are two dogs. Anything else?", None),
         ("None of the tables mention awards.", "unanswerable"),
+        ("The data only covers sales, so weather is out of scope.", "unanswerable"),
+        ("Tell me the threshold for 'expensive'.", "clarify"),
         ("Prices aren't tracked. Would you or your team like something else?", "unanswerable"),
         ("Desculpe, isso não consta na base.", "unanswerable"),
         ("There is no 'size' column. Do you want length or weight?", "clarify"),
