@@ -50,7 +50,13 @@ LED_SIGNS: Signs = {
 """In their place, where the look-up leads. These come from a fourth database."""
 EXCHANGED = 0.98
 """The confidence of the user's query with other values. A run reports how often such answers were right."""
-CEILINGS = {"unstored": (1.0, 0.49), "unknown": (math.log(10), 0.85), "conflicts": (1.0, 0.7), "amended": (1.0, 0.85)}
+CEILINGS = {
+    "unstored": (1.0, 0.49),
+    "conflicts": (1.0, 0.7),
+    "unknown": (math.log(10), 0.85),
+    "amended": (1.0, 0.85),
+    "guessed": (1.0, 0.85),
+}
 """From this value of a sign on, the highest confidence. That of `unknown` is more unknown words than nine of ten known
 questions have. Held-out questions hardly show these cases, which users meet every day."""
 RISK = 0.1

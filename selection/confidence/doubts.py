@@ -65,15 +65,21 @@ class Doubts:
     """Where the query does not mean what the question says (meaning/), as sentences."""
     respelt: tuple[tuple[str, str], ...] = ()
     """Words of the question, each with the stored text for which the query takes them."""
+    guessed_from: str = ""
+    """The known question whose query got other values, though the rest of it may depend on them."""
 
     @property
     def signs(self) -> dict[str, float]:
         counts = {"missed": len(self.missed), "unstored": len(self.unstored), "conflicts": len(self.conflicts)}
+        if self.guessed_from:
+            counts["guessed"] = 1
         return {name: float(count) for name, count in counts.items()} | {"unknown": self.surprise}
 
     @property
     def sentences(self) -> tuple[str, ...]:
         sentences = [*(text.sentence for text in self.unstored), *self.conflicts]
+        if self.guessed_from:
+            sentences.append(f"the query is that of {self.guessed_from!r}, and may not hold for other values")
         if self.missed:
             sentences.append(f"the query does not use {_list_quoted(self.missed)}")
         if self.unknown:
@@ -109,7 +115,9 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
     surprise = vocabulary.measure_surprise(len(unknown))
     if _has_unknown_subject(task.question, unknown):
         surprise = max(surprise, UNKNOWN_SUBJECT)
+    source = None if task.earlier else lookup.find_guess(task, probe.query.sql)
     return Doubts(
+        guessed_from=source.question if source else "",
         missed=tuple(dict.fromkeys(missed))[:MOST],
         unstored=tuple(_find_unstored(tokens, literals, columns, probe)),
         unknown=unknown,

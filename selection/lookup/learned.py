@@ -97,6 +97,19 @@ class Learned:
             sql = "".join(self.write(template.pieces, values))
             yield Verified(sql, template.known, exchanged=True), is_proven
 
+    def list_guesses(self, question: str, evidence: str) -> Iterator[Verified]:
+        """The exchanges that are not proven, and whose query no second known question shows with other values. Raises
+        DatabaseUnreadable.
+        """
+        exchanged = list(self.exchange_values(question, evidence))
+        if any(is_proven for _, is_proven in exchanged):
+            return
+        keys = {template.known: template.query.key for template in self.templates} if exchanged else {}
+        for verified, _ in exchanged:
+            queries = {self.templates[number].known.sql for number in self.by_query[keys[verified.known]]}
+            if len(queries) == 1:
+                yield verified
+
     def _read(self, question: str, evidence: str) -> Reading:
         wording = Wording(question, evidence)
         mentions = [*wording.quantities(day_first=self._day_first), *self._texts.find_mentions(wording, ask=True)]

@@ -100,6 +100,17 @@ class Lookup:
         proven = [verified for verified, is_proven in own if is_proven]
         return proven[-1] if proven and len(shapes) == 1 else None
 
+    def find_guess(self, task: SqlTask, sql: str) -> KnownQuestion | None:
+        """The one known question from which the query comes by an exchange of values that `verify` refuses. Raises
+        DatabaseUnreadable.
+        """
+        if not self.known or self.has_question(task.question):
+            return None
+        for guess in self._learn(task).list_guesses(task.question, task.evidence):
+            if query_shape(guess.sql, task.dialect) == query_shape(sql, task.dialect):
+                return guess.known
+        return None
+
     def has_question(self, question: str) -> bool:
         """Whether a known question has these very words."""
         return fold_question(question) in self._by_words

@@ -178,6 +178,19 @@ def test_a_word_that_only_looks_like_a_filler_keeps_an_answer_from_being_sure(mo
     assert states.reasons == ("no known question and no name in the database has 'states'",)
 
 
+@pytest.mark.parametrize(("ages", "certainty"), [((2,), "unsure"), ((2, 3), "sure")])
+def test_an_exchange_that_is_not_verified_is_sure_only_if_two_known_questions_show_it(ages, certainty, model):
+    question, sql = "What do the dogs older than {} eat a day?", "SELECT count(*) * 250 FROM dog WHERE age > {}"
+    write_lookup(model, Lookup([*KNOWN, *(KnownQuestion(question.format(age), sql.format(age)) for age in ages)]))
+    confidence = SURE.model_copy(update={"threshold": 0.9})
+    write_carried(model, open_model("model").carried.model_copy(update={"confidence": confidence}))
+    replies = [Sampled(completions=(as_completion(sql.format(5), "stop", [-0.01]),))]
+    with open_asker(lambda *_, **__: replies) as asker:
+        trust = ask(asker, question.format(5)).trust
+    reason = f"the query is that of {question.format(2)!r}, and may not hold for other values"
+    assert (trust.certainty, reason in trust.reasons) == (certainty, certainty == "unsure")
+
+
 def test_a_failure_is_one_sentence_and_json_has_the_details(run_ask):
     status, _, err = run_ask("Sing!")
     assert (status, err.splitlines()[-1].removeprefix("error: ")) == (
