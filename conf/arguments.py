@@ -49,7 +49,10 @@ def _new(to: ArgumentParser) -> None:
         help="CSV, .xlsx, JSON or Parquet with question, and sql or answer",
     )
     add_columns(to)
-    to.add_argument("--model", help="the model to start from: a name on the hub, or a folder (default: one that fits)")
+    to.add_argument(
+        "--model",
+        help="the model to start from: a name on the hub, a folder, or one that ships (default: one that fits)",
+    )
     to.add_argument(
         "--gpu-memory", metavar="GIB", type=read_gib, help="plan for another machine, with a GPU of this size"
     )

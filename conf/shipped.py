@@ -2,8 +2,10 @@
 
 import os
 
-SHIPPED = ("smollm2_135m_sql",)
-"""Each is a choice of model=. The first answers where the user names no model."""
+EXPERIMENTS = {"smollm2_135m_sql_v2": "one_database_v2", "smollm2_135m_sql": "one_database"}
+"""For each, the experiment that teaches it one database with the prompt that it knows."""
+SHIPPED = tuple(EXPERIMENTS)
+"""Each is a choice of model=. The first answers where the user names no model, and new projects start from it."""
 
 
 def is_shipped(path: str) -> bool:

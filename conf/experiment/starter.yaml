@@ -1,6 +1,6 @@
 # @package _global_
 # Teaches the model of smollm2_spider the prompt and the short form of one_database, on Spider's training part. For
-# `quorum sft`; `quorum models starter` then makes the adapters that come with Quorum (docs/one_database.md).
+# `quorum sft`; `quorum models starter` then makes the adapters of smollm2_135m_sql (docs/one_database.md).
 defaults:
   - smollm2_spider
   - override /model: pretrained

@@ -1,4 +1,4 @@
-# As short, with more names and some examples: for a small model and databases that it has not learned.
+# As short, with more names and some examples: for a small model that knows few names of the database, or none.
 schema_format: none
 template: bare
 linking: more_names

@@ -102,7 +102,8 @@ def choose_recipe(shape: ModelShape | None, devices: Devices) -> Recipe:
 def describe_choice(project: Project, recipe: Recipe, devices: Devices) -> str:
     """One sentence: what was chosen, why, and what else would fit. `project` has the chosen model."""
     way = "trains adapters and reads the schema" if recipe.reads_schema else "learns the database's names"
-    chosen = f"Chosen: {project.model or 'SmolLM2-135M'}, which {way} (experiment={recipe.experiment}), on the"
+    experiment = project.name_experiment(recipe)
+    chosen = f"Chosen: {project.model or 'SmolLM2-135M'}, which {way} (experiment={experiment}), on the"
     if devices.machine is None:
         more = "--gpu-memory GIB plans for a GPU elsewhere"
         if project.model is None:

@@ -17,6 +17,7 @@ from conf.load import load
 from conf.own_files import HERE, read_command_line
 from conf.paths import absolute, plain_path, split_checkpoint
 from conf.schema.root import TrainConfig
+from conf.shipped import EXPERIMENTS, SHIPPED, is_shipped
 from curation.folders import write_lines
 from curation.grow.checks import Grown
 from operate.new.questions import Problem, Usable
@@ -132,7 +133,7 @@ class Project:
     folder: Path
     database: Path
     model: str | None = None
-    """A name on the hub, or a path; None: the model of the recipe."""
+    """A name on the hub, a path, or a model that comes with Quorum; None: the first of these."""
     budget: int = 1
     """The limits of a query, as a multiple of those that fit the database."""
     gpu_memory: float | None = None
@@ -144,13 +145,23 @@ class Project:
         words = re.findall(r"[A-Za-z0-9]+(?:[_-][A-Za-z0-9]+)*", self.folder.resolve().name)
         return "-".join(words)[:60] or "project"
 
+    @property
+    def shipped(self) -> str | None:
+        """The model, if it comes with Quorum."""
+        if self.model is None:
+            return SHIPPED[0]
+        return self.model if is_shipped(self.model) else None
+
+    def name_experiment(self, recipe: Recipe) -> str:
+        return EXPERIMENTS[self.shipped] if self.shipped and not recipe.reads_schema else recipe.experiment
+
     def check(self) -> None:
         """Raises QuorumError for a folder with content, and for a database or a model that cannot exist."""
         if os.path.lexists(self.folder) and not (self.folder.is_dir() and _is_empty(self.folder)):
             raise QuorumError(f"{self.folder} exists already, and nothing is overwritten: choose another name")
         if not on_server(self.database) and not os.path.isfile(self.database):
             raise QuorumError(f"--db {self.database}: no such file")
-        if self.model is not None and not _is_here(self.model) and not NAME.fullmatch(self.model):
+        if self.model is not None and not (self.shipped or _is_here(self.model) or NAME.fullmatch(self.model)):
             raise QuorumError(f"--model {self.model}: no such folder or file, and no name on the hub")
 
     def commands(self, question: str, *, inside: bool = False) -> list[str]:
@@ -164,7 +175,8 @@ class Project:
 
     def write_settings(self, recipe: Recipe = ONE_DATABASE, *, grown: bool = False) -> None:
         """`grown`: the project has made questions. Raises OSError."""
-        model = self.model
+        shipped = self.shipped
+        model = None if shipped else self.model
         if model is not None:
             model = self._setting(plain_path(model)) if _is_here(model) else json.dumps(model)
         text = TEMPLATE.format(
@@ -173,13 +185,13 @@ class Project:
             ),
             here=HERE,
             about=recipe.about,
-            experiment=recipe.experiment,
+            experiment=self.name_experiment(recipe),
             cluster=f"{_CLUSTER[recipe.on_gpu]}cluster: single_gpu\n",
             sections=_WITHOUT_STARTER * (model is not None and not recipe.reads_schema)
             + recipe.format_settings(sft=False),
             sft=recipe.format_settings(sft=True),
             grown=_GROWN.format(here=HERE) if grown else "",
-            kind="smollm2_135m_sql" if model is None else "pretrained",
+            kind=shipped or "pretrained",
             model="" if model is None else f"model:\n  path: {model}\n",
             train=TRAIN,
             heldout=HELDOUT,

@@ -203,6 +203,17 @@ def test_a_database_that_cannot_be_profiled_gets_its_project_and_a_warning(new, 
     assert "warning: no questions are made, so the model learns only the names in yours: out of the budget" in said
 
 
+@pytest.mark.parametrize(
+    ("model", "starter", "linking"),
+    [(None, "smollm2_135m_v2", "more_names"), ("smollm2_135m_sql", "smollm2_135m", "names")],
+)
+def test_a_project_starts_from_a_shipped_model_with_its_prompt(model, starter, linking, tmp_path):
+    project = Project(folder=tmp_path, database=tmp_path / "shop.sqlite", model=model)
+    project.write_settings()
+    config = project.read_settings()
+    assert (config.model.starter, config.prompt.linking) == (starter, linking)
+
+
 def test_a_project_can_train_a_model_that_writes_plain_sql(new):
     assert new("shop", *ASKED)[0] == 0
     line = read_command_line(["config=shop/quorum.yaml", "experiment=own_data", "model=smollm2_135m"], "train")

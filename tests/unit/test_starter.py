@@ -1,25 +1,28 @@
 """Starter adapters: those that come with Quorum, how others are made, and which are refused."""
 
+import hashlib
 import sys
 
 import pytest
 import torch
-import yaml
 from safetensors.torch import load_file, save_file
 
 from benchmarks.carried import carried_by
 from conf.arguments import parser
 from conf.errors import ConfigError
-from conf.options import FOLDER
+from conf.load import load
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import PromptConfig
+from conf.schema.root import TrainConfig
+from conf.shipped import EXPERIMENTS
 from operate.ask.__main__ import _tell_model_from_question
 from operate.ask.model import choose_source, open_model
 from operate.models import main
+from operate.starter import _make_adapters
 from records.carried import Carried, read_carried, write_carried
-from records.model_folder import model_folder
-from rollout.models.starter import SHIPPED, StarterUnfit, read_about
-from rollout.models.summed import write_sum
+from records.model_folder import model_folder, read_choice
+from rollout.models.starter import StarterUnfit, read_about, starter_file
+from rollout.models.summed import COLUMNS, DOWN, MOST_RANK, ROWS, UP, write_sum
 
 CARRIED = Carried(prompt=PromptConfig(language="short", thinking=False))
 
@@ -78,17 +81,44 @@ def test_damaged_adapters_are_refused_before_a_model_is_fetched(damage, told, ma
     assert "\n" not in str(refused.value)
 
 
-def test_the_shipped_adapters_are_small_credited_and_made_for_the_recipe():
-    model = yaml.safe_load((FOLDER / "model/smollm2_135m_sql.yaml").read_text())
-    about = read_about(model["starter"])
-    assert (about.base, about.revision) == (model["path"], model["revision"])
+@pytest.mark.parametrize(("name", "experiment"), EXPERIMENTS.items())
+def test_the_shipped_adapters_are_small_credited_and_made_for_their_recipe(name, experiment):
+    config = load(TrainConfig, "train", [f"experiment={experiment}", "data.train=not-read"])
+    assert config.model == read_choice(name)
+    about = read_about(config.model.starter)
+    assert (about.base, about.revision) == (config.model.path, config.model.revision)
     assert all(word in about.credit for word in ("Spider", "CC BY-SA 4.0"))
-    assert all(file.stat().st_size <= 12_000_000 for file in SHIPPED.iterdir())
+    assert starter_file(config.model.starter).stat().st_size <= 30_000_000
     prompt = Carried.model_validate_json(about.carried).prompt
     assert prompt.selector is not None
-    assert prompt.model_copy(update={"selector": None}) == PromptConfig(
-        **yaml.safe_load((FOLDER / "prompt/short.yaml").read_text())
-    )
+    assert prompt.model_copy(update={"selector": None}) == config.prompt
+
+
+def test_the_first_starter_keeps_its_weights():
+    digest = hashlib.sha256(starter_file("smollm2_135m").read_bytes()).hexdigest()
+    assert digest.startswith("d2c73130f40ee8175e08")
+
+
+def test_the_bytes_go_to_the_matrix_that_has_changed_most(monkeypatch):
+    draw = torch.Generator().manual_seed(0)
+    changes = {"much": torch.randn(40, 24, generator=draw), "little": torch.randn(40, 24, generator=draw) / 100}
+    monkeypatch.setattr("operate.starter.MOST_BYTES", 20 * 64)
+    adapters, share = _make_adapters(changes)
+    assert sum(tensor.nbytes for tensor in adapters.values()) == 20 * 64
+    assert (adapters["much.up"].shape[1], adapters["little.up"].shape[1]) == (11, 1)
+    squares = torch.linalg.svdvals(changes["much"]).square()
+    assert share == pytest.approx(float(squares[:11].sum() / squares.sum()), abs=0.001)
+
+
+def test_a_sum_of_whole_numbers_is_exact_at_the_highest_rank(tmp_path):
+    draw = torch.Generator().manual_seed(0)
+    up, down = (torch.randint(120, 128, shape, generator=draw) for shape in ((16, MOST_RANK), (MOST_RANK, 24)))
+    rows, columns = torch.rand(16, 1, generator=draw), torch.rand(1, 24, generator=draw)
+    write_model(tmp_path / "base", {"matrix": torch.zeros(16, 24)})
+    factors = {UP: up.to(torch.int8), DOWN: down.to(torch.int8), ROWS: rows, COLUMNS: columns}
+    save_file({f"matrix{part}": tensor for part, tensor in factors.items()}, tmp_path / "adapters.safetensors")
+    write_sum(tmp_path / "adapters.safetensors", tmp_path / "base", tmp_path / "sum.safetensors")
+    assert torch.equal(load_file(tmp_path / "sum.safetensors")["matrix"], (up @ down).float() * rows * columns)
 
 
 def test_the_sum_has_the_same_bits_on_every_processor(tmp_path):
@@ -109,9 +139,9 @@ def test_the_sum_has_the_same_bits_on_every_processor(tmp_path):
 @pytest.mark.parametrize(
     ("words", "model", "question"),
     [
-        (["--db", "shop.sqlite", "How many lamps cost 3/4?"], "smollm2_135m_sql", "How many lamps cost 3/4?"),
-        (["lamps?", "--table", "shop.csv"], "smollm2_135m_sql", "lamps?"),
-        (["--db", "shop.sqlite", "--questions", "asked.txt"], "smollm2_135m_sql", None),
+        (["--db", "shop.sqlite", "How many lamps cost 3/4?"], "smollm2_135m_sql_v2", "How many lamps cost 3/4?"),
+        (["lamps?", "--table", "shop.csv"], "smollm2_135m_sql_v2", "lamps?"),
+        (["--db", "shop.sqlite", "--questions", "asked.txt"], "smollm2_135m_sql_v2", None),
         (["mine", "--db", "shop.sqlite", "--questions", "asked.txt"], "mine", None),
         (["mine", "--db", "shop.sqlite", "lamps?"], "mine", "lamps?"),
         (["runs/typo", "--db", "shop.sqlite"], "runs/typo", None),
