@@ -27,6 +27,7 @@ KEPT_DATABASES = 4
 LEAST_LIKENESS = 0.1
 """Of a known question that is shown as a similar one."""
 _TEXT = re.compile(r"""['"]([^'"]+)['"]""")
+_VALUE = re.compile(r"'[^']*'|\b[0-9]+\b")
 
 
 class Lookup:
@@ -107,7 +108,8 @@ class Lookup:
         if not self.known or self.has_question(task.question):
             return None
         for guess in self._learn(task).list_guesses(task.question, task.evidence):
-            if query_shape(guess.sql, task.dialect) == query_shape(sql, task.dialect):
+            has_values = sorted(_VALUE.findall(guess.sql)) == sorted(_VALUE.findall(sql))
+            if has_values and query_shape(guess.sql, task.dialect) == query_shape(sql, task.dialect):
                 return guess.known
         return None
 
