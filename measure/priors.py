@@ -1,268 +1,232 @@
-"""python -m measure.priors: fits the coefficients of the look-up, and the priors of the confidence that need no model.
+"""python -m measure.priors: fits the constants from which every run's own fit starts, and writes selection/priors.py.
 
-Each --database names the training and the test questions of one database, with SQL. Only training questions are fitted
-on: up to 60 of each database are asked, and the others are known. A proposal is right if it gives the gold's result.
+They come from Spider, so no database of a figure in the docs has a part in them. Each fit starts from round numbers,
+and does not read the present constants. The questions of a database are asked in folds, as a run asks its own.
 
-The search for proposals depends on the coefficients. So it starts from round numbers that no data has set, and search
-and fit take turns. The confidence is that of a look-up that leads and answers alone. The priors of `model` and
-`repaired` need a trained model, and are not fitted: `constant` includes that the model has not spoken.
+* The look-up's coefficients and its own confidence: the largest databases of --train-file. The search for proposals
+  depends on the coefficients, so search and fit take turns.
+* The weights of the choice and of the confidence: the largest databases of --heldout-file, answered by the look-up and
+  by --model, which must not have been trained on them.
 
-The output is a JSON object. `coefficients` are for selection/lookup/ranking.py, and `priors` for LED_SIGNS in
-selection/confidence/chance.py. Of several databases, each is also left out of one fit, whose constants are in
-`without`. `scores` is of each database's test questions, with all its training questions known: by the `shipped`
-constants, and by those fitted `without` it. It says how many first proposals are `right`, and gives the mean log loss
-of the proposals' probabilities and of the confidence.
+Spider asks most queries in two wordings. A look-up knows one, or it would learn that a query with two is never asked.
+In three of four databases it knows none for its fold: a user's questions seldom differ in their wording alone.
+
+The weights of `conflicts` and `amended` are set, and stay.
 
 Example:
-  python -m measure.priors --database geo geo/train.jsonl geo/test.jsonl --database shop train.jsonl test.jsonl
+  python -m measure.priors spider --train-file train_rows.json --heldout-file dev_with_database.json \\
+    --output selection/priors.py
 """
 
-import json
 import sys
 from argparse import ArgumentParser, RawDescriptionHelpFormatter
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from math import fsum, log
-from statistics import fmean
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from dataclasses import dataclass
+from math import inf
+from pathlib import Path
 
 from conf.errors import QuorumError
-from conf.schema.data import JsonlData
+from conf.output import replace_text
+from conf.schema.data import SpiderData
 from conf.schema.reward import RewardConfig
 from conf.terminal import say, tell_errors
+from measure.native_sampler import NativeSampler
 from rewards.carriers import SqlTask
-from rewards.combine import RIGHT
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
-from rollout.tasks.jsonl import load_jsonl
-from rollout.tasks.records import evenly_spaced
-from selection.answer import NoAnswer
-from selection.carried import Carried
-from selection.choice import choose
-from selection.confidence.chance import LED_SIGNS, Signs, estimate_chance
-from selection.confidence.doubts import find_doubts
-from selection.fitting import JudgedOptions, fit_weights
-from selection.lookup import Lookup, Proposal
-from selection.lookup.ranking import COEFFICIENTS, Features
-from selection.lookup.search import KEPT
-from selection.meaning.review import Review
-from selection.replies import Sampled
-from selection.weighing import PROPOSALS, start_weights
-from trainer.evaluation.evaluate import evaluation_reward
+from rollout.tasks.check import check_golds
+from rollout.tasks.published import load_spider
+from selection.confidence.chance import SIGNS, Signs, list_signs
+from selection.fitting import JudgedOptions, fit_weights, oppose_to_none
+from selection.lookup import Lookup
+from selection.lookup.ranking import Features
+from selection.loop import Answerer
+from selection.weighing import SIGNALS, UNFITTED, Option, Weights, best_place
+from trainer.evaluation.evaluate import evaluation_reward, find_right
+from trainer.evaluation.fold_fit import FoldAsker
+from trainer.evaluation.folds import divide_into_folds, list_natural
 from trainer.evaluation.known_questions import known_questions
+from trainer.evaluation.run_answerer import build_answerer
 
 START = dict.fromkeys(Features._fields, 0.0) | {"agreement": 1.0, "sameness": 1.0}
 START |= dict.fromkeys(("missing", "surplus", "changes", "misfit", "unused"), -1.0)
-ROUNDS = 2
+ROUNDS, FOLDS = 2, 5
+WITH_TWINS = 4
+"""In one of so many databases, the look-up may know an asked query in another wording."""
 MOST_ASKED = 60
-"""Of the training questions of one database, so that a large one does not outweigh the others."""
+"""Of the questions of one database, so that a large one does not outweigh the others."""
 DEVIATION = 2.0
-"""Of the normal prior around the start of a fit. It only keeps a coefficient finite that the data does not bound."""
-NEEDS_MODEL = ("model", "repaired")
-LEAST_CHANCE = 1e-4
-"""In a log loss. A confidence has four decimals, and so may be 0."""
+"""Of the normal prior around the start of a fit. It only keeps a weight finite that the data does not bound."""
+REWARD = evaluation_reward(RewardConfig(), "primary")
+FLAWS = "empty zero repaired missed_values missed_names unnamed_values trivial missed unstored unknown".split()
+"""These never speak for a query. Some are rare, so that a few wrong golds could turn their weights round."""
+OF_MODEL = ("model", "margin", "repaired")
+"""The signs that a model's replies change."""
+NEAR_FIGURES = ("geo", "sakila_1")
+"""Spider's copies of GeoQuery and of movie_3."""
+HEAD = '''"""The constants from which a run's fit starts. `python -m measure.priors` writes this file: do not edit it.
+
+They come from {lookup} of Spider's databases, and with the replies of {model} from {chosen} others.
+A stored model does not depend on them: it carries what its run has fitted.
+"""
+'''
+MEANINGS = {
+    "LOOKUP_PRIORS": "Of the features in lookup/ranking.py.",
+    "LOOKUP_CONFIDENCE_PRIORS": "Of the signs in confidence/chance.py, for the look-up alone.",
+    "CHOICE_PRIORS": "Of the signals in weighing.py.",
+    "CONFIDENCE_PRIORS": "Of the signs in confidence/chance.py.",
+}
+
+Asked = tuple[Lookup, Sequence[SqlTask]]
+"""The look-up of a fold, and its questions."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Constants:
-    """What one fit gives."""
-
-    coefficients: Features
-    priors: Signs
-
-    def as_json(self) -> dict[str, object]:
-        return {"coefficients": self.coefficients._asdict(), "priors": self.priors}
-
-
-SHIPPED = Constants(coefficients=COEFFICIENTS, priors=LED_SIGNS)
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Trial:
-    """One asked question with its proposals."""
+class Contest:
+    """One question with the results of the model and of the look-up."""
 
     task: SqlTask
-    lookup: Lookup
-    proposals: Sequence[Proposal]
-    rights: tuple[bool, ...]
-
-    @property
-    def is_new(self) -> bool:
-        """The proposal for a question that is known word for word has no features."""
-        return all(proposal.features is not None for proposal in self.proposals)
-
-    @property
-    def options(self) -> JudgedOptions:
-        """Each proposal, and last "none of them", which has no features."""
-        features = [proposal.features._asdict() for proposal in self.proposals if proposal.features]
-        return JudgedOptions(signals=(*features, {}), right=(*self.rights, not any(self.rights)))
-
-    @property
-    def chance_of_truth(self) -> float:
-        """The probability of its right proposals; if there is none, that of "none of them"."""
-        probabilities = [proposal.probability for proposal in self.proposals]
-        if not any(self.rights):
-            return 1 - fsum(probabilities)
-        return fsum(probability for probability, right in zip(probabilities, self.rights, strict=True) if right)
+    answerer: Answerer
+    options: Sequence[Option]
+    judged: JudgedOptions
 
 
-class Database:
-    """The questions about one database. Each query is judged once. The methods raise DatabaseUnreadable."""
-
-    def __init__(self, train: Sequence[SqlTask], test: Sequence[SqlTask], sizes: Sequence[int], pool: ExecutorPool):
-        """`sizes`: the fit also uses so few known questions."""
-        self._pool = pool
-        self._verdicts = Verdicts(evaluation_reward(RewardConfig(), "primary"), pool)
-        self._judged: dict[tuple[tuple[str, ...], str], bool] = {}
-        self._trials: dict[Features, list[Trial]] = {}
-
-        asked = evenly_spaced(train, min(MOST_ASKED, len(train) // 2))
-        asked_ids = {task.id for task in asked}
-        known = known_questions(task for task in train if task.id not in asked_ids)
-        smaller = [size for size in sizes if size < len(known)]
-        self._lookups = [Lookup(evenly_spaced(known, size), pool=pool) for size in (*smaller, len(known))]
-        self._whole_lookup = Lookup(known_questions(train), pool=pool)
-        self._asked = self._keep_usable(asked)
-        self._test = self._keep_usable(test)
-
-    def ask(self, coefficients: Features) -> list[Trial]:
-        """The trials of a fit: each asked question that is new, with each number of known ones."""
-        if coefficients not in self._trials:
-            trials = []
-            for lookup in self._lookups:
-                trials += self._try(self._asked, lookup.with_coefficients(coefficients), KEPT)
-            self._trials[coefficients] = [trial for trial in trials if trial.is_new]
-        return self._trials[coefficients]
-
-    def test(self, coefficients: Features) -> list[Trial]:
-        """The trials of the test questions, with as many proposals as an answer gets."""
-        return self._try(self._test, self._whole_lookup.with_coefficients(coefficients), PROPOSALS)
-
-    def answer(self, trials: Sequence[Trial]) -> list[tuple[Signs, bool]]:
-        """The signs of each answer that the look-up gives alone, and whether it is right."""
-        carried = Carried(weights=dict(start_weights(lookup_leads=True)), lookup_leads=True)
-        answers: list[tuple[Signs, bool]] = []
-        for trial in trials:
-            task, proposals = trial.task, trial.proposals[:PROPOSALS]
-            if not proposals:
-                continue
-            query = Query(database=task.databases[0], sql="", budget=carried.budget, dialect=task.dialect)
-            review = Review(task, trial.lookup, Probe(query=query, executors=self._pool))
-            answer = choose(
-                task, Sampled(), proposals, carried=carried, executors=self._pool, budget=carried.budget, review=review
-            ).answer
-            if isinstance(answer, NoAnswer):
-                continue
-            query = replace(query, sql=answer.sql)
-            doubts = find_doubts(task, trial.lookup, Probe(query=query, executors=self._pool))
-            [right] = self._judge(task, [answer.sql])
-            answers.append(({**answer.signs, **doubts.signs}, right))
-        return answers
-
-    def _keep_usable(self, tasks: Sequence[SqlTask]) -> list[SqlTask]:
-        checks = self._verdicts.check_many(tasks)
-        usable = [task for task, check in zip(tasks, checks, strict=True) if check.usable]
-        if len(usable) < len(tasks):
-            say(f"{len(tasks) - len(usable)} questions are left out, since their gold does not run")
-        return usable
-
-    def _try(self, tasks: Sequence[SqlTask], lookup: Lookup, count: int) -> list[Trial]:
-        trials = []
-        for task in tasks:
-            proposals = lookup.propose(task, count)
-            rights = self._judge(task, [proposal.sql for proposal in proposals])
-            trials.append(Trial(task=task, lookup=lookup, proposals=proposals, rights=rights))
-        return trials
-
-    def _judge(self, task: SqlTask, sqls: Sequence[str]) -> tuple[bool, ...]:
-        if new := [sql for sql in sqls if (task.gold_sqls, sql) not in self._judged]:
-            [compared] = self._verdicts.compare([(task, new)])
-            for sql in new:
-                if not compared.usable or compared.of(sql).executed.unscorable:
-                    raise DatabaseUnreadable(f"{task.databases[0]}: the proposals for {task.id} could not be executed")
-                self._judged[task.gold_sqls, sql] = compared.of(sql).executed.level == RIGHT
-        return tuple(self._judged[task.gold_sqls, sql] for sql in sqls)
+def choose_databases(tasks: Sequence[SqlTask], count: int, pool: ExecutorPool) -> list[list[SqlTask]]:
+    """The questions of the databases that have the most. Their golds must find something: wrong queries find nothing
+    too, and would count as right.
+    """
+    by_database: dict[str, list[SqlTask]] = {}
+    for task in tasks:
+        if task.db_id not in NEAR_FIGURES:
+            by_database.setdefault(task.db_id, []).append(task)
+    chosen = []
+    for own in sorted(by_database.values(), key=len, reverse=True)[:count]:
+        usable = check_golds(own, pool=pool, reward=REWARD).tasks
+        budget = REWARD.execution.budget
+        golds = [
+            Query(database=task.databases[0], sql=task.gold_sqls[0], budget=budget, dialect=task.dialect)
+            for task in usable
+        ]
+        runs = pool.run(golds)
+        chosen.append([task for task, run in zip(usable, runs, strict=True) if any(map(any, run.rows))])
+    return chosen
 
 
-def read_questions(file: str) -> list[SqlTask]:
-    """Those with SQL that stand alone. Raises QuorumError."""
-    tasks = load_jsonl(JsonlData(train=file)).train
-    questions = [task for task in tasks if task.has_gold and task.needs_query and not task.earlier]
-    if len(questions) < 2:
-        raise QuorumError(f"{file} needs at least two questions with SQL")
-    return questions
+def list_folds(databases: Sequence[Sequence[SqlTask]], pool: ExecutorPool) -> Iterator[Asked]:
+    for number, tasks in enumerate(databases):
+        natural = list_natural(tasks)
+        for fold in divide_into_folds(natural[:MOST_ASKED], known_questions(tasks), total=len(natural), folds=FOLDS):
+            hidden = {task.gold_sqls[0] for task in fold.asked} if number % WITH_TWINS else set()
+            by_query = {line.sql: line for line in fold.known if line.sql not in hidden}
+            yield Lookup(list(by_query.values()), pool=pool), fold.asked
 
 
-def fit_constants(databases: Sequence[Database]) -> Constants:
+def fit_lookup(folds: Sequence[Asked], asker: FoldAsker) -> tuple[Features, Signs]:
+    """The look-up's coefficients, and the weights of its own confidence."""
     coefficients = Features(**START)
     for _ in range(ROUNDS):
-        options = [trial.options for database in databases for trial in database.ask(coefficients)]
+        options = []
+        for lookup, tasks in folds:
+            options += [trial.options for trial in asker.try_proposals(lookup.with_coefficients(coefficients), tasks)]
         coefficients = Features(**fit_weights(options, START, DEVIATION))
 
-    # The priors are a logistic regression: the choice between an answer's signs and none.
-    options = []
-    for database in databases:
-        for signs, right in database.answer(database.ask(coefficients)):
-            options.append(JudgedOptions(signals=(dict(signs), {}), right=(right, not right)))
-    start = {name: 0.0 for name in LED_SIGNS if name not in NEEDS_MODEL}
-    return Constants(coefficients=coefficients, priors=fit_weights(options, start, DEVIATION))
+    answers = []
+    for lookup, tasks in folds:
+        for signs, right in asker.judge_answers(lookup.with_coefficients(coefficients), tasks):
+            answers.append(oppose_to_none(signs, right))
+    if asker.losses:
+        raise asker.losses[-1]
+    start = {name: weight for name, weight in _reset(SIGNS).items() if name not in OF_MODEL}
+    return coefficients, fit_weights(answers, start, DEVIATION, _bound(SIGNS))
 
 
-def score_database(database: Database, constants: Constants) -> dict[str, float]:
-    """Questions that are known word for word count in no loss. Raises QuorumError if the look-up answers no other."""
-    trials = database.test(constants.coefficients)
-    new = [trial for trial in trials if trial.is_new]
-    chances = []
-    for signs, right in database.answer(new):
-        confidence = estimate_chance(signs, constants.priors)
-        chances.append(confidence if right else 1 - confidence)
-    if not chances:
-        raise QuorumError("a database has no test question that is new, and for which the look-up has a query")
-    return {
-        "asked": len(trials),
-        "right": sum(trial.rights[:1] == (True,) for trial in trials),
-        "proposal_loss": _measure_log_loss([trial.chance_of_truth for trial in new]),
-        "confidence_loss": _measure_log_loss(chances),
-    }
+def hold_contests(answerer: Answerer, tasks: Sequence[SqlTask], verdicts: Verdicts) -> Iterator[Contest]:
+    """For the questions that get an answer."""
+    for gathered in answerer.gather(tasks):
+        _, choice = answerer.choose(gathered)
+        if sqls := [option.ballot.candidate.sql for option in choice.options]:
+            right = find_right(gathered.task, set(sqls), verdicts)
+            signals = tuple(option.signals for option in choice.options)
+            judged = JudgedOptions(signals=signals, right=tuple(sql in right for sql in sqls))
+            yield Contest(task=gathered.task, answerer=answerer, options=choice.options, judged=judged)
 
 
-def _measure_log_loss(chances_of_truth: Sequence[float]) -> float:
-    return round(-fmean(log(max(chance, LEAST_CHANCE)) for chance in chances_of_truth), 3)
+def fit_choice(contests: Sequence[Contest]) -> tuple[Weights, Signs]:
+    """The weights of the choice, and those of the confidence."""
+    weights = fit_weights([contest.judged for contest in contests], _reset(SIGNALS), DEVIATION, _bound(SIGNALS))
+    answers = []
+    for contest in contests:
+        place = best_place(contest.judged.signals, weights)
+        chosen = contest.options[place]
+        doubts = contest.answerer.find_doubts(contest.task, chosen.ballot.candidate.sql)
+        signs = list_signs(chosen, contest.options, weights) | doubts.signs
+        answers.append(oppose_to_none(signs, contest.judged.right[place]))
+    return weights, fit_weights(answers, _reset(SIGNS), DEVIATION, _bound(SIGNS))
+
+
+def _reset(weights: Weights) -> dict[str, float]:
+    return {name: weight if name in UNFITTED else 0.0 for name, weight in weights.items()}
+
+
+def _bound(weights: Weights) -> dict[str, tuple[float, float]]:
+    return dict.fromkeys(FLAWS, (-inf, 0.0)) | {name: (weights[name], weights[name]) for name in UNFITTED}
+
+
+def write_source(head: str, constants: Sequence[Weights]) -> str:
+    """The module, with the constants in the order of MEANINGS."""
+    lines = [head]
+    for (name, meaning), weights in zip(MEANINGS.items(), constants, strict=True):
+        rows = [f'    "{key}": {round(weight, 2) + 0.0},' for key, weight in weights.items()]
+        lines += [f"{name} = {{", *rows, "}", f'"""{meaning}"""']
+    return "\n".join(lines) + "\n"
+
+
+def _build_parser() -> ArgumentParser:
+    parser = ArgumentParser(
+        "python -m measure.priors", description=__doc__, formatter_class=RawDescriptionHelpFormatter
+    )
+    parser.add_argument("root", help="the folder of Spider")
+    parser.add_argument("--train-file", default="train_spider.json")
+    parser.add_argument("--heldout-file", default="dev.json")
+    parser.add_argument("--model", default="smollm2_135m_sql")
+    parser.add_argument("--databases", nargs=2, type=int, default=[16, 8], metavar="N", help="of each file")
+    parser.add_argument("--output", type=Path, required=True)
+    return parser
 
 
 @tell_errors
 def main() -> int:
-    parser = ArgumentParser(
-        "python -m measure.priors", description=__doc__, formatter_class=RawDescriptionHelpFormatter
-    )
-    parser.add_argument("--database", nargs=3, action="append", required=True, metavar=("NAME", "TRAIN", "TEST"))
-    parser.add_argument(
-        "--sizes", nargs="*", type=int, default=[30, 120], metavar="N", help="also fit with so few known questions"
-    )
+    parser = _build_parser()
     arguments = parser.parse_args()
-    names = [name for name, _, _ in arguments.database]
-    if len(set(names)) < len(names):
-        parser.error("each --database needs a name of its own")
-    if min(arguments.sizes, default=1) < 1:
-        parser.error("--sizes must be at least 1")
+    if min(arguments.databases) < 1:
+        parser.error("--databases must be at least 1")
+    if not arguments.output.parent.is_dir():
+        parser.error(f"--output: {arguments.output.parent} is no folder")
+    data = SpiderData(root=arguments.root, train_file=arguments.train_file, heldout_file=arguments.heldout_file)
+    tasks = load_spider(data)
 
-    questions = {name: (read_questions(train), read_questions(test)) for name, train, test in arguments.database}
+    with closing(NativeSampler(arguments.model)) as sampler, ExecutorPool(1) as pool:
+        verdicts = Verdicts(REWARD, pool)
+        trained = choose_databases(tasks.train, arguments.databases[0], pool)
+        unseen = choose_databases(tasks.heldout, arguments.databases[1], pool)
+        if not any(trained) or not any(unseen):
+            raise QuorumError("--train-file and --heldout-file each need questions whose golds find something")
+        # With any weights the loop lists all options. These choose no winner that a fit reads.
+        carried = sampler.carried.model_copy(update={"weights": _reset(SIGNALS)})
+        asker = FoldAsker(carried=carried, executors=pool, verdicts=verdicts)
+        coefficients, own_signs = fit_lookup(list(list_folds(trained, pool)), asker)
+        say("the look-up is fitted, and the model answers ...")
 
-    without, scores = {}, {}
-    with ExecutorPool(1) as pool:
-        databases = {name: Database(train, test, arguments.sizes, pool) for name, (train, test) in questions.items()}
-        fitted = fit_constants(list(databases.values()))
-        for name, database in databases.items():
-            scores[name] = {"shipped": score_database(database, SHIPPED)}
-            if others := [other for other in databases.values() if other is not database]:
-                constants = fit_constants(others)
-                without[name] = constants.as_json()
-                scores[name]["without"] = score_database(database, constants)
-            say(f"{name} is scored")
-    found = fitted.as_json() | {"without": without, "scores": scores}
-    sys.stdout.write(json.dumps(found, indent=1) + "\n")
+        contests: list[Contest] = []
+        for lookup, asked in list_folds(unseen, pool):
+            answerer = build_answerer(carried, sampler, lookup.with_coefficients(coefficients), pool)
+            contests += hold_contests(answerer, asked, verdicts)
+        weights, signs = fit_choice(contests)
+
+    head = HEAD.format(lookup=len(trained), model=Path(arguments.model).name, chosen=len(unseen))
+    replace_text(arguments.output, write_source(head, [coefficients._asdict(), own_signs, weights, signs]))
     return 0
 
 

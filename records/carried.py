@@ -14,7 +14,7 @@ from records.files import RecordsDamaged, write_atomically
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
 from selection.carried import Carried as Carried
-from selection.weighing import CANDIDATES, SIGNALS
+from selection.weighing import CANDIDATES, SIGNALS, start_weights
 
 CARRIED = "quorum.json"
 
@@ -59,7 +59,10 @@ def carried_by_run(settings: RunSettings) -> Carried:
 
 def carried_by_training(config: TrainConfig) -> Carried:
     """What the policies carry that are trained with `config`."""
-    return carried_by_run(RunSettings(file=Path(CONFIG), values=config.model_dump(mode="json")))
+    carried = carried_by_run(RunSettings(file=Path(CONFIG), values=config.model_dump(mode="json")))
+    if carried.weights is None:
+        return carried
+    return carried.model_copy(update={"weights": dict(start_weights(lookup_leads=False))})
 
 
 def find_run(place: Path) -> Path | None:

@@ -23,7 +23,7 @@ from selection.lookup import Proposal
 from selection.meaning.review import Review
 from selection.replies import Sampled
 from selection.voters import VOTERS, weigh_results
-from selection.weighing import Option, best_place, list_options
+from selection.weighing import SIGNALS, Option, best_place, list_options
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -71,7 +71,7 @@ def choose(
     elif options := _list_reviewed(ballots, task, review, lookup_leads=carried.lookup_leads):
         best = options[best_place([option.signals for option in options], carried.weights)]
         winner = best.ballot
-        signs = list_signs(best, options)
+        signs = list_signs(best, options, carried.confidence.signals if carried.confidence else SIGNALS)
 
     if winner is None:
         return Choice(answer=_explain_no_answer(task, sampled, ballots, carried), ballots=ballots)

@@ -185,7 +185,7 @@ def _may_be_right(question: str, answer: VotedAnswer | NoAnswer) -> bool:
 
 
 def _estimate_chance(answer: VotedAnswer | NoAnswer) -> float:
-    """A run that has fitted no confidence is rated by the weights from which a fit starts."""
+    """A run that has fitted no confidence is rated by the weights of SIGNS."""
     if isinstance(answer, NoAnswer):
         return 0.0
     return estimate_chance(answer.signs, SIGNS) if answer.trust.confidence is None else answer.trust.confidence

@@ -4,7 +4,7 @@ Both are conditional logits with a normal prior around the starting weights, so 
 thousand decide. For the choice, a question counts only if it has a right and a wrong option.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TypeVar
 
@@ -36,9 +36,12 @@ class JudgedOptions:
 
 
 def fit_weights(
-    questions: Sequence[JudgedOptions], prior: Weights = SIGNALS, deviation: float = PRIOR_DEVIATION
+    questions: Sequence[JudgedOptions],
+    prior: Weights = SIGNALS,
+    deviation: float = PRIOR_DEVIATION,
+    bounds: Mapping[str, tuple[float, float]] | None = None,
 ) -> dict[str, float]:
-    """The weights with the highest posterior probability, rounded to three decimals."""
+    """The weights with the highest posterior probability, rounded to three decimals. Some may have `bounds`."""
     from scipy.optimize import minimize  # slow to import
 
     start = np.array(list(prior.values()))
@@ -58,7 +61,8 @@ def fit_weights(
             gradient = gradient + np.exp(sums - every) @ signals - np.exp(sums[right] - good) @ signals[right]
         return total, gradient
 
-    found = minimize(loss, start, jac=True, method="L-BFGS-B").x
+    limits = [(bounds or {}).get(name, (-np.inf, np.inf)) for name in prior]
+    found = minimize(loss, start, jac=True, method="L-BFGS-B", bounds=limits).x
     return {name: round(float(weight), 3) for name, weight in zip(prior, found, strict=True)}
 
 
@@ -69,10 +73,13 @@ def choose_crosswise(questions: Sequence[JudgedOptions], prior: Weights = SIGNAL
 
 
 def fit_confidence(signs: Sequence[Signs], rights: Sequence[bool], prior: Signs = SIGNS) -> dict[str, float]:
-    """A logistic regression: the choice between an answer's signs and none."""
-    pairs = zip(signs, rights, strict=True)
-    questions = [JudgedOptions(signals=(dict(one), {}), right=(right, not right)) for one, right in pairs]
-    return fit_weights(questions, prior, SIGN_DEVIATION)
+    """A logistic regression."""
+    return fit_weights(list(map(oppose_to_none, signs, rights)), prior, SIGN_DEVIATION)
+
+
+def oppose_to_none(signs: Signs, right: bool) -> JudgedOptions:
+    """An answer for a logistic regression, which is the choice between its signs and none."""
+    return JudgedOptions(signals=(dict(signs), {}), right=(right, not right))
 
 
 def estimate_crosswise(signs: Sequence[Signs], rights: Sequence[bool], prior: Signs = SIGNS) -> list[float]:

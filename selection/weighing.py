@@ -13,6 +13,7 @@ from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.words import split_words
 from selection.ballots import Ballot
+from selection.priors import CHOICE_PRIORS
 
 Weights = Mapping[str, float]
 SIGNALS: Weights = {
@@ -27,16 +28,17 @@ SIGNALS: Weights = {
     "conflicts": -3.5,
     "amended": -0.7,
 }
-"""The signals, with the weights from which a fit starts.
+"""The signals, with the weights of a stored model that carries none. A fit starts from `start_weights`.
 
 model, lookup: the log of the probability of all their queries with this result. empty: no row, or only NULL. zero: only
 zeros. missed_values, missed_names: how many values, and names of the schema, stand in the question and in another
 option's query, but not in this one. unnamed_values: how many values of the query the question lacks. conflicts: with
 what the question says (meaning/). amended: only queries that were changed for such a conflict give it."""
 UNFITTED = ("conflicts", "amended")
-"""The signals that count with their starting weight for a model whose run has not fitted them."""
+"""Their starting weights are set, since natural questions seldom show them. They also count for a model whose run has
+not fitted them."""
 LED: Weights = {"model": 0.2}
-"""In place of those, where the look-up leads."""
+"""In place of the prior, where the look-up leads. It is set: the priors are fitted with a model that is not weak."""
 LEAST_MODEL, LEAST_LOOKUP = 1e-3, 2e-2
 """Added to each probability, so that neither source can veto a result. A query of the look-up that is less likely
 than that only supports the model's: alone it would answer another question."""
@@ -78,7 +80,7 @@ class Option:
 
 def start_weights(lookup_leads: bool) -> Weights:
     """The weights from which a fit starts."""
-    return {**SIGNALS, **LED} if lookup_leads else SIGNALS
+    return {**CHOICE_PRIORS, **LED} if lookup_leads else CHOICE_PRIORS
 
 
 def should_lead(chances: Sequence[float], greedy: float) -> bool:

@@ -17,6 +17,7 @@ from records.run_folder import SFT_METRICS
 from rollout.tasks import TaskSet
 from trainer.ending import SERVICES_S
 from trainer.evaluation.contrast_questions import count_fit_contrasts
+from trainer.evaluation.folds import ASKED_S, MOST_ASKED
 from trainer.sft.corpus import trace_of
 
 STARTS_S = 30.0
@@ -68,6 +69,8 @@ def with_sft_minutes(config: TrainConfig, tasks: TaskSet, *, elapsed_s: float) -
         end_s = GPU_SERVICES_S + GPU_SHARE * asked * each_s / config.rollout.workers
     else:
         end_s = SERVICES_S + asked * each_s / config.rollout.workers
+    if config.evaluation.lookup:
+        end_s += ASKED_S * min(MOST_ASKED, len(tasks.train))
     minutes = max(LEAST_SHARE * whole, whole - (elapsed_s + STARTS_S + end_s) / 60)
     return config.model_copy(update={"sft": config.sft.model_copy(update={"minutes": minutes})})
 

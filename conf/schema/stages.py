@@ -150,7 +150,7 @@ class EvaluationConfig(Section):
     Held-out questions decide how both are weighed, in place of `selection`. The look-up also finds queries for SFT."""
     sure: Annotated[float, Field(ge=0.5, lt=1), Needs(".lookup=true")] = 0.9
     """The share of the answers called sure that should be right. The held-out questions set the threshold of confidence
-    for it. If they are too few to support it, nothing is called sure."""
+    for it, or else the look-up's folds. If both are too few to support it, nothing is called sure."""
 
 
 class CheckpointConfig(Section):

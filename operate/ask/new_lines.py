@@ -39,11 +39,11 @@ class NewLines:
             return self._trained
         if len(added) > MOST_JOINED:
             near = choose_near(join_lines(self._trained.known, added), task, NEAR_LINES)
-            return Lookup(near, unanswerable=self._trained.unanswerable)
+            return self._trained.with_known(near)
         with self._turn:
             if database not in self._grown or self._grown[database][0] != added:
                 known = join_lines(self._trained.known, added)
-                self._grown[database] = added, Lookup(known, unanswerable=self._trained.unanswerable)
+                self._grown[database] = added, self._trained.with_known(known)
             return self._grown[database][1]
 
     def _is_near(self, question: str, line: KnownQuestion) -> bool:

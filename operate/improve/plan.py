@@ -1,6 +1,7 @@
 """Which lines a round trains on, which it holds out, and which of them the current model does not know."""
 
 import json
+import os
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -10,13 +11,14 @@ from conf.schema.data import JsonlData
 from conf.schema.root import TrainConfig
 from conf.terminal import say
 from curation.single_table.splits import normalised
-from operate.ask.journal import Asked, Journal, Lasting, name_asked
+from operate.ask.journal import Asked, Journal, Lasting, Said, name_asked
 from operate.improve.lines import Line, keep_latest, read_lines, write_snapshot
 from operate.improve.settings import QUESTIONS_FOLDER
 from operate.improve.sides import read_seen, settle_sides
 from records.files import read_rows
 from records.versions import Version, list_versions
 from rewards.carriers import SqlTask
+from trainer.evaluation.rejected import Rejected, write_rejected
 
 _SPOILED = "spoiled.jsonl"
 SHOWN = 10
@@ -32,6 +34,8 @@ class Plan:
     spoiled: frozenset[str] = frozenset()
     """Held-out questions that the current model has learned, as after `quorum train` on the whole training file. They
     can measure nothing, and are on neither side. Normalised."""
+    rejected: tuple[Rejected, ...] = ()
+    """What accepted feedback has called wrong, for questions that have no line."""
 
     def select(self, lines: Sequence[Line], *, new: bool) -> list[Line]:
         """The new or the earlier ones among those that have a right query or answer."""
@@ -54,6 +58,7 @@ class Plan:
         write_snapshot(folder / "heldout.jsonl", self.heldout)
         rows = (json.dumps({"question": one}) + "\n" for one in sorted(self.spoiled))
         (folder / _SPOILED).write_text("".join(rows), encoding="utf-8")
+        write_rejected(run, self.rejected)
 
 
 def plan_round(project: Path, config: TrainConfig, current: Version) -> Plan:
@@ -80,11 +85,29 @@ def plan_round(project: Path, config: TrainConfig, current: Version) -> Plan:
         heldout=tuple(one for one, side in usable if side == "heldout"),
         new=frozenset(one.task.id for one, _ in usable if one.task.split == "train" and one.digest not in known),
         spoiled=frozenset(spoiled),
+        rejected=_list_rejected(journal, kept),
     )
     for name, part in (("to train on", plan.train), ("held out, to compare the models on", plan.heldout)):
         if not any(one.task.needs_query for one in part):
             raise DataError(f"{project} has no question {name}")
     return plan
+
+
+def _list_rejected(journal: Lasting, lines: Sequence[Line]) -> tuple[Rejected, ...]:
+    """A question with a line is judged by that line. A withdrawn line was no answer of the look-up's own."""
+    with_line = {name_asked(line.task.question, line.task.evidence) for line in lines}
+    databases = {"", *map(os.path.realpath, {place for line in lines for place in line.task.databases})}
+    by_question: dict[Asked, list[Said]] = {}
+    for said in journal.verdicts:
+        if said.database not in databases:
+            continue
+        if (said.asked, said.wrong) in journal.rejected and said.wrong and not said.withdrawal:
+            by_question.setdefault(said.asked, []).append(said)
+    return tuple(
+        Rejected(question=own[0].question, evidence=own[0].evidence, sqls=tuple(sorted({said.wrong for said in own})))
+        for asked, own in by_question.items()
+        if asked not in with_line
+    )
 
 
 def _list_withdrawn(journal: Lasting) -> set[Asked]:

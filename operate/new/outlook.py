@@ -16,6 +16,7 @@ from rollout.models.hub import FILES
 from rollout.preflight import check_model_folder
 from rollout.shape import PUBLISHED, ShapeUnknown, shape_of
 from selection.confidence.chance import count_needed
+from trainer.evaluation.folds import MOST_ASKED
 from trainer.plan.advice import applied, shown
 from trainer.plan.choice import checked_plan, choose
 from trainer.plan.duration import describe_duration
@@ -27,6 +28,8 @@ DISCORDANCE = 0.2
 """Assumed share of the questions that only one of two models answers."""
 USUALLY_CONFIDENT = 1 / 3
 """Assumed share of the held-out answers that count for a threshold."""
+USUALLY_VOUCHED = 1 / 10
+"""The same share for the look-up alone, whose answers in folds count too."""
 
 
 def open_model(config: TrainConfig) -> Path:
@@ -97,18 +100,22 @@ def smallest_difference(count: int) -> int | None:
     return next(shown, None)
 
 
-def describe_sureness(heldout: int, target: float) -> str:
-    """Whether so many held-out questions can support a threshold for sure answers."""
-    needed = count_needed(target)
-    rule = f"Sure answers: they need {needed} confident held-out answers that are not verified"
-    if heldout < needed:
-        return (
-            f"{rule}, so none will be called sure. That takes at least {math.ceil(needed / HELDOUT_SHARE)} questions."
-        )
-    if needed > USUALLY_CONFIDENT * heldout:
+def describe_sureness(train: int, heldout: int, target: float) -> str:
+    """Whether so many questions can support a threshold for sure answers."""
+    needed, asked = count_needed(target), heldout + min(train, MOST_ASKED)
+    rule = (
+        f"Sure answers: they need {needed} confident answers that are not verified, among the held-out questions and "
+        f"up to {MOST_ASKED} others that the look-up is asked in folds"
+    )
+    if asked < needed:
+        least = max(needed, math.ceil((needed - MOST_ASKED) / HELDOUT_SHARE))
+        return f"{rule}, so none will be called sure. That takes at least {least:,} questions."
+    if needed > max(USUALLY_CONFIDENT * heldout, USUALLY_VOUCHED * asked):
         more = math.ceil(needed / USUALLY_CONFIDENT / HELDOUT_SHARE)
-        return f"{rule}. Of {heldout}, that is likely only if your questions are much alike; {more} questions may do."
-    return f"{rule}, which {heldout:,} give unless your questions are very different from each other."
+        if needed <= USUALLY_VOUCHED * MOST_ASKED:
+            more = min(more, math.ceil(needed / USUALLY_VOUCHED))
+        return f"{rule}. Of {asked}, that is likely only if your questions are much alike; {more:,} questions may do."
+    return f"{rule}. Your questions give these if many are alike, and not if most need a new kind of query."
 
 
 def describe_precision(count: int) -> str:

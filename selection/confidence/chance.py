@@ -1,8 +1,11 @@
 """The chance that a chosen result is right, and from which chance on it is called sure.
 
-The chance is a logistic function of a few signs. A run moves their weights from SIGNS by its held-out questions, with a
-normal prior, so twenty questions move them little. It sets the threshold on chances that were computed without the
-question itself.
+The chance is a logistic function of a few signs. A run moves their weights from selection/priors.py by its held-out
+questions, with a normal prior, so twenty questions move them little. It sets the threshold on chances that were
+computed without the question itself.
+
+Where the held-out answers are too few for a threshold, the look-up may vouch for an answer: it has a confidence and a
+threshold of its own, from the training questions that it answered in folds.
 """
 
 import math
@@ -13,7 +16,8 @@ from typing import Annotated, Literal
 from pydantic import Field, FiniteFloat, NonNegativeInt
 
 from conf.schema.base import Section
-from selection.weighing import LEAST_LOOKUP, LEAST_MODEL, SIGNALS, UNFITTED, Option
+from selection.priors import CONFIDENCE_PRIORS, LOOKUP_CONFIDENCE_PRIORS
+from selection.weighing import LEAST_LOOKUP, LEAST_MODEL, SIGNALS, UNFITTED, Option, Weights
 
 Certainty = Literal["verified", "sure", "unsure"]
 Signs = Mapping[str, float]
@@ -31,23 +35,11 @@ SIGNS: Signs = {
     "conflicts": -1.5,
     "amended": -0.5,
 }
-"""The signs, with the weights from which a fit starts. These come from held-out training questions of three databases.
+"""The signs, with the weights of a model that carries none. A fit starts from `start_signs`.
 
 model, lookup: the log odds that each gives to the result. margin: those of the result against the other options.
 likeness: of the nearest known question whose query gives the result. trivial: no row, or only NULL and zeros. amended:
 as in weighing.py. missed, unstored, unknown, conflicts: the findings of doubts.py."""
-LED_SIGNS: Signs = {
-    **SIGNS,
-    "constant": 1.1,
-    "model": 0.05,
-    "lookup": 0.72,
-    "margin": 0.0,
-    "likeness": 1.3,
-    "trivial": -0.8,
-    "missed": -0.5,
-    "unknown": -0.8,
-}
-"""In their place, where the look-up leads. These come from a fourth database."""
 EXCHANGED = 0.98
 """The confidence of the user's query with other values. A run reports how often such answers were right."""
 CEILINGS = {
@@ -80,13 +72,28 @@ class Confidence(Section):
     right: NonNegativeInt
     of: NonNegativeInt
     """Of the held-out answers that reach the threshold, or that came nearest to supporting one, `right` were right."""
+    signals: dict[str, FiniteFloat] = dict(SIGNALS)
+    """The weights of the choice by which the sign `margin` is measured."""
+    of_lookup: "Confidence | None" = None
+    """In place of `threshold`: the confidence of the look-up alone, with the threshold that its folds support. A sure
+    answer reaches that threshold, and its own chance reaches `target`."""
 
     def estimate(self, signs: Signs) -> float:
         """The chance that an answer is right, to four decimals."""
         return estimate_chance(signs, self.weights)
 
-    def is_sure(self, chance: float) -> bool:
-        return self.threshold is not None and chance >= self.threshold
+    def is_sure(self, chance: float, signs: Signs | None = None) -> bool:
+        """`signs` are those from which the chance comes. Without them the look-up vouches for nothing."""
+        if self.of_lookup is None:
+            return self.threshold is not None and chance >= self.threshold
+        if signs is None or chance < self.target or not is_favourite(signs):
+            return False
+        return self.of_lookup.is_sure(self.of_lookup.estimate(signs))
+
+    @property
+    def calls_sure(self) -> bool:
+        """Whether any answer can be sure."""
+        return self.threshold is not None or self.of_lookup is not None
 
     @property
     def needed(self) -> int:
@@ -95,6 +102,8 @@ class Confidence(Section):
     @property
     def meaning(self) -> str:
         """What sure meant on the held-out questions, or why nothing is called so."""
+        if (own := self.of_lookup) is not None:
+            return f"such answers were right in {own.right} of {own.of} known questions, each asked without its line"
         if self.threshold is not None:
             return f"such answers were right in {self.right} of {self.of} held-out questions"
         needed, percent = self.needed, f"{100 * self.target:g} %"
@@ -105,12 +114,26 @@ class Confidence(Section):
         )
 
 
-def list_signs(chosen: Option, options: Sequence[Option]) -> dict[str, float]:
-    """The signs of the result that was chosen among `options`, except those of doubts.py."""
+def start_signs(lookup_leads: bool) -> Signs:
+    """The weights from which a fit starts. A model that the look-up leads has yet to show what its word is worth."""
+    if lookup_leads:
+        return {**CONFIDENCE_PRIORS, **LOOKUP_CONFIDENCE_PRIORS, "model": 0.0, "margin": 0.0}
+    return CONFIDENCE_PRIORS
+
+
+def is_favourite(signs: Signs) -> bool:
+    """Whether the look-up gives this result more than half of its probability. No model can change which that is."""
+    return signs.get("lookup", 0.0) > 0
+
+
+def list_signs(chosen: Option, options: Sequence[Option], weights: Weights = SIGNALS) -> dict[str, float]:
+    """The signs of the result that was chosen among `options`, except those of doubts.py. `weights` measure its
+    margin.
+    """
     own = chosen.signals
     odds_against = []  # of each option against the chosen one, which is among them
     for option in options:
-        lead = math.fsum(SIGNALS[name] * (value - own[name]) for name, value in option.signals.items())
+        lead = math.fsum(weights.get(name, 0.0) * (value - own[name]) for name, value in option.signals.items())
         odds_against.append(math.exp(lead))
     return {
         "constant": 1.0,
@@ -133,11 +156,13 @@ def estimate_chance(signs: Signs, weights: Signs) -> float:
     """To four decimals."""
     weights = {**{name: SIGNS[name] for name in UNFITTED}, **weights}
     odds = math.fsum(weights.get(name, 0.0) * value for name, value in signs.items())
-    chance = round(1 / (1 + math.exp(-max(-30.0, odds))), 4)
-    for name, (least_sign, ceiling) in CEILINGS.items():
-        if signs.get(name, 0.0) >= least_sign:
-            chance = min(chance, ceiling)
-    return chance
+    return min(round(1 / (1 + math.exp(-max(-30.0, odds))), 4), find_ceiling(signs))
+
+
+def find_ceiling(signs: Signs) -> float:
+    """The highest chance that these signs allow, whatever their weights are."""
+    reached = [ceiling for name, (least_sign, ceiling) in CEILINGS.items() if signs.get(name, 0.0) >= least_sign]
+    return min(reached, default=1.0)
 
 
 def count_needed(target: float) -> int:
@@ -149,12 +174,14 @@ def count_needed(target: float) -> int:
     return math.ceil(math.log(RISK) / math.log(target))
 
 
-def set_threshold(weights: Signs, answers: Sequence[tuple[float, bool]], target: float) -> Confidence:
+def set_threshold(
+    weights: Signs, answers: Sequence[tuple[float, bool]], target: float, *, floored: bool = True
+) -> Confidence:
     """The lowest threshold above which enough of the `answers` lie, and the target's share of them is right. An answer
     whose own chance is below the target is never sure, however good the others are: later questions are harder than
-    held-out ones.
+    held-out ones. Without `floored`, the caller sees to that.
     """
-    likely = [(chance, right) for chance, right in answers if chance >= target]
+    likely = [(chance, right) for chance, right in answers if chance >= target or not floored]
     likely.sort(reverse=True)
     threshold = None
     supporting = [right for _, right in likely]

@@ -3,16 +3,29 @@
 Each question's own score comes from coefficients that were fitted without it (cross-validation).
 """
 
+import math
 from collections.abc import Callable, Container, Sequence
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from rewards.carriers import SqlTask
-from selection.confidence.chance import EXCHANGED, LED_SIGNS, SIGNS, Confidence, Signs, set_threshold
+from selection.confidence.chance import (
+    EXCHANGED,
+    RISK,
+    Confidence,
+    Signs,
+    estimate_chance,
+    find_ceiling,
+    is_favourite,
+    set_threshold,
+    start_signs,
+)
 from selection.confidence.doubts import Doubts
-from selection.confidence.weighed import HeldoutAnswer, Weighed
+from selection.confidence.weighed import Folded, HeldoutAnswer, Weighed
 from selection.fitting import JudgedOptions, choose_crosswise, estimate_crosswise, fit_confidence, fit_weights
 from selection.lookup import Lookup, query_shape
-from selection.weighing import SIGNALS, start_weights
+from selection.priors import LOOKUP_CONFIDENCE_PRIORS
+from selection.weighing import start_weights
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -32,15 +45,32 @@ class Answered:
     """Whether the user's query for the same words is right; None if there is none."""
 
 
+class Outcome(NamedTuple):
+    """The answer that a held-out question would get as a new one."""
+
+    chance: float
+    right: bool
+    signs: Signs
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class FitPlan:
+    """What is settled before the held-out questions are answered."""
+
+    candidates: int
+    lookup_leads: bool
+    target: float
+    """The share of sure answers that should be right."""
+    folded: Folded | None = None
+
+
 def rate_answers(
     step: int,
     answered: Sequence[Answered],
     lookup: Lookup,
     find_doubts: Callable[[SqlTask, str], Doubts],
     *,
-    candidates: int,
-    lookup_leads: bool,
-    target: float,
+    plan: FitPlan,
     contrasts: Sequence[Answered] = (),
 ) -> Weighed:
     """`find_doubts` checks a query for a question. `contrasts` are made near misses: they teach the coefficients, and
@@ -49,7 +79,7 @@ def rate_answers(
     natural = len(answered)
     answered = [*answered, *contrasts]
     options = [question.both for question in answered]
-    start = start_weights(lookup_leads)
+    start = start_weights(plan.lookup_leads)
 
     # The confidence learns from the option that each question would get as a new one.
     numbers: list[int] = []
@@ -67,29 +97,34 @@ def rate_answers(
             signs[-1] = {**signs[-1], "unknown": 0.0}
         rights.append(question.both.right[place])
 
-    prior = LED_SIGNS if lookup_leads else SIGNS
+    prior = start_signs(plan.lookup_leads)
     chances = estimate_crosswise(signs, rights, prior)
-    outcomes = {number: (chance, right) for number, chance, right in zip(numbers, chances, rights, strict=True)}
+    outcomes = dict(zip(numbers, map(Outcome, chances, rights, signs), strict=True))
     # Verified answers are never called sure, and would flatter those that are.
     unverified = [outcomes[number] for number in numbers if number < natural and answered[number].verified is None]
-    confidence = set_threshold(fit_confidence(signs, rights, prior), unverified, target)
+    rated = [(outcome.chance, outcome.right) for outcome in unverified]
+    confidence = set_threshold(fit_confidence(signs, rights, prior), rated, plan.target)
+    confidence = confidence.model_copy(update={"signals": dict(start)})
+    if plan.folded is not None:
+        confidence = let_lookup_vouch(confidence, plan.folded, unverified)
 
     shapes = {query_shape(known.sql, answered[0].task.dialect) for known in lookup.known}
     answerable: list[HeldoutAnswer] = []
     unanswerable: list[HeldoutAnswer] = []
     made: list[HeldoutAnswer] = []
     for number, question in enumerate(answered):
-        chance, right = outcomes.get(number, (0.0, False))
+        outcome = outcomes.get(number, Outcome(0.0, False, {}))
         part = answerable if question.task.needs_query else unanswerable
         if number >= natural:
             part = made
-        part.append(_score_answer(question, chance, right, confidence, shapes))
+        part.append(_score_answer(question, outcome, confidence, shapes))
 
     return Weighed(
         step=step,
         weights=fit_weights(options, start),
-        candidates=candidates,
-        lookup_leads=lookup_leads,
+        candidates=plan.candidates,
+        lookup_leads=plan.lookup_leads,
+        folded=plan.folded,
         confidence=confidence,
         verdicts=tuple(answerable),
         unanswerable=tuple(unanswerable),
@@ -97,18 +132,56 @@ def rate_answers(
     )
 
 
+def rate_folds(
+    coefficients: dict[str, float], asked: int, answers: Sequence[tuple[Signs, bool]], target: float
+) -> Folded:
+    """Fits the confidence of the look-up alone, on its unverified `answers` to so many questions in folds."""
+    signs = [own for own, _ in answers if is_favourite(own)]
+    rights = [right for own, right in answers if is_favourite(own)]
+    chances = estimate_crosswise(signs, rights, LOOKUP_CONFIDENCE_PRIORS)
+    rated = zip(signs, chances, rights, strict=True)
+    return Folded(
+        coefficients=coefficients,
+        asked=asked,
+        weights=fit_confidence(signs, rights, LOOKUP_CONFIDENCE_PRIORS),
+        answers=tuple((chance, right) for own, chance, right in rated if find_ceiling(own) >= target),
+    )
+
+
+def let_lookup_vouch(confidence: Confidence, folded: Folded, heldout: Sequence[Outcome]) -> Confidence:
+    """Folds count where the unverified `heldout` answers are too few to decide, and do not speak against them.
+
+    An answer of the folds counts whatever the model would have said, while a later one is only sure if the model leaves
+    its chance at the target. So the folds underrate the sure answers, unless a model's assent makes an answer worse.
+    """
+    if confidence.of >= confidence.needed:
+        return confidence
+    likely = [outcome for outcome in heldout if outcome.chance >= confidence.target and is_favourite(outcome.signs)]
+    answers = [(estimate_chance(outcome.signs, folded.weights), outcome.right) for outcome in likely]
+    of_lookup = set_threshold(folded.weights, [*folded.answers, *answers], confidence.target, floored=False)
+    rights = [right for chance, right in answers if of_lookup.is_sure(chance)]
+    if not of_lookup.calls_sure or _chance_of_at_most(sum(rights), len(rights), confidence.target) < RISK:
+        return confidence
+    return confidence.model_copy(update={"of_lookup": of_lookup})
+
+
+def _chance_of_at_most(right: int, count: int, share: float) -> float:
+    """That no more than so many of `count` answers are right, if each is with the chance `share`."""
+    return math.fsum(math.comb(count, k) * share**k * (1 - share) ** (count - k) for k in range(right + 1))
+
+
 def _score_answer(
-    question: Answered, chance: float, right: bool, confidence: Confidence, shapes: Container[str]
+    question: Answered, outcome: Outcome, confidence: Confidence, shapes: Container[str]
 ) -> HeldoutAnswer:
     task = question.task
     answer = HeldoutAnswer(
         task_id=task.id,
-        both=right,
-        model=question.model.is_right(SIGNALS),
+        both=outcome.right,
+        model=question.model.is_right(start_weights(lookup_leads=False)),
         lookup=question.lookup,
         known_shape=query_shape(task.gold_sqls[0], task.dialect) in shapes if task.has_gold else None,
-        confidence=chance,
-        certainty="sure" if confidence.is_sure(chance) else "unsure",
+        confidence=outcome.chance,
+        certainty="sure" if confidence.is_sure(outcome.chance, outcome.signs) else "unsure",
     )
     if question.verified is None:
         return answer

@@ -31,13 +31,14 @@ def rate_answer(
         reasons = (objection, *reasons)
     if confidence is None:
         return replace(answer.trust, reasons=reasons)
-    chance = 0.0 if objection else confidence.estimate({**answer.signs, **doubts.signs})
+    signs = {**answer.signs, **doubts.signs}
+    chance = 0.0 if objection else confidence.estimate(signs)
     rated = replace(answer.trust, confidence=chance)
-    if confidence.is_sure(chance) and hasty:
+    if confidence.is_sure(chance, signs) and hasty:
         return replace(rated, basis="a sure answer needs the usual number of candidates", reasons=reasons)
-    if confidence.is_sure(chance):
+    if confidence.is_sure(chance, signs):
         return replace(rated, certainty="sure", basis=confidence.meaning)
-    if confidence.threshold is None and chance >= confidence.target:
+    if not confidence.calls_sure and chance >= confidence.target:
         return replace(rated, basis="this is a good guess, but this model calls no answer sure", reasons=reasons)
     return replace(rated, basis="this is only a best guess", reasons=reasons or (_describe_sources(answer),))
 

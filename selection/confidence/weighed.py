@@ -28,6 +28,22 @@ class HeldoutAnswer:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
+class Folded:
+    """What the look-up has learned from training questions that it was asked without their lines.
+
+    >>> folded = Folded(coefficients={}, asked=2, weights={"constant": 1.0}, answers=((0.73, True),))
+    """
+
+    coefficients: dict[str, float]
+    """Those by which it ranks its queries."""
+    asked: int
+    weights: dict[str, float]
+    """Of the signs, for the confidence of the look-up alone."""
+    answers: tuple[tuple[float, bool], ...]
+    """Each unverified favourite that could be sure: its cross-validated chance, and whether it is right."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Weighed:
     """One evaluation.
 
@@ -48,6 +64,8 @@ class Weighed:
     """Those of the near misses that were made from the questions. They are in no accuracy either."""
     lookup_leads: bool = False
     confidence: Confidence | None = None
+    folded: Folded | None = None
+    """None in the row of a release without folds."""
 
     @property
     def carried(self) -> dict[str, object]:
@@ -64,12 +82,26 @@ class Weighed:
         """A sentence on the answers that are called sure; '' if the run has fitted no confidence."""
         if self.confidence is None:
             return ""
-        if self.confidence.threshold is None:
-            return f"{self.confidence.meaning.capitalize()}. {self._advise(self.confidence)}{self._of_contrasts}"
+        further = self._of_folds + self._of_contrasts
+        if not self.confidence.calls_sure:
+            return f"{self.confidence.meaning.capitalize()}. {self._advise(self.confidence)}{further}"
         given = [verdict.both for verdict in self._all if verdict.certainty != "unsure"]
         return (
             f"{len(given)} of {len(self._all)} held-out answers are verified or sure, and {sum(given)} of these are "
-            f"right (evaluation.sure={self.confidence.target:g}).{self._of_contrasts}"
+            f"right (evaluation.sure={self.confidence.target:g}).{further}"
+        )
+
+    @property
+    def _of_folds(self) -> str:
+        """'' where the held-out answers have set the threshold."""
+        if self.folded is None or not self.folded.asked or self.confidence is None:
+            return ""
+        if self.confidence.threshold is not None:
+            return ""
+        rights = [right for _, right in self.folded.answers]
+        return (
+            f" In folds of {self.folded.asked} training questions, the look-up alone had {len(rights)} likely "
+            f"answers that are not verified, and {sum(rights)} were right."
         )
 
     @property

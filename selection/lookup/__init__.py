@@ -4,7 +4,7 @@ Say these are known:
 
     How old is Rex?            SELECT age FROM dog WHERE name = 'Rex'
     How many dogs are there?   SELECT count(*) FROM dog
-    Which dogs live in Leeds?  SELECT name FROM dog WHERE city = 'Leeds'
+    Which dogs are in Leeds?   SELECT name FROM dog WHERE city = 'Leeds'
 
 Once for each database (learned.py), a literal that its question names becomes a slot (slots.py): 'Leeds' is now any
 text of dog.city. Each query is split into parts (tree.py), and described by fragments such as "select has count"

@@ -2,17 +2,19 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Literal
+from typing import Final, Literal
 
-from pydantic import BaseModel, ConfigDict, ValidationError
+from pydantic import BaseModel, ConfigDict, FiniteFloat, TypeAdapter, ValidationError
 
 from conf.errors import QuorumError
 from conf.output import replace_text
 from selection.lookup.carriers import KnownQuestion
 from selection.lookup.lookup import Lookup
+from selection.lookup.ranking import FORMER_COEFFICIENTS, Features
 
 LOOKUP = "lookup.json"
 """The name of the file in a model's folder."""
+VERSION: Final = 2
 
 
 class _Version(BaseModel):
@@ -22,18 +24,25 @@ class _Version(BaseModel):
 class _File(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
-    version: Literal[1]
+    version: Literal[1, 2]
     known: tuple[KnownQuestion, ...]
     unanswerable: tuple[str, ...] = ()
     replies: tuple[str, ...] = ()
+    coefficients: dict[str, FiniteFloat] = FORMER_COEFFICIENTS._asdict()
+    """Version 1 has none."""
 
 
 def write_lookup(folder: str | Path, lookup: Lookup) -> None:
     """Writes LOOKUP into an existing folder. The file appears when it is complete. Raises QuorumError."""
     file = Path(folder, LOOKUP)
     try:
-        content = _File(version=1, known=lookup.known, unanswerable=lookup.unanswerable, replies=lookup.replies)
-        # Earlier releases then still read a file without made lines.
+        content = _File(
+            version=VERSION,
+            known=lookup.known,
+            unanswerable=lookup.unanswerable,
+            replies=lookup.replies,
+            coefficients=lookup.coefficients._asdict(),
+        )
         unused = {place: {"made"} for place, known in enumerate(lookup.known) if not known.made}
         replace_text(file, content.model_dump_json(indent=1, exclude={"known": unused}) + "\n")
     except (OSError, ValueError) as error:  # ValueError: half a surrogate pair
@@ -45,10 +54,11 @@ def read_lookup(folder: str | Path) -> Lookup | None:
     file = Path(folder, LOOKUP)
     try:
         content = file.read_bytes()
-        if _Version.model_validate_json(content).version > 1:
+        if _Version.model_validate_json(content).version > VERSION:
             raise QuorumError(f"{file} was written by a newer Quorum: upgrade with pip install -U quorum-sql")
         read = _File.model_validate_json(content)
-        return Lookup(read.known, unanswerable=read.unanswerable, replies=read.replies)
+        coefficients = TypeAdapter(Features).validate_python(read.coefficients)
+        return Lookup(read.known, unanswerable=read.unanswerable, replies=read.replies, coefficients=coefficients)
     except (FileNotFoundError, NotADirectoryError):
         return None
     except OSError as error:

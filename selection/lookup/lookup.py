@@ -14,9 +14,10 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseSchema
 from selection.lookup.carriers import KnownQuestion, Proposal, Verified
-from selection.lookup.ranking import COEFFICIENTS, Features
+from selection.lookup.ranking import Features
 from selection.lookup.shape import query_shape
 from selection.lookup.vocabulary import Vocabulary
+from selection.priors import LOOKUP_PRIORS
 from selection.wording import MAX_CHARS, Mention, Wording
 
 if TYPE_CHECKING:
@@ -26,6 +27,7 @@ KEPT_DATABASES = 4
 """Databases whose stored texts stay in memory."""
 LEAST_LIKENESS = 0.1
 """Of a known question that is shown as a similar one."""
+START_COEFFICIENTS = Features(**LOOKUP_PRIORS)
 _TEXT = re.compile(r"""['"]([^'"]+)['"]""")
 _VALUE = re.compile(r"'[^']*'|\b[0-9]+\b")
 
@@ -36,7 +38,7 @@ class Lookup:
     `pool` reads the stored texts, and must stay open while the look-up is used. Without one, the look-up starts an
     executor for each reading and ends it again. Texts are read once: later changes of a database are not noticed.
     `unanswerable` are questions of which the user has said that the database cannot answer them. `replies` are the
-    known queries as the model was taught to write them, from which an engine drafts.
+    known queries as the model was taught to write them, from which an engine drafts. `coefficients` rank the queries.
 
     >>> lookup = Lookup([KnownQuestion("How old is Rex?", "SELECT age FROM dog WHERE name = 'Rex'")])
     >>> lookup.propose(task, 4)[0].sql  # doctest: +SKIP
@@ -50,12 +52,13 @@ class Lookup:
         pool: ExecutorPool | None = None,
         unanswerable: Sequence[str] = (),
         replies: Sequence[str] = (),
+        coefficients: Features = START_COEFFICIENTS,
     ) -> None:
         self.known, self.unanswerable, self.replies = tuple(known), tuple(unanswerable), tuple(replies)
         self._declined = frozenset(map(fold_question, unanswerable))
         self.vocabulary = lru_cache(KEPT_DATABASES)(self._learn_words)
         self._pool = pool
-        self._coefficients = COEFFICIENTS
+        self.coefficients = coefficients
         self._learning = threading.Lock()
         self._learned: BoundedCache[tuple[str, str, int], Learned] = BoundedCache(KEPT_DATABASES)
         self._by_words: dict[str, list[KnownQuestion]] = {}
@@ -65,8 +68,12 @@ class Lookup:
     def with_coefficients(self, coefficients: Features) -> "Lookup":
         """For a fit: a look-up that ranks by these, and shares all that this one learns."""
         other = copy(self)
-        other._coefficients = coefficients
+        other.coefficients = coefficients
         return other
+
+    def with_known(self, known: Sequence[KnownQuestion]) -> "Lookup":
+        """A look-up of other lines, which ranks and declines as this one does."""
+        return Lookup(known, pool=self._pool, unanswerable=self.unanswerable, coefficients=self.coefficients)
 
     def propose(self, task: SqlTask, count: int) -> list[Proposal]:
         """At most `count` different queries for the task's question and evidence, the likeliest first.
@@ -174,7 +181,7 @@ class Lookup:
     def _search(self, task: SqlTask) -> Iterator[Proposal]:
         from selection.lookup.search import find_proposals
 
-        yield from find_proposals(self._learn(task), task.question, task.evidence, self._coefficients)
+        yield from find_proposals(self._learn(task), task.question, task.evidence, self.coefficients)
 
     def _learn(self, task: SqlTask) -> "Learned":
         return self._learn_from(self.known, task)

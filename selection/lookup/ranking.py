@@ -1,8 +1,7 @@
 """Turns the features of each query into the probability that it is right.
 
-The model is a softmax over the queries and "none of them". Its coefficients are the same for every database. They come
-from held-out training questions of four databases, with 30 to 1,200 known questions. `python -m measure.priors` fits
-such coefficients by maximum likelihood.
+The model is a softmax over the queries and "none of them". A run moves its coefficients from those of
+selection/priors.py by folds of its training questions, and the look-up's file keeps them.
 """
 
 from collections.abc import Sequence
@@ -44,7 +43,7 @@ class Features(NamedTuple):
     constant: float = 1.0
 
 
-COEFFICIENTS = Features(
+FORMER_COEFFICIENTS = Features(
     missing=-0.2,
     surplus=-1.43,
     agreement=2.68,
@@ -61,6 +60,7 @@ COEFFICIENTS = Features(
     trusted=-2.7,
     constant=-2.36,
 )
+"""Those of a stored look-up that carries none. Its model's confidence was fitted with them, so they must not change."""
 
 
 def score_features(features: Features, coefficients: Features) -> float:

@@ -9,10 +9,12 @@ from records.statistics.reliability import Rated, summarise_rated
 from rewards.carriers import SqlTask
 from selection.confidence.chance import SIGNS, estimate_chance, set_threshold
 from selection.confidence.doubts import Doubts
-from selection.confidence.fit import Answered, rate_answers
+from selection.confidence.fit import Answered, FitPlan, rate_answers
 from selection.confidence.weighed import HeldoutAnswer, Weighed
 from selection.fitting import JudgedOptions, estimate_crosswise, fit_confidence
 from selection.lookup import Lookup
+
+PLAN = FitPlan(candidates=1, lookup_leads=False, target=0.9)
 
 
 def falling(*rights, top=0.99, step=0.001):
@@ -54,7 +56,7 @@ def test_verified_answers_do_not_count_for_what_sure_means():
         return Answered(task=task, both=judged, queries=queries, model=judged, lookup=right, verified=verified)
 
     answers = [answered(True, True)] * 40 + [answered(False, None)] * 3
-    rated = rate_answers(0, answers, Lookup(()), lambda *_: Doubts(), candidates=1, lookup_leads=False, target=0.9)
+    rated = rate_answers(0, answers, Lookup(()), lambda *_: Doubts(), plan=PLAN)
     assert (rated.confidence.threshold, rated.confidence.right, rated.confidence.of) == (None, 0, 3)
 
 
@@ -96,9 +98,8 @@ def test_contrast_questions_teach_the_weights_and_set_no_threshold():
     task = SqlTask(id="a", db_id="", question="", gold_sqls=("SELECT 1",), databases=())
     judged, queries = JudgedOptions(signals=({},), right=(True,)), (("SELECT 1", {"constant": 1.0, "model": 5.0}),)
     right = Answered(task=task, both=judged, queries=queries, model=judged, lookup=True, verified=None)
-    settings = {"candidates": 1, "lookup_leads": False, "target": 0.9}
     alone, rated = (
-        rate_answers(0, [right], Lookup(()), lambda *_: Doubts(surprise=1.0), contrasts=made, **settings)
+        rate_answers(0, [right], Lookup(()), lambda *_: Doubts(surprise=1.0), contrasts=made, plan=PLAN)
         for made in ([], [right] * 40)
     )
     assert (rated.confidence.threshold, len(rated.verdicts), len(rated.contrasts)) == (None, 1, 40)

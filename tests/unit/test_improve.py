@@ -35,6 +35,7 @@ from rollout.tasks import load_tasks, weighted_order
 from rollout.tasks.carriers import NEW
 from rollout.tasks.mix import put_new_first
 from tests.dogs import write_dogs
+from trainer.evaluation.rejected import read_rejected
 from trainer.search.given import Given, read_given, write_given
 from trainer.search.stage import FILE as FOUND
 from trainer.search.stage import with_found_queries
@@ -352,6 +353,16 @@ def test_a_line_whose_query_the_operator_has_called_wrong_is_not_trained_on(proj
     plan = plan_round(project, read_settings(project, []), current_version(project))
     assert [one.task.id for one in plan.train] == [f"train:{number}" for number in (1, 3, 4, 5, 6)]
     assert "calls their query wrong: train:2" in capsys.readouterr().err
+
+
+def test_a_round_tells_its_folds_what_was_called_wrong_without_a_correction(project, tmp_path):
+    said = [("Who barks?", "dogs.sqlite"), (age_of(NAMES[0])["question"], "dogs.sqlite"), ("Who purrs?", "cats.sqlite")]
+    verdicts = [{"question": text, "database": place, "wrong": "SELECT 1", "lasting": True} for text, place in said]
+    add_lines(project / "train.verdicts.log", verdicts)
+    plan = plan_round(project, read_settings(project, []), current_version(project))
+    plan.write(tmp_path / "round", frozenset())
+    [task] = read_rejected(tmp_path / "round", plan.train[0].task)
+    assert (task.question, task.gold_sqls) == ("Who barks?", ("SELECT 1",))
 
 
 def test_a_withdrawn_line_with_only_an_answer_is_left_out_until_that_is_undone(project):

@@ -22,6 +22,7 @@ from rewards.sql.files import engine_of
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseUnreadable
 from selection.lookup import LOOKUP, KnownQuestion, Lookup, query_shape, read_lookup, texts, write_lookup
+from selection.lookup.ranking import FORMER_COEFFICIENTS
 from selection.wording import Wording
 from tests.mysql import write_dump
 from tests.postgres import server_or_skip, write_script
@@ -168,11 +169,14 @@ def test_parts_of_known_queries_make_a_new_one(library: str, pool: ExecutorPool)
 
 
 def test_likeness_and_probability_fall_where_nothing_fits(library: str) -> None:
-    lookup = Lookup(KNOWN)
+    lookup = Lookup(KNOWN, coefficients=FORMER_COEFFICIENTS)  # the priors change whenever they are fitted again
     [near] = lookup.propose(task(library, "Who lives in Cork?"), 1)
     assert (near.likeness, near.known) == (1.0, KNOWN[2])
     assert near.probability > 0.7
     assert all(one.probability < 0.1 for one in lookup.propose(task(library, "Will it rain on 7 hills?"), 8))
+    fitting, odd = (Lookup(KNOWN).propose(task(library, text), 1) for text in ("Who lives in Cork?", "Will it rain?"))
+    assert fitting[0].probability > 0.5
+    assert odd[0].probability < 0.1
 
 
 def test_a_known_question_gives_its_own_query_first(library: str, pool: ExecutorPool) -> None:
@@ -266,7 +270,8 @@ def test_the_file_serves_a_copy_with_other_rows(library: str, tmp_path: Path) ->
         (b'{"version": 1, "known": [{"quest', "is damaged: copy it again"),
         (b"\xff\x00", "is damaged"),
         (json.dumps({"version": 1, "known": [{"question": "Who?", "sql": 3}]}).encode(), "is damaged"),
-        (json.dumps({"version": 2}).encode(), "was written by a newer Quorum: upgrade"),
+        (json.dumps({"version": 3}).encode(), "was written by a newer Quorum: upgrade"),
+        (json.dumps({"version": 2, "known": [], "coefficients": {"skill": 1}}).encode(), "is damaged"),
     ],
 )
 def test_a_bad_file_gets_one_sentence(tmp_path: Path, content: bytes, said: str) -> None:

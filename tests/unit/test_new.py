@@ -331,6 +331,7 @@ def test_lines_that_contradict_each_other_are_listed(new):
 
 
 def test_it_says_beforehand_whether_answers_can_be_sure():
-    assert describe_sureness(21, 0.9).endswith("so none will be called sure. That takes at least 147 questions.")
-    assert describe_sureness(45, 0.9).endswith("only if your questions are much alike; 440 questions may do.")
-    assert "which 79 give unless" in describe_sureness(79, 0.9)
+    assert describe_sureness(18, 3, 0.9).endswith("so none will be called sure. That takes at least 22 questions.")
+    assert describe_sureness(85, 15, 0.9).endswith("only if your questions are much alike; 220 questions may do.")
+    assert describe_sureness(255, 45, 0.99).endswith("much alike; 4,600 questions may do.")
+    assert "give these if many are alike" in describe_sureness(255, 45, 0.9)

@@ -36,6 +36,7 @@ from rewards.sql.schema import DatabaseUnreadable
 from rollout.tasks import TaskSet, load_tasks
 from selection.answer import NoAnswer
 from selection.lookup import LOOKUP, read_lookup
+from selection.lookup.ranking import FORMER_COEFFICIENTS
 from selection.replies import Sampled
 from selection.weighing import best_place
 from tests.dogs import write_dogs
@@ -103,6 +104,8 @@ def test_the_last_line_counts_right_answers_beside_the_floor_and_by_shape(run, c
     known = {one.question: one.sql for one in read_lookup(policy_of(RUN)).known}
     assert known == {line["question"]: line["sql"] for line in map(age_of, NAMES[:3])}
     assert open_model(str(RUN)).carried.weights == read_weighed(RUN)[2].weights
+    folded = read_weighed(RUN)[2].folded
+    assert (folded.asked, folded.coefficients) == (3, read_lookup(policy_of(RUN)).coefficients._asdict())
 
 
 def test_an_export_answers_with_its_look_up_and_knows_its_schema(run):
@@ -127,8 +130,11 @@ def test_an_export_answers_with_its_look_up_and_knows_its_schema(run):
     )
 
 
-def test_the_model_is_sampled_once_where_the_look_up_is_sure(run):
+def test_the_model_is_sampled_once_where_the_look_up_is_sure(run, monkeypatch):
     run("pipeline.steps=1")
+    # Three known questions do not make the priors sure of anything.
+    lookup = read_lookup(policy_of(RUN)).with_coefficients(FORMER_COEFFICIENTS)
+    monkeypatch.setattr("operate.ask.model.read_lookup", lambda folder: lookup)
     asked = {}
 
     def sample(tasks, *, n, sampling):

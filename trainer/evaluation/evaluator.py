@@ -16,19 +16,24 @@ from records.heldout import HeldoutHistory
 from records.weighed import add_weighed, read_weighed
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
+from rewards.verdicts import Verdicts
 from rollout.carriers import Prompt
 from rollout.episodes import Episodes
 from rollout.errors import NotEnoughMemory
 from rollout.prompt import PromptRenderer
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
+from selection.confidence.weighed import Folded
 from selection.likeliest import temper
 from selection.lookup import Lookup, write_lookup
+from selection.lookup.ranking import FORMER_COEFFICIENTS, Features
 from trainer.ending import LESSON_STEPS, TEACHING_SHARE
 from trainer.evaluation.answering import Answering, Services
 from trainer.evaluation.contrast_questions import make_fit_contrasts
 from trainer.evaluation.evaluate import GreedyAnswer, evaluate, evaluation_reward, record_answers
+from trainer.evaluation.fold_fit import FoldAsker, Questions, fit_by_folds
 from trainer.evaluation.native_replies import open_natively
+from trainer.evaluation.rejected import read_rejected
 from trainer.evaluation.weigh import weigh
 
 
@@ -51,6 +56,7 @@ class Evaluator:
 
     def __post_init__(self) -> None:
         self.prompts = evenly_spaced(self.heldout_prompts, self.config.evaluation.tasks)
+        self._folded: Folded | None = None
 
     @asynccontextmanager
     async def open_answering(
@@ -84,19 +90,36 @@ class Evaluator:
         if self.lookup is not None and self.heldout.best_step == step:
             asked = list(zip(self.prompts, answers, strict=True))
             tokens = metrics["eval/tokens_mean"]
-            contrasts = await asyncio.to_thread(self._render_contrasts, self.lookup, answering.executors)
+            folded = await asyncio.to_thread(self._fit_lookup, self.lookup, answering.executors)
+            lookup = self.lookup.with_coefficients(Features(**folded.coefficients))
+            contrasts = await asyncio.to_thread(self._render_contrasts, lookup, answering.executors)
             weighed = await weigh(
                 step,
                 asked,
-                self.lookup,
+                lookup,
                 answering,
                 unanswerable=self.unanswerable,
                 contrasts=contrasts,
+                folded=folded,
                 tokens=tokens,
                 config=self.config,
             )
             add_weighed(self.run, weighed)
         return metrics
+
+    def _fit_lookup(self, lookup: Lookup, executors: ExecutorPool) -> Folded:
+        """Once in a run, since no model has a part in it."""
+        if self._folded is None:
+            config, training = self.config, [prompt.task for prompt in self.training_prompts]
+            questions = Questions(
+                training=training,
+                unanswerable=[prompt.task for prompt in self.unanswerable if prompt.task.split != "heldout"],
+                rejected=read_rejected(self.run, like=training[0]),
+            )
+            verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), executors)
+            asker = FoldAsker(carried=carried_by_training(config), executors=executors, verdicts=verdicts)
+            self._folded = fit_by_folds(lookup, questions, asker, config.evaluation.sure)
+        return self._folded
 
     def _render_contrasts(self, lookup: Lookup, executors: ExecutorPool) -> Sequence[Prompt]:
         if self.renderer is None:
@@ -126,9 +149,12 @@ class Evaluator:
         """A look-up goes with the weights of the latest evaluation that fitted some."""
         carried = carried_by_training(self.config)
         if self.lookup is not None:
-            write_lookup(policy, self.lookup)
+            coefficients = self.lookup.coefficients
             if fitted := [one for one in read_weighed(self.run).values() if one.step <= step]:
                 carried = carried.model_copy(update=fitted[-1].carried)
+                folded = fitted[-1].folded
+                coefficients = Features(**folded.coefficients) if folded else FORMER_COEFFICIENTS
+            write_lookup(policy, self.lookup.with_coefficients(coefficients))
             if carried.prompt.database is None:
                 task = self.training_prompts[0].task
                 tables = dialect_of(task).schema(task.databases[0]).tables

@@ -7,16 +7,13 @@ verified question goes through the whole loop too, since its options teach the c
 import asyncio
 from collections.abc import Container, Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from statistics import fmean
 
 from conf.events import report
-from conf.schema.reward import BudgetConfig
 from conf.schema.root import TrainConfig
 from records.carried import carried_by_training
-from rewards.carriers import SqlTask
-from rewards.sql.budgets import answering_budget
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
 from rollout.carriers import Prompt
@@ -24,36 +21,19 @@ from rollout.tasks.records import evenly_spaced
 from selection.answer import VotedAnswer
 from selection.choice import list_model_ballots
 from selection.confidence.chance import list_signs
-from selection.confidence.fit import Answered, rate_answers
-from selection.confidence.weighed import Weighed
+from selection.confidence.fit import Answered, FitPlan, rate_answers
+from selection.confidence.weighed import Folded, Weighed
 from selection.fitting import JudgedOptions
-from selection.lookup import KnownQuestion, Lookup, Verified
+from selection.lookup import Lookup
 from selection.loop import Answerer, Gathered
 from selection.replies import Sampled
-from selection.weighing import Option, count_candidates, list_options, should_lead
+from selection.weighing import Option, count_candidates, list_options, should_lead, start_weights
 from trainer.evaluation.answering import Answering
 from trainer.evaluation.evaluate import GreedyAnswer, evaluation_reward, find_right
+from trainer.evaluation.fold_fit import limit_unanswerable
 from trainer.evaluation.replies import EvaluationSampler
+from trainer.evaluation.run_answerer import build_answerer
 from trainer.pipeline.loop import TooManyUnscorable
-
-UNANSWERABLE_SHARE, LEAST_UNANSWERABLE = 0.25, 10
-"""Most unanswerable questions for each answerable one in a fit, unless they are so few."""
-
-
-@dataclass(frozen=True, slots=True)
-class _TrainingVerdicts:
-    """The known questions alone. An unanswerable line stands for a new question of its kind, so it is not told."""
-
-    lookup: Lookup
-
-    def verify(self, task: SqlTask) -> Verified | None:
-        return None if task.earlier else self.lookup.verify(task)
-
-    def is_unanswerable(self, task: SqlTask) -> bool:
-        return False
-
-    def is_withdrawn(self, task: SqlTask, sql: str, known: KnownQuestion | None = None) -> bool:
-        return False
 
 
 async def weigh(
@@ -64,29 +44,24 @@ async def weigh(
     *,
     unanswerable: Sequence[Prompt] = (),
     contrasts: Sequence[Prompt] = (),
+    folded: Folded,
     tokens: float,
     config: TrainConfig,
 ) -> Weighed:
-    """`asked`: each question with the greedy answer that it has got already. `tokens`: the mean length of these. A
-    question whose queries the infrastructure loses is left out, and reported.
+    """`asked`: each question with the greedy answer that it has got already. `tokens`: the mean length of these.
+    `lookup` ranks by the coefficients of `folded`. A question whose queries the infrastructure loses is left out, and
+    reported.
 
     Raises TooManyUnscorable if that is more than reward.max_unscorable_share of them, and the errors of the engines.
     """
-    most_unanswerable = max(LEAST_UNANSWERABLE, round(UNANSWERABLE_SHARE * len(asked)))
+    most_unanswerable = limit_unanswerable(len(asked))
     prompts = [prompt for prompt, _ in asked] + list(evenly_spaced(unanswerable, most_unanswerable))
     greedy_answers = [greedy for _, greedy in asked]
     carried = carried_by_training(config)
     verdicts = Verdicts(evaluation_reward(config.reward, config.evaluation.instances), answering.executors)
 
     with closing(EvaluationSampler(answering, [*prompts, *contrasts], greedy_answers)) as sampler:
-        answerer = Answerer(
-            carried=carried,
-            sampler=sampler,
-            lookup=lookup,
-            verdicts=_TrainingVerdicts(lookup),
-            executors=answering.executors,
-            budget=partial(_budget_at_run_clock, carried.budget),
-        )
+        answerer = build_answerer(carried, sampler, lookup, answering.executors)
         leads = await asyncio.to_thread(_should_lookup_lead, answerer, greedy_answers)
         candidates = config.evaluation.n or (1 if leads else count_candidates(tokens))
         carried = carried.model_copy(update={"lookup_leads": leads, "candidates": candidates})
@@ -98,7 +73,8 @@ async def weigh(
 
     if losses:
         report("evaluation_unscored", "evaluation", f"{len(losses)} contrast questions are in no fit: {losses[-1]}")
-    fit = partial(rate_answers, candidates=candidates, lookup_leads=leads, target=config.evaluation.sure)
+    plan = FitPlan(candidates=candidates, lookup_leads=leads, target=config.evaluation.sure, folded=folded)
+    fit = partial(rate_answers, plan=plan)
     return await asyncio.to_thread(fit, step, answered, lookup, answerer.find_doubts, contrasts=contrasting)
 
 
@@ -115,11 +91,6 @@ async def _answer_all(
         except DatabaseUnreadable as error:
             losses.append(error)
     return answered, losses
-
-
-def _budget_at_run_clock(trained: BudgetConfig, task: SqlTask) -> BudgetConfig:
-    budget = answering_budget(trained, task.databases[0], task.dialect)
-    return budget.model_copy(update={"clock": trained.clock})
 
 
 def _should_lookup_lead(answerer: Answerer, greedy_answers: Sequence[GreedyAnswer]) -> bool:
@@ -149,10 +120,12 @@ def _judge(answerer: Answerer, gathered: Gathered, greedy_reply: Sampled | None,
         sqls.add(verified.sql)
     right = find_right(task, sqls, verdicts) if task.needs_query else set()
 
+    start = start_weights(answerer.carried.lookup_leads)
+    signs = [list_signs(option, choice.options, start) for option in choice.options]
     return Answered(
         task=task,
         both=_mark_right(choice.options, right),
-        queries=tuple((option.ballot.candidate.sql, list_signs(option, choice.options)) for option in choice.options),
+        queries=tuple(zip((option.ballot.candidate.sql for option in choice.options), signs, strict=True)),
         model=_mark_right(model_options, right),
         lookup=bool(first_proposal & right),
         verified=verified.sql in right if isinstance(verified, VotedAnswer) else None,
