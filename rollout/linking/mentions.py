@@ -19,7 +19,7 @@ from tempfile import mkdtemp
 from conf.schema.reward import OFFICIAL_BUDGET
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.reader import Reader
-from rollout.linking.values import Match, ValueIndex, build_index
+from rollout.linking.values import POSTINGS, Match, ValueIndex, build_index
 
 LIKELY = 0.6
 """Least score of a value that counts as mentioned. A whole text of three letters has 0.71, an everyday word half."""
@@ -50,15 +50,18 @@ class Mentions:
         least: float = LIKELY,
         rows: int | None = None,
         similar: bool = True,
+        postings: int = POSTINGS,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        """`least`: the lowest score that counts. `rows` and `similar` limit the index, as in `build_index`."""
+        """`least`: the lowest score that counts. `rows` and `similar` limit the index, as in `build_index`, and
+        `postings` each search in it.
+        """
         self._least, self._rows, self._similar, self._clock = least, rows, similar, clock
         self._folder = Path(mkdtemp(prefix="quorum-values-"))
         self._pool = ExecutorPool(2 if rows else 1)  # the first question waits for a sample
         self._indexes: dict[str, _Built] = {}
         self._lock = threading.Lock()
-        self._search = lru_cache(maxsize=4096)(lambda index, question: index.search([question]))
+        self._search = lru_cache(maxsize=4096)(lambda index, question: index.search([question], postings))
         self.close = weakref.finalize(self, _release, self._pool, self._indexes, self._folder)
 
     def find(self, database: str, question: str, *, least: float | None = None) -> Sequence[Match]:

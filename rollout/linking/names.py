@@ -33,6 +33,9 @@ COMPARED = 0.4
 """From this probability of a condition on, a column shows examples if the question names none of its values."""
 EXAMPLE_CHARS = 24
 """Most characters of a column's examples together."""
+POSTINGS = 2_000
+"""As in values.py, but fewer: on a large database the search is most of a prompt's time, which a short training lacks.
+A misspelt name has rare trigrams, and these are searched first."""
 _WHERE = 2 + ROLES.index("where")
 
 
@@ -49,7 +52,7 @@ class MoreNames:
     """Keeps what it has read of each database. `weights` is the setting prompt.selector. Raises QuorumError."""
 
     def __init__(self, weights: str) -> None:
-        self._mentions = Mentions(rows=ROWS)
+        self._mentions = Mentions(rows=ROWS, postings=POSTINGS)
         self._selector = Selector(weights, self._mentions)
 
     def hint(self, task: SqlTask, columns: Described, quoted: Quoted) -> str:

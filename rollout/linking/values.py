@@ -168,12 +168,12 @@ class ValueIndex:
         """Whether a column has exactly this text."""
         return any(row[2] == text for row in self._index.execute(_WHOLE, (json.dumps([key_of(text)]),)))
 
-    def search(self, questions: Sequence[str]) -> list[Match]:
+    def search(self, questions: Sequence[str], postings: int = POSTINGS) -> list[Match]:
         """The values that the questions of a conversation may mention, the best first. The newest question is last."""
         best: dict[tuple[str, str, str], float] = {}
         for age, question in enumerate(reversed(questions)):
             said, folded = key_of(question), normalize("NFKC", question).casefold()
-            for table, column, text, key in self._candidates(said):
+            for table, column, text, key in self._candidates(said, postings):
                 common = common_substring(key, said)
                 # Short values and everyday words are in many questions by chance.
                 score = common / (len(key) + 2) * (0.5 if key.isascii() and not words(key) else 1.0)
@@ -182,13 +182,13 @@ class ValueIndex:
         ranked = sorted(best.items(), key=lambda one: (-one[1], one[0]))
         return [Match(table=table, column=column, text=text, score=score) for (table, column, text), score in ranked]
 
-    def _candidates(self, key: str) -> set[tuple[str, str, str, str]]:
+    def _candidates(self, key: str, postings: int) -> set[tuple[str, str, str, str]]:
         said = key.split()
         runs = [" ".join(said[start : start + count]) for start in range(len(said)) for count in range(1, RUN + 1)]
         # Some scripts have no spaces, and words that are shorter than a trigram.
         runs += [key[at : at + count] for at, letter in enumerate(key) if category(letter) == "Lo" for count in (1, 2)]
         found = set(self._index.execute(_WHOLE, (json.dumps([f" {run} " for run in runs]),)))
         trigrams = json.dumps([key[start : start + 3] for start in range(len(key) - 2)])
-        if rarest := " OR ".join(f'"{term}"' for (term,) in self._index.execute(_RAREST, (trigrams, POSTINGS))):
+        if rarest := " OR ".join(f'"{term}"' for (term,) in self._index.execute(_RAREST, (trigrams, postings))):
             found.update(self._index.execute(_SIMILAR, (rarest, CANDIDATES)))
         return found
