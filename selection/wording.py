@@ -7,6 +7,7 @@ in words and names of months are English. What a trained model has fixed keeps i
 
 import re
 from bisect import bisect_left
+from calendar import monthrange
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
@@ -118,6 +119,14 @@ class Mention:
     def places(self) -> range:
         return range(self.start, self.end)
 
+    @property
+    def is_impossible(self) -> bool:
+        """Whether it is a date that no calendar has, such as 30 February."""
+        if self.kind not in ("day", "moment"):
+            return False
+        year, month, day = map(int, self.value[:10].split("-"))
+        return day > monthrange(year, month)[1]
+
     def overlaps(self, other: "Mention") -> bool:
         return self.start < other.end and other.start < self.end
 
@@ -192,7 +201,11 @@ class Wording:
 
     def places(self, match: re.Match[str]) -> tuple[int, int]:
         """The run of words that begin within a match in `text`."""
-        return bisect_left(self._starts, match.start()), bisect_left(self._starts, match.end())
+        return self.places_between(*match.span())
+
+    def places_between(self, start: int, end: int) -> tuple[int, int]:
+        """The same for a slice of `text`."""
+        return bisect_left(self._starts, start), bisect_left(self._starts, end)
 
     def is_filler(self, place: int) -> bool:
         """Whether a word has no meaning of its own where it stands (a stop word)."""

@@ -46,6 +46,8 @@ CEILINGS = {
     "unstored": (1.0, 0.49),
     "conflicts": (1.0, 0.7),
     "unknown": (math.log(10), 0.85),
+    "missed": (1.0, 0.85),
+    "departures": (1.0, 0.85),
     "amended": (1.0, 0.85),
     "guessed": (1.0, 0.85),
 }

@@ -3,8 +3,6 @@
 The checks compare words, so they know no synonyms. Each is a sign for chance.py, and a reason to show.
 """
 
-import math
-import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
@@ -22,9 +20,6 @@ MOST = 3
 """Of each kind, the doubts that are counted and told."""
 LEAST_LIKENESS = 0.7
 """Of a stored text that is offered in place of another."""
-UNKNOWN_SUBJECT = math.log(10)
-"""The least surprise if nothing knows what is counted or sought. No such answer is sure (CEILINGS in chance.py)."""
-_SUBJECT = re.compile(r"(?:\bhow many|\bnumber of|^which) (\w+)", re.IGNORECASE)
 _EQUAL = ("=", "==", "!=", "<>", "(", ",")
 
 
@@ -63,6 +58,8 @@ class Doubts:
     """How unusual so many unknown words are among the known questions, in nats."""
     conflicts: tuple[str, ...] = ()
     """Where the query does not mean what the question says (meaning/), as sentences."""
+    departures: tuple[str, ...] = ()
+    """Where question and query have no precedent among the known ones (meaning/precedents.py), as sentences."""
     respelt: tuple[tuple[str, str], ...] = ()
     """Words of the question, each with the stored text for which the query takes them."""
     guessed_from: str = ""
@@ -71,6 +68,8 @@ class Doubts:
     @property
     def signs(self) -> dict[str, float]:
         counts = {"missed": len(self.missed), "unstored": len(self.unstored), "conflicts": len(self.conflicts)}
+        if self.departures:
+            counts["departures"] = len(self.departures)
         if self.guessed_from:
             counts["guessed"] = 1
         return {name: float(count) for name, count in counts.items()} | {"unknown": self.surprise}
@@ -84,7 +83,8 @@ class Doubts:
             sentences.append(f"the query does not use {_list_quoted(self.missed)}")
         if self.unknown:
             sentences.append(f"no known question and no name in the database has {_list_quoted(self.unknown[:MOST])}")
-        return tuple(sentences)
+        # They are the vaguest, and mostly say again what another has said.
+        return tuple(sentences) or self.departures
 
 
 def _list_quoted(texts: Sequence[str]) -> str:
@@ -112,24 +112,18 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
     conflicts = review.find_conflicts(probe.query.sql) if review else ()
     misspelt = [value for value in values if value.kind == "text" and text_key(value.written) != value.value]
     unknown = vocabulary.find_unknown(task.question, task.evidence, explained)
-    surprise = vocabulary.measure_surprise(len(unknown))
-    if _has_unknown_subject(task.question, unknown):
-        surprise = max(surprise, UNKNOWN_SUBJECT)
+    departures = review.find_departures(probe.query.sql) if review else ()
     source = None if task.earlier else lookup.find_guess(task, probe.query.sql)
     return Doubts(
         guessed_from=source.question if source else "",
         missed=tuple(dict.fromkeys(missed))[:MOST],
         unstored=tuple(_find_unstored(tokens, literals, columns, probe)),
         unknown=unknown,
-        surprise=surprise,
+        surprise=vocabulary.measure_surprise(len(unknown)),
         conflicts=tuple(conflict.sentence for conflict in conflicts[:MOST]),
+        departures=tuple(departures[:MOST]),
         respelt=tuple((value.written, min(value.stored.values())) for value in misspelt if value.written not in missed),
     )
-
-
-def _has_unknown_subject(question: str, unknown: Sequence[str]) -> bool:
-    found = _SUBJECT.search(question)
-    return found is not None and text_key(found[1]) in map(text_key, unknown)
 
 
 def _collect_words(texts: Iterable[str]) -> set[str]:

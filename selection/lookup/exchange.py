@@ -70,7 +70,7 @@ class Blank:
             return self._proves_text(mention)
         if mention.written == self.known.written:
             return True
-        if self.fixed or not self._has_one_reading(mention):
+        if self.fixed or mention.is_impossible or not self._has_one_reading(mention):
             return False
         return not self.copied or _hide_digits(mention.written) == _hide_digits(self.known.written)
 

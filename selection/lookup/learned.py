@@ -32,6 +32,8 @@ class Template:
     pieces: tuple[str | Slot, ...]
     """The query as it was written, cut at its slots."""
     query: QueryPart
+    value_places: frozenset[int]
+    """Of the question's words that fill the slots."""
 
 
 class Learned:
@@ -153,7 +155,12 @@ def _make_template(
         items[link.literal.at] = link.slot
     if (key := tuple(items)) not in parsed:
         parsed[key] = parse_parts(key, columns.of_table)
-    return Template(known=known, pieces=_cut_at_slots(known.sql, pair, items), query=parsed[key])
+    return Template(
+        known=known,
+        pieces=_cut_at_slots(known.sql, pair, items),
+        query=parsed[key],
+        value_places=frozenset(list_covered(link.mention for link in links)),
+    )
 
 
 def _cut_at_slots(sql: str, pair: Pair, items: Sequence[str | Slot]) -> tuple[str | Slot, ...]:

@@ -21,7 +21,7 @@ from selection.priors import LOOKUP_PRIORS
 from selection.wording import MAX_CHARS, Mention, Wording
 
 if TYPE_CHECKING:
-    from selection.lookup.learned import Learned
+    from selection.lookup.learned import Learned, Template
 
 KEPT_DATABASES = 4
 """Databases whose stored texts stay in memory."""
@@ -154,6 +154,10 @@ class Lookup:
             return [mention for mention in quantities if mention.written[-1].isdigit()]
         reading = self._learn(task).read(task.question, task.evidence)
         return [mention for mention in reading.likely if mention.kind != "free"]
+
+    def list_templates(self, task: SqlTask) -> Sequence["Template"]:
+        """The known questions with their queries as trees. Raises DatabaseUnreadable."""
+        return self._learn(task).templates if self.known else ()
 
     def _respell(self, known: KnownQuestion, task: SqlTask) -> Verified | None:
         """The query of a question with the same words. Their letter case counts where a column holds both MW and mW."""

@@ -10,6 +10,8 @@ they write that of the known "highest price of a lamp":
    for comparisons, negations and values, written.py for signs, ranges and lists, names.py for tables and columns.
 3. usage.py drops a conflict that the user's own queries have too, and finds words that these always serve otherwise.
 4. review.py amends the query, here to min(price). Both then compete, and the conflict counts against the first.
+5. precedents.py asks whether the known questions have ever gone from such words to such a query (traits.py). If not,
+   the query may still answer, but is not sure.
 
 contrasts.py goes the other way. It changes one word of a known question, and amends the query: a contrast question.
 The cues are English. Names and usage work in any language.

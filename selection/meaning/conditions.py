@@ -13,6 +13,7 @@ NEAR = 3
 """Most words between a comparison and its value."""
 OPPOSITES = {">": "<", "<": ">", ">=": "<=", "<=": ">="}
 _DENIED = {"=": "!=", "==": "!=", ">": "<=", "<": ">=", ">=": "<", "<=": ">", "like": "NOT LIKE", "ilike": "NOT ILIKE"}
+_OF_TIME = frozenset("since until before after prior earlier later".split())
 _UNEQUAL = ("!=", "<>")
 _FALSE = frozenset({"0", "false", "'n'", "'no'", "'f'", "'0'", "'false'"})
 _MAY_DENY = re.compile(r"(?:un|in|dis)\w{4,}|\w+less|other|another|different|same|but|else|only|lack\w*|miss\w*")
@@ -32,6 +33,9 @@ def check_comparisons(pair: Comparison) -> Iterator[Conflict]:
             if is_plain and len(signs) == 1 and query.words[signs[0]][0] != cue.sense[0]:
                 yield pair.object_to("comparison", places, "does not test for {}", {signs[0]: cue.sense})
             continue
+        if pair.word(value.end + 1) == "ago":
+            yield from _check_time_ago(pair, cue, value)
+            continue
         literals = [literal for literal, named in pair.named.items() if named == value.places]
         if not literals and (edits := _add_comparison(pair, cue, value)):
             yield pair.object_to("comparison", places, "does not test for {}", edits)
@@ -43,6 +47,23 @@ def check_comparisons(pair: Comparison) -> Iterator[Conflict]:
         elif all(query.words[at] != cue.sense and _is_whole(query, at, value) for at in operators):
             edits = _compare(query, operators, cue.sense)
             yield pair.object_to("border", places, "treats the value itself otherwise than {} does", edits)
+
+
+def _check_time_ago(pair: Comparison, cue: Cue, value: Mention) -> Iterator[Conflict]:
+    """Both "before 3 days ago" and "more than 3 days ago" need a time below the one that the query works out."""
+    query = pair.query
+    is_of_time = not _OF_TIME.isdisjoint(pair.words[cue.start : cue.end])
+    sign = cue.sense if is_of_time else OPPOSITES[cue.sense]
+    span = re.compile(rf"-{re.escape(value.value)} {re.escape(pair.word(value.end))}s?")
+    edits = {}
+    for literal in query.literals:
+        if span.fullmatch(literal.text):
+            opening = next((at for at in range(literal.at, 0, -1) if query.depths[at] < query.depths[literal.at]), 0)
+            operator = opening - 2  # before the function's name
+            if query.word(operator) in OPPOSITES and query.word(operator)[0] != sign[0]:
+                edits[operator] = sign
+    if edits and not _is_denied(pair, cue):
+        yield pair.object_to("comparison", range(cue.start, cue.end), "does not test for {}", edits)
 
 
 def check_negations(pair: Comparison) -> Iterator[Conflict]:

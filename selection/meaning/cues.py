@@ -10,7 +10,7 @@ EXTREMES = {
     "low": "lowest|smallest|least|fewest|minimum|minimal|min|shortest|cheapest|lightest|tiniest|narrowest|sparsest"
     "|rarest|poorest|bottom",
     "late": "most recent(?:ly)?|last|latest|newest|final",
-    "early": "least recent(?:ly)?|first|earliest|initial",
+    "early": "least recent(?:ly)?|first|earliest|initial(?:ly)?",
     "old": "oldest|eldest",
     "young": "youngest",
 }
@@ -29,7 +29,7 @@ _PHRASES = (
     *(("extreme", sense, EXTREMES[sense]) for sense in ("late", "early", "old", "young", "high", "low")),
     ("negation", "verb", r"(?:do|doe|did|ha|have|had) not|(?:don|doesn|didn|hasn|haven|hadn) t|dont|didnt|never"),
     ("negation", "value", r"not|(?:isn|aren|wasn|weren) t|no(?! \d)|non|without|except|exclud\w+|outside"),
-    ("negation", "value", "other than|apart from|aside from|beside|neither"),
+    ("negation", "value", r"other than|apart from|aside from|beside|neither|(?:all|any\w+|every\w+) but"),
     ("aggregate", "count", "how many|(?:total )?number of|count"),
     ("aggregate", "avg", "average|avg|mean"),
     ("aggregate", "sum", "total|sum|combined|altogether"),

@@ -65,10 +65,22 @@ def check_doubtful_values(pair: Comparison) -> Iterator[Conflict]:
 
 
 def check_time_asked(pair: Comparison) -> Iterator[Conflict]:
-    """A question that begins with "when" is not answered with a key or an amount."""
-    shown, names = pair.query.read_column(pair.query.output), pair.names
-    if pair.word(0) == "when" and (shown in names.keys or names.is_number(shown)) and not names.is_time(shown):
-        yield pair.object_to("time", range(1), "shows no time for {}")
+    """A question that begins with "when" is not answered with a key or an amount, nor with a text of the rows that it
+    sorts by their time.
+    """
+    query, names = pair.query, pair.names
+    shown = query.read_column(query.output)
+    if pair.word(0) != "when" or not shown or names.is_time(shown):
+        return
+    outer = [extreme.column for extreme in query.extremes if extreme.keeps_few and not query.depths[extreme.at]]
+    times = [column for column in outer if names.is_time(column) and _table_of(column) == _table_of(shown)]
+    if times or shown in names.keys or names.is_number(shown):
+        edits = {query.output[-1]: names.write(times[0])} if times else {}
+        yield pair.object_to("time", range(1), "shows no time for {}", edits)
+
+
+def _table_of(column: str) -> str:
+    return column.rpartition(".")[0]
 
 
 def exchange_column(query: Outline, old: str, new: str) -> Edits:

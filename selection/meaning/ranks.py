@@ -20,6 +20,7 @@ _EVENT = re.compile(r"\w\w[^e]ed$")
 """A text with a name such as hired may be a time."""
 _MAY_AVERAGE = frozenset("average avg mean per typical usual".split())
 _ASKS_FOR_ROWS = frozenset("which who list name".split())
+_LEAVING_OUT = frozenset("< > != <> not except".split())
 _DISTINCT = frozenset("different distinct unique".split())
 _DOING = {"count": "counts rows", "avg": "takes an average"}
 
@@ -49,6 +50,8 @@ def check_count_of_rows(pair: Comparison) -> Iterator[Conflict]:
     query = pair.query
     ends = [cue for cue in pair.list_cues("extreme") if not _is_period(pair, cue)]
     before = {cue.end for cue in ends} | {place + 1 for place, word in enumerate(pair.words) if word == "top"}
+    if ends:  # "which three states have the most"
+        before.update(place + 1 for place, word in enumerate(pair.words) if word in ("which", "what"))
     after = {cue.start for cue in ends}
     numbers = {literal.text for literal in query.literals}
     for value in pair.values:
@@ -61,7 +64,9 @@ def check_count_of_rows(pair: Comparison) -> Iterator[Conflict]:
         if word not in ORDINALS or place in pair.in_texts or not query.extremes:
             continue
         skips = "offset" in query.words or any(query.word(literal.at - 3) == "limit" for literal in query.literals)
-        if not skips and str(ORDINALS[word]) not in numbers and len(query.extremes) <= max(1, len(ends)):
+        # As in "the highest below the highest". Without the inequality, that is the highest again.
+        nests = len(query.extremes) > max(1, len(ends)) and not _LEAVING_OUT.isdisjoint(query.words)
+        if not skips and not nests and str(ORDINALS[word]) not in numbers:
             edits = _limit(query, f"1 OFFSET {ORDINALS[word] - 1}") if pair.word(place + 1) != "to" else {}
             yield pair.object_to("rows", range(place, place + 1), "does not take the {}", edits)
 

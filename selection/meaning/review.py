@@ -13,9 +13,12 @@ from rewards.sql.probe import Probe
 from rewards.sql.schema import DatabaseSchema
 from selection.lookup import Lookup
 from selection.lookup.literals import Literal
+from selection.lookup.tree import parse_parts
 from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.cues import find_cues
-from selection.meaning.outline import Names, Outline
+from selection.meaning.outline import Names, Outline, stem
+from selection.meaning.precedents import learn_precedents
+from selection.meaning.traits import list_terms, read_traits
 from selection.meaning.usage import Usage
 from selection.wording import Wording, text_key
 
@@ -61,6 +64,7 @@ class Review:
         self._wording = Wording(task.question, " ".join([task.evidence, *self._terms.values()]))
         self._values = lookup.find_values(task)
         self._reviewed: dict[str, tuple[Outline, list[Conflict]]] = {}
+        self._departures: dict[str, list[str]] = {}
 
     @property
     def plain_task(self) -> SqlTask:
@@ -87,6 +91,14 @@ class Review:
         """None for a known query of this very question."""
         return self._review(sql)[1]
 
+    def find_departures(self, sql: str) -> Sequence[str]:
+        """Where question and query leave the ways of the known ones. None for a known query of this very question."""
+        if sql not in self._departures:
+            pair = Comparison(self._wording, self._values, self._review(sql)[0])
+            is_judged = pair.query.tokens and not self._lookup.has_line(self._task, sql)
+            self._departures[sql] = self._compare_with_known(pair) if is_judged else []
+        return self._departures[sql]
+
     def amend(self, sql: str) -> str | None:
         """The query with fewer conflicts; None if it has none, or if no change is known to end one."""
         amended = sql
@@ -107,6 +119,17 @@ class Review:
                 conflicts = [*self._usage.find_conflicts(pair), *self._check_terms(pair), *self._check_patterns(pair)]
             self._reviewed[sql] = pair.query, conflicts
         return self._reviewed[sql]
+
+    def _compare_with_known(self, pair: Comparison) -> list[str]:
+        values = pair.in_texts | {place for value in pair.values for place in value.places}
+        terms = list_terms(self._wording, values)
+        explained = {
+            *map(stem, text_key(" ".join([self._task.evidence, *self._terms])).split()),
+            *pair.query.name_stems,
+        }
+        tree = parse_parts([token.text for token in pair.query.tokens], pair.names.of_table)
+        precedents = learn_precedents(self._lookup, self._task)
+        return list(precedents.list_departures(self._wording, terms, read_traits(tree), explained))
 
     def _check_terms(self, pair: Comparison) -> Iterator[Conflict]:
         """A term needs the values of its meaning."""

@@ -16,7 +16,7 @@ from selection.meaning.cues import Cue, find_cues
 from selection.meaning.names import check_directions, check_doubtful_values, check_names, check_time_asked
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.ranks import check_aggregates, check_count_of_rows, check_extremes
-from selection.meaning.written import check_alternatives, check_exact_values, check_marks, check_ranges
+from selection.meaning.written import check_alternatives, check_dates, check_exact_values, check_marks, check_ranges
 from selection.wording import Wording
 
 CHECKS = (
@@ -34,6 +34,7 @@ CHECKS = (
     check_doubtful_values,
     check_time_asked,
     check_marks,
+    check_dates,
 )
 """In the order in which a query is amended."""
 USUAL = 0.15

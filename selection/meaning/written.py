@@ -44,12 +44,14 @@ def check_ranges(pair: Comparison) -> Iterator[Conflict]:
 
 
 def check_alternatives(pair: Comparison) -> Iterator[Conflict]:
-    """The words "in Malta or Norway" need both texts, if one column holds them."""
+    """The words "in Malta or Norway" need both texts, if one column holds them. So does "of Malta and Norway"."""
     query = pair.query
     texts = sorted((value for value in pair.values if value.kind == "text"), key=lambda value: value.start)
     for first, second in pairwise(texts):
         literals = _list_literals(pair, first) + _list_literals(pair, second)
-        if pair.words[first.end : second.start] != ["or"] or len(literals) != 1:
+        joint = pair.words[first.end : second.start]
+        is_list = joint == ["or"] or (joint == ["and"] and pair.word(first.start - 1) == "of")
+        if not is_list or len(literals) != 1:
             continue
         [literal] = literals
         stored = [value.stored.get(literal.column, "") for value in (first, second)]
@@ -64,6 +66,13 @@ def check_marks(pair: Comparison) -> Iterator[Conflict]:
     for value in pair.values:
         if _MAY_BE_THOUSANDS.fullmatch(value.written) and _list_literals(pair, value):
             yield Conflict(kind="mark", sentence=f"the query reads {value.written!r} as {float(value.value):g}")
+
+
+def check_dates(pair: Comparison) -> Iterator[Conflict]:
+    """30 February is a slip, and nobody knows for which day."""
+    for value in pair.values:
+        if value.is_impossible:
+            yield Conflict(kind="date", sentence=f"there is no day {value.written!r}")
 
 
 def _list_literals(pair: Comparison, value: Mention) -> list[Literal]:

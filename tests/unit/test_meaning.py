@@ -32,6 +32,7 @@ INSERT INTO cat VALUES ('Ann', 1, 3, '2023-01-05', 'Germany', 'fish', 1),
 CREATE TABLE trip (year INT, origin TEXT, destination TEXT);
 INSERT INTO trip VALUES (2015, 'Oslo', 'Lima'), (2021, 'Oslo', 'Bonn'), (2023, 'Lima', 'Oslo');"""
 CATS = "SELECT count(*) FROM cat"
+TWO_YEARS_AGO = "date('2024-01-01', '-2 year')"
 BY_OWNER = "SELECT sum(price) FROM sale JOIN owner ON sale.{}_id = owner.owner_id WHERE name = '{}'"
 KNOWN = [
     *(
@@ -131,6 +132,13 @@ def answer(task, lookup, pool, reply):
         ("Where did the first trip end?", "SELECT destination FROM trip WHERE year = 2021", [("Lima",)]),
         ("Which cat has the lowest weight?", "SELECT name FROM cat", [("Ann",)]),
         ("The bottom 2 cats by age", "SELECT name FROM cat ORDER BY age DESC LIMIT 1", [("Ann",), ("Kit",)]),
+        ("When did the first cat arrive?", "SELECT name FROM cat ORDER BY born LIMIT 1", [("2015-06-01",)]),
+        ("What two cats have the lowest age?", "SELECT name FROM cat ORDER BY age LIMIT 1", [("Ann",), ("Kit",)]),
+        ("How many cats eat anything but milk?", f"{CATS} WHERE last_meal = 'milk'", [(3,)]),
+        ("How many cats were born more than 2 years ago?", f"{CATS} WHERE born >= {TWO_YEARS_AGO}", [(3,)]),
+        ("How many cats were born before 2 years ago?", f"{CATS} WHERE born >= {TWO_YEARS_AGO}", [(3,)]),
+        ("How many cats were born less than 2 years ago?", f"{CATS} WHERE born < {TWO_YEARS_AGO}", [(1,)]),
+        ("The total age of cats of Peru and Norway", "SELECT sum(age) FROM cat WHERE home = 'Peru'", [(12,)]),
         ("How many trips went to Oslo?", "SELECT count(*) FROM trip WHERE origin = 'Oslo'", [(1,)]),
         ("How many cats have weight < 4?", f"{CATS} WHERE weight > 4", [(1,)]),
         ("How many cats weigh exactly 4?", f"{CATS} WHERE weight > 4", [(1,)]),
@@ -185,6 +193,18 @@ def test_a_right_query_is_left_alone_and_a_broken_one_raises_nothing(question, s
 def test_a_conflict_has_its_sentence(question, sql, said, asking, lookup, pool):
     [conflict] = open_review(asking(question), lookup, pool)[0].find_conflicts(sql)
     assert conflict.sentence.startswith(f"the query {said}")
+
+
+@pytest.mark.parametrize(("day", "said"), [("2023-02-29", ["there is no day '2023-02-29'"]), ("2024-02-29", [])])
+def test_a_day_that_no_calendar_has_is_said(day, said, asking, lookup, pool):
+    review, _ = open_review(asking(f"How many cats were born since {day}?"), lookup, pool)
+    assert [conflict.sentence for conflict in review.find_conflicts(f"{CATS} WHERE born >= '{day}'")] == said
+
+
+def test_the_highest_among_the_highest_is_not_the_second(asking, lookup, pool):
+    review, _ = open_review(asking("The second highest age"), lookup, pool)
+    nested = "SELECT max(age) FROM cat WHERE age {} (SELECT max(age) FROM cat)"
+    assert [len(review.find_conflicts(nested.format(sign))) for sign in "=<"] == [1, 0]
 
 
 def test_a_conflict_that_the_users_own_queries_have_is_none(asking, lookup, pool):
