@@ -122,7 +122,7 @@ def _models(to: ArgumentParser) -> None:
     get.add_argument("--revision", help="branch, tag or commit on the hub")
     starter = verbs.add_parser("starter", help="keep what a run has learned as small adapters, for model.starter")
     starter.add_argument("run", metavar="RUN", help="a run, or the folder of its model")
-    starter.add_argument("--base", required=True, help="the published model: a choice of model=, or a name on the hub")
+    starter.add_argument("--base", required=True, help="its start: a choice of model=, or a name on the hub")
     starter.add_argument("--credit", required=True, help="the training data and its licence, which the file keeps")
     starter.add_argument("--to", required=True, metavar="FILE", type=Path, help="the new safetensors file")
 

@@ -18,6 +18,8 @@ from rollout.models.summed import COLUMNS, DOWN, MOST_RANK, ROWS, UP
 
 MOST_BYTES = 29_500_000
 """Of all adapters together."""
+MOST_ADDED_BYTES = 8_000_000
+"""The same over a model that comes with Quorum, from which a later stage differs far less."""
 
 
 def write_starter(trained: str, base: PretrainedModel, file: Path, *, credit: str) -> str:
@@ -28,13 +30,15 @@ def write_starter(trained: str, base: PretrainedModel, file: Path, *, credit: st
     if carried is None:
         raise QuorumError(f"{trained} carries no {CARRIED}: name a run of Quorum")
     changes = _changes(_load(tuned), _load(published))
-    adapters, share = _make_adapters({name: change for name, change in changes.items() if change.ndim == 2})
+    matrices = {name: change for name, change in changes.items() if change.ndim == 2}
+    adapters, share = _make_adapters(matrices, MOST_ADDED_BYTES if base.starter else MOST_BYTES)
     about = About(
         base=base.path,
         revision=base.revision or published.name,
         weights=weights_digest(published),
         carried=carried.model_dump_json(indent=1) + "\n",
         credit=credit,
+        over=base.starter or "",
     )
     content = save({name: tensor.contiguous() for name, tensor in adapters.items()}, about.model_dump())
     try:
@@ -48,10 +52,10 @@ def write_starter(trained: str, base: PretrainedModel, file: Path, *, credit: st
     )
 
 
-def _make_adapters(changes: dict[str, torch.Tensor]) -> tuple[dict[str, torch.Tensor], float]:
+def _make_adapters(changes: dict[str, torch.Tensor], most_bytes: int) -> tuple[dict[str, torch.Tensor], float]:
     """The tensors of the file, and the share of the squared change that they hold."""
     decomposed = {name: torch.linalg.svd(change, full_matrices=False) for name, change in changes.items()}
-    ranks = _choose_ranks({name: sizes for name, (_, sizes, _) in decomposed.items()}, changes)
+    ranks = _choose_ranks({name: sizes for name, (_, sizes, _) in decomposed.items()}, changes, most_bytes)
     adapters, lost = dict[str, torch.Tensor](), 0.0
     for name, (left, sizes, right) in decomposed.items():
         rank = ranks[name]
@@ -63,10 +67,12 @@ def _make_adapters(changes: dict[str, torch.Tensor]) -> tuple[dict[str, torch.Te
     return adapters, 1 - lost / sum(float(change.square().sum()) for change in changes.values())
 
 
-def _choose_ranks(singular_values: dict[str, torch.Tensor], changes: dict[str, torch.Tensor]) -> dict[str, int]:
+def _choose_ranks(
+    singular_values: dict[str, torch.Tensor], changes: dict[str, torch.Tensor], most_bytes: int
+) -> dict[str, int]:
     """Every matrix gets one direction, and the other bytes go to those with the largest squared change for a byte."""
     rank_bytes = {name: sum(change.shape) for name, change in changes.items()}
-    free_bytes = MOST_BYTES - (1 + torch.float32.itemsize) * sum(rank_bytes.values())
+    free_bytes = most_bytes - (1 + torch.float32.itemsize) * sum(rank_bytes.values())
     directions = [
         (size**2 / rank_bytes[name], name)
         for name, sizes in singular_values.items()

@@ -25,7 +25,7 @@ from conf.errors import QuorumError
 from conf.options import FOLDER as CONF
 from operate.jobs.client import ARGUMENTS, CODE, FOLDER, JobsClient, JobsUnavailable, JobUnknown
 from records.index.register import CODE_VERSION, JOB_ID, code_version
-from rollout.models.starter import SHIPPED, starter_file
+from rollout.models.starter import SHIPPED, list_starter_files, starter_file
 
 SUFFIXES = (".py", ".c", ".h", ".yaml", ".j2", ".css", ".js")
 """Of the modules, and of the files that they read."""
@@ -56,7 +56,7 @@ def source_files(root: Path, module: str = "trainer") -> list[Path]:
 
 def stage(root: Path, folder: Path, module: str = "trainer", starter: str | None = None) -> int:
     """Copies the source into the empty `folder`, and the adapters of model.starter if they come with Quorum. Returns
-    the size in bytes. Raises PackageTooLarge.
+    the size in bytes. Raises PackageTooLarge, StarterUnfit.
     """
     files = source_files(root, module)
     sizes = {file: (root / file).stat().st_size for file in files}
@@ -67,9 +67,12 @@ def stage(root: Path, folder: Path, module: str = "trainer", starter: str | None
             f"the source to send has {total / 2**20:.0f} MiB, the limit is {MAX_BYTES / 2**20:.0f}: "
             f"the largest file is {largest} with {sizes[largest] / 2**20:.0f} MiB"
         )
-    if starter is not None and (adapters := starter_file(starter)).parent == SHIPPED:
-        files.append(adapters.relative_to(SHIPPED.parents[2]))
-        total += adapters.stat().st_size
+    # A file that only the cluster has cannot be read here.
+    is_here = starter is not None and starter_file(starter).is_file()
+    for adapters in list_starter_files(starter) if starter and is_here else ():
+        if adapters.parent == SHIPPED:
+            files.append(adapters.relative_to(SHIPPED.parents[2]))
+            total += adapters.stat().st_size
     for file in files:
         (folder / file).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(root / file, folder / file)

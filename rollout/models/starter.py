@@ -2,8 +2,9 @@
 
 A file of adapters is a safetensors file. For each changed matrix NAME it has NAME.up and NAME.down, whose product is
 added. If they are int8, it is multiplied by NAME.row_scales and NAME.column_scales first. The metadata name the base,
-the digest of the base's weights, and the settings that the model carries. The sum is written once, into a cache beside
-that of the model hub.
+the digest of the base's weights, and the settings that the model carries. If the base is a model that comes with
+Quorum, they also name its adapters, which are added first. The sum is written once, into a cache beside that of the
+model hub.
 """
 
 import hashlib
@@ -44,6 +45,8 @@ class About(BaseModel):
     """The text of quorum.json."""
     credit: str
     """The data that they were trained on, and its licence."""
+    over: str = ""
+    """The adapters that come with Quorum and are a part of the base's weights; '' for published weights."""
 
 
 def starter_file(starter: str) -> Path:
@@ -70,12 +73,22 @@ def read_about(starter: str) -> About:
         ) from error
 
 
+def list_starter_files(starter: str) -> list[Path]:
+    """All that are added to the published weights, in their order. Raises StarterUnfit."""
+    over = read_about(starter).over
+    if over and starter_file(over).parent != SHIPPED:
+        raise StarterUnfit(f"model.starter={starter} needs the adapters {over}, which this Quorum lacks: upgrade it")
+    return [*(list_starter_files(over) if over else ()), starter_file(starter)]
+
+
 def apply_starter(starter: str, base: Path, digest: str, *, name: str, carried_file: str) -> Path:
     """The folder of the model `base` with the adapters added, in float32. `digest` is that of its weights, and `name`
     what the user calls it. The first call takes some seconds. Raises StarterUnfit.
     """
-    about, file = read_about(starter), starter_file(starter)
-    if about.weights != digest:
+    about, files = read_about(starter), list_starter_files(starter)
+    if about.weights == digest:
+        files = files[-1:]
+    elif read_about(str(files[0])).weights != digest:
         raise StarterUnfit(
             f"model.starter={starter} was made for {about.base} at revision {about.revision}, and model.path={name} "
             "has other weights: choose that model, or set model.starter=null"
@@ -84,12 +97,12 @@ def apply_starter(starter: str, base: Path, digest: str, *, name: str, carried_f
 
     try:
         cache = cached_assets_path("quorum", "models", "starters")
-        folder = cache / hashlib.sha256(file.read_bytes()).hexdigest()[:20]
+        folder = cache / hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()[:20]
         if not folder.is_dir():
             logger.info(f"adding the starter adapters to {about.base}, once")
             with tempfile.TemporaryDirectory(prefix=".adding-", dir=cache) as place:
                 scratch = Path(place, "model")
-                _write_sum(file, base, scratch)
+                _write_sum(files, base, scratch)
                 (scratch / carried_file).write_text(about.carried, encoding="utf-8")
                 publish(scratch, folder)
     except OSError as error:
@@ -99,15 +112,15 @@ def apply_starter(starter: str, base: Path, digest: str, *, name: str, carried_f
     return folder
 
 
-def _write_sum(file: Path, base: Path, folder: Path) -> None:
+def _write_sum(files: list[Path], base: Path, folder: Path) -> None:
     """Raises OSError, StarterUnfit."""
     from rollout.models.summed import AdapterDamaged, write_sum  # it imports numpy
 
     folder.mkdir()
     try:
-        write_sum(file, base, folder / "model.safetensors")
+        write_sum(files, base, folder / "model.safetensors")
     except AdapterDamaged as error:
-        raise StarterUnfit(f"{file} is damaged, since {error}: get it again") from error
+        raise StarterUnfit(f"{files[-1]} is damaged, since {error}: get it again") from error
     (folder / "model.safetensors").chmod(0o644)
     for name in ("generation_config.json", *tokenizer_files(base)):
         if (base / name).is_file():

@@ -5,7 +5,7 @@ It holds one tensor at a time and needs no torch, so a user's first answer does 
 
 import json
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -44,18 +44,22 @@ class _Stored:
         return bits.view(np.float32).reshape(self.shape)
 
 
-def write_sum(adapters: Path, base: Path, file: Path) -> None:
-    """Writes the weights of the folder `base` to `file`. Raises AdapterDamaged, ModelFolderMissing and OSError."""
-    weights, factors = _list_tensors(sorted(base.glob("*.safetensors"))), _list_tensors([adapters])
-    adapted = {name.rpartition(".")[0] or name for name in factors}
-    if unknown := sorted(adapted - weights.keys()):
+def write_sum(adapters: Sequence[Path], base: Path, file: Path) -> None:
+    """Writes the weights of the folder `base` to `file`, with the adapters of each file added in turn. Raises
+    AdapterDamaged, ModelFolderMissing and OSError.
+    """
+    weights = _list_tensors(sorted(base.glob("*.safetensors")))
+    stages = [_list_tensors([one]) for one in adapters]
+    adapted = [{name.rpartition(".")[0] or name for name in factors} for factors in stages]
+    if unknown := sorted(name for names in adapted for name in names - weights.keys()):
         raise AdapterDamaged(f"its adapter of {unknown[0]} fits no matrix")
     with file.open("wb") as opened:
         opened.write(_format_header(weights.values()))
         for name, stored in weights.items():
             values = stored.read()
-            if name in adapted:
-                _add_product(values, name, factors)
+            for factors, names in zip(stages, adapted, strict=True):
+                if name in names:
+                    _add_product(values, name, factors)
             values.tofile(opened)
 
 
