@@ -10,7 +10,7 @@ from typing import Literal, Self, TypeAlias
 from conf.arguments import LONGEST_TIMEOUT_S
 from conf.errors import ConfigError
 from conf.server_address import SERVERS, refuse_server_address
-from conf.shipped import SHIPPED
+from conf.shipped import ANSWERING
 from quorum._child import Holder
 from quorum._settings import plain_value, working_directory
 from quorum.results import Answer, NoAnswer, Run
@@ -98,7 +98,7 @@ class Model:
 
 
 def load(
-    model: Place | Run = SHIPPED[0],
+    model: Place | Run = ANSWERING,
     *,
     checkpoint: str | int | None = None,
     name: str | None = None,

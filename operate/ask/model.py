@@ -19,7 +19,7 @@ from conf.schema.endpoint import EndpointConfig
 from conf.schema.learner import PretrainedModel
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
-from conf.shipped import SHIPPED, is_shipped
+from conf.shipped import ANSWERING, is_shipped
 from conf.terminal import say
 from operate.ask.endpoint import open_endpoint, read_fallback
 from operate.ask.project import find_named_project, read_project_data
@@ -169,7 +169,7 @@ def choose_source(named: str | None, *, has_database: bool) -> str:
         return named
     if not has_database:
         raise ConfigError("a project is required, or a database with --db FILE")
-    return SHIPPED[0]
+    return ANSWERING
 
 
 def open_named(arguments: Namespace, *, served: bool = False) -> AskedModel:

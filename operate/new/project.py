@@ -17,7 +17,7 @@ from conf.load import load
 from conf.own_files import HERE, read_command_line
 from conf.paths import absolute, plain_path, split_checkpoint
 from conf.schema.root import TrainConfig
-from conf.shipped import EXPERIMENTS, SHIPPED, is_shipped
+from conf.shipped import EXPERIMENTS, START, is_shipped
 from curation.folders import write_lines
 from curation.grow.checks import Grown
 from operate.new.questions import Problem, Usable
@@ -149,7 +149,7 @@ class Project:
     def shipped(self) -> str | None:
         """The model, if it comes with Quorum."""
         if self.model is None:
-            return SHIPPED[0]
+            return START
         return self.model if is_shipped(self.model) else None
 
     def name_experiment(self, recipe: Recipe) -> str:

@@ -236,6 +236,12 @@ def test_a_training_gets_the_starter_adapters_that_it_names(tmp_path):
     assert (tmp_path / "package/rollout/models/starters/smollm2_135m.safetensors").is_file()
 
 
+def test_a_job_also_gets_the_adapters_beneath_those_that_it_names(tmp_path):
+    stage(ROOT, tmp_path, "trainer", "smollm2_135m_grpo")
+    sent = {file.stem for file in tmp_path.glob("rollout/models/starters/*.safetensors")}
+    assert sent == {"smollm2_135m_grpo", "smollm2_135m_v2"}
+
+
 def test_a_forgotten_large_file_is_named(tmp_path):
     (tmp_path / "trainer").mkdir()
     (tmp_path / "trainer" / "__init__.py").touch()

@@ -14,11 +14,11 @@ from conf.load import load
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
-from conf.shipped import EXPERIMENTS
+from conf.shipped import ANSWERING, EXPERIMENTS, START
 from operate.ask.__main__ import _tell_model_from_question
 from operate.ask.model import choose_source, open_model
 from operate.models import main
-from operate.starter import _make_adapters
+from operate.starter import _make_adapters, write_starter
 from records.carried import Carried, read_carried, write_carried
 from records.model_folder import model_folder, read_choice
 from rollout.models.starter import StarterUnfit, read_about, starter_file
@@ -61,6 +61,38 @@ def test_the_base_with_its_adapters_is_the_trained_model_and_carries_its_prompt(
     assert read_carried(folder) == CARRIED
 
 
+@pytest.fixture
+def stacked(made, tmp_path, monkeypatch):
+    """The weights of a later stage, and its adapters over those of `made`, as if these came with Quorum."""
+    base, _, file = made
+    monkeypatch.setattr("rollout.models.starter.SHIPPED", file.parent)
+    start = PretrainedModel(path=base, starter=file.stem)
+    later = {name: one + 0.25 for name, one in load_file(model_folder(start) / "model.safetensors").items()}
+    write_model(tmp_path / "later", later)
+    write_carried(tmp_path / "later", CARRIED)
+    (tmp_path / "own").mkdir()
+    write_starter(str(tmp_path / "later"), start, tmp_path / "own/later.safetensors", credit="dogs")
+    return start, later, str(tmp_path / "own/later.safetensors")
+
+
+def test_adapters_over_a_shipped_model_give_the_same_bits_from_it_and_from_its_base(stacked):
+    start, later, file = stacked
+    folders = [
+        model_folder(PretrainedModel(path=path, starter=file)) for path in (start.path, str(model_folder(start)))
+    ]
+    at_once, in_turn = (load_file(folder / "model.safetensors") for folder in folders)
+    assert folders[0] != folders[1]
+    assert all(at_once[name].equal(in_turn[name]) for name in later)
+    assert all(torch.allclose(at_once[name], later[name], atol=0.005) for name in later)
+
+
+def test_adapters_over_ones_that_this_release_lacks_are_refused(stacked, made):
+    start, _, file = stacked
+    made[2].unlink()
+    with pytest.raises(StarterUnfit, match="needs the adapters starter, which this Quorum lacks"):
+        model_folder(PretrainedModel(path=start.path, starter=file))
+
+
 def test_adapters_of_other_weights_get_one_sentence(made, tmp_path):
     with pytest.raises(StarterUnfit, match=r"^model.starter=\S+ was made for .* or set model.starter=null$"):
         model_folder(PretrainedModel(path=str(tmp_path / "tuned"), starter=str(made[2])))
@@ -83,7 +115,7 @@ def test_damaged_adapters_are_refused_before_a_model_is_fetched(damage, told, ma
 
 @pytest.mark.parametrize(("name", "experiment"), EXPERIMENTS.items())
 def test_the_shipped_adapters_are_small_credited_and_made_for_their_recipe(name, experiment):
-    config = load(TrainConfig, "train", [f"experiment={experiment}", "data.train=not-read"])
+    config = load(TrainConfig, "train", [f"experiment={experiment}", f"model={name}", "data.train=not-read"])
     assert config.model == read_choice(name)
     about = read_about(config.model.starter)
     assert (about.base, about.revision) == (config.model.path, config.model.revision)
@@ -94,16 +126,24 @@ def test_the_shipped_adapters_are_small_credited_and_made_for_their_recipe(name,
     assert prompt.model_copy(update={"selector": None}) == config.prompt
 
 
-def test_the_first_starter_keeps_its_weights():
-    digest = hashlib.sha256(starter_file("smollm2_135m").read_bytes()).hexdigest()
-    assert digest.startswith("d2c73130f40ee8175e08")
+@pytest.mark.parametrize(
+    ("starter", "digest"), [("smollm2_135m", "d2c73130f40ee8175e08"), ("smollm2_135m_v2", "2ba798a6f77bbdd0acae")]
+)
+def test_a_starter_on_which_projects_or_other_adapters_rest_keeps_its_weights(starter, digest):
+    assert hashlib.sha256(starter_file(starter).read_bytes()).hexdigest().startswith(digest)
 
 
-def test_the_bytes_go_to_the_matrix_that_has_changed_most(monkeypatch):
+def test_the_model_that_answers_is_the_start_of_projects_after_our_grpo_recipe():
+    config = load(TrainConfig, "train", ["experiment=starter_grpo", "data.train=not-read"])
+    assert config.model == read_choice(START)
+    assert read_about(read_choice(ANSWERING).starter).over == config.model.starter
+    assert config.pipeline.steps * config.pipeline.prompts_per_step * config.rollout.group_size == 51_200
+
+
+def test_the_bytes_go_to_the_matrix_that_has_changed_most():
     draw = torch.Generator().manual_seed(0)
     changes = {"much": torch.randn(40, 24, generator=draw), "little": torch.randn(40, 24, generator=draw) / 100}
-    monkeypatch.setattr("operate.starter.MOST_BYTES", 20 * 64)
-    adapters, share = _make_adapters(changes)
+    adapters, share = _make_adapters(changes, 20 * 64)
     assert sum(tensor.nbytes for tensor in adapters.values()) == 20 * 64
     assert (adapters["much.up"].shape[1], adapters["little.up"].shape[1]) == (11, 1)
     squares = torch.linalg.svdvals(changes["much"]).square()
@@ -117,7 +157,7 @@ def test_a_sum_of_whole_numbers_is_exact_at_the_highest_rank(tmp_path):
     write_model(tmp_path / "base", {"matrix": torch.zeros(16, 24)})
     factors = {UP: up.to(torch.int8), DOWN: down.to(torch.int8), ROWS: rows, COLUMNS: columns}
     save_file({f"matrix{part}": tensor for part, tensor in factors.items()}, tmp_path / "adapters.safetensors")
-    write_sum(tmp_path / "adapters.safetensors", tmp_path / "base", tmp_path / "sum.safetensors")
+    write_sum([tmp_path / "adapters.safetensors"], tmp_path / "base", tmp_path / "sum.safetensors")
     assert torch.equal(load_file(tmp_path / "sum.safetensors")["matrix"], (up @ down).float() * rows * columns)
 
 
@@ -127,7 +167,7 @@ def test_the_sum_has_the_same_bits_on_every_processor(tmp_path):
     up, down = (torch.randn(*shape, generator=draw).bfloat16() for shape in ((192, 68), (68, 576)))
     write_model(tmp_path / "base", base)
     save_file({"matrix.up": up, "matrix.down": down}, tmp_path / "adapters.safetensors")
-    write_sum(tmp_path / "adapters.safetensors", tmp_path / "base", tmp_path / "sum.safetensors")
+    write_sum([tmp_path / "adapters.safetensors"], tmp_path / "base", tmp_path / "sum.safetensors")
     product = torch.zeros(192, 576)
     for rank in range(68):
         product += torch.outer(up[:, rank].float(), down[rank].float())
@@ -139,9 +179,9 @@ def test_the_sum_has_the_same_bits_on_every_processor(tmp_path):
 @pytest.mark.parametrize(
     ("words", "model", "question"),
     [
-        (["--db", "shop.sqlite", "How many lamps cost 3/4?"], "smollm2_135m_sql_v2", "How many lamps cost 3/4?"),
-        (["lamps?", "--table", "shop.csv"], "smollm2_135m_sql_v2", "lamps?"),
-        (["--db", "shop.sqlite", "--questions", "asked.txt"], "smollm2_135m_sql_v2", None),
+        (["--db", "shop.sqlite", "How many lamps cost 3/4?"], "smollm2_135m_sql_grpo", "How many lamps cost 3/4?"),
+        (["lamps?", "--table", "shop.csv"], "smollm2_135m_sql_grpo", "lamps?"),
+        (["--db", "shop.sqlite", "--questions", "asked.txt"], "smollm2_135m_sql_grpo", None),
         (["mine", "--db", "shop.sqlite", "--questions", "asked.txt"], "mine", None),
         (["mine", "--db", "shop.sqlite", "lamps?"], "mine", "lamps?"),
         (["runs/typo", "--db", "shop.sqlite"], "runs/typo", None),
