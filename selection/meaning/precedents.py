@@ -37,7 +37,7 @@ class Example(NamedTuple):
 class _Habit(NamedTuple):
     """Of the queries of the known questions with one term."""
 
-    count: int
+    size: int
     outputs: frozenset[frozenset[str]]
     sorts: Counter[tuple[frozenset[str], frozenset[str]]]
     """Each output with the tables that were read for it."""
@@ -47,7 +47,7 @@ class _Habit(NamedTuple):
     def is_closed(self) -> bool:
         """The sorts that were seen once stand for those that were not seen (Good and Turing)."""
         seen_once = sum(count == 1 for count in self.sorts.values())
-        return (seen_once + 0.5) / (self.count + 1) < CLOSED
+        return (seen_once + 0.5) / (self.size + 1) < CLOSED
 
 
 class Precedents:
@@ -72,7 +72,7 @@ class Precedents:
         told: set[int] = set()
         for term, places in sorted(terms.items(), key=lambda item: len(item[1])):
             habit = self._habit_of(term)
-            if habit.count < FEW and term.text in explained:
+            if habit.size < FEW and term.text in explained:
                 continue
             if told.isdisjoint(places) and _is_against(term, habit, query):
                 told.update(places)
@@ -89,7 +89,7 @@ class Precedents:
     def _find_habit(self, term: Term) -> _Habit:
         queries = self._by_term.get(term, [])
         return _Habit(
-            count=len(queries),
+            size=len(queries),
             outputs=frozenset(query.output for query in queries),
             sorts=Counter((query.output, query.tables) for query in queries),
             always=frozenset.intersection(*(query.parts for query in queries)) if queries else frozenset(),
@@ -115,7 +115,7 @@ def _is_against(term: Term, habit: _Habit, query: Traits) -> bool:
         return True
     if term.kind == "pair":
         return False
-    if term.kind == "word" and habit.count >= FEW:
+    if term.kind == "word" and habit.size >= FEW:
         return not habit.always <= query.parts
     return query.output not in habit.outputs
 

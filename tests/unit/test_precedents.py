@@ -12,6 +12,9 @@ from rewards.sql.query import Query
 from selection.confidence.chance import estimate_chance
 from selection.confidence.doubts import find_doubts
 from selection.lookup import KnownQuestion, Lookup
+from selection.meaning.precedents import Example, Precedents
+from selection.meaning.traits import Traits, list_terms
+from selection.wording import Wording
 from tests.kennel import write_kennel
 
 WARDS = """CREATE TABLE dose (ward TEXT, drug TEXT, route TEXT, given TEXT, amount INT);
@@ -100,3 +103,16 @@ def test_a_value_that_the_query_leaves_out_is_never_sure(doubt):
     doubts = doubt("How much did Oak get in 2024?", TOTAL)
     assert doubts.missed == ("2024",)
     assert chance(replace(doubts, departures=())) == 0.85
+
+
+@pytest.mark.parametrize(("copies", "said"), [(15, ["no known question with 'dose of' has such a query"]), (5, [])])
+def test_a_pair_of_words_counts_once_it_has_often_come_with_the_same_few_queries(copies, said):
+    def example(question, shown):
+        output, tables = frozenset({shown}), frozenset({"dose"})
+        return Example(frozenset(list_terms(Wording(question), ())), Traits(output, tables, tables))
+
+    lines = [example("the dose of it", "amount"), example("the dose of it", "sum")] * copies
+    drug = example("dose by name of it", "drug")
+    wording = Wording("the dose of it")
+    departures = Precedents([*lines, drug, drug]).list_departures(wording, list_terms(wording, ()), drug.traits, ())
+    assert list(departures) == said
