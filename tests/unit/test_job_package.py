@@ -1,57 +1,57 @@
-"""A job is sent all that it can import."""
+"""Which files a submitted job is sent."""
 
-import json
-from functools import cache
+import tomllib
 from pathlib import Path
 
-import grimp
 import pytest
 
-from conf import PACKAGES
-from conf.errors import ConfigError
-from conf.load import load
-from conf.schema.root import TrainConfig
-from operate.jobs import improve, submit
-from operate.jobs.__main__ import resubmit
-from operate.jobs.client import JobInfo, JobsClient
 from operate.jobs.settings import KINDS, prepare
-from operate.jobs.submit import source_files
+from operate.jobs.submit import (
+    MAX_BYTES,
+    PackageTooLarge,
+    source_files,
+    stage,
+)
 
 ROOT = Path(__file__).resolve().parents[2]
-OWN = ["data.train=a.jsonl", "data.heldout=b.jsonl"]
 
 
-@cache
-def read_graph() -> grimp.ImportGraph:
-    return grimp.build_graph(*PACKAGES, cache_dir=None)
+def test_the_package_is_source_alone(tmp_path):
+    size = stage(ROOT, tmp_path / "package")
+    files = {
+        str(file.relative_to(tmp_path / "package")) for file in (tmp_path / "package").rglob("*") if file.is_file()
+    }
+    assert {"trainer/__main__.py", "conf/train.yaml", "rollout/cpu/decoder.c", "rollout/cpu/vectors.h"} <= files
+    installed = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["setuptools"]["package-data"]["*"]
+    assert {Path(file).suffix for file in files} == {".py", *(Path(pattern).suffix for pattern in installed)}
+    assert not [file for file in files if "__pycache__" in file or file.startswith(("runs", "tests", ".venv"))]
+    assert size == sum((ROOT / file).stat().st_size for file in files)
 
 
-@pytest.mark.parametrize("job", [*(kind.module for kind in KINDS.values()), improve.MODULE])
-def test_a_job_is_sent_every_module_that_its_modules_import(job):
-    files, graph = source_files(ROOT, job), read_graph()
-    sent = {".".join(file.with_suffix("").parts).removesuffix(".__init__") for file in files if file.suffix == ".py"}
-    assert {job, "conf.startup.sitecustomize", "rewards.sql.sqlite.sandbox.main", "rollout.models.convert"} <= sent
-    imported = {other for module in sent for other in graph.find_modules_directly_imported_by(module)}
-    assert imported - sent == set()
-    assert sent.isdisjoint({"measure", "quorum"})
+def test_a_job_gets_only_the_package_of_its_kind(tmp_path):
+    stage(ROOT, tmp_path, "benchmarks.spider")
+    assert (tmp_path / "benchmarks" / "spider.py").is_file()
+    assert not (tmp_path / "trainer").exists()
+    assert not [file for file in source_files(ROOT, "trainer") if file.parts[0] == "benchmarks"]
 
 
-@pytest.mark.parametrize("flag", ["--multirun", "-m"])
-def test_no_job_is_a_sweep(tmp_path, flag):
-    with pytest.raises(ConfigError):
-        prepare(KINDS["train",], ["experiment=quickstart", flag], tmp_path)
+def test_a_training_gets_the_starter_adapters_that_it_names(tmp_path):
+    settings = prepare(KINDS["train",], ["experiment=one_database", "data.train=a", "data.heldout=b"], tmp_path)
+    stage(ROOT, tmp_path / "package", "trainer", settings.starter)
+    assert (tmp_path / "package/rollout/models/starters/smollm2_135m.safetensors").is_file()
 
 
-def test_a_benchmark_of_the_shipped_model_is_sent_its_adapters(tmp_path):
-    settings = prepare(KINDS["bench", "demo"], ["model.path=smollm2_135m_sql", "output=out"], tmp_path)
-    assert settings.starter == "smollm2_135m"
+def test_a_job_also_gets_the_adapters_beneath_those_that_it_names(tmp_path):
+    stage(ROOT, tmp_path, "trainer", "smollm2_135m_grpo")
+    sent = {file.stem for file in tmp_path.glob("rollout/models/starters/*.safetensors")}
+    assert sent == {"smollm2_135m_grpo", "smollm2_135m_v2"}
 
 
-def test_a_resumed_job_gets_its_starter_again(monkeypatch):
-    given = {}
-    monkeypatch.setattr(submit, "submit", lambda address, **keywords: given.update(keywords))
-    arguments = json.dumps(["python", "trainer", "experiment=one_database", *OWN])
-    metadata = {"quorum_arguments": arguments, "quorum_folder": "/runs/x"}
-    job = JobInfo(id="x", status="FAILED", entrypoint="e", message="", metadata=metadata, started_s=None, ended_s=None)
-    resubmit(JobsClient("http://127.0.0.1:9"), job)
-    assert given["starter"] == load(TrainConfig, "train", ["experiment=one_database", *OWN]).model.starter is not None
+def test_a_forgotten_large_file_is_named(tmp_path):
+    (tmp_path / "trainer").mkdir()
+    (tmp_path / "trainer" / "__init__.py").touch()
+    with (tmp_path / "trainer" / "dump.yaml").open("wb") as file:
+        file.truncate(MAX_BYTES + 1)
+    assert source_files(tmp_path) == [Path("trainer/__init__.py"), Path("trainer/dump.yaml")]
+    with pytest.raises(PackageTooLarge, match=r"the largest file is trainer/dump\.yaml"):
+        stage(tmp_path, tmp_path / "package")
