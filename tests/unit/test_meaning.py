@@ -201,6 +201,13 @@ def test_a_day_that_no_calendar_has_is_said(day, said, asking, lookup, pool):
     assert [conflict.sentence for conflict in review.find_conflicts(f"{CATS} WHERE born >= '{day}'")] == said
 
 
+def test_a_day_that_no_calendar_has_is_not_verified(asking, pool):
+    since = CATS + " WHERE born >= '{}'"
+    lookup = Lookup([KnownQuestion("How many cats since 2021-06-17?", since.format("2021-06-17"))], pool=pool)
+    assert lookup.verify(asking("How many cats since 2022-02-28?")).sql == since.format("2022-02-28")
+    assert lookup.verify(asking("How many cats since 2022-02-30?")) is None
+
+
 def test_the_highest_among_the_highest_is_not_the_second(asking, lookup, pool):
     review, _ = open_review(asking("The second highest age"), lookup, pool)
     nested = "SELECT max(age) FROM cat WHERE age {} (SELECT max(age) FROM cat)"

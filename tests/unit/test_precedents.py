@@ -93,6 +93,17 @@ def test_a_near_miss_has_no_precedent_and_is_not_sure(question, sql, said, doubt
     assert chance(doubts) <= 0.85
 
 
+def test_a_known_word_needs_a_precedent_as_what_is_sought():
+    drug = Traits(frozenset({"drug"}), frozenset({"dose"}), frozenset({"dose"}))
+    precedents = Precedents([Example(frozenset(list_terms(Wording("What drug was the first dose?"), ())), drug)])
+
+    def depart(question):
+        return list(precedents.list_departures(Wording(question), list_terms(Wording(question), ()), drug, ()))
+
+    assert depart("What was the first drug dose?") == []
+    assert depart("What dose was the first drug?") == ["no known question with 'What dose' has such a query"]
+
+
 def test_the_evidence_explains_a_new_word(doubt):
     question = "How much did Oak ingest?"
     assert doubt(question, TOTAL).departures

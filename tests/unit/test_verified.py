@@ -92,7 +92,6 @@ def test_anything_else_is_not_verified(question, lookup, asking):
         ("Percent over 100?", "SELECT 100.0 * avg(age > 100) FROM dog", "Percent over 30?"),
         ("Dogs over 30?", "SELECT name FROM dog WHERE age > 30", "Dogs over .5?"),
         ("How old is Rex?", AGE.format("Rex"), "How old is Aces?"),
-        ("Litters since 2021-06-17?", "SELECT 1 FROM litter WHERE born >= '2021-06-17'", "Litters since 2022-02-30?"),
         ("Litters on 03/06/2021?", "SELECT 1 FROM litter WHERE born = '03/06/2021'", "Litters on 4/6/2021?"),
     ],
 )
