@@ -64,7 +64,6 @@ class Review:
         self._wording = Wording(task.question, " ".join([task.evidence, *self._terms.values()]))
         self._values = lookup.find_values(task)
         self._reviewed: dict[str, tuple[Outline, list[Conflict]]] = {}
-        self._departures: dict[str, list[str]] = {}
 
     @property
     def plain_task(self) -> SqlTask:
@@ -93,11 +92,10 @@ class Review:
 
     def find_departures(self, sql: str) -> Sequence[str]:
         """Where question and query leave the ways of the known ones. None for a known query of this very question."""
-        if sql not in self._departures:
-            pair = Comparison(self._wording, self._values, self._review(sql)[0])
-            is_judged = pair.query.tokens and not self._lookup.has_line(self._task, sql)
-            self._departures[sql] = self._compare_with_known(pair) if is_judged else []
-        return self._departures[sql]
+        query, _ = self._review(sql)
+        if not query.tokens or self._lookup.has_line(self._task, sql):
+            return []
+        return self._compare_with_known(Comparison(self._wording, self._values, query))
 
     def amend(self, sql: str) -> str | None:
         """The query with fewer conflicts; None if it has none, or if no change is known to end one."""
