@@ -176,6 +176,18 @@ def test_kept_lower_outputs_change_no_gradient(room: int, reentrant: bool | None
     assert lower.computed - before in {1000: [0], 30: range(1, whole), 0: [whole]}[room]
 
 
+@needs_kernels
+@pytest.mark.parametrize(("longest", "walks"), [(1024, SHAPE["num_hidden_layers"]), (5, 0)])
+def test_short_sequences_in_bfloat16_walk_the_tree_and_keep_their_gradients(longest, walks, monkeypatch) -> None:
+    policy, (batch,) = make_policy(make_model()), packed(make_examples(3), "shared_prefix", budget=1000)
+    expected = take_gradients(policy.language_model, policy(batch)[0].sum())
+    monkeypatch.setattr("trainer.learner.fused.LONGEST_WIDENED", longest)
+    with torch.profiler.profile() as profile, torch.autocast("cpu", torch.bfloat16):
+        loss = policy(batch)[0].sum()
+    assert sum(event.name == "RotaryTreeAttention" for event in profile.events()) == walks
+    assert_near(take_gradients(policy.language_model, loss), expected, 0.05)
+
+
 def test_kept_lower_outputs_serve_bfloat16() -> None:
     model = make_model()
     freeze(model, ("embeddings", "mlp"), 2)

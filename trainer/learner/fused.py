@@ -22,10 +22,13 @@ from transformers.models.qwen2.modeling_qwen2 import Qwen2Attention, Qwen2MLP, Q
 
 from trainer.learner import kernels
 from trainer.learner.attention.tree import RotaryTreeAttention
+from trainer.learner.packing import PrefixLayout
 
 NORMS = (Qwen2RMSNorm, LlamaRMSNorm)
 ATTENTIONS = (Qwen2Attention, LlamaAttention)
 MLPS = (Qwen2MLP, LlamaMLP)
+LONGEST_WIDENED = 1024
+"""For sequences of up to so many tokens, the C function's attention in float32 is faster than torch's in bfloat16."""
 
 
 @cache
@@ -88,9 +91,10 @@ class AttentionByHand(nn.Module):
         projected = (self.q_proj, self.k_proj, self.v_proj)
         query, key, value = (part(hidden_states).view(shape) for part in projected)
         layout = keywords.get("prefix_layout")
-        plain = layout is not None and attention_mask is None and self.sliding_window is None
-        if plain and kernels.serves(query, key, value, *position_embeddings):
-            out = RotaryTreeAttention.apply(layout, self.scaling, query, key, value, *position_embeddings)
+        plain = attention_mask is None and self.sliding_window is None
+        if layout is not None and plain and _walks_tree(layout, query, position_embeddings):
+            widened = (part.float() for part in (query, key, value))
+            out = RotaryTreeAttention.apply(layout, self.scaling, *widened, *position_embeddings)
             return self.o_proj(out.flatten(2)), None
         heads = (part.transpose(1, 2) for part in (*self.rotated(query, key, *position_embeddings), value))
         attend = ALL_ATTENTION_FUNCTIONS[self.config._attn_implementation]
@@ -104,6 +108,13 @@ class AttentionByHand(nn.Module):
         """`query` and `key` [B, N, heads, D], rotated by the angles [B, N, D] of their positions."""
         cos, sin = cos.unsqueeze(-2), sin.unsqueeze(-2)
         return _Rotary.apply(query, cos, sin), _Rotary.apply(key, cos, sin)
+
+
+def _walks_tree(layout: PrefixLayout, query: torch.Tensor, angles: tuple[torch.Tensor, torch.Tensor]) -> bool:
+    """Whether the attention is that of the C function, which computes in float32."""
+    if query.dtype == torch.bfloat16:
+        return layout.longest <= LONGEST_WIDENED and kernels.serves(*angles)
+    return kernels.serves(query, *angles)
 
 
 class _Norm(torch.autograd.Function):
