@@ -7,6 +7,7 @@ defaults:
   - override /prompt: more_names
   - override /reward: binary
   - override /sft: real
+  - override /evaluation: none
 run: {name: starter_corpus}
 data: {denotation: spider}
 sft:
@@ -21,8 +22,10 @@ sft:
   answers: gold
   every: 1000
   evaluate: false
+  threads: 1
 reward:
   format: {thinking: false}
 rollout:
   sampling: {temperature: 0.8, max_tokens: 160}
 learner: {dtype: auto, micro_batch_tokens: 2048}
+evaluation: {every: 0}

@@ -23,14 +23,15 @@ rollout:
   workers: 1
   group_size: 32
   sampling: {temperature: 1.0, max_tokens: 160}
-  engine: {dtype: auto}
+  # Most candidates are equal, and with AMX only the engine of float32 computes those once.
+  engine: {dtype: "${by_device:float32,auto}"}
 learner:
   dtype: auto
   threads: 1
   micro_batch_tokens: ${by_device:2048,8192}
   frozen: [embeddings]
   frozen_layers: 8
-  learning_rate: 5.0e-5
+  learning_rate: 2.0e-5
   schedule: linear
   warmup_steps: 5
 pipeline:

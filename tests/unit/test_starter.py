@@ -133,7 +133,7 @@ def test_a_starter_on_which_projects_or_other_adapters_rest_keeps_its_weights(st
     assert hashlib.sha256(starter_file(starter).read_bytes()).hexdigest().startswith(digest)
 
 
-def test_the_model_that_answers_is_the_start_of_projects_after_our_grpo_recipe():
+def test_the_model_that_answers_rests_on_the_start_of_projects_and_has_its_grpo_recipe():
     config = load(TrainConfig, "train", ["experiment=starter_grpo", "data.train=not-read"])
     assert config.model == read_choice(START)
     assert read_about(read_choice(ANSWERING).starter).over == config.model.starter
