@@ -107,7 +107,7 @@ def describe_choice(project: Project, recipe: Recipe, devices: Devices) -> str:
     if devices.machine is None:
         more = "--gpu-memory GIB plans for a GPU elsewhere"
         if project.model is None:
-            more = f"--model takes a larger model, which needs hours here, and {more}"
+            more = f"--model smollm2_360m_sql knows more SQL and is slower, larger ones need hours here, and {more}"
         return f"{chosen} CPU, because {devices.why}; {more}."
     others = [_name_model(name) for name in devices.fitting if name != project.model]
     more = f"--model {' or '.join(others)} would fit too" if others else "no other size of Qwen2.5-Coder would fit"
