@@ -108,6 +108,17 @@ PUBLISHED = {
         tied=True,
         biases=False,
     ),
+    "HuggingFaceTB/SmolLM2-360M-Instruct": ModelShape(
+        hidden=960,
+        intermediate=2560,
+        layers=32,
+        heads=15,
+        kv_heads=5,
+        head_dim=64,
+        vocabulary=49152,
+        tied=True,
+        biases=False,
+    ),
 }
 """Shapes from published config.json files, to plan without the weights."""
 

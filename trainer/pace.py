@@ -14,6 +14,7 @@ from conf.processes import ENGINE
 from conf.schema.root import TrainConfig
 from records.files import read_rows
 from records.run_folder import SFT_METRICS
+from rollout.shape import ShapeUnknown, shape_of
 from rollout.tasks import TaskSet
 from trainer.ending import SERVICES_S
 from trainer.evaluation.contrast_questions import count_fit_contrasts
@@ -22,8 +23,9 @@ from trainer.sft.corpus import trace_of
 
 STARTS_S = 30.0
 """For the start and the last step of the SFT stage, the checkpoint and the report, seconds."""
-QUESTION_S = 2.0
-"""Seconds of one engine on a CPU for the evaluation of a held-out question."""
+QUESTION_S, QUESTION_PARAMETERS = 2.0, 135e6
+"""Seconds of one engine on a CPU for the evaluation of a held-out question, up to this size of the model. A larger one
+takes longer in proportion."""
 CHARS_S = 110.0
 """A question with a long query takes longer: one second for so many of its characters."""
 NATIVE_SHARE, GPU_SHARE = 0.25, 0.1
@@ -59,20 +61,39 @@ def with_sft_minutes(config: TrainConfig, tasks: TaskSet, *, elapsed_s: float) -
     whole = config.pipeline.minutes
     if not config.pipeline.paced or whole is None or config.sft.minutes is not None:
         return config
+    native = config.model.type == "pretrained" and evaluates_natively(config, Path(config.model.path))
+    other_s = elapsed_s + count_other_seconds(config, tasks, _count_parameters(config), native=native)
+    return config.model_copy(update={"sft": config.sft.model_copy(update={"minutes": leave_minutes(whole, other_s)})})
+
+
+def leave_minutes(whole: float, other_s: float) -> float:
+    """What SFT gets of `whole` minutes, if the rest of the run takes `other_s` seconds."""
+    return max(LEAST_SHARE * whole, whole - other_s / 60)
+
+
+def count_other_seconds(config: TrainConfig, tasks: TaskSet, parameters: float, *, native: bool) -> float:
+    """What a run needs beside the steps, from the beginning of SFT on. `native`: see `evaluates_natively`."""
     asked = min(len(tasks.heldout), config.evaluation.tasks or len(tasks.heldout)) if config.evaluation.before else 0
     if config.evaluation.lookup:
         asked += 2 * count_fit_contrasts(asked) // 3  # these need no greedy answer first
     each_s = max(QUESTION_S, fmean(len(trace_of(task, tasks).sql) for task in tasks.sft) / CHARS_S)
-    if config.model.type == "pretrained" and evaluates_natively(config, Path(config.model.path)):
-        end_s = NATIVE_START_S + NATIVE_SHARE * asked * each_s
+    on_cpu_s = asked * each_s * max(1.0, parameters / QUESTION_PARAMETERS)
+    if native:
+        end_s = NATIVE_START_S + NATIVE_SHARE * on_cpu_s
     elif config.cluster.accelerator == "gpu":
         end_s = GPU_SERVICES_S + GPU_SHARE * asked * each_s / config.rollout.workers
     else:
-        end_s = SERVICES_S + asked * each_s / config.rollout.workers
+        end_s = SERVICES_S + on_cpu_s / config.rollout.workers
     if config.evaluation.lookup:
         end_s += ASKED_S * min(MOST_ASKED, len(tasks.train))
-    minutes = max(LEAST_SHARE * whole, whole - (elapsed_s + STARTS_S + end_s) / 60)
-    return config.model_copy(update={"sft": config.sft.model_copy(update={"minutes": minutes})})
+    return STARTS_S + end_s
+
+
+def _count_parameters(config: TrainConfig) -> float:
+    try:
+        return shape_of(config.model).parameters
+    except ShapeUnknown:
+        return QUESTION_PARAMETERS
 
 
 def advise_sft(config: TrainConfig, run: Path) -> str | None:

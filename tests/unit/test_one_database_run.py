@@ -20,6 +20,7 @@ from benchmarks.carried import lookup_of
 from conf.errors import QuorumError
 from conf.load import load
 from conf.schema.benchmark import JsonlBenchmark
+from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from operate.ask.asker import Asker, Question
 from operate.ask.model import open_model
@@ -372,6 +373,18 @@ def test_sft_gets_the_time_that_the_start_and_the_end_leave():
     assert 8 < minutes(60, 100) < minutes(60, 20) - 0.5 < 12
     assert minutes(60, 100, gold="x" * 330) < minutes(60, 100) - 1
     assert (minutes(3600, 100), minutes(60, 100, "sft.minutes=5")) == (3.5, 5)
+
+
+def test_a_larger_model_gets_more_time_for_its_evaluation():
+    task = SqlTask(id="a", db_id="", question="", gold_sqls=(COUNT,), databases=())
+    tasks = TaskSet(sft=(task,), train=(task,), heldout=(task,) * 20)
+
+    def minutes(size):
+        model = PretrainedModel(path=f"HuggingFaceTB/SmolLM2-{size}-Instruct")
+        config = settings("evaluation.lookup=false").model_copy(update={"model": model})
+        return with_sft_minutes(config, tasks, elapsed_s=0).sft_minutes
+
+    assert minutes("135M") - minutes("360M") == pytest.approx(20 * 2 * (362 / 135 - 1) / 60, rel=0.01)
 
 
 def test_a_run_whose_sft_the_clock_ended_names_a_command_that_goes_on(run):
