@@ -2,13 +2,16 @@
 
 import os
 
-ANSWERING, START = "smollm2_135m_sql_grpo", "smollm2_135m_sql_v2"
-"""The one that answers where the user names no model, and the one from which new projects start."""
+ANSWERING = "smollm2_135m_sql_grpo"
+"""The one that answers where the user names no model."""
+START, LARGER_START = "smollm2_135m_sql_v2", "smollm2_360m_sql"
+"""New projects start from one of these (operate/new/size.py)."""
 EXPERIMENTS = {
     ANSWERING: "one_database_v2",
     START: "one_database_v2",
     "smollm2_135m_sql": "one_database",
-    "smollm2_360m_sql": "one_database_v2",
+    LARGER_START: "one_database_v2",
+    "smollm2_360m_sql_grpo": "one_database_v2",
 }
 """For each, the experiment that teaches it one database with the prompt that it knows."""
 SHIPPED = tuple(EXPERIMENTS)

@@ -14,7 +14,7 @@ from conf.load import load
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
-from conf.shipped import ANSWERING, EXPERIMENTS, START
+from conf.shipped import ANSWERING, EXPERIMENTS, LARGER_START, START
 from operate.ask.__main__ import _tell_model_from_question
 from operate.ask.model import choose_source, open_model
 from operate.models import main
@@ -127,7 +127,12 @@ def test_the_shipped_adapters_are_small_credited_and_made_for_their_recipe(name,
 
 
 @pytest.mark.parametrize(
-    ("starter", "digest"), [("smollm2_135m", "d2c73130f40ee8175e08"), ("smollm2_135m_v2", "2ba798a6f77bbdd0acae")]
+    ("starter", "digest"),
+    [
+        ("smollm2_135m", "d2c73130f40ee8175e08"),
+        ("smollm2_135m_v2", "2ba798a6f77bbdd0acae"),
+        ("smollm2_360m", "1d0904f12fc8ab320455"),
+    ],
 )
 def test_a_starter_on_which_projects_or_other_adapters_rest_keeps_its_weights(starter, digest):
     assert hashlib.sha256(starter_file(starter).read_bytes()).hexdigest().startswith(digest)
@@ -138,6 +143,10 @@ def test_the_model_that_answers_rests_on_the_start_of_projects_and_has_its_grpo_
     assert config.model == read_choice(START)
     assert read_about(read_choice(ANSWERING).starter).over == config.model.starter
     assert config.pipeline.steps * config.pipeline.prompts_per_step * config.rollout.group_size == 51_200
+
+
+def test_the_larger_model_after_grpo_rests_on_the_larger_start():
+    assert read_about(read_choice("smollm2_360m_sql_grpo").starter).over == read_choice(LARGER_START).starter
 
 
 def test_the_bytes_go_to_the_matrix_that_has_changed_most():
