@@ -54,6 +54,11 @@ def _new(to: ArgumentParser) -> None:
         help="the model to start from: a name on the hub, a folder, or one that ships (default: one that fits)",
     )
     to.add_argument(
+        "--minutes",
+        type=read_minutes,
+        help="time for the training; on a CPU it decides the model too (default: 14 for a small model)",
+    )
+    to.add_argument(
         "--gpu-memory", metavar="GIB", type=read_gib, help="plan for another machine, with a GPU of this size"
     )
     to.add_argument(

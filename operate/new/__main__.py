@@ -5,12 +5,13 @@ heldout.jsonl. Templates make questions about what yours leave out, for grown.js
 prompt, what the training will need, and the next commands. A question has `sql`, `answer` or both (docs/data.md).
 Without questions, the made ones are trained on and held out.
 
-It chooses the devices, the model and the recipe that suit this machine, or the GPU of --gpu-memory, and says why. It
-reads the model's tokenizer, but not its weights. A folder with content is never changed.
+It chooses the devices, the model and the recipe that suit --minutes and this machine, or the GPU of --gpu-memory, and
+says why. It reads the model's tokenizer, but not its weights. A folder with content is never changed.
 
 Examples:
   quorum new shop --db shop.sqlite --questions questions.csv
   quorum new shop --db shop.sqlite --questions log.xlsx --column question=Prompt --column sql=Query
+  quorum new shop --db shop.sqlite --questions questions.csv --minutes 60
   quorum new shop --db postgres:shop --questions questions.csv
   quorum new shop --db shop.sqlite --model Qwen/Qwen2.5-Coder-0.5B-Instruct
   quorum new shop --db shop.sqlite --questions questions.csv --gpu-memory 24
@@ -49,6 +50,7 @@ def _start(arguments: Namespace, progress: Progress) -> list[str]:
         folder=arguments.folder,
         database=arguments.db,
         model=arguments.model,
+        minutes=arguments.minutes,
         budget=arguments.budget,
         gpu_memory=arguments.gpu_memory,
     )

@@ -105,10 +105,7 @@ def describe_choice(project: Project, recipe: Recipe, devices: Devices) -> str:
     experiment = project.name_experiment(recipe)
     chosen = f"Chosen: {project.model or 'SmolLM2-135M'}, which {way} (experiment={experiment}), on the"
     if devices.machine is None:
-        more = "--gpu-memory GIB plans for a GPU elsewhere"
-        if project.model is None:
-            more = f"--model smollm2_360m_sql knows more SQL and is slower, larger ones need hours here, and {more}"
-        return f"{chosen} CPU, because {devices.why}; {more}."
+        return f"{chosen} CPU, because {devices.why}; --gpu-memory GIB plans for a GPU elsewhere."
     others = [_name_model(name) for name in devices.fitting if name != project.model]
     more = f"--model {' or '.join(others)} would fit too" if others else "no other size of Qwen2.5-Coder would fit"
     larger = "".join(f"; {_name_model(name)} needs a host of {gib} GiB" for name, gib in devices.host_needs)

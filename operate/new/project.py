@@ -134,6 +134,8 @@ class Project:
     database: Path
     model: str | None = None
     """A name on the hub, a path, or a model that comes with Quorum; None: the first of these."""
+    minutes: float | None = None
+    """The time limit of the training; None: that of the recipe."""
     budget: int = 1
     """The limits of a query, as a multiple of those that fit the database."""
     gpu_memory: float | None = None
@@ -197,7 +199,7 @@ class Project:
             heldout=HELDOUT,
             database=self._setting(self.database),
             name=json.dumps(self.name),
-            minutes=recipe.minutes,
+            minutes=f"{self.minutes or recipe.minutes:g}",
             budget=self._format_budget(recipe),
         )
         (self.folder / SETTINGS).write_text(text, encoding="utf-8")

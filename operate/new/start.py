@@ -1,18 +1,20 @@
 """The steps of `quorum new`, from the questions to the lines that it prints."""
 
 from collections.abc import Iterator, Mapping
+from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
 from conf.errors import QuorumError
+from conf.shipped import LARGER_START, START
 from curation.folders import fill_folder
 from operate.new.answers import review_answers
 from operate.new.choice import choose_recipe, describe_choice, find_devices, find_shape
 from operate.new.contradictions import review_lines
-from operate.new.outlook import describe_needs, describe_precision, describe_sureness, open_tokenizer_folder
+from operate.new.outlook import describe_needs, describe_precision, describe_sureness, open_model, open_tokenizer_folder
 from operate.new.progress import Progress
-from operate.new.project import ONE_DATABASE, Project
+from operate.new.project import ONE_DATABASE, Project, Recipe
 from operate.new.prompts import describe_cut, describe_prompt, fit_schema, open_renderer, render_sample
 from operate.new.questions import (
     check_questions,
@@ -23,6 +25,8 @@ from operate.new.questions import (
     split_questions,
 )
 from operate.new.report import describe_database, describe_next, describe_questions
+from operate.new.size import begin_probe, forecast_starts
+from trainer.plan.minutes import Core
 
 
 def start_project(
@@ -62,6 +66,7 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
         if file is not None:
             progress.begin("comparing like lines")
             remarks += review_lines(found.usable, project.folder, config.reward.execution.budget, pool)
+    probe = begin_probe(config) if project.model is None and devices.machine is None else None
     progress.begin("loading the tokenizer")
     if (recipe := choose_recipe(find_shape(config, own), devices)) is not ONE_DATABASE:
         project.write_settings(recipe)
@@ -80,12 +85,35 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
         project.write_grown(made)
         project.write_settings(recipe, grown=True)
     progress.begin("estimating time and memory")
+    outlook: list[str] = []
+    if probe is not None:
+        project, outlook = _choose_start(project, recipe, policy, probe, grown=bool(made))
+        project.write_settings(recipe, grown=bool(made))
+        config = project.read_settings()
+        own = open_model(config)
     yield from describe_questions(project, found, len(train), len(heldout), len(made))
     yield from (*remarks, *([stand_in] if stand_in else []))
     yield from ("", *describe_prompt(renderer.render(train[0].task)), *describe_cut(prompts, found, config), "")
     yield describe_choice(project, recipe, devices)
+    yield from outlook
     yield from describe_needs(config, own, elsewhere=elsewhere)
     yield describe_precision(len(heldout))
     if config.evaluation.lookup:
         yield describe_sureness(len(train), len(heldout), config.evaluation.sure)
     yield from ("", *describe_next(project, found, len(train) + len(made), heldout[0].task.question))
+
+
+def _choose_start(
+    project: Project, recipe: Recipe, policy: Path, probe: Future[Core], *, grown: bool
+) -> tuple[Project, list[str]]:
+    """The project with the start for its minutes, and the lines that say why. It overwrites the settings."""
+    configs = []
+    for name in (START, LARGER_START):
+        replace(project, model=name).write_settings(recipe, grown=grown)
+        configs.append(project.read_settings())
+    try:
+        starts = forecast_starts(configs[0], configs[1], policy, probe)
+    except QuorumError as error:
+        return project, [f"warning: the time of SFT is not known, so the project has the smaller start: {error}"]
+    minutes = project.minutes or recipe.minutes
+    return replace(project, model=starts.best_in(minutes).name), starts.describe(minutes)

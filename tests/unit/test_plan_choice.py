@@ -189,7 +189,7 @@ def test_a_driver_that_answers_with_the_look_up_holds_the_model(more, each):
 def test_a_large_model_under_a_small_models_recipe_gets_a_warning(cards, caplog):
     small, large = configured("experiment=own_data data.train=x"), configured(LARGE)
     for shape in PUBLISHED.values():
-        assert len(list(find_misfits(small, shape))) == (shape.parameters > 135e6)
+        assert len(list(find_misfits(small, shape))) == (shape.parameters > 362e6)
         assert list(find_misfits(large, shape)) == list(find_misfits(configured(SPIDER), shape)) == []
     check_plan(applied(small, {"model.path": "Qwen/Qwen3-0.6B", "plan.refuse": False}), None)
     assert (

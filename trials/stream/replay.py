@@ -15,6 +15,7 @@ from conf.errors import DataError, QuorumError
 from conf.output import replace_text
 from conf.processes import module_command
 from conf.schema.data import JsonlData
+from conf.shipped import START
 from conf.terminal import say
 from curation.folders import write_lines
 from records.files import Json, read_rows
@@ -98,7 +99,9 @@ class Replay:
         shutil.rmtree(project, ignore_errors=True)
         file = project.with_suffix(".jsonl")
         write_lines(file, ({key: one[key] for key in one if key != "database"} for one in lines))
-        self._call(project, "operate.new", str(project), "--db", str(self._database), "--questions", str(file))
+        # A named start: the replay must not depend on this machine's speed.
+        given = ("--db", str(self._database), "--questions", str(file), "--model", START)
+        self._call(project, "operate.new", str(project), *given)
         settings = (f"config={project / SETTINGS}", f"pipeline.minutes={minutes}", *self._arguments.settings)
         return {"said": self._call(project, "trainer", *settings)}
 
