@@ -82,7 +82,7 @@ class Starts:
         """What these minutes give and why, and what an hour would give."""
         best = self.best_in(minutes)
         if best is self.large:
-            other = f"It knows more SQL than --model {self.small.name}, which answers about twice as fast."
+            other = f"It knows more SQL than --model {self.small.name}, which answers 2 to 3 times as fast."
         elif self.obstacle is not None:
             other = f"{self.large.name} knows more SQL, but {self.obstacle}."
         else:
