@@ -33,7 +33,7 @@ ENOUGH_IF_NEW, ENOUGH_IF_KNOWN = 0.2, 0.75
 """Share of SFT's steps from which the larger start is taken, if most held-out queries have a new shape, and otherwise
 (docs/results.md)."""
 SLOWER = 1.1
-"""SFT's minutes, in those of the estimate, which has shorter hints."""
+"""SFT's measured minutes, in those of the estimate."""
 MOST_KNOWN, MOST_ASKED = 2000, 200
 """Training and held-out queries whose shapes are compared."""
 HOUR = 60

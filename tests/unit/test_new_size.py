@@ -124,6 +124,13 @@ def test_lines_with_only_an_answer_count_and_so_does_their_search(new):
     Path("asked.csv").write_text("\n".join(["question,sql,answer", *answers]))
     assert with_queries - count_spare(new(QUICK, folder="answers")[1]) == 2
 
+    few = count_spare(new(SLOW / 8, "--minutes", "60", folder="few")[1])
+    answers = (f"How many are older than {age % 19}, in list {age}?" for age in range(120))
+    lines = (f'"{asked}",,{19 - age % 19}' for age, asked in enumerate(answers))
+    Path("asked.csv").write_text("\n".join(["question,sql,answer", *lines]))
+    # Their evaluation takes less than two of these minutes.
+    assert few - count_spare(new(SLOW / 8, "--minutes", "60", folder="many")[1]) >= 5
+
 
 def test_the_larger_start_is_taken_from_the_minute_in_which_enough_of_its_steps_fit():
     small = Start(name="small", sft_minutes=40, other_s=60)
