@@ -35,6 +35,8 @@ MODULES = {
     "rollout.environments.calls": "rollout.tools.calls",
     "rollout.environments.tools": "rollout.tools.definitions",
     "rollout.prompt.evidence": "rollout.evidence",
+    "rollout.tool_arguments": "rollout.tools.arguments",
+    "rollout.tool_calls": "rollout.tools.calls",
     "selection.study": "benchmarks.study",
     "selection.train_reranker": "benchmarks.study.train_reranker",
     "trainer.ask": "operate.ask",
@@ -71,6 +73,14 @@ NAMES: dict[str, dict[str, tuple[str, ...]]] = {
     "trainer.carriers": {"rollout.carriers": ("ScoredGroup",), "trainer.batch.sequences": ("TrainingSequence",)},
 }
 """Modules that were divided: the present modules, each with the names that it took."""
+
+PACKAGES = {
+    "rollout.tools": (
+        "rollout.tools.definitions",
+        ("EXAMPLES", "MOST_TABLES", "TOOLS", "Arguments", "ExecuteSql", "FinalAnswer", "GetTableSchema"),
+    ),
+}
+"""Modules whose name is that of a package now: the present module, with the names that it took."""
 
 SETTINGS = {
     "warmup": "sft",

@@ -13,7 +13,7 @@ from importlib.machinery import ModuleSpec
 from pathlib import Path
 from types import CodeType, ModuleType
 
-from conf.moved import MODULES, NAMES, SUCCESSORS
+from conf.moved import MODULES, NAMES, PACKAGES, SUCCESSORS
 from conf.notice import warn
 
 _ROOT = Path(__file__).resolve().parents[1]
@@ -63,6 +63,17 @@ def run(name: str, run_name: str) -> None:
     """Runs the present module in place of an earlier one, with the same arguments."""
     warn(f"`python -m {name.removesuffix('.__main__')}` is now `python -m {SUCCESSORS.get(name, MODULES[name])}`")
     runpy.run_module(MODULES[name], run_name=run_name, alter_sys=True)
+
+
+def find_earlier_name(package: str, name: str) -> object:
+    """For the `__getattr__` of a package in PACKAGES: what it held while it was a module. Raises AttributeError."""
+    module, names = PACKAGES[package]
+    if name == "__all__":
+        return names
+    if name not in names:
+        raise AttributeError(f"module {package!r} has no attribute {name!r}")
+    warnings.warn(f"{package}.{name} is now {module}.{name}", FutureWarning, stacklevel=3)
+    return vars(import_module(module))[name]
 
 
 def _file(module: str) -> str:

@@ -91,7 +91,7 @@ def _answer(voted: "VotedAnswer") -> Answer:
     return Answer(
         sql=voted.sql,
         columns=voted.execution.columns,
-        rows=voted.trust.give_rows(voted.execution.rows),
+        rows=voted.execution.rows,
         agreeing=voted.agreeing,
         ran=voted.ran,
         candidates=voted.candidates,

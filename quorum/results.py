@@ -101,8 +101,7 @@ class Answer:
     version: int | None = None
     """Which of a project's models has answered."""
     declined: str | None = None
-    """Why the query is a guess that a person should not be shown. `rows` is empty for small talk, a request to change
-    data, another subject, and a question that you have called unanswerable."""
+    """Why the query is a guess that a person should not be shown. `rows` has the result of that guess."""
     accepted: dict[str, Any] | None = None
     """The "answer" that you have given for this question, and its "date". Unless `declined`, the query gives it."""
 

@@ -19,10 +19,15 @@ _CHANGING = (
 ).split()
 _READING = (
     r"up|together|sure|me|us|of|in|by|per|for|from|between|over|with|and|is|are|was|were|dates?|times?|rates?"
+    r"|on|about|regarding|check"
     r"|(?:an? |the )?(?:\w+ )?(?:list|report|chart|graph|plot|summary|overview|ranking|breakdown|query|table of)"
 )
 """After such a word, these show that it is a noun, or that it asks for a result: "change in price", "make a list"."""
-_DESTROYS = re.compile(rf"(?:^|[.;!?]\s+|\bthen ){_POLITE}{_DESTROYING}(?! (?:{_READING})\b(?<!from))")
+_SURPLUS = r"(?:(?:the|any|all) )?(?:duplicates?|duplicated|repeats|repeated|repetitions|nulls|blanks)\b"
+"""After a question, it is the result that should lose these."""
+_DESTROYS = re.compile(
+    rf"(?:^|(?P<later>[.;!?]\s+|\bthen )){_POLITE}{_DESTROYING}(?! (?:{_READING})\b(?<!from))(?(later)(?! {_SURPLUS}))"
+)
 _DESTROYS_RESULT = re.compile(rf"\band {_POLITE}{_DESTROYING} (?:them|it|those|these|all|every\w*|their)\b")
 """Without such an object it may be a question: "who can create and delete files?"."""
 _CHANGES = re.compile(rf"{_POLITE}(?P<verb>get rid of|{'|'.join(_CHANGING)}) (?!(?:{_READING})\b)(?P<rest>.+)", re.S)
@@ -35,8 +40,16 @@ _GETS_ROLE = re.compile(r"(?:\w+ ){1,3}(?<!of )(?:an?|the) ")
 """As in "make Ann the manager"."""
 _SHAPES_RESULT = re.compile(
     r"\bin \w+ order\b|\bin order of\b|\bside by side\b|(?:\band|\bthen|[,.:]) (?:show|list|display|tell|what|how)\b"
+    r"|\b(?:in|into|as) (?:an?|one) (?:\w+ )?(?:list|table|chart|graph|report|ranking)\W*$"
+    r"|\bhow (?:many|much)\b|\bwhether\b"
 )
-_SUMMANDS = re.compile(r"(?!.*\b(?:new|to|into|as)\b)(?:(?:the|all|both) .*\b(?:of|and|together)\b|their ).*")
+_NEW_RESULT = re.compile(
+    r"an? (?:\w+ ){0,2}(?:count|tally|total|sum|average|estimate|calculation|comparison|analysis|distribution"
+    r"|histogram|diagram|chart|graph|plot|pivot|listing|leaderboard|timeline|visuali[sz]ation"
+    r"|(?:table|view) (?:that |which |to )?(?:show|list|compar|count|rank|summari[sz]|display)\w*)\b"
+)
+"""After "make" or "create", these ask for a result."""
+_SUMMANDS = re.compile(r"(?!.*\b(?:new|to|into|as)\b)(?:(?:the|all|both) .*\b(?:of|and|together)\b|their |all ).*")
 """After "add", these ask for a sum."""
 _ONLY_VERBS = frozenset("add alter amend cancel create deactivate edit modify remove rename replace update".split())
 
@@ -55,6 +68,8 @@ def asks_for_change(question: str, names: Collection[str] = (), *, is_follow_up:
         return False
     verb, rest = found["verb"], found["rest"]
     if _SHAPES_RESULT.search(rest) or (verb == "add" and _SUMMANDS.fullmatch(rest)):
+        return False
+    if verb in ("make", "create") and _NEW_RESULT.match(rest):
         return False
     if found.start("verb") > 0 or " " in verb or _OBJECT.match(rest):
         return True

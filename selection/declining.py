@@ -48,7 +48,7 @@ _OPERATIONS = frozenset(
         "earliest newest oldest recent most least more less fewer fewest highest lowest largest smallest biggest "
         "greatest higher lower larger smaller bigger greater over under above below between before after since during "
         "total sum average mean minimum maximum min max count number percentage percent share ratio difference per "
-        "sort sorted order ordered rank ranked ascending descending group grouped"
+        "sort sorted order ordered rank ranked ascending descending group grouped double check verify confirm"
     ).split()
 )
 """Words for what a query does, which fit any database."""
@@ -109,7 +109,7 @@ def find_objection(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup
         return None
     objection = judge_words(count_words(task, answer, lookup), answer, known=len(lookup.known))
     if objection == SUBJECT and _may_be_right(task.question, answer):
-        return HOPELESS  # so that programs keep the rows
+        return HOPELESS  # which does not call the subject a foreign one
     return objection
 
 

@@ -100,8 +100,8 @@ class Rating(BaseModel):
     cost_usd: float
     """What the fallback's reply has cost."""
     declined: str | None
-    """Why the query is a guess that a person should not be shown, as a sentence; otherwise null. `rows` is empty for
-    small talk, a request to change data, another subject, and a question that the operator calls unanswerable."""
+    """Why the query is a guess that a person should not be shown, as a sentence; otherwise null. `rows` has the
+    result of that guess."""
     accepted: AcceptedAnswer | None
     """The operator's answer to this question. Unless `declined`, the query gives it."""
     id: str | None = None

@@ -39,7 +39,8 @@ class LineReader:
             with tempfile.NamedTemporaryFile(suffix=".jsonl") as part:
                 part.write(b"\n".join(new))
                 part.flush()
-                records = read_question_records(Path(part.name), self._data.columns)
+                folder = Path(self._data.train).parent
+                records = read_question_records(Path(part.name), self._data.columns, folder=folder)
             loaded, _ = read_tasks(self._data, Path(self._data.train), records, "train", imitates=True)
             if len(loaded.tasks) != len(new):
                 raise DataError("not every line is a task")

@@ -83,7 +83,7 @@ def answer_json(question: Question, answer: VotedAnswer | NoAnswer) -> Json:
         "question": question.text,
         "sql": answer.sql,
         "columns": json_value(answer.execution.columns),
-        "rows": json_value(answer.trust.give_rows(answer.execution.rows)),
+        "rows": json_value(answer.execution.rows),
         "agreement": {"agreeing": answer.agreeing, "ran": answer.ran, "candidates": answer.candidates},
         "repaired": answer.repaired,
         "written_sql": answer.written_sql or answer.sql,

@@ -12,7 +12,7 @@ Examples:
 import sys
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, closing
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from importlib.metadata import version
 from typing import Annotated, TypeVar
 
@@ -126,9 +126,7 @@ def _answer_json(exchange: Exchange) -> Json:
     found: Json = {"id": exchange.id, "question": exchange.question, "outcome": reply.outcome}
     found |= trust_json(reply.trust)
     if reply.result is not None:
-        is_withheld = reply.trust.declined and reply.trust.declined.withholds_rows
-        result = replace(reply.result, rows=(), count=0) if is_withheld else reply.result
-        found |= _result_json(result) | {"repaired": reply.written_sql is not None}
+        found |= _result_json(reply.result) | {"repaired": reply.written_sql is not None}
     optional = {
         "agreement": reply.agreement and dict(zip(("agreeing", "ran", "candidates"), reply.agreement, strict=True)),
         "written_sql": reply.written_sql,

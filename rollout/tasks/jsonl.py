@@ -21,6 +21,7 @@ from rewards.record_keys import parse_cells, read_keyed
 from rewards.sql.files import SUFFIXES, engine_of, instance_files, on_server
 from rewards.words import split_words
 from rollout.tasks.carriers import NEW, DatabasesMissing, DataError, Dropped, TaskSet, Trace
+from rollout.tasks.earlier_grown import add_lost_sources
 from rollout.tasks.heldout import hold_out, hold_out_share
 from rollout.tasks.messages import MESSAGE_FIELDS, MessageRow, read_message_row
 from rollout.tasks.records import Loaded, Record, evenly_spaced, with_databases
@@ -132,22 +133,19 @@ def read_split(
 
 
 def read_question_records(
-    file: Path, columns: QuestionColumns | None = None, also: frozenset[str] = frozenset()
+    file: Path,
+    columns: QuestionColumns | None = None,
+    also: frozenset[str] = frozenset(),
+    *,
+    folder: Path | None = None,
 ) -> list[Record]:
-    """The lines of a file with the fields of docs/data.md. `also`: further keys that the caller reads. Raises
-    DataError.
+    """The lines of a file with the fields of docs/data.md. `also`: further keys that the caller reads. `folder`: where
+    the lines come from, if the file is a copy. Raises DataError.
     """
     named = columns.model_dump() if columns else None
     # The turns of a conversation get their history from each other, so they have no messages of their own.
     records = read_keyed(file, FIELDS | also, named, needed=NEEDED, with_messages=() if also else MESSAGE_FIELDS)
-    return [parse_cells(_add_lost_source(record)) for record in records]
-
-
-def _add_lost_source(record: Record) -> Record:
-    """The grown.jsonl of release 87081140 has no `source`. Wherever its lines were copied, their form shows them."""
-    if tuple(record.fields) == ("question", "sql", "ordered", "database") and record.fields["ordered"] is None:
-        return replace(record, fields={**record.fields, "source": "template: of an earlier release"})
-    return record
+    return [parse_cells(record) for record in add_lost_sources(records, folder or file.parent)]
 
 
 def read_tasks(

@@ -8,19 +8,14 @@ Kind = Literal["greeting", "change", "subject", "hopeless", "unanswerable", "rej
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Declined:
-    """The guess stays with the answer, for whoever wants to see it.
+    """The guess and its rows stay with the answer: programs get them, and a person can ask to see them.
 
-    >>> Declined(kind="change", sentence="I only read the database, and cannot change it.").withholds_rows
+    >>> Declined(kind="change", sentence="I only read the database, and cannot change it.").is_final
     True
     """
 
     kind: Kind
     sentence: str
-
-    @property
-    def withholds_rows(self) -> bool:
-        """Any rows would be wrong, so programs get none either."""
-        return self.kind in ("greeting", "change", "subject", "unanswerable")
 
     @property
     def is_final(self) -> bool:

@@ -1,14 +1,13 @@
 """How far an answer can be trusted, and the words in which every front end says so."""
 
 from dataclasses import dataclass
-from typing import Literal, TypeVar
+from typing import Literal
 
 from selection.confidence.chance import Certainty
 from selection.confidence.declined import Accepted, Declined
 from selection.lookup import KnownQuestion
 
 Author = Literal["user", "lookup", "model", "fallback"]
-Row = TypeVar("Row")
 SIMILAR = 3
 """Verified questions that an unsure answer offers."""
 
@@ -38,10 +37,6 @@ class Trust:
     """Why a person is not shown this answer."""
     accepted: Accepted | None = None
     """The operator's answer to this question. Unless `declined`, the query gives it."""
-
-    def give_rows(self, rows: tuple[Row, ...]) -> tuple[Row, ...]:
-        """Those that a program gets: none for what is no question to the database."""
-        return () if self.declined and self.declined.withholds_rows else rows
 
     @property
     def label(self) -> str:

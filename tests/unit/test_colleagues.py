@@ -1,6 +1,8 @@
 """What the page does for somebody without SQL: it declines, follows up, suggests names, and starts anew."""
 
 import re
+import sqlite3
+from contextlib import closing
 from html import unescape
 
 import pytest
@@ -27,17 +29,20 @@ def show(served, question, visitor, **more):
 
 
 @pytest.mark.parametrize(
-    ("question", "declined", "rows"),
+    ("question", "declined"),
     [
-        ("hi", GREETING, []),
-        ("Thanks, who are you?", GREETING, []),
-        ("delete all dogs from Leeds", CHANGE, []),
-        ("whats the weather tomorrow", SUBJECT, []),
-        ("Which vet won a medal at the olympics?", HOPELESS, [[1]]),
+        ("hi", GREETING),
+        ("Thanks, who are you?", GREETING),
+        ("delete all dogs from Leeds", CHANGE),
+        ("whats the weather tomorrow", SUBJECT),
+        ("Which vet won a medal at the olympics?", HOPELESS),
     ],
 )
-def test_it_declines_with_a_sentence_and_programs_keep_their_fields(served, question, declined, rows):
+def test_it_declines_with_a_sentence_and_programs_keep_their_rows(served, question, declined):
     answer = served.ask(question)
+    with closing(sqlite3.connect(served.service.desk.locate(served.service.desk.find_entry(answer["id"])))) as file:
+        rows = [list(row) for row in file.execute(answer["sql"])]
+    assert rows
     assert (answer["declined"], answer["rows"], answer["certainty"]) == (declined.sentence, rows, "unsure")
     assert answer.keys() == served.ask("How many dogs?").keys()
     seen, html = show(served, question, "a")
@@ -48,6 +53,7 @@ def test_it_declines_with_a_sentence_and_programs_keep_their_fields(served, ques
 def test_a_question_about_the_database_is_not_declined_and_its_result_comes_first(served, monkeypatch):
     monkeypatch.setitem(WRITTEN, "How old is Rexx?", ("SELECT age FROM dog WHERE name = 'Rexx'", 0.9))
     asked = ("How many vets are there?", "vets", "top 3 vets", "Which dogs were tricked?", "How old is Rexx?")
+    asked += ("Can you double check how many vets there are?",)
     assert [question for question in asked if served.ask(question)["declined"]] == []
     assert show(served, "vets", "b")[0].startswith(
         "vets count(*) 1 A guess: please check it It returns the number of vets."
@@ -64,6 +70,11 @@ def test_requests_to_change_data_are_told_from_questions_with_their_words():
     questions += ("Add the ages of Rex and Ace", "Book titles from 2019 to 2021", "Discharge location for patient 12")
     questions += ("Who can create and delete files?", "Put the names in alphabetical order", "Update reason of order 5")
     questions += ("Double the price and show it", "Charge amounts by patient", "Add their years")
+    questions += ("Can you double check how many dogs Leeds has?", "Create a table showing the dogs per town.")
+    questions += ("Make a count of the dogs.", "Add all ages.", "Put the towns in a list.", "Update on the dogs?")
+    questions += ("List the towns. Delete duplicates.", "Create a histogram of ages.", "Make a comparison of ages.")
+    changes += ("Delete duplicates", "List the dogs. Delete the old ones.", "Create a table for cats")
+    changes += ("Double the age of Rex", "Add all dogs to the show")
     assert [text for text in (*changes, *questions) if asks_for_change(text, {"update reason"})] == list(changes)
     assert not asks_for_change("add the town", is_follow_up=True)
 

@@ -57,7 +57,7 @@ def check_verdicts(ask):
     assert answers[ANSWERED]["accepted"] == {"answer": 12, "date": datetime.now(UTC).date().isoformat()}
     assert [answers[one]["confidence"] for one in (ANSWERED, WRONG, UNANSWERABLE)] == [0, 0, 0]
     assert ("is 12" in answers[ANSWERED]["declined"], "called wrong" in answers[WRONG]["declined"]) == (True, True)
-    assert (len(answers[UNANSWERABLE]["rows"]), "cannot answer" in answers[UNANSWERABLE]["declined"]) == (0, True)
+    assert (answers[UNANSWERABLE]["rows"], "cannot answer" in answers[UNANSWERABLE]["declined"]) == ([[1]], True)
 
 
 def ask_export(project: Path, folder: Path, *, with_lookup: bool):
@@ -102,7 +102,7 @@ def test_each_kind_holds_at_once_after_a_restart_under_a_later_model_and_in_an_e
         assert (ask(CORRECTED)["certainty"], ask(CORRECTED)["sql"], ask(UNANSWERABLE)["rows"]) == (
             "verified",
             TRICKS,
-            [],
+            [[1]],
         )
 
 

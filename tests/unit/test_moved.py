@@ -111,6 +111,16 @@ def test_the_warning_of_an_import_is_shown_by_default_at_the_line_of_the_program
     assert re.fullmatch(r"<string>:1: FutureWarning: rewards.sql.parse was divided: [^\n]*\n", done.stderr)
 
 
+def test_the_modules_of_the_tools_keep_their_earlier_names():
+    program = "import rollout.tool_arguments; from rollout.tool_calls import written; from rollout.tools import *"
+    done = python(
+        "-c", f"{program}; from rollout.tools import calls; print(ExecuteSql.__module__, written is calls.written)"
+    )
+    assert done.stdout == "rollout.tools.definitions True\n"
+    for old in ("tool_arguments", "tool_calls", "tools.ExecuteSql"):
+        assert f"<string>:1: FutureWarning: rollout.{old} is now rollout.tools." in done.stderr
+
+
 def test_a_module_that_never_was_is_missing():
     with pytest.raises(ModuleNotFoundError, match="trainer.jobs.nothing"):
         import_module("trainer.jobs.nothing")

@@ -142,6 +142,7 @@ def test_a_made_line_verifies_nothing_wherever_it_lies(source, asking, pool, tmp
     line = {"question": task.question, "sql": AGE.format("Rex"), "database": task.databases[0]}
     earlier_form = {"question": "", "sql": "", "ordered": None} | line  # that of release 87081140's grown.jsonl
     file.write_text(json.dumps(line | {"source": source} if source else earlier_form) + "\n")
+    (tmp_path / "grown.jsonl").write_text(json.dumps(earlier_form) + "\n")
     data = JsonlData(train=str(file))
     write_lookup(tmp_path, Lookup(known_questions(load_jsonl(data).train)))
     earlier = Lookup([KnownQuestion(task.question, line["sql"])], pool=pool)
@@ -151,6 +152,17 @@ def test_a_made_line_verifies_nothing_wherever_it_lies(source, asking, pool, tmp
 
     file.write_text(json.dumps(line | {"source": "chat"}) + "\n")  # the user has confirmed it
     assert VerifiedQuestions(read_lookup(tmp_path), data).verify(task).sql == line["sql"]
+
+
+@pytest.mark.parametrize("grown", [None, "{not JSON", json.dumps({"question": "Who?", "sql": "SELECT 1"})])
+def test_an_own_line_with_the_keys_of_an_earlier_made_line_is_verified(grown, asking, pool, tmp_path):
+    task, file = asking("How old is Rex?"), tmp_path / "train.jsonl"
+    line = {"question": task.question, "sql": AGE.format("Rex"), "ordered": None, "database": task.databases[0]}
+    file.write_text(json.dumps(line) + "\n")
+    if grown:
+        (tmp_path / "grown.jsonl").write_text(grown)
+    untrained = Lookup([KnownQuestion("Hi?", "SELECT 1")], pool=pool)
+    assert VerifiedQuestions(untrained, JsonlData(train=str(file))).verify(task).sql == line["sql"]
 
 
 @pytest.mark.parametrize(
