@@ -2,13 +2,13 @@
 
 import json
 import re
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal, TypeVar
 
 from conf.errors import ConfigError
-from conf.load import load
+from conf.load import load, quoted
 from conf.logged_process import RunFailed, run_process
 from conf.options import flat
 from conf.paths import absolute
@@ -24,6 +24,7 @@ RESOURCES = re.compile(
 """Names of the settings that say where a run trains, and with what resources."""
 LEARNED = ("prompt.selector", "prompt.database")
 """Settings that a run fills in from its data where they are null."""
+EMBEDDER = "reward.memory.embedder"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -42,14 +43,69 @@ class PlannedRun:
         return self.folder.with_name(f"{self.name}.log")
 
 
+Plan = TypeVar("Plan", bound=PlannedRun)
+
+
+def with_earlier_defaults(plans: Sequence[Plan]) -> list[Plan]:
+    """The plans of a study that began before a default changed, with the default of that time. Runs that have not
+    begun get it too, since they are compared with the others. What a plan writes itself stays.
+    """
+    begun = [plan for plan in plans if _has_begun(plan)]
+    earlier: dict[str, tuple[object, object]] = {}
+    for plan in begun:
+        saved = _read_defaults(read_config(plan.folder))
+        for name, today in _read_defaults(_load_values(plan)).items():
+            if _has_changed(name, saved[name], today) and not _writes(plan, name):
+                earlier[name] = (saved[name], today)
+    return [_with_values(plan, earlier) for plan in plans] if earlier else list(plans)
+
+
+def _read_defaults(values: dict[str, Any]) -> dict[str, object]:
+    """The values of the settings whose default has changed."""
+    return {EMBEDDER: values.get("reward", {}).get("memory", {}).get("embedder")}
+
+
+def _has_changed(name: str, saved: object, today: object) -> bool:
+    return saved is not None and saved != today
+
+
+def _writes(plan: PlannedRun, name: str) -> bool:
+    """Whether an argument names the setting, a part of it, or a section whose value names it."""
+    last = name.rpartition(".")[2]
+    for argument in plan.arguments:
+        key, _, value = argument.lstrip("+~").partition("=")
+        if f"{key}.".startswith(f"{name}.") or (name.startswith(f"{key}.") and f"{last}:" in value):
+            return True
+    return False
+
+
+def _with_values(plan: Plan, earlier: dict[str, tuple[object, object]]) -> Plan:
+    """`earlier` has, by setting, the value of the begun runs and the present one that it replaces."""
+    own = _read_defaults(_load_values(plan))
+    kept = {name: saved for name, (saved, today) in earlier.items() if own[name] == today and not _writes(plan, name)}
+    overrides = (f"{name}={_format_value(value)}" for name, value in flat(kept))
+    return replace(plan, arguments=(*plan.arguments, *overrides))
+
+
+def _format_value(value: object) -> str:
+    return quoted(value) if isinstance(value, str) else json.dumps(value)
+
+
+def _has_begun(plan: PlannedRun) -> bool:
+    return has_rows(plan.folder) and (plan.folder / CONFIG).is_file()
+
+
+def _load_values(plan: PlannedRun) -> dict[str, Any]:
+    return absolute(load(TrainConfig, "train", plan.arguments), Path.cwd()).model_dump(mode="json")
+
+
 def check_earlier_runs(plans: Iterable[PlannedRun]) -> None:
     """Raises ConfigError if a folder holds a run with other settings than its plan."""
     for plan in plans:
-        if not has_rows(plan.folder) or not (plan.folder / CONFIG).is_file():
+        if not _has_begun(plan):
             continue
         saved = dict(flat(read_config(plan.folder)))
-        config = absolute(load(TrainConfig, "train", plan.arguments), Path.cwd())
-        for name, value in flat(config.model_dump(mode="json")):
+        for name, value in flat(_load_values(plan)):
             if name in LEARNED and value is None:
                 continue
             if saved.get(name, value) != value and not RESOURCES.fullmatch(name):

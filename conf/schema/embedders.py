@@ -1,5 +1,8 @@
 """Settings of the models that turn a reasoning into a vector, for the memory component."""
 
+import sqlite3
+from contextlib import closing
+from pathlib import Path
 from typing import Annotated, Literal
 
 from pydantic import Field, PositiveInt
@@ -51,3 +54,26 @@ class VllmEmbedder(Section):
 EmbedderConfig = Annotated[
     HashingEmbedder | TransformersEmbedder | SentenceTransformersEmbedder | VllmEmbedder, Field(discriminator="type")
 ]
+
+_MODEL_TYPES = {"transformers-": "transformers", "sentence-transformers-": "sentence_transformers", "vllm-": "vllm"}
+"""By the beginning of `Embedder.name` (rewards/components/memory/embedders.py). The model follows it."""
+
+
+def read_store_embedder(store: str) -> dict[str, object] | None:
+    """The settings of the embedder that wrote a memory store. None if the file does not tell: what is wrong with it is
+    reported where it is opened.
+    """
+    try:
+        address = f"{Path(store).expanduser().resolve().as_uri()}?mode=ro"
+        with closing(sqlite3.connect(address, uri=True)) as connection:
+            name, dimensions = connection.execute("SELECT embedder, dimensions FROM meta").fetchone() or (None, None)
+    except (sqlite3.Error, OSError, ValueError, RuntimeError):
+        return None
+    if not isinstance(name, str):
+        return None
+    if name.startswith("hashing-"):
+        return {"type": "hashing", "dimensions": dimensions}
+    for beginning, kind in _MODEL_TYPES.items():
+        if name.startswith(beginning):
+            return {"type": kind, "model": name.removeprefix(beginning)}
+    return None

@@ -7,12 +7,12 @@ import time
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from functools import cache
-from typing import Annotated, ClassVar, Literal
+from typing import Annotated, Any, ClassVar, Literal
 
 from pydantic import AfterValidator, Field, NonNegativeFloat, PositiveFloat, PositiveInt, model_validator
 
 from conf.schema.base import Needs, PathText, Section, Word
-from conf.schema.embedders import EmbedderConfig, HashingEmbedder
+from conf.schema.embedders import EmbedderConfig, HashingEmbedder, read_store_embedder
 from conf.schema.endpoint import JudgeReward, http_address
 
 LOST_LIMIT = 3
@@ -260,8 +260,17 @@ class MemoryReward(Section):
     min_bigram_ratio: NonNegativeFloat = 0.6
     """A trace is not kept if a smaller share of its word pairs is distinct: it repeats itself."""
     embedder: EmbedderConfig = HashingEmbedder()
-    """Turns a text into a vector, to find similar ones. Unless it is written, the training of a pretrained model
-    without a `store` takes all-MiniLM-L6-v2 on a CPU, and the published Qwen3-Embedding-0.6B with a GPU."""
+    """Turns a text into a vector, to find similar ones. Unless it is written, a `store` brings the one that wrote
+    it. Without a store, the training of a pretrained model takes all-MiniLM-L6-v2 on a CPU, and the published
+    Qwen3-Embedding-0.6B with a GPU."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _take_embedder_of_store(cls, values: Any) -> Any:
+        if not isinstance(values, dict) or "embedder" in values or not isinstance(values.get("store"), str):
+            return values
+        embedder = read_store_embedder(values["store"])
+        return values if embedder is None else values | {"embedder": embedder}
 
 
 class OutcomeReward(Section):

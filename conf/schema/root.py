@@ -186,8 +186,8 @@ class TrainConfig(Section):
         return self._with_positions()._with_embedder()
 
     def _with_embedder(self) -> Self:
-        """The embedder of a pretrained model, where none is written. A given store has vectors of hashed words unless
-        the user says otherwise. Saved settings do not pass here, so a resumed run keeps its own.
+        """The embedder of a pretrained model, where none is written. A given store has brought its own. Saved
+        settings do not pass here, so a resumed run keeps its own.
         """
         memory = self.reward.memory
         if self.model.type == "tiny" or not memory.enabled or memory.store or "embedder" in memory.model_fields_set:

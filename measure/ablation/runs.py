@@ -3,7 +3,7 @@
 import hashlib
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import get_args
 
@@ -14,7 +14,7 @@ from conf.schema.root import TrainConfig
 from measure.ablation.arms import REFERENCE, arm_settings
 from records.run_folder import CONFIG, has_rows, read_config
 from rewards.components.list import PUBLISHED, components
-from trainer.planned_runs import PlannedRun
+from trainer.planned_runs import PlannedRun, with_earlier_defaults
 from trainer.sweep import labelled
 
 LONGEST_NAME = 80
@@ -34,7 +34,11 @@ def planned(config: AblationConfig) -> list[VariantRun]:
     Raises ConfigError for settings that the trainer refuses, and for a variant that would change nothing.
     """
     variants = _list_variants(config)
-    return [_plan(config, variant, seed) for seed in dict.fromkeys(config.seeds) for variant in variants]
+    plans = [_plan(config, variant, seed) for seed in dict.fromkeys(config.seeds) for variant in variants]
+    kept = with_earlier_defaults(plans)
+    if kept == plans:
+        return plans
+    return [replace(plan, config=load(TrainConfig, "train", plan.arguments)) for plan in kept]
 
 
 def find_unpaired(plans: Sequence[VariantRun]) -> Iterator[str]:

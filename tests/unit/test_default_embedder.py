@@ -101,3 +101,18 @@ def test_a_resumed_run_keeps_hashed_words(tmp_path: Path, written: tuple[str, ..
 def test_the_plan_counts_the_model_only_where_it_is_loaded() -> None:
     _, scoring, evaluating = other_demands(load(TrainConfig, "train", PRETRAINED))
     assert scoring.host_bytes - evaluating.host_bytes == pytest.approx(0.5 * 2**30 + 4 * 23e6)
+
+
+@pytest.mark.parametrize("start", [PRETRAINED, ("experiment=quickstart_reasoning",)])
+@pytest.mark.parametrize("hashed", [False, True])
+def test_a_given_store_brings_its_embedder(tmp_path: Path, start: tuple[str, ...], hashed: bool) -> None:
+    embedder = HashingEmbedder(dimensions=64) if hashed else write_model(tmp_path, "mean_tokens")
+    first = MemoryComponent(MemoryReward(embedder=embedder))
+    first.remember([VerifiedTrace(task_id="1", db_id="d", reasoning="dogs bite")])
+    first.save(tmp_path / "memory.sqlite")
+    given = [*start, f"reward.memory.store={tmp_path / 'memory.sqlite'}"]
+    memory = load(TrainConfig, "train", given).reward.memory
+    assert memory.embedder == embedder
+    assert len(MemoryComponent(memory)) == 1
+    written = load(TrainConfig, "train", [*given, "reward.memory.embedder.type=hashing"])
+    assert written.reward.memory.embedder == HashingEmbedder()
