@@ -1,26 +1,26 @@
 """The settings with which a model is asked. records/carried.py reads and writes them."""
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
-from pydantic import FiniteFloat, NonNegativeInt, SerializerFunctionWrapHandler, model_serializer
+from pydantic import BeforeValidator, FiniteFloat, NonNegativeInt, SerializerFunctionWrapHandler, model_serializer
 
 from conf.schema.base import Section
 from conf.schema.data import Denotation, Observations
 from conf.schema.environment import EnvironmentConfig, PlainAnswer
 from conf.schema.reward import BudgetConfig, FormatReward
-from conf.schema.rollout import PromptConfig, SamplingConfig
+from conf.schema.rollout import PromptConfig, SamplingConfig, fill_saved_prompt
 from conf.schema.stages import EvaluationConfig
 from selection.confidence.chance import Confidence
 
 
 class Carried(Section):
-    """The content of quorum.json. A setting that the file lacks has its default.
+    """The content of quorum.json. A setting that the file lacks has its default, except prompt.chat_template.
 
     >>> Carried.model_validate({"prompt": {"schema_format": "qualified"}}).prompt.schema_format
     'qualified'
     """
 
-    prompt: PromptConfig = PromptConfig()
+    prompt: Annotated[PromptConfig, BeforeValidator(fill_saved_prompt)] = PromptConfig()
     sampling: SamplingConfig = SamplingConfig()
     """How candidates are sampled. A greedy answer uses only `max_tokens`."""
     repair: bool = True

@@ -29,7 +29,11 @@ OF_THE_COMMAND = ("run.dir", "run.name", "resume")
 _OWN = "the run's own"
 """Stands for a value of thousands of characters."""
 HASHED = {"type": "hashing"}
-WHEN_ABSENT = {"reward.execution.budget.clock": "present", "reward.execution.budget.follows_size": False}
+WHEN_ABSENT = {
+    "prompt.chat_template": "original",
+    "reward.execution.budget.clock": "present",
+    "reward.execution.budget.follows_size": False,
+}
 """For a run that is older than a setting, the value that behaves as that run did, if it is not the schema's default."""
 
 

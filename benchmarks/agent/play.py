@@ -41,7 +41,7 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
         made_with = {
             "model": identity,
             "sampling": config.sampling.model_dump(),
-            "prompt": config.prompt.model_dump(),
+            "prompt": config.prompt.dump_for_names(),
             "environment": config.environment.model_dump(exclude={"executors", "call_timeout_s", *off}),
             "constrained": config.constrained,
             "seed": config.seed,

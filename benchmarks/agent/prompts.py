@@ -40,4 +40,4 @@ class WordedRenderer(PromptRenderer):
         self._messages = partial(worded, wording, self._messages)
         if self._tools:
             self._tools = descriptions(wording.tools)
-            self._chat = Chat(tokenizer, thinking=config.thinking, tools=self._tools)
+            self._chat = self._open_chat(Chat, self._tools)

@@ -48,7 +48,7 @@ def settings(config: BenchmarkConfig, questions: Sequence[Question], model: str)
     return {
         "model": model,
         "sampling": config.sampling.model_dump(),
-        "prompt": config.prompt.model_dump(),
+        "prompt": config.prompt.dump_for_names(),
         "seed": config.seed,
         "questions": texts.hexdigest(),
         **shown,

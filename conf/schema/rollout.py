@@ -132,6 +132,11 @@ SELECTED = ("predicted", *NAMING)
 """The values of prompt.linking that need a selector."""
 
 
+def fill_saved_prompt(saved: Any) -> Any:
+    """The saved settings of a prompt, with the value that behaves as their release did where it lacked a setting."""
+    return {"chat_template": "original"} | saved if isinstance(saved, dict) else saved
+
+
 class PromptConfig(Section):
     """How a question and its database become a prompt."""
 
@@ -180,6 +185,10 @@ class PromptConfig(Section):
     """Add a rule for Spider to the system message: with GROUP BY, list aggregates before the grouping columns."""
     thinking: bool = True
     """Ask for <think>reasoning</think> before the SQL, and pass enable_thinking to the chat template."""
+    chat_template: Literal["fitted", "original"] = "fitted"
+    """fitted: the model's chat template writes a fixed date, and reads a switch such as /think only as a word of its
+    own (docs/models.md). Most templates need neither. original: the template as it is, as for models that earlier
+    releases trained."""
     max_tokens: PositiveInt = 1500
     """Longest prompt, tokens. A longer one loses its least relevant columns. If it is still too long, the question is
     left out."""
@@ -218,6 +227,12 @@ class PromptConfig(Section):
     def for_estimates(self) -> Self:
         """For counting tokens before a training has learned its selector: the oracle's hints are about as long."""
         return self.model_copy(update={"linking": "oracle"}) if self.lacks_selector else self
+
+    def dump_for_names(self) -> dict[str, Any]:
+        """The settings that name an SFT cache or an unfinished benchmark. `chat_template` is not among them, since it
+        changes nothing for most models: the caller adds it where it does.
+        """
+        return self.model_dump(mode="json", exclude={"chat_template"})
 
     @property
     def _hides_hints(self) -> bool:

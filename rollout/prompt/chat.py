@@ -1,26 +1,25 @@
 """Turns messages into text with the policy's own chat template.
 
-Guarantees: the text contains the messages unchanged. If a template has no system message, or does not show it, its text
-is put before the user's, and `remark` says so. If a template refuses the messages, fails or does not show them,
-TemplateUnfit is raised with the template's own reason.
+Guarantees: the text contains the messages unchanged, but for the template's own switches in the system message. If a
+template has no system message, or does not show it, its text is put before the user's, and `remark` says so. If a
+template refuses the messages, fails or does not show them, TemplateUnfit is raised with the template's own reason.
 """
 
 import json
 from collections.abc import Callable, Mapping, Sequence
+from copy import copy
 from dataclasses import dataclass
 from os.path import commonprefix
 from typing import Any, Protocol
 
-from jinja2 import TemplateError
-
 from conf.errors import QuorumError, first_line
+from rewards.sql.completion import END_THINK
+from rollout.prompt.fitting import fit_template, list_switches
+from rollout.prompt.jinja import FAULTS
 from rollout.prompt.messages import Message, TemplateUnfit, opened_by
+from rollout.prompt.wording import split_at_switches
 from rollout.tools.calls import BEGIN, END, ToolCall, read_call, written
 from rollout.tools.definitions import EXAMPLES, TOOLS
-
-_FAULTS = (TemplateError, TypeError, ValueError, AttributeError, LookupError, ArithmeticError, RecursionError)
-"""The errors of rendering: jinja's own, and those of expressions in the template."""
-
 
 Tools = Sequence[Mapping[str, Any]]
 
@@ -62,16 +61,17 @@ class Rendered:
 class Chat:
     """The chat template of one tokenizer. Every question has the same system message."""
 
-    def __init__(self, tokenizer: ChatTokenizer, *, thinking: bool, tools: Tools = ()) -> None:
-        """`tools` are the descriptions of an agent's tools, in the form that templates take. Raises QuorumError when
-        the tokenizer has no template.
+    def __init__(self, tokenizer: ChatTokenizer, *, thinking: bool, tools: Tools = (), fit: bool = True) -> None:
+        """`tools` are the descriptions of an agent's tools, in the form that templates take. `fit`: see fitting.py.
+        Raises QuorumError when the tokenizer has no template.
         """
         if not tokenizer.chat_template:
             raise QuorumError(
                 "the policy's tokenizer has no chat template: use an instruct model, or add chat_template.jinja to its "
                 "folder"
             )
-        self._tokenizer = tokenizer
+        self._tokenizer = _fit_tokenizer(tokenizer) if fit else tokenizer
+        self._switches = list_switches(_choose_template(self._tokenizer, tools))
         self._thinking = thinking
         self._tools = tools
         self._described = ""
@@ -99,8 +99,17 @@ class Chat:
         parts = [part for piece in pieces for part in (piece, said)][:-1]
         return Rendered(parts=tuple(parts), opened=opened)
 
+    def list_shown(self, message: Message) -> list[str]:
+        """The texts that the prompt shows of a message: the template takes its switches out of a system message."""
+        if message["role"] != "system" or not self._switches:
+            return [message["content"]]
+        return split_at_switches(message["content"], self._switches)
+
     def _with_system(self, messages: list[Message]) -> tuple[str, str]:
         """Whether the system message is a message of its own. The first question decides for all."""
+        if self._switches:  # such a template is known to show the rest of the message
+            self._check_switches(messages[0])
+            self._refusal = ""
         if self._refusal is not None:
             return self._shown(_folded(messages) if self._refusal else messages)
         try:
@@ -118,6 +127,27 @@ class Chat:
         self._fold("shows no system message")
         return self._shown(_folded(messages))
 
+    def _check_switches(self, system: Message) -> None:
+        """Raises TemplateUnfit if a switch in the system message lets the policy reason, against prompt.thinking, or
+        hides its tools.
+        """
+        pieces = self.list_shown(system)
+        if len(pieces) == 1:
+            return
+        question = {"role": "user", "content": "quorumquestion"}
+        without = system | {"content": "".join(pieces)}
+        usual, switched = (self._shown([message, question])[0] for message in (without, system))
+        used = ", ".join(word for word in system["content"].split() if word in self._switches)
+        closes = [END_THINK in text.partition(question["content"])[2] for text in (usual, switched)]
+        if closes == [True, False]:
+            raise TemplateUnfit(
+                f"{used} in the system message makes the policy reason, and with prompt.thinking=false the whole "
+                "completion is taken for SQL: remove it, or set prompt.thinking=true (in training also "
+                "reward.format.thinking=true)"
+            )
+        if not all(str(tool["function"]["name"]) in switched for tool in self._tools):
+            raise TemplateUnfit(f"with {used} in the system message, the chat template shows no tools: remove it")
+
     def _fold(self, refusal: str) -> None:
         self._refusal = refusal
         self.remark = (
@@ -129,6 +159,25 @@ class Chat:
         """The text, and the part of the answer that it has opened."""
         text = rendered(self._tokenizer, messages, thinking=self._thinking, tools=self._tools)
         return text, opened_by(text, messages, thinking=self._thinking)
+
+
+def _fit_tokenizer(tokenizer: ChatTokenizer) -> ChatTokenizer:
+    """The tokenizer, or a copy of it with the fitted template. Some tokenizers have several templates, by name."""
+    own = tokenizer.chat_template
+    fitted = {name: fit_template(text) for name, text in own.items()} if isinstance(own, dict) else fit_template(own)
+    if fitted == own:
+        return tokenizer
+    made = copy(tokenizer)
+    made.chat_template = fitted
+    return made
+
+
+def _choose_template(tokenizer: ChatTokenizer, tools: Tools) -> str:
+    """The template that transformers takes; '' if there is none for the case."""
+    own = tokenizer.chat_template
+    if not isinstance(own, dict):
+        return own
+    return own["tool_use"] if tools and "tool_use" in own else own.get("default", "")
 
 
 def rendered(
@@ -145,7 +194,7 @@ def rendered(
         return tokenizer.apply_chat_template(
             list(messages), tokenize=False, add_generation_prompt=next_turn, enable_thinking=thinking, **more
         )
-    except _FAULTS as error:
+    except FAULTS as error:
         reason = first_line(error, otherwise=type(error).__name__)
         raise TemplateUnfit(
             f"the chat template of the policy's tokenizer refuses the messages ({reason}): put one that shows them "

@@ -106,7 +106,7 @@ class DialogRenderer(PromptRenderer):
     def __init__(self, config: PromptConfig, tokenizer: ChatTokenizer, schemas: Schemas | None = None) -> None:
         """Raises QuorumError for a tokenizer without a chat template."""
         super().__init__(config, tokenizer, schemas)
-        self._chat = _DialogChat(tokenizer, thinking=config.thinking, tools=self._tools)
+        self._chat = self._open_chat(_DialogChat, self._tools)
 
     def render(self, task: SqlTask) -> Prompt:
         """The prompt of a task, with the earlier turns that it has. Raises what PromptRenderer.render raises."""

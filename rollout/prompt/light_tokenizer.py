@@ -8,16 +8,13 @@ come out the same has no light tokenizer.
 
 import json
 from collections.abc import Callable, Mapping, Sequence
-from datetime import datetime
-from functools import lru_cache
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import Any
 
-from jinja2 import Template, TemplateError
-from jinja2.sandbox import ImmutableSandboxedEnvironment
 from tokenizers import AddedToken, Regex, Tokenizer, decoders, models, normalizers, pre_tokenizers
 
 from conf.installation import installed
+from rollout.prompt.jinja import compile_template
 
 SAME_RULES = ((5, 19), (6, 0))
 """The versions of transformers, from and below, that choose their class as `_CLASSES` says."""
@@ -65,7 +62,7 @@ class LightTokenizer:
         if tokenize or not conversation or not self.chat_template:
             raise ValueError("only a template with messages is rendered, and only as text")
         given = {"tools": None, "documents": None, **self._named, **more}
-        template = _compile_template(self.chat_template)
+        template = compile_template(self.chat_template)
         return template.render(messages=conversation, add_generation_prompt=add_generation_prompt, **given)
 
 
@@ -101,7 +98,7 @@ def _read_folder(folder: Path) -> LightTokenizer | None:
     own_file = folder / "chat_template.jinja"
     template = own_file.read_text(encoding="utf-8") if own_file.is_file() else config.get("chat_template")
     if template is not None:
-        _compile_template(template)  # transformers knows one more tag, and lists of templates
+        compile_template(template)  # transformers knows one more tag, and lists of templates
     return LightTokenizer(backend, named, template)
 
 
@@ -158,29 +155,3 @@ _CLASSES: Mapping[tuple[str, str], _Class] = {
     ("qwen3", "TokenizersBackend"): _AS_FILE,
 }
 """By the model_type of config.json and the tokenizer_class of tokenizer_config.json."""
-
-
-@lru_cache(maxsize=8)
-def _compile_template(text: str) -> Template:
-    """With the options and the helpers that chat templates are written for."""
-    environment = ImmutableSandboxedEnvironment(
-        trim_blocks=True, lstrip_blocks=True, extensions=["jinja2.ext.loopcontrols"]
-    )
-    environment.filters["tojson"] = _write_json
-    environment.globals |= {"raise_exception": _refuse, "strftime_now": lambda format: datetime.now().strftime(format)}
-    return environment.from_string(text)
-
-
-def _write_json(
-    value: object,
-    ensure_ascii: bool = False,
-    indent: int | None = None,
-    separators: tuple[str, str] | None = None,
-    sort_keys: bool = False,
-) -> str:
-    """Jinja's own filter escapes HTML."""
-    return json.dumps(value, ensure_ascii=ensure_ascii, indent=indent, separators=separators, sort_keys=sort_keys)
-
-
-def _refuse(message: str) -> NoReturn:
-    raise TemplateError(message)

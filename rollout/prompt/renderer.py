@@ -41,7 +41,7 @@ class PromptRenderer:
         self._config = config
         self._tokenizer = tokenizer
         self._tools = descriptions(TOOLS) if config.template == "agent" else []
-        self._chat = Chat(tokenizer, thinking=config.thinking, tools=self._tools)
+        self._chat = self._open_chat(Chat, self._tools)
         self._encoder = TextEncoder(tokenizer)
         self._schemas = schemas or SchemaReader(config.example_values)
         self._rows = RowReader()
@@ -65,8 +65,12 @@ class PromptRenderer:
     def with_tools(self, tools: Tools) -> Self:
         """A renderer whose prompts describe these tools."""
         made = copy(self)
-        made._chat = type(self._chat)(self._tokenizer, thinking=self._config.thinking, tools=tools)
+        made._chat = self._open_chat(type(self._chat), tools)
         return made
+
+    def _open_chat(self, kind: type[Chat], tools: Tools) -> Chat:
+        fit = self._config.chat_template == "fitted"
+        return kind(self._tokenizer, thinking=self._config.thinking, tools=tools, fit=fit)
 
     @property
     def remark(self) -> str:
@@ -159,7 +163,8 @@ class PromptRenderer:
         schema = "" if task.messages else self._serialise(columns, dialect_of(task).quoted) + more
         messages = self._messages(self._config, task, schema)
         rendered = self._chat.render(messages)
-        parts = apply_marks(rendered.parts, (message["content"] for message in messages))
+        shown = (piece for message in messages for piece in self._chat.list_shown(message))
+        parts = apply_marks(rendered.parts, shown)
         if parts is None:
             raise TemplateUnfit(
                 "the chat template of the policy's tokenizer changes the text of a message: put one that shows "

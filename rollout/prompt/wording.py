@@ -52,6 +52,21 @@ def fill(text: str, values: Mapping[str, str]) -> Marked:
     return mark(parts)
 
 
+def split_at_switches(text: str, switches: Sequence[str]) -> list[str]:
+    """The texts between the switches that stand as words of their own. A switch in data is not split at.
+
+    >>> split_at_switches("Be brief. /think After </think> answer.", ["/think"])
+    ['Be brief. ', ' After </think> answer.']
+    """
+    is_data = _flags(text.parts if isinstance(text, Marked) else [text])
+    words = (word for word in re.finditer(r"\S+", text) if word[0] in switches and not is_data[word.start()])
+    edges = [0, *(edge for word in words for edge in word.span()), len(text)]
+    spans = list(zip(edges[::2], edges[1::2], strict=True))
+    if not isinstance(text, Marked):
+        return [text[start:end] for start, end in spans]
+    return [mark(_divide(text[start:end], is_data[start:end])) for start, end in spans]
+
+
 def apply_marks(parts: tuple[str, ...], contents: Iterable[str]) -> tuple[str, ...] | None:
     """The parts of a rendered prompt, in which each marked content has its own pieces. None if the prompt does not show
     one of them.
@@ -67,6 +82,11 @@ def apply_marks(parts: tuple[str, ...], contents: Iterable[str]) -> tuple[str, .
             return None
         end = start + len(shown)
         is_data[start:end] = _flags(content.parts)[skipped : skipped + len(shown)]
+    return _divide(text, is_data)
+
+
+def _divide(text: str, is_data: bytearray) -> tuple[str, ...]:
+    """The alternating pieces of a text, the author's first."""
     found, end = [""] if is_data.startswith(b"\1") else [], 0
     for _, run in groupby(is_data):
         start, end = end, end + len(bytes(run))

@@ -30,6 +30,7 @@ from records.digests import weights_digest
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import file_beside
 from rollout.prompt.schema import SchemaReader
+from rollout.prompt.template_files import is_changed_by_fitting
 from rollout.tasks import mix_weights
 from rollout.tasks.carriers import Dropped, TaskSet
 from rollout.tasks.records import evenly_spaced
@@ -70,7 +71,9 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
     add(model.model_dump(mode="json", exclude={"path", "revision", "starter"}))
     if isinstance(model, PretrainedModel):
         add(weights_digest(Path(model.path)))
-    add(prompt.model_dump(mode="json"))
+        if is_changed_by_fitting(Path(model.path), prompt):
+            add("fitted chat template")
+    add(prompt.dump_for_names())
     add(mix_weights(config.data))
     # A limit that is not set leaves the name as it is without that setting.
     limits = {"minutes": config.sft_minutes, "most_checkpoints": sft.most_checkpoints, "tokens": sft.tokens}

@@ -1,0 +1,47 @@
+"""The chat templates in a model's folder. A trained model has those of its training, for other programs to use."""
+
+import json
+from pathlib import Path
+
+from conf.output import replace_text
+from conf.schema.rollout import PromptConfig
+from rollout.prompt.fitting import fit_template, set_thinking_default
+from rollout.prompt.tokenizer import OTHER_TEMPLATES
+
+_DEFAULT = "default"
+_FILE = "chat_template.jinja"
+
+
+def read_templates(folder: Path) -> dict[str, str]:
+    """The templates by name, as transformers finds them. Raises OSError, and ValueError for a damaged file."""
+    files = {_DEFAULT: folder / _FILE} | {file.stem: file for file in (folder / OTHER_TEMPLATES).glob("*.jinja")}
+    found = {name: file.read_text(encoding="utf-8") for name, file in files.items() if file.is_file()}
+    config = folder / "tokenizer_config.json"
+    if found or not config.is_file():
+        return found
+    listed = json.loads(config.read_bytes()).get("chat_template") or []
+    if isinstance(listed, str):
+        return {_DEFAULT: listed}
+    return listed if isinstance(listed, dict) else {entry["name"]: entry["template"] for entry in listed}
+
+
+def is_changed_by_fitting(folder: Path, prompt: PromptConfig) -> bool:
+    """Whether the model's prompts differ from those of its template as it is. Raises what `read_templates` raises."""
+    if prompt.chat_template == "original":
+        return False
+    return any(fit_template(source) != source for source in read_templates(folder).values())
+
+
+def write_trained_templates(folder: Path, prompt: PromptConfig) -> None:
+    """Makes the folder's templates render messages as training did, without any argument. Files are replaced, never
+    written into, since they may be links to another model's. Raises what `read_templates` raises.
+    """
+    before = read_templates(folder)
+    fitted = {name: fit_template(text) if prompt.chat_template == "fitted" else text for name, text in before.items()}
+    after = {name: set_thinking_default(text, thinking=prompt.thinking) for name, text in fitted.items()}
+    if after == before:
+        return
+    for name, source in after.items():
+        file = folder / _FILE if name == _DEFAULT else folder / OTHER_TEMPLATES / f"{name}.jinja"
+        file.parent.mkdir(exist_ok=True)
+        replace_text(file, source)
