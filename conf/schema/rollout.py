@@ -185,6 +185,11 @@ class PromptConfig(Section):
     """Add a rule for Spider to the system message: with GROUP BY, list aggregates before the grouping columns."""
     thinking: bool = True
     """Ask for <think>reasoning</think> before the SQL, and pass enable_thinking to the chat template."""
+    example: Annotated[
+        bool, Needs(".thinking=true", off=False), Needs(".template=finer", ".template=dialog", off=False)
+    ] = False
+    """Show one answer with <think> before the question, so that a model that was never taught this form writes it. Your
+    own `user` text does not get it."""
     chat_template: Literal["fitted", "original"] = "fitted"
     """fitted: the model's chat template writes a fixed date, and reads a switch such as /think only as a word of its
     own (docs/models.md). Most templates need neither. original: the template as it is, as for models that earlier
@@ -251,7 +256,7 @@ class PromptConfig(Section):
         the texts of `file` and not its path, so they travel with a model, and another text gives another name.
         """
         off = {"rows": 0, "system": None, "user": None, "linking": "none", "selector": None, "language": "sql"}
-        off |= {"database": None}
+        off |= {"database": None, "example": False}
         return {
             name: value for name, value in dump(self).items() if name != "file" and (name, value) not in off.items()
         }

@@ -12,7 +12,7 @@ from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.completion import END_THINK, THINK
 from rewards.sql.dialect import dialect_of
-from rollout.prompt.wording import fill, mark_instructions
+from rollout.prompt.wording import fill, mark, mark_instructions
 
 Message = dict[str, str]
 """{"role": "system" | "user", "content": ...}"""
@@ -34,6 +34,15 @@ _THINKING_ANSWER = (
     "First reason between <think> and </think> about the tables, columns and conditions that the question needs. "
     "After </think> write the statement alone: no explanation, no comments, no code fences."
 )
+_EXAMPLE = (
+    "Answer in the form of this example, which is about another database.\n"
+    "Question: Which books have more than 300 pages?\n"
+    "Answer: <think>The question asks for the titles of books. They are in the table book, in the column title. Only "
+    "books with more than 300 pages count, so I filter on the column pages.</think>\n"
+    "SELECT title FROM book WHERE pages > 300"
+)
+"""It stands between schema and question. In the system message a small model ignores it, and after the question it
+copies it."""
 _AGGREGATE_RULE = "When the statement uses GROUP BY, list aggregates before the grouping columns in the SELECT clause."
 _ACTS = (
     "There are two exceptions. If you need to know what the user means, write CLARIFY: and your question, or the "
@@ -53,11 +62,15 @@ def finer_messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Mes
     rules = [job.format(engine=dialect_of(task).title), _THINKING_ANSWER if config.thinking else _PLAIN_ANSWER]
     if config.aggregate_rule:
         rules.append(_AGGREGATE_RULE)
-    parts = [f"Database Schema:\n{schema}"]
+    described = f"Database Schema:\n{schema}"
+    asked = f"Question: {task.question}"
     if task.evidence:
-        parts.append(f"Evidence: {task.evidence}")
-    parts.append(f"Question: {task.question}")
-    return [{"role": "system", "content": "\n".join(rules)}, {"role": "user", "content": "\n\n".join(parts)}]
+        asked = f"Evidence: {task.evidence}\n\n{asked}"
+    user = f"{described}\n\n{asked}"
+    if config.example and config.thinking:
+        # Marked, so that the example's tags become the tokens that the model writes, where it has such.
+        user = mark(["", described, f"\n\n{_EXAMPLE}\n\n", asked, "\nAnswer:"])
+    return [{"role": "system", "content": "\n".join(rules)}, {"role": "user", "content": user}]
 
 
 def dialog_messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Message]:
