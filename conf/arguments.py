@@ -104,7 +104,9 @@ def _export(to: ArgumentParser) -> None:
     _run(to)
     to.add_argument("--to", metavar="FOLDER", type=Path, required=True, help="folder to make")
     add_checkpoint(to)
-    to.add_argument("--gguf", choices=("f16", "q8_0"), help="also write a GGUF file, and a Modelfile for Ollama")
+    form = to.add_mutually_exclusive_group()
+    form.add_argument("--gguf", choices=("f16", "q8_0"), help="also write a GGUF file, and a Modelfile for Ollama")
+    form.add_argument("--adapter", action="store_true", help="write a LoRA run's adapters as a PEFT folder, unmerged")
     to.add_argument(
         "--push-to-hub", metavar="OWNER/NAME", help="upload the folder; a new repository is private (token: HF_TOKEN)"
     )

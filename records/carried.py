@@ -4,12 +4,14 @@ An export, a checkpoint's policy and that of an SFT stage hold them in quorum.js
 config.yaml. Nothing about a machine is carried: no engine, no path, no database.
 """
 
+import json
 from pathlib import Path
 
 from pydantic import ValidationError
 
 from conf.errors import first_line
 from conf.schema.root import TrainConfig
+from records.checkpoint import MERGED, POLICY
 from records.files import RecordsDamaged, write_atomically
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
@@ -17,6 +19,8 @@ from selection.carried import Carried as Carried
 from selection.weighing import CANDIDATES, SIGNALS, start_weights
 
 CARRIED = "quorum.json"
+SOURCE = "checkpoint.json"
+"""In the merged weights of a read-only checkpoint, which lie in a cache: the path of that checkpoint."""
 
 
 def read_carried(place: Path) -> Carried | None:
@@ -69,12 +73,22 @@ def find_run(place: Path) -> Path | None:
     """The run that `place` is, or whose checkpoint or policy it is; None for anything else."""
     # As it is written first: a run's checkpoint may be a link to another disk.
     for folder in (place.absolute(), place.resolve()):
-        checkpoint = folder.parent if folder.name == "policy" else folder
+        checkpoint = find_checkpoint(folder)
         inside = [checkpoint.parent.parent] if checkpoint.parent.name == CHECKPOINTS else []
         for run in (folder, *inside):
             if (run / CONFIG).is_file() and (run / CHECKPOINTS).is_dir():
                 return run
     return None
+
+
+def find_checkpoint(folder: Path) -> Path:
+    """The checkpoint whose policy or merged weights `folder` is. Any other folder is returned as it is."""
+    if folder.name in (POLICY, MERGED):
+        return folder.parent
+    try:
+        return Path(json.loads((folder / SOURCE).read_bytes()))
+    except (OSError, ValueError, TypeError):
+        return folder
 
 
 def _read_file(file: Path) -> Carried:

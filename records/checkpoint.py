@@ -31,6 +31,9 @@ from records.files import Json, sync_tree, write_atomically
 MANIFEST = "MANIFEST.json"
 STATE = "state.json"
 STREAM = "stream.json"
+POLICY = "policy"
+MERGED = "merged"
+"""Where a checkpoint whose policy is only adapters gets whole weights, once a command needs them (merged.py)."""
 _NAME = re.compile(r"step-(\d+)")
 T = TypeVar("T")
 
@@ -87,8 +90,8 @@ class Checkpoint:
 
     @property
     def policy(self) -> Path:
-        """The policy as a Hugging Face folder."""
-        return self.folder / "policy"
+        """The policy as a Hugging Face folder, or with checkpoint.adapters_only as a PEFT folder."""
+        return self.folder / POLICY
 
     @property
     def stream(self) -> Path:

@@ -1,5 +1,7 @@
 """Finds the folder of a model, whatever `model.path` names. Training, benchmarks and tools all use this."""
 
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import yaml
@@ -11,36 +13,60 @@ from conf.shipped import is_shipped
 from records.carried import CARRIED
 from records.checkpoint import MANIFEST, check_whole
 from records.digests import weights_digest
+from records.merged import describe_once, extract_once, merge_once
 from records.run_folder import CHECKPOINTS
 from records.trained_run import NotUsable, choose_checkpoint
 from records.versions import current_version, is_project
 from rollout.errors import ModelFolderMissing
 from rollout.models.gguf import converted
-from rollout.models.hub import NAME, Patterns, downloaded
+from rollout.models.hub import NAME, WITHOUT_WEIGHTS, Patterns, downloaded
+from rollout.models.lora_folder import AdapterUnfit, is_adapter
 from rollout.models.starter import apply_starter, read_about
+from rollout.models.text_model import has_text_model
 
 
 def model_folder(model: PretrainedModel, files: Patterns = None) -> Path:
     """The Hugging Face folder of a model: config.json, safetensors, tokenizer.
 
     `model.path` may be such a folder, a run or one of its checkpoints (`policy_of`), a GGUF file, which is converted
-    once, a model that comes with Quorum, or a name on the hub, which is downloaded. `files` are patterns of the files
-    that are needed; None: all, and then model.starter is added.
+    once, a model that comes with Quorum, or a name on the hub, which is downloaded. A PEFT adapter is merged into its
+    base, and a model that also reads images gives its language model. `files` are patterns of the files that are
+    needed; None: all, and then model.starter is added.
 
     Raises ModelFolderMissing, and CheckpointInvalid for a run's damaged checkpoint.
 
     >>> model_folder(PretrainedModel(path="runs/quickstart"))  # doctest: +SKIP
     PosixPath('runs/quickstart/checkpoints/step-000040/policy')
     """
+    return _resolve(model, files, above=())
+
+
+def _resolve(model: PretrainedModel, files: Patterns, *, above: tuple[Path, ...]) -> Path:
+    """`above`: the adapters that wait for this model as their base."""
     if is_shipped(model.path) and model.starter is None:
         model = read_choice(model.path)
     if model.starter is not None:
         read_about(model.starter)  # before a download
-    here = local_folder(model.path)
-    base = downloaded(model.path, model.revision, files) if here is None else here
+    here = _find_stored(model.path)
+    stored = downloaded(model.path, model.revision, files) if here is None else here
+    base = whole_model(stored, files, above=above)
+    if has_text_model(base):
+        base = extract_once(base, weights=files is None and not model.random_weights)
     if model.starter is None or files is not None:
         return base
     return apply_starter(model.starter, base, weights_digest(base), name=model.path, carried_file=CARRIED)
+
+
+def whole_model(folder: Path, files: Patterns = None, *, above: tuple[Path, ...] = ()) -> Path:
+    """`folder` itself, or if it has only adapters, the folder of their base with them merged. With `files` that may
+    lack the weights. Raises ModelFolderMissing.
+    """
+    if not is_adapter(folder):
+        return folder
+    if folder.resolve() in above:
+        raise AdapterUnfit(f"the adapter in {folder} is its own base model")
+    resolve: Callable[[PretrainedModel], Path] = partial(_resolve, files=files, above=(*above, folder.resolve()))
+    return merge_once(folder, resolve) if files is None else describe_once(folder, resolve)
 
 
 def read_choice(name: str) -> PretrainedModel:
@@ -57,7 +83,14 @@ def read_choice(name: str) -> PretrainedModel:
 
 
 def local_folder(path: str) -> Path | None:
-    """Like `model_folder`, but only for what is on this machine. None for a name that only the hub knows."""
+    """Like `model_folder`, but only for what is on this machine, and nothing is merged or taken out: the folder may
+    lack weights. None for a name that only the hub knows.
+    """
+    stored = _find_stored(path)
+    return stored and model_folder(PretrainedModel(path=str(stored.absolute())), WITHOUT_WEIGHTS)
+
+
+def _find_stored(path: str) -> Path | None:
     place = Path(path)
     if place.is_file():
         return converted(place)
@@ -71,7 +104,7 @@ def local_folder(path: str) -> Path | None:
 def policy_of(folder: Path) -> Path:
     """The policy of a run, of RUN@STEP (also @best and @last), or of a checkpoint's folder. A run alone means its best
     evaluated checkpoint, or the last one if none was evaluated. A project means its current model. Any other folder is
-    returned as it is.
+    returned as it is. The policy may be only adapters (`whole_model`).
     """
     run, which = split_checkpoint(folder)
     if (run / CHECKPOINTS).is_dir() and not (run / "config.json").is_file():

@@ -19,6 +19,7 @@ from rewards.client import RewardClient
 from rollout.environments.builder import open_multi_turn
 from rollout.episodes import MultiTurn
 from rollout.launch import ray_workers
+from rollout.models.lora_folder import is_adapter
 from rollout.placement import reserve_device
 from rollout.pool import RolloutPool
 from rollout.port import PortFactory
@@ -69,8 +70,10 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
 
     Raises QuorumError with the reason of the first service that cannot start.
     """
-    folder = str(resumed.policy if resumed else policy)
     version = resumed.state.version if resumed else 0
+    # Nothing is merged on the disk for a checkpoint of adapters: engines start from the base, and get the learner's.
+    catches_up = resumed is not None and is_adapter(resumed.policy)
+    folder = str(resumed.policy if resumed and not catches_up else policy)
     hold_shared_device(config)
     async with AsyncExitStack() as stack:
         rewards = RewardClient(config.reward, ray_actors(config.reward))
@@ -81,7 +84,7 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
         take_first = kept.take_trainer if kept else None
         learner = LearnerGroup(_learner_spec(config, folder, str(policy)), config.cluster, take_first)
         stack.push_async_callback(_close_all, learner.close, verdicts.close, rewards.close)
-        opened = asyncio.ensure_future(_start_pool(config, folder, version, stack))
+        opened = asyncio.ensure_future(_start_pool(config, folder, 0 if catches_up else version, stack))
         starts = (
             opened,
             asyncio.ensure_future(_start_learner(learner, resumed, after=opened if config.cluster.colocate else None)),
@@ -97,6 +100,8 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
                 start.cancel()
             await asyncio.gather(*starts, return_exceptions=True)
         pool, *_ = await asyncio.gather(*starts)
+        if catches_up:
+            await pool.publish(learner.publish(version, engines=pool.engines))
         if held:  # they have the weights of SFT's last evaluation, which need not be those of its policy
             await pool.publish(learner.publish(version, engines=pool.engines, whole=True))
             if config.learner.kept[0]:  # or the learner would hold that copy of the frozen weights during a step

@@ -29,6 +29,7 @@ from records.states import shown
 from rewards.combine import Combiner
 from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
+from trainer.adapter_policy import describe_adapters, write_untrained
 from trainer.assembly import Assembly, describe_states
 from trainer.checks.notice_watch import NoticeWatch
 from trainer.checks.probe import probe
@@ -310,14 +311,22 @@ class Training:
 
     async def _write_policy(self, folder: Path, step: int) -> None:
         """Writes the present policy with what it carries, and the learner's state once there is a learner."""
-        if self._start is None:
+        config, policy = self.config, folder / "policy"
+        adapters_only = config.checkpoint.adapters_only and config.learner.lora.rank > 0
+        if self._start is None and adapters_only:
+            await self.services.learner.save_adapters(folder.resolve())
+            describe_adapters(policy, Path(self.services.learner.reference), config, self.folder.path)
+        elif self._start is None:
             await self.services.learner.save(folder.resolve())
-        elif self._start.is_relative_to(Path(self.config.sft.cache).resolve()):
-            link_policy(self._start, folder / "policy")
+        elif self._start.is_relative_to(Path(config.sft.cache).resolve()):
+            link_policy(self._start, policy)
+        elif adapters_only:
+            write_untrained(policy, self._start, config.learner.lora.rank)
+            describe_adapters(policy, self._start, config, self.folder.path)
         else:  # the user may overwrite such files, which a link would not survive
-            (folder / "policy").mkdir()
-            copy_model(folder / "policy", self._start)
-        self._evaluator.write_carried(folder / "policy", step)
+            policy.mkdir()
+            copy_model(policy, self._start)
+        self._evaluator.write_carried(policy, step)
 
 
 def checkpoint_due(config: CheckpointConfig, step: int, *, last: bool) -> bool:

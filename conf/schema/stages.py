@@ -163,6 +163,10 @@ class CheckpointConfig(Section):
     best: Annotated[bool, Needs(*(f"evaluation{one}" for one in EVALUATED.conditions), off=False)] = False
     """Also save and keep the policy with the best greedy accuracy on held-out questions, even if that is the one from
     before the first step. The run then ends with a sentence on what GRPO added."""
+    adapters_only: Annotated[bool, Needs("learner.lora.rank>0", off=False)] = False
+    """Save the policy as its LoRA adapters, in PEFT's format, in place of merged weights. That is many times smaller
+    and faster, but a checkpoint then needs the model from which GRPO started. Commands merge the two when they need
+    whole weights."""
     keep: PositiveInt = 2
     """Number of newest checkpoints to keep. The one that the running engines started from is kept too."""
     grace_s: PositiveFloat = 25.0

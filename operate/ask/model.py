@@ -24,15 +24,16 @@ from conf.terminal import say
 from operate.ask.endpoint import open_endpoint, read_fallback
 from operate.ask.project import find_named_project, read_project_data
 from operate.ask.verified import read_own_data
-from records.carried import CARRIED, Carried, carried_by_run, find_run, read_carried
+from records.carried import CARRIED, Carried, carried_by_run, find_checkpoint, find_run, read_carried
 from records.index.collect import checkpoints
-from records.model_folder import model_folder
+from records.model_folder import model_folder, whole_model
 from records.run_folder import CHECKPOINTS
 from records.trained_run import NotUsable, TrainedRun, trained_run
 from records.versions import ROUND, Version, current_version
 from rewards.carriers import SqlTask
 from rewards.sql.budgets import answering_budget
 from rollout.models.hub import NAME
+from rollout.models.lora_folder import is_adapter
 from rollout.preflight import check_no_adapter
 from selection.lookup import Lookup, read_lookup
 
@@ -200,7 +201,7 @@ def model_of_run(run: TrainedRun) -> AskedModel:
         engine, accelerator = ENGINES["cpu"].model_copy(update={"max_model_len": engine.max_model_len}), "cpu"
     return AskedModel(
         name=config.name,
-        folder=run.policy,
+        folder=whole_model(run.policy),
         engine=engine,
         accelerator=accelerator,
         executors=config.executors,
@@ -229,18 +230,22 @@ def _open_run(source: str, checkpoint: str | None) -> TrainedRun | None:
         if checkpoint is not None:
             raise NotUsable(f"{source} is a checkpoint, and --checkpoint {checkpoint} names another: give one of them")
         inside = place.absolute() if place.absolute().is_relative_to(run) else place.resolve()
-        return trained_run(run, (inside.parent if inside.name == "policy" else inside).name.removeprefix("step-"))
-    if run is None:
+        return trained_run(run, find_checkpoint(inside).name.removeprefix("step-"))
+    if run is None and not is_adapter(place):
         check_no_adapter(place)
-    is_model = any((folder / "config.json").is_file() for folder in (place, place / "policy")) or place.is_file()
+    is_model = _has_model(place) or _has_model(place / "policy") or place.is_file()
     # runs/typo has the form of a name on the hub, but its first part is a folder here.
     on_hub = bool(NAME.fullmatch(source)) and not Path(place.parts[0]).exists()
     return None if run is None and (is_model or on_hub) else trained_run(place, checkpoint)
 
 
+def _has_model(folder: Path) -> bool:
+    return (folder / "config.json").is_file() or is_adapter(folder)
+
+
 def _open_folder(source: str) -> AskedModel:
     moved_checkpoint = Path(source, "policy")
-    path = str(moved_checkpoint) if (moved_checkpoint / "config.json").is_file() else source
+    path = str(moved_checkpoint) if _has_model(moved_checkpoint) else source
     folder = model_folder(PretrainedModel(path=path))
     carried, accelerator = read_carried(folder), _find_accelerator()
     return AskedModel(

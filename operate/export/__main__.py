@@ -3,6 +3,7 @@
 Examples:
   quorum export runs/quickstart --to my-model
   quorum export runs/quickstart --to my-model --checkpoint last
+  quorum export runs/with_lora --to my-adapter --adapter
   quorum export runs/shop --to my-model --gguf q8_0 --push-to-hub me/my-model
 """
 
@@ -21,8 +22,8 @@ def main() -> int:
     if arguments.push_to_hub is not None:
         check_push(arguments.push_to_hub)
     chosen = trained_run(arguments.run, arguments.checkpoint)
-    folder = export(chosen, arguments.to, gguf=arguments.gguf)
-    sys.stdout.write(f"{folder}: the policy of step {chosen.step}\n")
+    folder = export(chosen, arguments.to, gguf=arguments.gguf, adapter=arguments.adapter)
+    sys.stdout.write(f"{folder}: the {'adapters' if arguments.adapter else 'policy'} of step {chosen.step}\n")
     if arguments.push_to_hub is not None:
         message = f"Add the policy of step {chosen.step}"
         sys.stdout.write(f"{push_folder(folder, arguments.push_to_hub, message=message)}\n")

@@ -5,26 +5,29 @@ card with its training data, purpose, results and how to serve it.
 import json
 import os
 import shutil
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from functools import partial
 from math import ceil
 from pathlib import Path
 
-from jinja2 import Environment, FileSystemLoader, StrictUndefined
+from jinja2 import Environment, FileSystemLoader, StrictUndefined, Template
 
 from conf.errors import QuorumError
 from conf.output import write_folder
 from conf.terminal import say
+from operate.export.adapter import Adapters, find_adapters, write_adapters
 from operate.export.generation import write_generation_config
 from operate.export.gguf import read_writable_config, write_gguf
 from operate.export.ollama import make_chat_template, write_modelfile
 from operate.export.origin import STARTER_LICENCE, find_first_training, find_origin
 from operate.export.verdicts import write_verdicts
-from records.carried import CARRIED, carried_by_run, read_carried, write_carried
+from records.carried import CARRIED, SOURCE, carried_by_run, read_carried, write_carried
+from records.checkpoint import MERGED, POLICY
 from records.files import Json, RecordsDamaged, read_rows
 from records.heldout import read_answers
 from records.index.collect import BEST
 from records.index.register import index_path
+from records.model_folder import whole_model
 from records.run_folder import SFT_METRICS
 from records.run_index import RunIndex, RunRow
 from records.run_settings import RunSettings
@@ -54,6 +57,8 @@ SHARES = {
 MEANS = {"eval/mean_at_n": "mean accuracy of a candidate"}
 EXAMPLES = {"sqlite": "shop.sqlite", "duckdb": "shop.duckdb", "postgres": "postgres:shop", "mysql": "mysql:shop"}
 """How the card names a database of each SQL engine."""
+VLLM_RANKS = (1, 8, 16, 32, 64, 128, 256, 320, 512)
+"""The values that vLLM accepts for --max-lora-rank."""
 
 
 def scored_tasks(evaluation: Json) -> tuple[int, bool]:
@@ -94,12 +99,10 @@ def card(run: TrainedRun, *, code: str, data: dict[str, str], verdicts: int = 0)
     """The text of README.md. `data`: split -> digest, from the run index. `verdicts`: how many the export has. Settings
     are shown as they were saved.
     """
-    loader = FileSystemLoader(Path(__file__).parent)
-    templates = Environment(loader=loader, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True)
     config, evaluation = run.config, run.evaluation()
     scored, exact = scored_tasks(evaluation)
     dialect, first = _find_dialect(config), find_first_training(config)
-    return templates.get_template("card.md.j2").render(
+    return _load_template("card.md.j2").render(
         saved=partial(config.saved, otherwise="unknown"),
         base=_base(first),
         continued=first is not config,
@@ -119,6 +122,13 @@ def card(run: TrainedRun, *, code: str, data: dict[str, str], verdicts: int = 0)
         scores=scores(run),
         weighed=read_weighed(run.folder).get(run.step),
         rewards=[name for name in COMPONENTS if _rewarded(config, name)],
+    )
+
+
+def _load_template(name: str) -> Template:
+    loader = FileSystemLoader(Path(__file__).parent)
+    return Environment(loader=loader, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True).get_template(
+        name
     )
 
 
@@ -150,7 +160,7 @@ def _base(config: RunSettings) -> str:
     if config.saved("model.type") == "tiny":
         return "a small Qwen2 with random weights, fine-tuned on the task source's own traces"
     path = str(config.saved("model.path", "an unknown model"))
-    if Path(path).name == "policy":
+    if Path(path).name in (POLICY, MERGED):
         return "an unknown model"
     return Path(path).name if Path(path).is_absolute() else path
 
@@ -159,12 +169,14 @@ class ExportFailed(QuorumError):
     """The folder exists already, or cannot be written."""
 
 
-def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
+def export(run: TrainedRun, folder: Path, *, gguf: str | None = None, adapter: bool = False) -> Path:
     """Copies the policy, its licence and the user's verdicts, and writes quorum.json, generation_config.json and
-    README.md. `gguf`, f16 or q8_0, adds a GGUF file and a Modelfile. Raises QuorumError.
+    README.md. `gguf`, f16 or q8_0, adds a GGUF file and a Modelfile. `adapter` writes a PEFT folder in place of
+    whole weights. Raises QuorumError.
     """
     if folder.exists():
         raise ExportFailed(f"{folder} exists: choose another folder")
+    adapters = find_adapters(run) if adapter else None
     row = _row(run)
     code = row.code if row else "unknown"
     data = (
@@ -173,7 +185,10 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
     origin = find_origin(run.config)
     try:
         with write_folder(folder) as hidden:
-            shutil.copytree(run.policy, hidden, dirs_exist_ok=True, copy_function=shutil.copyfile)  # not read-only
+            if adapters:
+                write_adapters(run, adapters, hidden, folder)
+            else:
+                _copy_policy(whole_model(run.policy), hidden)
             _carry_settings(run, hidden)
             add_earlier_rope_keys(hidden)  # checkpoints of earlier releases lack them
             write_generation_config(hidden)
@@ -182,6 +197,9 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
             if origin and origin.starter:
                 (hidden / STARTER_LICENCE).write_text(f"{origin.starter}\n", encoding="utf-8")
             text = card(run, code=code, data=data, verdicts=write_verdicts(run, hidden))
+            if adapters:
+                (hidden / "config.json").unlink()
+                text = _adapt_card(text, adapters)
             if gguf is not None:
                 _add_gguf(run, hidden, gguf)
             for file in hidden.rglob("*"):
@@ -193,6 +211,18 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None) -> Path:
     except OSError as error:
         raise ExportFailed(f"{folder} could not be written: {error}") from error
     return folder
+
+
+def _adapt_card(text: str, adapters: Adapters) -> str:
+    vllm_rank = next((rank for rank in VLLM_RANKS if rank >= adapters.rank), adapters.rank)
+    section = _load_template("adapter_card.md.j2").render(asdict(adapters), vllm_rank=vllm_rank)
+    return text.replace("library_name: transformers", "library_name: peft", 1) + "\n" + section + "\n"
+
+
+def _copy_policy(policy: Path, folder: Path) -> None:
+    """The copies are not read-only, and name no path."""
+    ignore = shutil.ignore_patterns(SOURCE)
+    shutil.copytree(policy, folder, dirs_exist_ok=True, copy_function=shutil.copyfile, ignore=ignore)
 
 
 def _add_gguf(run: TrainedRun, folder: Path, kind: str) -> None:

@@ -86,6 +86,8 @@ def configure_round(config: TrainConfig, start: Version, run: Path, number: int,
         seed=(config.seed + number) % 2**32,
         run=_change(config.run, name=run.name, dir=str(run.parent)),
         pipeline=_change(config.pipeline, minutes=minutes),
+        # The round's SFT stage, which adapters would need, is removed after it.
+        checkpoint=_change(config.checkpoint, adapters_only=False),
         resume=TrainConfig.model_fields["resume"].default,
     )
 

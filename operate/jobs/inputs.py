@@ -16,7 +16,7 @@ from conf.paths import absolute, change_paths, path_settings, split_checkpoint
 from conf.schema.root import TrainConfig
 from conf.terminal import say
 from records.bucket.folders import INPUTS, upload_folder
-from records.model_folder import policy_of
+from records.model_folder import policy_of, whole_model
 from rewards.sql.files import on_server
 from rewards.sql.glossary import file_beside
 from rollout.tasks import load_tasks
@@ -58,7 +58,7 @@ def _inputs(written: Mapping[str, str], here: Mapping[str, str]) -> Iterator[tup
             if value != written[name]:
                 raise ConfigError(f"{name}={written[name]}: leave it out, or give a path of the cluster")
         elif name == "model.path" and split_checkpoint(path)[0].is_dir():
-            yield name, policy_of(path)
+            yield name, whole_model(policy_of(path))  # the base of adapters may be on this machine alone
         elif path.exists():
             yield name, path
         elif value != written[name]:

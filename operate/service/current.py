@@ -25,6 +25,7 @@ from operate.ask.samplers import Completer
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply
 from operate.chat.replies import Replier
+from records.carried import find_checkpoint
 from records.versions import Version, current_version
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.executor import ExecutorPool
@@ -105,7 +106,7 @@ class CurrentModel:
             wanted = current_version(old.project)
             if wanted == self._refused and time.monotonic() < self._retry_at:
                 return
-            if (wanted.number, wanted.policy.resolve()) != (old.version, old.policy.resolve()):
+            if (wanted.number, wanted.checkpoint.resolve()) != (old.version, find_checkpoint(old.policy).resolve()):
                 # The fault may pass, as when the database was away. But each try loads a model.
                 self._retry_s = min(2 * self._retry_s, LAST_RETRY_S) if wanted == self._refused else FIRST_RETRY_S
                 self._refused, self._retry_at = wanted, time.monotonic() + self._retry_s

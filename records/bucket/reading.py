@@ -1,6 +1,7 @@
 """Copies of runs in a bucket, for the commands that only read them. Every function raises BucketFailed."""
 
 import fcntl
+import posixpath
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -9,10 +10,13 @@ from pathlib import Path
 
 from conf.buckets import bucket_key, reading_folder
 from conf.terminal import say
+from records.adapter_base import read_base
 from records.bucket.download import download_checkpoint, download_manifests, download_records, read_row
+from records.bucket.folders import download_folder
 from records.bucket.lease import RENEW_S, is_running
 from records.bucket.store import Bucket, BucketFailed
-from records.run_folder import CONFIG, LOCK
+from records.checkpoint import MERGED, POLICY
+from records.run_folder import CHECKPOINTS, CONFIG, LOCK
 from records.run_index import RunIndex
 
 
@@ -28,8 +32,14 @@ def copy_run(key: str) -> Path:
 
 
 def copy_policy(key: str, checkpoint: Path) -> None:
+    """For a policy of adapters also their base, if the training has uploaded that."""
     with _writing(checkpoint):
         download_checkpoint(Bucket(key), checkpoint)
+        base = read_base(checkpoint / POLICY)
+        if base and base.relative and not (checkpoint / MERGED).is_dir():
+            base_key = posixpath.normpath(f"{key}/{CHECKPOINTS}/{checkpoint.name}/{POLICY}/{base.relative}")
+            if not base_key.startswith((".", "/")):  # otherwise it lay outside the folders that stand for buckets
+                download_folder(base_key, reading_folder(base_key))
 
 
 @contextmanager

@@ -12,6 +12,7 @@ from typing import Any
 
 from conf.options import FOLDER
 from conf.schema.root import TrainConfig
+from records.checkpoint import MANIFEST, MERGED, POLICY
 from records.digests import split_digest
 from records.files import Json, RecordsDamaged, read_rows, write_atomically
 from records.model_folder import policy_of
@@ -64,7 +65,7 @@ def data_digests(tasks: TaskSet) -> dict[str, Any]:
 def parent_checkpoint(model: Path) -> str | None:
     """The checkpoint that a policy folder belongs to; None for any other model."""
     folder = model.resolve()
-    return str(folder.parent) if folder.name == "policy" and (folder.parent / "MANIFEST.json").is_file() else None
+    return str(folder.parent) if folder.name in (POLICY, MERGED) and (folder.parent / MANIFEST).is_file() else None
 
 
 SCORES = (

@@ -93,7 +93,7 @@ def run_case(case: dict, rank: int, world_size: int, port: int, folder: Path) ->
     first = learner.train(shares)
     forwards_of_a_step = forwards
     saved = folder / f"{case['name']}-{world_size}"
-    learner.save(saved)
+    learner.save(saved, adapters_only=case["name"] in ("lora_checkpointing", "lora_zero2", "lora_zero3_divided"))
     second = learner.train(shares)
     weights = _weights(learner, spec)
     logprobs = [learner.logprobs(update) for update in shares]

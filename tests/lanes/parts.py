@@ -17,7 +17,7 @@ LOGS = ROOT / ".test-logs"
 TRAINING = {
     # These share the fixture `finished`, a whole run.
     "recipes": ("python_front", "training_run", "jobs_on_ray", "chaos"),
-    "recovery": ("disturbed_run",),
+    "recovery": ("disturbed_run", "adapter_run"),
     "asynchronous": ("asynchronous_run", "single_table", "spider_smoke"),
 }
 """Jobs of tests/integration that train as a user does, with their files."""

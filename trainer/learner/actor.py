@@ -159,10 +159,10 @@ class LearnerActor:
             self._trace.write(folder / os.path.basename(file))
         self._trace = None
 
-    def save(self, folder: str) -> None:
+    def save(self, folder: str, adapters_only: bool = False) -> None:
         try:
             with writing_for_driver(folder) as local:
-                self._joined.save(local)
+                self._joined.save(local, adapters_only=adapters_only)
         except FilesNotCopied as error:
             raise CheckpointFailed(str(error)) from error
 

@@ -176,6 +176,10 @@ class LearnerGroup:
         """Writes `folder`/policy and `folder`/learner."""
         await self._step("saving", [a.save.remote(str(folder.resolve())) for a in self._actors])
 
+    async def save_adapters(self, folder: Path) -> None:
+        """Like `save`, but the policy gets the adapters in place of merged weights."""
+        await self._step("saving", [a.save.remote(str(folder.resolve()), True) for a in self._actors])
+
     async def load(self, folder: Path) -> None:
         """Continues from the files of `save`."""
         await self._step("loading", [a.load.remote(str(folder.resolve())) for a in self._actors])

@@ -228,15 +228,24 @@ class LearnerRank:
             self._on_host.sleep()
         torch.cuda.empty_cache()
 
-    def save(self, folder: Path) -> None:
+    def save(self, folder: Path, *, adapters_only: bool = False) -> None:
         """Writes `folder`/policy (Hugging Face format, with the tokenizer) and `folder`/learner (everything else).
+        With `adapters_only` the policy gets the adapters in place of merged weights.
 
         Raises CheckpointFailed on the rank that cannot write. On the others the call returns.
         """
         try:
             # A GPU has no room for that, so there the copies on the host are converted.
             with widened(self.policy) if self._spec.narrows and self._device == "cpu" else nullcontext():
-                save_state(folder, self._engine, self._spec, self._progress, rank=self._rank, world_size=self._world)
+                save_state(
+                    folder,
+                    self._engine,
+                    self._spec,
+                    self._progress,
+                    rank=self._rank,
+                    world_size=self._world,
+                    adapters_only=adapters_only,
+                )
         except Exception as error:
             # transformers, torch and safetensors have no class for what they cannot or will not write: a full disk is a
             # RuntimeError, a config that they refuse a ValueError. The weights that are trained are untouched by all.

@@ -137,6 +137,8 @@ class WrongWeights(LearnerError):
 LEARNER = "learner"
 """Folder in a checkpoint that only the same learner can read."""
 META = "state.json"
+ADAPTERS = "adapters.safetensors"
+"""The adapters of a checkpoint whose policy has merged weights."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -1,9 +1,10 @@
 """A learner's checkpoint: `policy/` for any Hugging Face tool, `learner/` only for this learner.
 
 With LoRA, `policy/` has merged weights, and `learner/` has the adapters, which belong to the policy that the run
-started with. Loading is strict: every tensor must be there, and the ZeRO stage, the adapters' rank and, above stage 0,
-the number of ranks must be the same. Nothing is unpickled. The folder is not atomic: the caller renames it when all
-ranks are done.
+started with. Or `policy/` has only the adapters, in PEFT's format, and no frozen weight is touched.
+
+Loading is strict: every tensor must be there, and the ZeRO stage, the adapters' rank and, above stage 0, the number of
+ranks must be the same. Nothing is unpickled. The folder is not atomic: the caller renames it when all ranks are done.
 """
 
 import json
@@ -18,12 +19,13 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file, save_file
 
 from conf.errors import first_line
+from rollout.models.lora_folder import WEIGHTS, locate_tensor, name_for_peft
+from rollout.models.tensors import list_tensors
+from rollout.preflight import list_weight_files
 from trainer.learner.policy import gathered_trainable, gathered_weights, plain_name
-from trainer.learner.spec import LEARNER, META, LearnerError, LearnerSpec, contradictions, read_saved
+from trainer.learner.spec import ADAPTERS, LEARNER, META, LearnerError, LearnerSpec, contradictions, read_saved
 from trainer.model_folder import copy_tokenizer, write_model
 from trainer.weights.sender import NamedTensors
-
-ADAPTERS = "adapters.safetensors"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -34,18 +36,38 @@ class Progress:
     skipped: int
 
 
-def save_state(folder: Path, engine: Any, spec: LearnerSpec, progress: Progress, *, rank: int, world_size: int) -> None:
-    """Collective. Rank 0 writes the policy. Every rank with an optimizer state of its own writes that."""
+def save_state(
+    folder: Path,
+    engine: Any,
+    spec: LearnerSpec,
+    progress: Progress,
+    *,
+    rank: int,
+    world_size: int,
+    adapters_only: bool = False,
+) -> None:
+    """Collective. Rank 0 writes the policy. Every rank with an optimizer state of its own writes that.
+
+    `adapters_only` holds only if the adapters can be merged from the files alone. trainer/adapter_policy.py then
+    completes their folder, and reports the other case.
+    """
     model = engine.module.language_model
     sharded = spec.learner.zero_stage == 3
+    adapters_only = adapters_only and _can_merge_later(model, Path(spec.policy))
     # What is collective comes before anything is written: a rank that cannot write must not leave others waiting in it.
-    weights = _on_rank_0(gathered_weights(model, sharded=sharded), rank, copy=spec.learner.zero_stage > 0)
+    merged = iter(()) if adapters_only else gathered_weights(model, sharded=sharded)
+    weights = _on_rank_0(merged, rank, copy=spec.learner.zero_stage > 0)
     adapters = _on_rank_0(gathered_trainable(model, sharded=sharded), rank) if spec.learner.lora.rank else {}
     learner = folder / LEARNER
     learner.mkdir(parents=True, exist_ok=True)
-    if rank == 0:
+    if rank == 0 and adapters_only:
+        _save_adapters(folder / "policy", adapters, Path(spec.policy))
+    elif rank == 0:
         dtype = torch.bfloat16 if spec.narrows_base else torch.float32 if spec.narrows else None
         save_policy(folder / "policy", model, weights, Path(spec.policy), dtype)
+        if adapters:
+            save_file(adapters, learner / ADAPTERS)
+    if rank == 0:
         meta = {
             "zero_stage": spec.learner.zero_stage,
             "world_size": world_size,
@@ -53,8 +75,6 @@ def save_state(folder: Path, engine: Any, spec: LearnerSpec, progress: Progress,
             **asdict(progress),
         }
         (learner / META).write_text(json.dumps(meta))
-        if adapters:
-            save_file(adapters, learner / ADAPTERS)
     if rank == 0 or spec.learner.zero_stage > 0:
         state, leaves = _optimizer_state(engine, spec)
         payload = {
@@ -63,6 +83,19 @@ def save_state(folder: Path, engine: Any, spec: LearnerSpec, progress: Progress,
             "random": torch.get_rng_state(),
         }
         torch.save(payload, learner / f"rank-{rank}.pt")
+
+
+def _can_merge_later(model: Any, base: Path) -> bool:
+    """Whether the folder `base` has every adapted matrix. transformers renames or fuses some while it loads them."""
+    stored = list_tensors(list_weight_files(base))
+    trained = [name for name, parameter in model.named_parameters() if parameter.requires_grad]
+    return all(".lora_" in name and locate_tensor(name.partition(".lora_")[0] + ".weight", stored) for name in trained)
+
+
+def _save_adapters(folder: Path, adapters: dict[str, torch.Tensor], source: Path) -> None:
+    folder.mkdir()
+    save_file({name_for_peft(name): tensor for name, tensor in adapters.items()}, folder / WEIGHTS, {"format": "pt"})
+    copy_tokenizer(folder, source)
 
 
 def _on_rank_0(tensors: NamedTensors, rank: int, *, copy: bool = True) -> dict[str, torch.Tensor]:
@@ -105,7 +138,8 @@ def load_state(folder: Path, engine: Any, spec: LearnerSpec, *, rank: int, world
     stage = spec.learner.zero_stage
     for name, (was, now) in contradictions(meta, spec.learner.model_copy(update={"ranks": world_size})).items():
         raise LearnerError(f"the checkpoint at {folder} was written with {name}={was}; this learner has {now}")
-    files = [learner / ADAPTERS] if spec.learner.lora.rank else sorted((folder / "policy").glob("*.safetensors"))
+    has_merged = spec.learner.lora.rank and not (folder / "policy" / WEIGHTS).is_file()
+    files = [learner / ADAPTERS] if has_merged else sorted((folder / "policy").glob("*.safetensors"))
     _load_weights(files, engine, sharded=stage == 3, rank=rank)
     try:
         file = learner / f"rank-{rank if stage > 0 else 0}.pt"
@@ -135,6 +169,7 @@ def _load_weights(files: Sequence[Path], engine: Any, *, sharded: bool, rank: in
         except (OSError, SafetensorError) as error:
             raise LearnerError(f"the checkpoint's weights {file} cannot be read: {error}") from error
     named = {name: p for name, p in engine.module.language_model.named_parameters() if p.requires_grad}
+    saved |= {name: saved[name_for_peft(name)] for name in named if name_for_peft(name) in saved}
     if missing := sorted(named.keys() - saved.keys()):
         raise LearnerError(f"the checkpoint's weights lack {len(missing)} tensors, first {missing[0]}")
     for name, parameter in named.items():
