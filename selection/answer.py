@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from conf.errors import QuorumError
 from rewards.carriers import Execution
 from selection.confidence.chance import Signs
+from selection.confidence.doubts import Doubts
 from selection.confidence.trust import Trust
 
 FROM_LOOKUP = "the query comes from that of the known question"
@@ -55,6 +56,8 @@ class VotedAnswer:
     trust: Trust = field(default_factory=Trust)
     signs: Signs = field(default_factory=dict)
     """What the choice among the candidates shows of its chance to be right; empty after a vote."""
+    doubts: Doubts = field(default_factory=Doubts)
+    """What the checks have found against the query; nothing for a verified one."""
 
     @property
     def repaired(self) -> bool:

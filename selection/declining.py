@@ -104,7 +104,7 @@ def find_objection(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup
         return None
     if is_small_talk(task) and not task.earlier:
         return GREETING
-    is_misspelled = any("did you mean" in reason for reason in answer.trust.reasons)
+    is_misspelled = isinstance(answer, VotedAnswer) and answer.doubts.has_misspelling
     if lookup is None or task.earlier or is_misspelled:
         return None
     objection = judge_words(count_words(task, answer, lookup), answer, known=len(lookup.known))

@@ -6,9 +6,10 @@
 3. `choose`: queries that conflict with the question get an amended twin (meaning/). All are executed, and the best
    result answers (choice.py).
 4. `rate`: the checks and the confidence say how sure that answer is (confidence/).
+5. `settle`: the user's verdicts have the last word, and what a person should not be shown is declined (declining.py).
 
 The loop is handed its replies and its known questions. It starts no engine, and reads no gold query. A run's fit takes
-the first three steps as they are, and fits the coefficients that the last two use.
+the first three steps as they are, and fits the coefficients that the third and the fourth use.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -18,7 +19,7 @@ from typing import Protocol
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import SamplingConfig
 from conf.terminal import visible
-from rewards.carriers import SqlTask
+from rewards.carriers import Execution, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
@@ -28,10 +29,14 @@ from selection.choice import Choice, choose
 from selection.confidence.doubts import Doubts
 from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_verified
 from selection.confidence.trust import Trust
+from selection.declining import decline, find_objection
 from selection.inquiry import Inquiry
-from selection.lookup import KnownQuestion, Lookup, Proposal, Verified
+from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
 from selection.replies import Sampled, Sampler, find_candidates
 from selection.weighing import PROPOSALS, REWORDED, count_replies
+
+Run = Callable[[Sequence[str]], list[Execution]]
+"""Executes queries on the database of a question."""
 
 
 class UserVerdicts(Protocol):
@@ -49,6 +54,9 @@ class UserVerdicts(Protocol):
 
     def is_withdrawn(self, task: SqlTask, sql: str, known: KnownQuestion | None = None) -> bool:
         """Whether the user has called this query wrong for the question, or taken back the line that it comes from."""
+
+    def obey(self, task: SqlTask, answer: VotedAnswer | NoAnswer, run: Run) -> VotedAnswer | NoAnswer:
+        """The rated answer as the verdicts leave it. Raises DatabaseUnreadable."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -80,6 +88,8 @@ class Answerer:
     executors: ExecutorPool
     budget: Callable[[SqlTask], BudgetConfig]
     """The limits of the queries for a question."""
+    knows_only_names: bool = False
+    """The model knows no other words than those of the database, as the shipped ones do. A larger one may."""
 
     def answer_each(self, tasks: Sequence[SqlTask], n: int | None = None) -> Iterator[VotedAnswer | NoAnswer]:
         """The answers in order. The model writes for all the questions at once.
@@ -90,11 +100,9 @@ class Answerer:
         verified = [self.run_verified(task) for task in tasks]
         others = [task for task, own in zip(tasks, verified, strict=True) if not isinstance(own, VotedAnswer)]
         waiting = iter(self.gather(others, n))
-        for own in verified:
-            if isinstance(own, VotedAnswer):
-                yield own
-                continue
-            yield _add_notes(self.answer(next(waiting)), own)
+        for task, own in zip(tasks, verified, strict=True):
+            answer = own if isinstance(own, VotedAnswer) else _add_notes(self.answer(next(waiting)), own)
+            yield self.settle(task, answer)
 
     def answer(self, gathered: Gathered) -> VotedAnswer | NoAnswer:
         """One question from its replies and proposals to its rated answer."""
@@ -168,13 +176,25 @@ class Answerer:
 
         doubts = inquiry.find_doubts(answer.sql)
         notes += tuple(visible(f"{typed!r} is read as {stored!r}") for typed, stored in doubts.respelt)
-        objection = self._find_objection(inquiry.task, answer.sql)
+        objection = self._recall_verdict(inquiry.task, answer.sql)
         hasty = not sampled.distinct and answer.candidates < self._count_for(inquiry, gathered.proposals)
         trust = rate_answer(answer, doubts, confidence, objection=objection, hasty=hasty)
         trust = replace(trust, reasons=trust.reasons + inquiry.explain_nothing(answer.sql, answer.execution))
         if self.carried.confidence and self.lookup and not inquiry.is_measured:
             trust = replace(trust, basis="no confidence is measured for a follow-up, or for another database")
-        return _add_notes(replace(answer, trust=trust), notes)
+        return _add_notes(replace(answer, trust=trust, doubts=doubts), notes)
+
+    def settle(self, task: SqlTask, answer: VotedAnswer | NoAnswer) -> VotedAnswer | NoAnswer:
+        """The answer as the verdicts leave it, and declined if a person should not be shown it."""
+        answer = self.obey(task, answer)
+        if answer.trust.declined or answer.trust.accepted or isinstance(answer, ReplyWithoutQuery):
+            return answer
+        objection = find_objection(task, answer, NO_LOOKUP if self.knows_only_names else self.lookup)
+        return decline(answer, objection) if objection else answer
+
+    def obey(self, task: SqlTask, answer: VotedAnswer | NoAnswer) -> VotedAnswer | NoAnswer:
+        """The verdicts alone, which also hold for another model's answer."""
+        return self.verdicts.obey(task, answer, lambda sqls: self._open_probe(task).run(sqls))
 
     def propose(self, task: SqlTask) -> list[Proposal]:
         """The look-up's queries that the user has not withdrawn; none for a follow-up."""
@@ -193,8 +213,11 @@ class Answerer:
 
     def read(self, task: SqlTask) -> Inquiry:
         """The question as this answerer's look-up reads it."""
+        return Inquiry(task, self.carried, self.lookup, self._open_probe(task))
+
+    def _open_probe(self, task: SqlTask) -> Probe:
         query = Query(database=task.databases[0], sql="", budget=self.budget(task), dialect=task.dialect)
-        return Inquiry(task, self.carried, self.lookup, Probe(query=query, executors=self.executors))
+        return Probe(query=query, executors=self.executors)
 
     def _propose(self, inquiry: Inquiry) -> list[Proposal]:
         if self.lookup is None or inquiry.review is None:
@@ -236,7 +259,7 @@ class Answerer:
             review=gathered.inquiry.review,
         )
 
-    def _find_objection(self, task: SqlTask, sql: str) -> str:
+    def _recall_verdict(self, task: SqlTask, sql: str) -> str:
         if self.verdicts.is_unanswerable(task):
             return DECLINED
         if self.verdicts.is_withdrawn(task, sql):

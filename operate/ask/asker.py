@@ -10,11 +10,13 @@ from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.lengths import check_length
+from conf.shipped import is_shipped
 from operate.ask.databases import locate_database
 from operate.ask.engine import choose_engine, needs_vllm, open_vllm
 from operate.ask.fallback import Fallback
-from operate.ask.last_word import LastWord
+from operate.ask.journal import EXPORTED, Journal
 from operate.ask.model import AskedModel
+from operate.ask.new_lines import NewLines
 from operate.ask.samplers import ChatSampler, Completer, LateSampler, Loading
 from operate.ask.served import RemoteEngine
 from operate.ask.verified import VerifiedQuestions
@@ -23,6 +25,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
 from selection.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.confidence.trust import SIMILAR
+from selection.lookup import Lookup
 from selection.loop import Answerer
 from selection.replies import Sampler
 
@@ -123,8 +126,11 @@ class Asker:
             verdicts=self._verified,
             executors=self._executors,
             budget=model.budget,
+            knows_only_names=is_shipped(model.name),
         )
-        self._last_word = LastWord(model, self._verified, lookup, self._executors)
+        self._new_lines = NewLines(lookup, self._verified) if lookup else None
+        if model.folder:
+            self._verified.add_export(Journal(model.folder / EXPORTED))
         self._own_fallback = None if fallback else model.fallback and Fallback(model.fallback, self._executors)
         self._fallback = fallback or self._own_fallback
 
@@ -150,10 +156,10 @@ class Asker:
             size *= max(1, LOCAL_REPLIES // answerer.count_replies((), n))
         for start in range(0, len(questions), size):
             tasks = [task_of(self._model, question) for question in questions[start : start + size]]
-            for lookup, run in groupby(tasks, self._last_word.choose_lookup):
+            for lookup, run in groupby(tasks, self._choose_lookup):
                 own = list(run)
                 for task, answer in zip(own, replace(answerer, lookup=lookup).answer_each(own, n), strict=True):
-                    yield self._pass_on(task, self._last_word.check(task, answer, lookup))
+                    yield self._pass_on(task, answer)
 
     def warm_up(self, database: Path) -> None:
         """Loads all that answers about a database need, by a trial question. Raises QuorumError."""
@@ -170,6 +176,10 @@ class Asker:
         if isinstance(self._sampler, Loading):
             self._sampler.close()
 
+    def _choose_lookup(self, task: SqlTask) -> Lookup | None:
+        """The model's, with the new lines if they matter for this question."""
+        return self._new_lines.choose_lookup(task) if self._new_lines else None
+
     def _with_repair(self, repair: bool | None) -> Answerer:
         if repair is None:
             return self._answerer
@@ -184,7 +194,7 @@ class Asker:
         if self._fallback and not is_settled:
             other = self._fallback.answer(task, trust, self._model.budget(task))
             if isinstance(other, VotedAnswer):
-                return self._last_word.obey(task, other)
+                return self._answerer.obey(task, other)
             trust = other
         if isinstance(answer, VotedAnswer):
             return replace(answer, trust=trust)

@@ -17,6 +17,8 @@ from selection.lookup import GrowingLookup, KnownQuestion, Lookup
 from selection.lookup.lookup import fold_question
 
 Asked = tuple[str, str]
+EXPORTED = "train.jsonl"
+"""An export has no such file, but the journal that would lie beside it."""
 _TEXTS = ("question", "evidence", "time", "right", "wrong", "agreeing", "kept", "withdrawal")
 
 

@@ -7,7 +7,7 @@ with other values it only raises a doubt.
 
 import json
 import os
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
@@ -15,16 +15,16 @@ from pathlib import Path
 from operate.ask.journal import Asked, Journal, Said, name_asked
 from rewards.answers.equality import is_answer
 from rewards.answers.reader import read_known_answer
-from rewards.carriers import Execution, SqlTask
+from rewards.carriers import SqlTask
 from rewards.sql.equality import rows_equal
 from selection.answer import NoAnswer, VotedAnswer
 from selection.confidence.declined import Accepted, Declined
 from selection.confidence.rating import DECLINED, REJECTED
 from selection.confidence.trust import Trust
 from selection.declining import decline
+from selection.loop import Run
 from selection.patterns import Pattern, find_pattern
 
-Run = Callable[[Sequence[str]], list[Execution]]
 UNANSWERABLE = Declined(kind="unanswerable", sentence="The database cannot answer this, as its operator has confirmed.")
 CALLED_WRONG = Declined(kind="rejected", sentence="The only answer that I find is one that was called wrong.")
 MOST_WRONG = 20

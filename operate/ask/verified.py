@@ -21,8 +21,10 @@ from records.carried import find_run
 from records.project_paths import follow_copy
 from records.run_settings import read_settings
 from rewards.carriers import SqlTask
+from selection.answer import NoAnswer, VotedAnswer
 from selection.lookup import NO_LOOKUP, GrowingLookup, KnownQuestion, Lookup, Verified
 from selection.lookup.lookup import fold_question
+from selection.loop import Run
 
 CONFIRMED = "chat-"
 """Begins the id of a line that a chat has added."""
@@ -93,6 +95,14 @@ class VerifiedQuestions:
     def is_withdrawn(self, task: SqlTask, sql: str, known: KnownQuestion | None = None) -> bool:
         """Whether the user has called this query wrong for the question, or taken back the line that it comes from."""
         return self._is_rejected(task, sql) or (known is not None and not self._is_kept(known))
+
+    def obey(self, task: SqlTask, answer: VotedAnswer | NoAnswer, run: Run) -> VotedAnswer | NoAnswer:
+        """The answer as the verdicts leave it. None is about a follow-up. Raises DatabaseUnreadable."""
+        if task.earlier:
+            return answer
+        verified = self.verify(task) if answer.trust.certainty == "verified" else None
+        is_own = verified is not None and not verified.exchanged
+        return self.rulings.apply(task, answer, run, is_own=is_own, is_unanswerable=self.is_unanswerable(task))
 
     def find_similar(self, task: SqlTask, count: int) -> tuple[KnownQuestion, ...]:
         """The nearest ones: one of those added since the training, and those of the look-up. Raises

@@ -66,6 +66,11 @@ class Doubts:
     """The known question whose query got other values, though the rest of it may depend on them."""
 
     @property
+    def has_misspelling(self) -> bool:
+        """Whether the query looks for a text that nearly is a stored one."""
+        return any(text.nearest is not None for text in self.unstored)
+
+    @property
     def signs(self) -> dict[str, float]:
         counts = {"missed": len(self.missed), "unstored": len(self.unstored), "conflicts": len(self.conflicts)}
         if self.departures:

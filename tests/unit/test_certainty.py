@@ -157,7 +157,7 @@ def test_the_terminal_says_how_sure_an_answer_is_before_it_shows_it(run_ask):
 
     _, out, err = run_ask("What colour is Rex?", "--format", "csv")
     assert "Unsure: The database cannot answer this" in err
-    assert ("you have marked this question" in err, len(out.splitlines())) == (True, 1)
+    assert ("you have marked this question" in err, len(out.splitlines())) == (True, 2)
 
 
 def test_a_word_that_only_looks_like_a_filler_keeps_an_answer_from_being_sure(model):

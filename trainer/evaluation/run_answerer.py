@@ -9,9 +9,10 @@ from conf.schema.rollout import SamplingConfig
 from rewards.carriers import SqlTask
 from rewards.sql.budgets import answering_budget
 from rewards.sql.executor import ExecutorPool
+from selection.answer import NoAnswer, VotedAnswer
 from selection.carried import Carried
 from selection.lookup import KnownQuestion, Lookup, Verified
-from selection.loop import Answerer
+from selection.loop import Answerer, Run
 from selection.replies import Sampled, Sampler
 
 
@@ -36,6 +37,9 @@ class _TrainingVerdicts:
 
     def is_withdrawn(self, task: SqlTask, sql: str, known: KnownQuestion | None = None) -> bool:
         return False
+
+    def obey(self, task: SqlTask, answer: VotedAnswer | NoAnswer, run: Run) -> VotedAnswer | NoAnswer:
+        return answer
 
 
 def build_answerer(carried: Carried, sampler: Sampler, lookup: Lookup, executors: ExecutorPool) -> Answerer:
