@@ -70,7 +70,7 @@ class Chat:
                 "the policy's tokenizer has no chat template: use an instruct model, or add chat_template.jinja to its "
                 "folder"
             )
-        self._tokenizer = _fit_tokenizer(tokenizer) if fit else tokenizer
+        self._tokenizer = fit_tokenizer(tokenizer) if fit else tokenizer
         self._switches = list_switches(_choose_template(self._tokenizer, tools))
         self._thinking = thinking
         self._tools = tools
@@ -161,9 +161,11 @@ class Chat:
         return text, opened_by(text, messages, thinking=self._thinking)
 
 
-def _fit_tokenizer(tokenizer: ChatTokenizer) -> ChatTokenizer:
+def fit_tokenizer(tokenizer: ChatTokenizer) -> ChatTokenizer:
     """The tokenizer, or a copy of it with the fitted template. Some tokenizers have several templates, by name."""
     own = tokenizer.chat_template
+    if not own:
+        return tokenizer
     fitted = {name: fit_template(text) for name, text in own.items()} if isinstance(own, dict) else fit_template(own)
     if fitted == own:
         return tokenizer
@@ -218,10 +220,21 @@ def check_calls(
     writes its calls in the same form. `translate`: see parsers.py. Raises TemplateUnfit.
     """
     for name, arguments in EXAMPLES.items():
+        if translate is not None:  # vLLM's parsers end a call at its tag even inside a query, whatever the template
+            arguments = json.loads(json.dumps(arguments).replace(END, "Rex"))
         call = {"id": "call00000", "type": "function", "function": {"name": name, "arguments": arguments}}
         asked: Mapping[str, Any] = {"role": "user", "content": "?"}
         messages = [asked, {"role": "assistant", "content": "", "tool_calls": [call]}]
         shown = rendered(tokenizer, messages, thinking=thinking, tools=tools, next_turn=False)
+        silent = [asked, {"role": "assistant", "content": ""}]
+        if shown == rendered(tokenizer, silent, thinking=thinking, tools=tools, next_turn=False):
+            if translate is not None:  # the template shows no form that could contradict the parser
+                return
+            raise TemplateUnfit(
+                "the chat template of the policy's tokenizer writes no tool calls, so their form is not known: set "
+                "environment.parser to vLLM's parser for this model, such as hermes or pythonic, or put another "
+                "template into chat_template.jinja of the model's folder"
+            )
         if translate is None:  # the description of the tools may contain an example of a call
             said = shown[shown.rfind(BEGIN) : shown.rfind(END) + len(END)]
         else:

@@ -2,7 +2,8 @@
 
 Guarantees: a fitted template writes the same date on every day. A switch that it reads in a message, such as /think,
 counts only as a word of its own, so </think> and a path in the data stay as they are. Without a system message it
-leaves out its default one, if it has a switch for that. A template that needs none of this is not changed.
+leaves out its default one, if it has a switch for that. If it asks for tool calls in our form and would not show them
+in earlier turns, it shows them. A template that needs none of this is not changed.
 
 The result is a template like any other, so transformers and chat servers give the same text with it. What a template
 does is found by rendering it, never by the model's name.
@@ -13,8 +14,10 @@ import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from functools import lru_cache
+from typing import Any
 
 from rollout.prompt.jinja import FAULTS, compile_template, remove_generation_tags
+from rollout.tools.calls import BEGIN, END
 
 TODAY = datetime(2026, 1, 1)
 """The date in prompts. Queries see the same one by default (budget.clock). Trained models depend on it."""
@@ -58,7 +61,33 @@ _NO_DEFAULT_SYSTEM = """\
   {% set messages = [{"role": "system", "content": "SWITCH"}] + messages %}
 {% endif %}
 """
+_SHOW_CALLS = """\
+{% set quorum = namespace(messages=[]) %}
+{% for message in messages %}
+  {% if message["tool_calls"] %}
+    {% set quorum_text %}
+      {{- message["content"] or "" -}}
+      {% for call in message["tool_calls"] %}
+        {% set called = call["function"] or call %}
+        {% set arguments = called["arguments"] if called["arguments"] is string else called["arguments"] | tojson %}
+        {{- "\\n" if message["content"] or not loop.first else "" -}}
+        {{- '<tool_call>\\n{"name": "' ~ called["name"] ~ '", "arguments": ' ~ arguments ~ '}\\n</tool_call>' -}}
+      {% endfor %}
+    {% endset %}
+    {% set quorum.messages = quorum.messages + [dict(message, content=quorum_text)] %}
+  {% else %}
+    {% set quorum.messages = quorum.messages + [message] %}
+  {% endif %}
+{% endfor %}
+{% set messages = quorum.messages %}
+"""
 _QUESTION = {"role": "user", "content": "quorumquestion"}
+_TOOL = {
+    "type": "function",
+    "function": {"name": "quorumtool", "description": "", "parameters": {"type": "object", "properties": {}}},
+}
+_CALL = {"id": "call00000", "type": "function", "function": {"name": "quorumtool", "arguments": {"x": "quorumvalue"}}}
+_ASKED_CALL = re.compile(rf'{BEGIN}\s*\{{(?=[^{{}}]*"name")(?=[^{{}}]*"arguments").*?{END}', re.DOTALL)
 
 
 @lru_cache(maxsize=16)
@@ -70,16 +99,18 @@ def fit_template(source: str) -> str:
     """
     if _FITTED in source:
         return source
-    clock = _fix_clock(source) if "strftime_now" in source else ""
+    before = _fix_clock(source) if "strftime_now" in source else ""
+    if _drops_asked_calls(source):
+        before += _SHOW_CALLS
     switches = _find_switches(source)
     if not switches:
-        return _FITTED + clock + source if clock else source
-    before = _HIDE_SWITCHES.replace("SWITCHES", json.dumps(switches)).replace("SLASH", _SLASH)
+        return _FITTED + before + source if before else source
+    before += _HIDE_SWITCHES.replace("SWITCHES", json.dumps(switches)).replace("SLASH", _SLASH)
     if switch := _find_way_out(source, switches):
         before += _NO_DEFAULT_SYSTEM.replace("SWITCH", switch)
     # Inside a filter, transformers would take the wrong tokens for the assistant's, without a word.
     body = remove_generation_tags(source).removesuffix("\n")  # as Jinja drops a last line break
-    return f'{_FITTED}{clock}{before}{{% filter replace("{_SLASH}", "/") %}}\n{body}{{%+ endfilter %}}\n'
+    return f'{_FITTED}{before}{{% filter replace("{_SLASH}", "/") %}}\n{body}{{%+ endfilter %}}\n'
 
 
 def list_switches(source: str) -> tuple[str, ...]:
@@ -108,6 +139,17 @@ def _fix_clock(source: str) -> str:
     return f"{{% macro strftime_now(format) %}}{{{{ format{filters} }}}}{{% endmacro %}}\n"
 
 
+def _drops_asked_calls(source: str) -> bool:
+    """Whether the template asks for calls in the JSON form of rollout/tools/calls.py, and shows only the content of a
+    turn that made one.
+    """
+    if BEGIN not in source:
+        return False
+    turn = {"role": "assistant", "content": "", "tool_calls": [_CALL]}
+    text = _try(source, [_QUESTION, turn], tools=[_TOOL])
+    return _ASKED_CALL.search(text) is not None and "quorumvalue" not in text
+
+
 def _find_switches(source: str) -> list[str]:
     """The words of the form /word that the template names, and takes out of a system message that it shows."""
     if "before after" not in _try(source, [_system("before after"), _QUESTION]):
@@ -134,11 +176,12 @@ def _system(content: str) -> dict[str, str]:
     return {"role": "system", "content": content}
 
 
-def _try(source: str, messages: Sequence[Mapping[str, str]], **variables: bool) -> str:
+def _try(source: str, messages: Sequence[Mapping[str, Any]], **variables: Any) -> str:
     """The prompt for the messages; '' if the template fails. Whoever renders a real prompt reports that."""
     tokens = dict.fromkeys(("bos_token", "eos_token", "pad_token", "unk_token"), "")
+    given = {"tools": None, "add_generation_prompt": True, **tokens, **variables}
     try:
         template = compile_template(remove_generation_tags(source))
-        return template.render(messages=messages, tools=None, add_generation_prompt=True, **tokens, **variables)
+        return template.render(messages=messages, **given)
     except FAULTS:
         return ""

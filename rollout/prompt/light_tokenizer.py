@@ -14,7 +14,7 @@ from typing import Any
 from tokenizers import AddedToken, Regex, Tokenizer, decoders, models, normalizers, pre_tokenizers
 
 from conf.installation import installed
-from rollout.prompt.jinja import compile_template
+from rollout.prompt.jinja import compile_template, remove_generation_tags
 
 SAME_RULES = ((5, 19), (6, 0))
 """The versions of transformers, from and below, that choose their class as `_CLASSES` says."""
@@ -22,7 +22,7 @@ _NAMED = ("bos_token", "eos_token", "unk_token", "sep_token", "pad_token", "cls_
 _LISTED = ("additional_special_tokens", "extra_special_tokens")
 _OFF = ("add_prefix_space", "split_special_tokens")
 _WITHOUT_EFFECT = (
-    *("add_bos_token", "add_eos_token", "backend", "errors", "is_local", "legacy", "local_files_only"),
+    *("add_bos_token", "add_eos_token", "backend", "errors", "fast", "is_local", "legacy", "local_files_only"),
     *("model_input_names", "model_max_length", "padding_side", "truncation_side", "vocab_size"),
 )
 _READ = ("added_tokens_decoder", "chat_template", "clean_up_tokenization_spaces", "tokenizer_class")
@@ -62,7 +62,7 @@ class LightTokenizer:
         if tokenize or not conversation or not self.chat_template:
             raise ValueError("only a template with messages is rendered, and only as text")
         given = {"tools": None, "documents": None, **self._named, **more}
-        template = compile_template(self.chat_template)
+        template = compile_template(remove_generation_tags(self.chat_template))
         return template.render(messages=conversation, add_generation_prompt=add_generation_prompt, **given)
 
 
@@ -98,7 +98,7 @@ def _read_folder(folder: Path) -> LightTokenizer | None:
     own_file = folder / "chat_template.jinja"
     template = own_file.read_text(encoding="utf-8") if own_file.is_file() else config.get("chat_template")
     if template is not None:
-        compile_template(template)  # transformers knows one more tag, and lists of templates
+        compile_template(remove_generation_tags(template))  # only transformers reads a list of templates
     return LightTokenizer(backend, named, template)
 
 
@@ -153,5 +153,7 @@ _CLASSES: Mapping[tuple[str, str], _Class] = {
     ("qwen3", "PreTrainedTokenizer"): _AS_FILE,
     ("qwen3", "Qwen2Tokenizer"): _QWEN2,
     ("qwen3", "TokenizersBackend"): _AS_FILE,
+    ("smollm3", "PreTrainedTokenizer"): _AS_FILE,
+    ("smollm3", "TokenizersBackend"): _AS_FILE,
 }
 """By the model_type of config.json and the tokenizer_class of tokenizer_config.json."""

@@ -19,7 +19,7 @@ from rollout.carriers import Prompt
 from rollout.described import Described, DescribedColumn, by_table, without_comments
 from rollout.errors import PromptTooLong
 from rollout.linking.linker import Order, build_linker
-from rollout.prompt.chat import Chat, ChatTokenizer, Tools, check_calls, shows_tools
+from rollout.prompt.chat import Chat, ChatTokenizer, Tools, check_calls, fit_tokenizer, shows_tools
 from rollout.prompt.cut import find_named, least_relevant_first, least_relevant_tables_first, protect_named
 from rollout.prompt.messages import TEMPLATES, TemplateUnfit
 from rollout.prompt.parsers import VllmParser
@@ -39,7 +39,7 @@ class PromptRenderer:
         template.
         """
         self._config = config
-        self._tokenizer = tokenizer
+        self._tokenizer = fit_tokenizer(tokenizer) if config.chat_template == "fitted" else tokenizer
         self._tools = descriptions(TOOLS) if config.template == "agent" else []
         self._chat = self._open_chat(Chat, self._tools)
         self._encoder = TextEncoder(tokenizer)
@@ -69,8 +69,7 @@ class PromptRenderer:
         return made
 
     def _open_chat(self, kind: type[Chat], tools: Tools) -> Chat:
-        fit = self._config.chat_template == "fitted"
-        return kind(self._tokenizer, thinking=self._config.thinking, tools=tools, fit=fit)
+        return kind(self._tokenizer, thinking=self._config.thinking, tools=tools, fit=False)  # that is decided above
 
     @property
     def remark(self) -> str:
