@@ -37,8 +37,10 @@ class Source(ctypes.Structure):
 
 
 class Layer(ctypes.Structure):
-    _fields_ = _name_fields(Matrix, "qkv out gate_up down") + _name_fields(
-        c_void_p, "attention_norm mlp_norm query_norm key_norm"
+    _fields_ = (
+        _name_fields(Matrix, "qkv out gate_up down")
+        + _name_fields(c_void_p, "attention_norm mlp_norm query_norm key_norm")
+        + _name_fields(c_long, "rotates")
     )
 
 

@@ -22,6 +22,7 @@ struct layer {
     struct matrix qkv, out, gate_up, down;
     const float *attention_norm, *mlp_norm; /* [hidden] */
     const float *query_norm, *key_norm;     /* [head_size], or NULL */
+    long rotates;                           /* whether queries and keys are turned by their position */
 };
 
 struct model {
@@ -116,8 +117,8 @@ static void store_row(const void *step, long row, int thread)
             normalise(vector, norm, size, model->epsilon, vector);
         for (long i = 0; i < half; i++) {
             const float x = vector[i] * scale, y = vector[half + i] * scale;
-            vector[i] = x * turns[i] - y * turns[half + i];
-            vector[half + i] = y * turns[i] + x * turns[half + i];
+            vector[i] = layer->rotates ? x * turns[i] - y * turns[half + i] : x;
+            vector[half + i] = layer->rotates ? y * turns[i] + x * turns[half + i] : y;
         }
         if (h >= model->heads) {
             const struct head head = find_head(pass, h - model->heads);

@@ -7,11 +7,13 @@ from typing import Any
 
 from rollout.errors import RolloutError
 
-ARCHITECTURES = ("llama", "qwen2", "qwen3")
+ARCHITECTURES = ("llama", "qwen2", "qwen3", "smollm3")
 _LARGEST = 1_000_000
 """No size is larger. Token ids also stay within the characters of `spell_tokens`."""
 _WIDEST = 16_384
 """One row of features lies on the stack."""
+_SMOLLM3_DEFAULTS = {"num_key_value_heads": 4, "rope_theta": 2_000_000.0, "tie_word_embeddings": True}
+"""Where they differ from those of the other architectures."""
 
 
 class Unsupported(RolloutError):
@@ -32,6 +34,8 @@ class Shape:
     epsilon: float
     frequencies: tuple[float, ...]
     """Radians a position, for each pair of a head's features."""
+    unrotated: frozenset[int]
+    """The layers without rotary positions, counted from 0."""
     tied: bool
     """The output layer is the embedding, unless the weights hold one of its own."""
     head_norms: bool
@@ -43,6 +47,8 @@ class Shape:
 def read_shape(config: Mapping[str, Any]) -> Shape:
     """Missing fields have the defaults of transformers. Raises Unsupported."""
     _check_kind(config)
+    if config["model_type"] == "smollm3":
+        config = _SMOLLM3_DEFAULTS | dict(config)
     kind, hidden, heads = config["model_type"], _size(config, "hidden_size"), _size(config, "num_attention_heads")
     key_heads = _size(config, "num_key_value_heads", heads)
     head_size = _size(config, "head_dim", 128 if kind == "qwen3" else hidden // heads)
@@ -53,7 +59,7 @@ def read_shape(config: Mapping[str, Any]) -> Shape:
     biased = {"q_proj", "k_proj", "v_proj"} if kind == "qwen2" or config.get("attention_bias") else set()
     if kind != "qwen2" and config.get("attention_bias"):
         biased.add("o_proj")
-    if kind == "llama" and config.get("mlp_bias"):
+    if kind in ("llama", "smollm3") and config.get("mlp_bias"):
         biased |= {"gate_proj", "up_proj", "down_proj"}
     return Shape(
         layers=_size(config, "num_hidden_layers"),
@@ -65,6 +71,7 @@ def read_shape(config: Mapping[str, Any]) -> Shape:
         vocabulary=_size(config, "vocab_size"),
         epsilon=_number(config, "rms_norm_eps", 1e-6),
         frequencies=_read_frequencies(config, head_size),
+        unrotated=_read_unrotated(config) if kind == "smollm3" else frozenset(),
         tied=bool(config.get("tie_word_embeddings")),
         head_norms=kind == "qwen3",
         biased=frozenset(biased),
@@ -103,6 +110,16 @@ def _read_frequencies(config: Mapping[str, Any], head_size: int) -> tuple[float,
     # Slow pairs are stretched by the factor, fast ones are kept, and those between are mixed.
     kept = [min(1.0, max(0.0, (context * one / math.tau - low) / (high - low))) for one in plain]
     return tuple(one * (share + (1 - share) / factor) for one, share in zip(plain, kept, strict=True))
+
+
+def _read_unrotated(config: Mapping[str, Any]) -> frozenset[int]:
+    layers, rotated = _size(config, "num_hidden_layers"), config.get("no_rope_layers")  # despite its name, 1 rotates
+    if rotated is None:
+        interval = _size(config, "no_rope_layer_interval", 4)
+        return frozenset(range(interval - 1, layers, interval))
+    if not isinstance(rotated, list) or len(rotated) < layers or any(flag not in (0, 1) for flag in rotated):
+        raise Unsupported(f"its no_rope_layers are not a 0 or 1 for each of {layers} layers")
+    return frozenset(layer for layer in range(layers) if not rotated[layer])
 
 
 def _size(config: Mapping[str, Any], name: str, default: int | None = None) -> int:

@@ -49,7 +49,7 @@ class Weights:
         self._lanes, self.group = read_constant(library, "lanes"), read_constant(library, "group_inputs")
         self._arrays: list[np.ndarray] = []
         self._free = np.empty(0, np.uint8)
-        self._layers = (Layer * shape.layers)(*(self._load_layer(f"model.layers.{n}.") for n in range(shape.layers)))
+        self._layers = (Layer * shape.layers)(*(self._load_layer(shape, n) for n in range(shape.layers)))
         shift = _average_rows(tensors[EMBEDDING])
         tied = OUTPUT not in tensors
         self.output = self._load_output(shape, tensors[EMBEDDING if tied else OUTPUT], shift if tied else None)
@@ -69,7 +69,8 @@ class Weights:
             frequencies=self._keep(np.array(shape.frequencies, np.float32)),
         )
 
-    def _load_layer(self, layer: str) -> Layer:
+    def _load_layer(self, shape: Shape, number: int) -> Layer:
+        layer = f"model.layers.{number}."
         return Layer(
             qkv=self._load_matrix([f"{layer}self_attn.{one}_proj.weight" for one in "qkv"]),
             out=self._load_matrix([f"{layer}self_attn.o_proj.weight"]),
@@ -79,6 +80,7 @@ class Weights:
             mlp_norm=self._load_vector(f"{layer}post_attention_layernorm.weight"),
             query_norm=self._load_vector(f"{layer}self_attn.q_norm.weight"),
             key_norm=self._load_vector(f"{layer}self_attn.k_norm.weight"),
+            rotates=number not in shape.unrotated,
         )
 
     def _load_vector(self, name: str) -> int | None:

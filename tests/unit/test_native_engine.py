@@ -49,6 +49,7 @@ KINDS = {
     },
     "qwen2": {"model_type": "qwen2", "num_key_value_heads": 1, "dtype": "bfloat16"},
     "qwen3": {"model_type": "qwen3", "head_dim": 80, "tie_word_embeddings": True},
+    "smollm3": {"model_type": "smollm3", "num_hidden_layers": 5, "pad_token_id": 0, "bos_token_id": 1},
 }
 
 
@@ -122,6 +123,16 @@ def count_passes(monkeypatch) -> list[int]:
         Model, "read", lambda self, tokens, *rest: (rows.append(len(tokens)), read(self, tokens, *rest))
     )
     return rows
+
+
+@pytest.mark.parametrize("written", [{}, {"no_rope_layer_interval": 3}, {"no_rope_layers": [0, 1, 1, 1, 1, 1, 0, 1]}])
+def test_smollm3_has_the_unrotated_layers_and_the_defaults_of_transformers(written):
+    sizes = {"hidden_size": 64, "intermediate_size": 8, "num_attention_heads": 8, "vocab_size": 200_000}
+    config = sizes | {"model_type": "smollm3", "num_hidden_layers": 8} | written
+    shape, expected = read_shape(config), AutoConfig.for_model(**config)
+    assert [int(layer not in shape.unrotated) for layer in range(8)] == expected.no_rope_layers
+    assert (shape.key_heads, shape.tied) == (expected.num_key_value_heads, expected.tie_word_embeddings)
+    assert shape.frequencies[2] == pytest.approx(expected.rope_parameters["rope_theta"] ** -0.5)
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -306,6 +317,7 @@ def test_wrong_prompts_are_refused(engine):
         ({"model_type": "gpt2"}, "model_type is 'gpt2'"),
         ({"rope_parameters": {"rope_type": "yarn"}}, "rope_type is 'yarn'"),
         ({"rope_parameters": "fast"}, "rope_parameters"),
+        ({"model_type": "smollm3", "no_rope_layers": [1]}, "no_rope_layers"),
         ({"use_sliding_window": True}, "sliding window"),
         ({"quantization_config": {"bits": 4}}, "already quantised"),
         ({"hidden_size": -72}, "hidden_size is -72"),
