@@ -32,7 +32,7 @@ class ModelShape:
     linear_layers: int = 0
     """Layers with linear attention. Sizes are estimated as if they had the usual one."""
     fused: bool = field(default=True, compare=False)
-    """A Qwen2 or a Llama, whose small operations the learner combines."""
+    """A Qwen2, Llama or SmolLM3, whose small operations the learner combines."""
 
     @property
     def parameters(self) -> int:
@@ -119,6 +119,17 @@ PUBLISHED = {
         tied=True,
         biases=False,
     ),
+    "HuggingFaceTB/SmolLM3-3B": ModelShape(
+        hidden=2048,
+        intermediate=11008,
+        layers=36,
+        heads=16,
+        kv_heads=4,
+        head_dim=128,
+        vocabulary=128256,
+        tied=True,
+        biases=False,
+    ),
 }
 """Shapes from published config.json files, to plan without the weights."""
 
@@ -166,7 +177,7 @@ def from_config(config: Mapping[str, Any]) -> ModelShape:
         tied=config.get("tie_word_embeddings", False),
         biases=config.get("attention_bias", config.get("model_type") == "qwen2"),
         linear_layers=(config.get("layer_types") or []).count("linear_attention"),
-        fused=config.get("model_type") in ("qwen2", "llama"),
+        fused=config.get("model_type") in ("qwen2", "llama", "smollm3"),
     )
 
 

@@ -20,10 +20,15 @@ from trainer.plan.layout import GIB, Machine
 from trainer.plan.machine import assumed, here
 from trainer.plan.recipe import LARGE
 
-MODELS = tuple(f"Qwen/Qwen2.5-Coder-{size}B-Instruct" for size in ("7", "3", "1.5", "0.5"))
-"""For a GPU, from the largest."""
-FOR_RESEARCH = MODELS[1]
+_CODERS = tuple(f"Qwen/Qwen2.5-Coder-{size}B-Instruct" for size in ("7", "3", "1.5", "0.5"))
+FOR_RESEARCH = _CODERS[1]
 """Its licence allows no commercial use, so it is named and never chosen. The others have Apache-2.0."""
+FOR_COMPANIES = "HuggingFaceTB/SmolLM3-3B"
+"""Of the same size. It is named and never chosen, since nothing shows that it writes better SQL than a smaller model
+that was made for code."""
+MODELS = (*_CODERS[:2], FOR_COMPANIES, *_CODERS[2:])
+"""For a GPU, from the largest."""
+_NOTES = {FOR_RESEARCH: " (licensed for research only)", FOR_COMPANIES: " (the 3B that companies may use)"}
 GPU_MINUTES = 90
 LEAST_HOST_GIB = 32
 """The host of a described GPU has twice its memory, and at least this."""
@@ -45,8 +50,8 @@ class Devices:
 
     @property
     def model(self) -> str | None:
-        """The largest that fits and that anybody may use; None: SmolLM2-135M."""
-        return next((name for name in self.fitting if name != FOR_RESEARCH), None)
+        """The largest Qwen2.5-Coder that fits and that anybody may use; None: SmolLM2-135M."""
+        return next((name for name in self.fitting if name not in _NOTES), None)
 
 
 def find_devices(project: Project) -> Devices:
@@ -93,7 +98,7 @@ def choose_recipe(shape: ModelShape | None, devices: Devices) -> Recipe:
     if devices.machine is not None:
         minutes = GPU_MINUTES if recipe.reads_schema else recipe.minutes
         return replace(recipe, on_gpu=True, minutes=minutes, settings=devices.settings)
-    # Only Quorum's own kernel multiplies bfloat16 quickly without instructions for it, and it serves Qwen2 and Llama.
+    # Only Quorum's own kernel multiplies bfloat16 quickly without instructions for it, and it serves few architectures.
     if recipe.reads_schema and not multiplies_bfloat16() and (shape is None or not shape.fused):
         return replace(recipe, settings=(("rollout.engine.dtype", "float32"),))
     return recipe
@@ -113,4 +118,4 @@ def describe_choice(project: Project, recipe: Recipe, devices: Devices) -> str:
 
 
 def _name_model(name: str) -> str:
-    return name + " (licensed for research only)" * (name == FOR_RESEARCH)
+    return name + _NOTES.get(name, "")

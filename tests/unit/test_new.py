@@ -140,6 +140,7 @@ def test_a_described_gpu_has_a_modest_host(tmp_path):
     devices = choice.find_devices(project)
     assert devices.model == "Qwen/Qwen2.5-Coder-1.5B-Instruct"
     said = choice.describe_choice(replace(project, model=choice.MODELS[0]), WITH_SCHEMA, devices)
+    assert "(licensed for research only) or HuggingFaceTB/SmolLM3-3B (the 3B that companies may use)" in said
     assert re.search(r"; Qwen/Qwen2.5-Coder-7B-Instruct needs a host of 59 GiB\.$", said)
 
 
