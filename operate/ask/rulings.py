@@ -2,17 +2,18 @@
 
 A result that was called wrong stays wrong however its query is spelled. The wrong queries run again for that, so no
 row is stored, and the comparison follows the data. A verdict holds for the question's very words. For the same words
-with other values it only raises a doubt.
+with other values, and for other words (rejections.py), it only raises a doubt.
 """
 
 import json
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
 
 from operate.ask.journal import Asked, Journal, Said, name_asked
+from operate.ask.rejections import Reading, find_rejection, read_pair
 from rewards.answers.equality import is_answer
 from rewards.answers.reader import read_known_answer
 from rewards.carriers import SqlTask
@@ -22,6 +23,8 @@ from selection.confidence.declined import Accepted, Declined
 from selection.confidence.rating import DECLINED, REJECTED
 from selection.confidence.trust import Trust
 from selection.declining import decline
+from selection.lookup import KnownQuestion
+from selection.lookup.lookup import fold_question
 from selection.loop import Run
 from selection.patterns import Pattern, find_pattern
 
@@ -66,6 +69,15 @@ class _Index:
         for said in self.verdicts:
             self.by_question.setdefault(said.asked, []).append(said)
         self.find_doubted = cache(self._find_doubted)
+        self.list_rejected = cache(self._list_rejected)
+
+    def _list_rejected(self, database: str, dialect: str) -> list[Reading]:
+        """The queries that stand as wrong, each with its question."""
+        rejected = []
+        for verdicts in self.by_question.values():
+            wrong = dict.fromkeys(_sum_up(verdicts, database).wrong)
+            rejected += [read_pair(verdicts[-1].question, sql, dialect) for sql in wrong]
+        return rejected
 
     def _find_doubted(self, dialect: str) -> dict[Pattern, Said]:
         doubted = {}
@@ -102,10 +114,17 @@ class Rulings:
         return self._read().find_doubted(dialect)
 
     def apply(
-        self, task: SqlTask, answer: VotedAnswer | NoAnswer, run: Run, *, is_own: bool, is_unanswerable: bool
+        self,
+        task: SqlTask,
+        answer: VotedAnswer | NoAnswer,
+        run: Run,
+        *,
+        is_own: bool,
+        is_unanswerable: bool,
+        find_lines: Callable[[], Sequence[KnownQuestion]],
     ) -> VotedAnswer | NoAnswer:
         """`is_own`: the answer is the user's query for these very words. `is_unanswerable`: a training file or the
-        look-up says so. Raises DatabaseUnreadable.
+        look-up says so. `find_lines` gives the user's nearest lines. Raises DatabaseUnreadable.
         """
         verdicts = self._read().by_question.get(name_asked(task.question, task.evidence), [])
         ruling = _sum_up(verdicts, task.databases[0])
@@ -118,7 +137,10 @@ class Rulings:
             return _object(answer, UNANSWERABLE, DECLINED)
         if is_rejected:
             return _object(answer, CALLED_WRONG, REJECTED)
-        return self._doubt(task, answer) if isinstance(answer, VotedAnswer) else answer
+        if isinstance(answer, NoAnswer):
+            return answer
+        other = self._find_like_pattern(task, answer) or self._find_reworded(task, answer, run, find_lines)
+        return _doubt(answer, other) if other else answer
 
     def _read(self) -> _Index:
         parts = [*(journal.read().verdicts for journal in self._journals), self._heard]
@@ -126,19 +148,39 @@ class Rulings:
             index = self._index = _Index(parts)
         return index
 
-    def _doubt(self, task: SqlTask, answer: VotedAnswer) -> VotedAnswer:
-        doubted = self.find_doubted(task.dialect)
-        if not doubted or (said := doubted.get(find_pattern(task.question, answer.sql, task.dialect))) is None:
-            return answer
-        trust = replace(
-            answer.trust,
-            certainty="unsure",
-            confidence=None,  # no held-out question was like this
-            basis="this is only a best guess",
-            reasons=(f"the same query was called wrong for {said.question!r}", *answer.trust.reasons),
-            author="lookup" if answer.trust.author == "user" else answer.trust.author,
-        )
-        return replace(answer, trust=trust)
+    def _find_like_pattern(self, task: SqlTask, answer: VotedAnswer) -> str:
+        """A question for which this query was called wrong with other values; '' if there is none."""
+        if not (doubted := self.find_doubted(task.dialect)):
+            return ""
+        if said := doubted.get(find_pattern(task.question, answer.sql, task.dialect)):
+            return said.question
+        if answer.trust.certainty == "verified":  # by a line with other words than those that were called wrong
+            return ""
+        asked = read_pair(task.question, answer.sql, task.dialect)
+        alike = (read_pair(said.question, said.wrong, task.dialect) for said in doubted.values())
+        return next((other.question for other in alike if (other.shape, other.words) == (asked.shape, asked.words)), "")
+
+    def _find_reworded(
+        self, task: SqlTask, answer: VotedAnswer, run: Run, find_lines: Callable[[], Sequence[KnownQuestion]]
+    ) -> str:
+        """A question in other words for which this answer was called wrong; '' if there is none."""
+        asked = fold_question(task.question)
+        standing = self._read().list_rejected(task.databases[0], task.dialect)
+        rejected = [other for other in standing if fold_question(other.question) != asked]
+        found = find_rejection(task, answer, rejected, run, find_lines) if rejected else None
+        return found.question if found else ""
+
+
+def _doubt(answer: VotedAnswer, question: str) -> VotedAnswer:
+    trust = replace(
+        answer.trust,
+        certainty="unsure",
+        confidence=None,  # no held-out question was like this
+        basis="this is only a best guess",
+        reasons=(f"the same query was called wrong for {question!r}", *answer.trust.reasons),
+        author="lookup" if answer.trust.author == "user" else answer.trust.author,
+    )
+    return replace(answer, trust=trust)
 
 
 def _sum_up(verdicts: Iterable[Said], database: str) -> Ruling:

@@ -22,6 +22,7 @@ from records.project_paths import follow_copy
 from records.run_settings import read_settings
 from rewards.carriers import SqlTask
 from selection.answer import NoAnswer, VotedAnswer
+from selection.confidence.trust import SIMILAR
 from selection.lookup import NO_LOOKUP, GrowingLookup, KnownQuestion, Lookup, Verified
 from selection.lookup.lookup import fold_question
 from selection.loop import Run
@@ -101,8 +102,14 @@ class VerifiedQuestions:
         if task.earlier:
             return answer
         verified = self.verify(task) if answer.trust.certainty == "verified" else None
-        is_own = verified is not None and not verified.exchanged
-        return self.rulings.apply(task, answer, run, is_own=is_own, is_unanswerable=self.is_unanswerable(task))
+        return self.rulings.apply(
+            task,
+            answer,
+            run,
+            is_own=verified is not None and not verified.exchanged,
+            is_unanswerable=self.is_unanswerable(task),
+            find_lines=lambda: self.find_similar(task, SIMILAR),
+        )
 
     def find_similar(self, task: SqlTask, count: int) -> tuple[KnownQuestion, ...]:
         """The nearest ones: one of those added since the training, and those of the look-up. Raises

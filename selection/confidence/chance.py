@@ -50,6 +50,7 @@ CEILINGS = {
     "departures": (1.0, 0.85),
     "amended": (1.0, 0.85),
     "guessed": (1.0, 0.85),
+    "swappable": (1.0, 0.85),
 }
 """From this value of a sign on, the highest confidence. That of `unknown` is more unknown words than nine of ten known
 questions have. Held-out questions hardly show these cases, which users meet every day."""
@@ -86,6 +87,8 @@ class Confidence(Section):
 
     def is_sure(self, chance: float, signs: Signs | None = None) -> bool:
         """`signs` are those from which the chance comes. Without them the look-up vouches for nothing."""
+        if signs and signs.get("swappable"):  # also where the threshold lies below its ceiling
+            return False
         if self.of_lookup is None:
             return self.threshold is not None and chance >= self.threshold
         if signs is None or chance < self.target or not is_favourite(signs):

@@ -64,6 +64,8 @@ class Doubts:
     """Words of the question, each with the stored text for which the query takes them."""
     guessed_from: str = ""
     """The known question whose query got other values, though the rest of it may depend on them."""
+    swappable: tuple[str, str] | None = None
+    """Two values of the question that the query could have exchanged between their columns (meaning/swaps.py)."""
 
     @property
     def has_misspelling(self) -> bool:
@@ -77,6 +79,8 @@ class Doubts:
             counts["departures"] = len(self.departures)
         if self.guessed_from:
             counts["guessed"] = 1
+        if self.swappable:
+            counts["swappable"] = 1
         return {name: float(count) for name, count in counts.items()} | {"unknown": self.surprise}
 
     @property
@@ -84,6 +88,8 @@ class Doubts:
         sentences = [*(text.sentence for text in self.unstored), *self.conflicts]
         if self.guessed_from:
             sentences.append(f"the query is that of {self.guessed_from!r}, and may not hold for other values")
+        if self.swappable:
+            sentences.append("{!r} and {!r} could stand in each other's place".format(*self.swappable))
         if self.missed:
             sentences.append(f"the query does not use {_list_quoted(self.missed)}")
         if self.unknown:
@@ -121,6 +127,7 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
     source = None if task.earlier else lookup.find_guess(task, probe.query.sql)
     return Doubts(
         guessed_from=source.question if source else "",
+        swappable=review.find_swap(probe.query.sql) if review else None,
         missed=tuple(dict.fromkeys(missed))[:MOST],
         unstored=tuple(_find_unstored(tokens, literals, columns, probe)),
         unknown=unknown,
@@ -149,7 +156,7 @@ def _find_unstored(
     """It asks the database itself, since a query may name any column, and rows may be new. A look that fails, as by
     its time limit, finds nothing.
     """
-    sought = [(literal.column, literal.text) for literal in literals if _is_sought_text(literal, tokens)]
+    sought = [(literal.column, literal.text) for literal in literals if is_sought_text(literal, tokens)]
     for name, text in list(dict.fromkeys(sought))[:MOST]:
         table, column = columns.declared[name]
         source = probe.dialect.quoted(table)
@@ -164,7 +171,7 @@ def _find_unstored(
         yield Unstored(column=f"{table}.{column}", text=text, nearest=spellings[near[0]] if near else None)
 
 
-def _is_sought_text(literal: Literal, tokens: Sequence[Token]) -> bool:
+def is_sought_text(literal: Literal, tokens: Sequence[Token]) -> bool:
     """Whether a column is tested for being this very text, which is no number and no date."""
     if not literal.is_text or not literal.column or literal.is_pattern:
         return False

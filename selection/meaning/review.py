@@ -18,6 +18,7 @@ from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.cues import find_cues
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.precedents import learn_precedents
+from selection.meaning.swaps import find_swap
 from selection.meaning.traits import list_terms, read_traits
 from selection.meaning.usage import Usage
 from selection.wording import Wording, text_key
@@ -96,6 +97,13 @@ class Review:
         if not query.tokens or self._lookup.has_line(self._task, sql):
             return []
         return self._compare_with_known(Comparison(self._wording, self._values, query))
+
+    def find_swap(self, sql: str) -> tuple[str, str] | None:
+        """Two values that the query could have exchanged. None for a known query of this very question."""
+        query, _ = self._review(sql)
+        if not query.tokens or self._lookup.has_line(self._task, sql):
+            return None
+        return find_swap(Comparison(self._wording, self._values, query), self._usage, self._probe)
 
     def amend(self, sql: str) -> str | None:
         """The query with fewer conflicts; None if it has none, or if no change is known to end one."""

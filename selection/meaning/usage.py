@@ -118,6 +118,10 @@ class Usage:
         literals = (literal for example in self._list_users(column) for literal in example.pair.query.literals)
         return [literal for literal in literals if literal.column == column]
 
+    def list_comparisons(self, column: str) -> list[Comparison]:
+        """Some of the known questions whose query has a column."""
+        return [example.pair for example in self._list_users(column)]
+
     def _read_example(self, number: int) -> _Example:
         return _Example(compare_known(self._known[number], self.names))
 

@@ -134,6 +134,42 @@ def test_a_later_right_query_wins_over_a_wrong_one_with_its_result(project):
     assert (answer["certainty"], answer["declined"]) == ("verified", None)
 
 
+TRICKS_OF = "SELECT count(*) FROM skill JOIN dog USING (dog_id) WHERE name = '{}'"
+
+
+@pytest.mark.parametrize(
+    ("rejected", "reworded", "sql", "again"),
+    [
+        ("How many dogs in total?", "How many dogs?", DOGS, DOGS),
+        ("How many dogs in total?", "How many dogs?", DOGS, "SELECT count(d.name) FROM dog AS d"),
+        ("How many dogs live here?", "Count the dogs", DOGS, DOGS),
+        ("How old is Ace exactly now?", "How old is Ace?", *["SELECT age FROM dog WHERE name = 'Ace'"] * 2),
+        ("How many skills has Rex got in total?", "What can Rex do?", *[TRICKS_OF.format("Rex")] * 2),
+    ],
+)
+def test_a_rejected_query_is_not_sure_for_a_reworded_question(project, monkeypatch, rejected, reworded, sql, again):
+    monkeypatch.setitem(served_project.WRITTEN, rejected, (sql, 0.99))
+    monkeypatch.setitem(served_project.WRITTEN, reworded, (again, 0.99))
+    with serve(project) as served:
+        assert "called wrong" not in str(served.ask(reworded)["reasons"])
+        assert served.ask(rejected)["sql"] == sql
+        judge(served, rejected, verdict="wrong")
+    with serve(project) as served:
+        answer = served.ask(reworded)
+        assert (answer["sql"], answer["certainty"]) == (again, "unsure")
+        assert answer["reasons"][0] == f"the same query was called wrong for {rejected!r}"
+        assert [served.ask(question)["certainty"] for question in KNOWN] == ["verified"] * 2
+        judge(served, reworded, verdict="right")
+        assert served.ask(reworded)["certainty"] == "verified"
+
+
+def test_a_query_stays_sure_for_a_question_that_is_nearer_to_its_line_than_to_the_rejected_one(project, monkeypatch):
+    monkeypatch.setitem(served_project.WRITTEN, "How many puppies were sold?", (DOGS, 0.99))
+    with serve(project) as served:
+        judge(served, "How many puppies were sold?", verdict="wrong")
+        assert served.ask("How many dogs?")["certainty"] == "sure"
+
+
 def test_a_new_line_is_known_to_the_lookup_at_once(project):
     near, youngest = "which dog has fewest years", "SELECT name FROM dog ORDER BY age LIMIT 1"
     with serve(project) as served:
