@@ -12,9 +12,11 @@ ENV PIP_NO_CACHE_DIR=1 \
     RAY_AUTH_MODE=token
 # A compiler stays in the image: DeepSpeed, Triton and engines on a CPU build small operators at their start.
 # KubeRay before 1.6 probes its pods with wget.
+# The database servers only run when a database is a dump: as the image's user, below /tmp and without a network.
 # hadolint ignore=DL3008
 RUN apt-get update \
     && apt-get install -y --no-install-recommends build-essential git libnuma1 tini wget \
+        mariadb-client-core mariadb-server-core postgresql \
     && rm -rf /var/lib/apt/lists/* \
     && python -m pip install uv==0.13.8 \
     && useradd --create-home --uid 1000 quorum \
