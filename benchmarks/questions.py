@@ -16,7 +16,7 @@ from conf.schema.data import DemoData, Denotation, JsonlData
 from conf.schema.question_sets import BirdQuestions, JsonlQuestions, SpiderQuestions
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import SqlTask
-from rewards.sql.files import instance_files
+from rewards.sql.files import instance_files, is_script
 from rollout.tasks.check import check_agreement
 from rollout.tasks.demo import load_demo
 from rollout.tasks.jsonl import read_split
@@ -164,7 +164,7 @@ def first_place(root: Path, choices: Sequence[str], what: str) -> Path:
 
 
 def _check_databases(tasks: Sequence[SqlTask], folder: Path) -> None:
-    """Raises BenchmarkError when a database is missing, or should be SQLite and does not begin like a SQLite file."""
+    """Raises BenchmarkError when a database is missing, or should be SQLite and is neither such a file nor a script."""
     missing = Counter(task.db_id for task in tasks if not task.databases)
     if missing:
         names = ", ".join(sorted(missing)[:5])
@@ -178,5 +178,5 @@ def _check_databases(tasks: Sequence[SqlTask], folder: Path) -> None:
                 header = stream.read(len(SQLITE_HEADER))
         except OSError as error:
             raise BenchmarkError(f"a readable SQLite database expected at {file}: {error.strerror}") from error
-        if header != SQLITE_HEADER:
+        if header != SQLITE_HEADER and not is_script(file):
             raise BenchmarkError(f"a SQLite database expected at {file}, but the file does not begin like one")

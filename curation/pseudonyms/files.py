@@ -15,7 +15,7 @@ from curation.pseudonyms.postgres import copy_script
 from curation.pseudonyms.replacer import Replacer
 from curation.pseudonyms.sqlite import copy_sqlite
 from curation.pseudonyms.tables import copy_cells, copy_semantic_model, copy_settings
-from rewards.sql.files import DUCKDB_MARK, SCRIPT_SUFFIX, SUFFIXES, TABLE_SUFFIXES, engine_of, on_server
+from rewards.sql.files import DUCKDB_MARK, SCRIPT_SUFFIX, SUFFIXES, TABLE_SUFFIXES, engine_of, is_script, on_server
 from rewards.sql.glossary import SUFFIX as SEMANTIC_SUFFIX
 from rewards.sql.glossary import file_beside
 from rewards.tables.limits import settings_file
@@ -219,6 +219,11 @@ class Copier:
         database = _resolve_folder(database)
         if engine_of(database) == "mysql":  # as a plain text, it would keep the values of its personal columns
             raise DataError(f"{file} names {value}, a dump of MySQL: no copy with pseudonyms can be made of it")
+        if format_of(database) in ("text", None) and is_script(database):  # the same for the other engines
+            raise DataError(
+                f"{file} names {value}, an SQL script: for a copy with pseudonyms, name a SQLite file of it (sqlite3 "
+                f"NEW.sqlite < FILE), or a plain script for PostgreSQL with the ending {SCRIPT_SUFFIX}"
+            )
         if database not in self.places:
             if format_of(database) is None:
                 raise DataError(f"{file} names the database {value}, but only these can be read: {READABLE}")

@@ -17,6 +17,7 @@ from conf.schema.data import DemoLanguage
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import engine_of
 from rewards.sql.schema import Column, DatabaseSchema, Table, fold, identifier
+from rewards.sql.sqlite.snapshot import readable, readonly_uri
 from rewards.words import spoken, word_set
 
 Change = Literal["missing", "divided"]
@@ -81,7 +82,7 @@ def altered(source: str, target: Path, change: Alteration, *, seed: int) -> None
 
         write_altered(source, target, change.table, change.column, change.names, seed=seed)
         return
-    shutil.copyfile(source, target)
+    shutil.copyfile(readable(source), target)
     table, column = identifier(change.table), identifier(change.column)
     with closing(sqlite3.connect(target, isolation_level=None)) as connection:
         for kind, name in connection.execute(
@@ -134,7 +135,7 @@ def _read_texts(database: str, columns: Sequence[tuple[Table, Column]]) -> dict[
 
         return read_texts(database, columns, MOST_TEXTS)
     found = {}
-    with closing(sqlite3.connect(f"file:{database}?mode=ro", uri=True)) as connection:
+    with closing(sqlite3.connect(readonly_uri(readable(database)), uri=True)) as connection:
         connection.text_factory = lambda raw: raw.decode("utf-8", "replace")
         for table, column in columns:
             rows = connection.execute(

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from rewards.sql.postgres.databases import opened, readable
 from rewards.sql.schema import Column, Table, identifier
+from rewards.sql.scripts.plain import open_plain
 
 _TEXT = re.compile(r"TEXT|CHARACTER|CITEXT")
 _DECLARED = """
@@ -55,7 +56,8 @@ def write_altered(source: str, target: Path, table: str, column: str, names: Seq
         ]
     else:
         statements.append(f"ALTER TABLE {table} DROP COLUMN {identifier(column)}")
-    shutil.copyfile(source, target)
+    with open_plain(source) as script:
+        shutil.copyfile(script.path, target)
     with target.open("a", encoding="utf-8") as file:
         file.writelines(f"\n{statement};\n" for statement in statements)
     readable(str(target))

@@ -6,8 +6,8 @@ because macOS writes its own notes under such names (`._x.sqlite`).
 """
 
 import os
-import re
 import stat
+import tempfile
 from collections.abc import Sequence
 from functools import lru_cache
 from hashlib import blake2b, file_digest
@@ -15,20 +15,22 @@ from pathlib import Path
 
 from conf.server_address import SERVERS
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.sql.scripts.packed import FileUnfit, find_compression, measure_unpacked
+from rewards.sql.scripts.recognise import find_engine, read_head
 
 SQLITE = (".sqlite",)
 SCRIPT_SUFFIX = ".pgsql"
-"""The ending of an SQL script that makes a PostgreSQL database, such as pg_dump writes."""
+"""The ending that declares an SQL script to be for PostgreSQL. With another one, its content decides."""
 DUMP_SUFFIX = ".mysql"
-"""The same for MySQL and MariaDB. What their programs dump may have any ending."""
+"""The same for MySQL and MariaDB."""
 SUFFIXES = (*SQLITE, ".duckdb", SCRIPT_SUFFIX, DUMP_SUFFIX)
 """Possible endings of database files. If a folder has several, the first counts."""
 TABLE_SUFFIXES = (".csv", ".tsv", ".parquet", ".xlsx")
 """Endings of files with one table, which DuckDB reads."""
 DUCKDB_MARK = slice(8, 12), b"DUCK"
 """The place in a DuckDB file that identifies it."""
-DUMP_MARK = re.compile(rb"(\xef\xbb\xbf)?(/\*M?!999999\\-|-- (MySQL|MariaDB) dump |-- phpMyAdmin SQL Dump)")
-"""How a dump of MySQL or MariaDB begins."""
+SQLITE_MARK = b"SQLite format 3\0"
+_COMPRESSED = (".gz", ".bz2", ".xz", ".zip")
 
 Stamp = tuple[int, int, int, int]
 """(time of the last change in ns, the same for its inode, size, inode). A program that sets the first cannot set the
@@ -36,8 +38,8 @@ second."""
 
 
 def engine_of(path: str | Path) -> str:
-    """The dialect (rewards/sql/dialect.py) of a database: from the first bytes of its file, or from its name if it is a
-    file with one table, a script, or on a server.
+    """The dialect (rewards/sql/dialect.py) of a database: from the content of its file, or from its name if it is a
+    file with one table, a script with an engine's ending, or on a server.
 
     "sqlite" also for a missing or unknown file, because its reader then reports the problem.
 
@@ -48,19 +50,67 @@ def engine_of(path: str | Path) -> str:
     """
     if on_server(path):
         return str(path).partition(":")[0]
-    for dialect, endings in (("duckdb", TABLE_SUFFIXES), ("postgres", SCRIPT_SUFFIX), ("mysql", DUMP_SUFFIX)):
-        if str(path).lower().endswith(endings):
+    name = str(path).lower()
+    if name.endswith(TABLE_SUFFIXES):
+        return "duckdb"
+    for dialect, ending in (("postgres", SCRIPT_SUFFIX), ("mysql", DUMP_SUFFIX)):
+        if name.endswith((ending, *(ending + packed for packed in _COMPRESSED))):
             return dialect
     try:
-        if not os.path.isfile(path):
-            return "sqlite"
-        with open(path, "rb") as file:
-            head = file.read(32)
-    except OSError:
+        file, stamp = located(path)
+        if _read_mark(file)[DUCKDB_MARK[0]] == DUCKDB_MARK[1]:
+            return "duckdb"
+        engine = recognise_script(file, stamp)
+    except (DatabaseUnreadable, OSError):
         return "sqlite"
-    if DUMP_MARK.match(head):
-        return "mysql"
-    return "duckdb" if head[DUCKDB_MARK[0]] == DUCKDB_MARK[1] else "sqlite"
+    return engine if engine in ("postgres", "mysql") else "sqlite"
+
+
+@lru_cache(maxsize=4096)
+def recognise_script(path: str, stamp: Stamp) -> str | None:
+    """What `find_engine` (scripts/recognise.py) says of a file; None if it is no SQL script. Raises DatabaseUnreadable,
+    also for a compressed file with anything else in it.
+    """
+    try:
+        if _read_mark(path) == SQLITE_MARK:
+            return None
+        engine = find_engine(read_head(path))
+        if engine is None and (compression := find_compression(path)):
+            raise FileUnfit(f"it is compressed with {compression}, and holds no SQL script: unpack it first")
+    except (FileUnfit, OSError) as error:
+        raise DatabaseUnreadable(f"{path} cannot be read: {error}") from error
+    if engine is None and stamp[2] and path.lower().endswith(".sql"):
+        return "standard"  # running it names the line that is no SQL
+    return engine
+
+
+def is_script(database: str | Path) -> bool:
+    """Whether a file is an SQL script for any engine. Raises DatabaseUnreadable."""
+    return recognise_script(*located(database)) is not None
+
+
+def _read_mark(path: str) -> bytes:
+    with open(path, "rb") as file:
+        return file.read(len(SQLITE_MARK))
+
+
+@lru_cache(maxsize=4096)
+def measure_content(path: str, stamp: Stamp) -> int:
+    """The bytes of a file, or of the script in a compressed one. A workbook counts as it is."""
+    try:
+        is_packed = not path.lower().endswith(TABLE_SUFFIXES) and find_compression(path)
+    except OSError:  # its reader reports that
+        is_packed = False
+    return measure_unpacked(path) if is_packed else stamp[2]
+
+
+def make_own_folder(purpose: str) -> Path:
+    """A folder of this user in the system's temporary files. Raises OSError when another user has taken its name."""
+    folder = Path(tempfile.gettempdir()) / f"quorum-{purpose}-{os.getuid()}"
+    folder.mkdir(mode=0o700, exist_ok=True)
+    if folder.is_symlink() or folder.stat().st_uid != os.getuid():
+        raise PermissionError(f"{folder} belongs to another user")
+    return folder
 
 
 def on_server(database: str | Path) -> bool:

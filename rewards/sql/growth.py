@@ -7,6 +7,7 @@ from typing import TypeVar
 
 from conf.schema.base import Section
 from conf.schema.reward import BudgetConfig
+from rewards.sql.files import located, measure_content
 
 Limits = TypeVar("Limits", bound=Section)
 Measure = Callable[[str], float]
@@ -47,7 +48,7 @@ def measure_file_mib(database: str) -> float:
     """The size of a database in a file. 0 for a missing file, which its executor reports."""
     # A database that is in use has its newest rows in a log beside it.
     files = (database, f"{database}-wal", f"{database}.wal")
-    return sum(os.path.getsize(file) for file in files if os.path.isfile(file)) / MIB
+    return sum(measure_content(*located(file)) for file in files if os.path.isfile(file)) / MIB
 
 
 def fit_memory_mib(size_mib: float) -> int:

@@ -46,7 +46,7 @@ def find_encoding(path: Path, given: str | None = None) -> str:
     for mark, kind in _PACKED.items():
         if head.startswith(mark):
             raise FileUnreadable(f"{path} is no text but {kind}: save it as CSV, or as .xlsx with that ending")
-    declared = given or next((name for mark, name in _MARKS if head.startswith(mark)), None) or _wide(head[:4096])
+    declared = given or find_marked_encoding(head)
     line = _undecodable_line(path, declared or "utf-8")
     if line is None:
         return declared or "utf-8"
@@ -54,6 +54,11 @@ def find_encoding(path: Path, given: str | None = None) -> str:
         return WINDOWS
     name = (declared or "utf-8").removesuffix("-sig").upper()
     raise FileUnreadable(f"{path} line {line}: not {name} text: save the file as UTF-8, without null characters")
+
+
+def find_marked_encoding(head: bytes) -> str | None:
+    """The codec that the first bytes of a file show: by a byte order mark, or by the zeros of UTF-16 and UTF-32."""
+    return next((name for mark, name in _MARKS if head.startswith(mark)), None) or _wide(head[:4096])
 
 
 def _wide(head: bytes) -> str | None:

@@ -130,8 +130,8 @@ def test_what_the_installed_program_dumps_is_read(tmp_path, pool):
     [
         (b"", "it is empty"),
         (b"-- dogs\rCREATE TABLE t (a INT);", "only comments"),
-        (b"\x1f\x8b\x08", "gunzip"),
-        ("SELECT 1".encode("utf-16"), "UTF-16"),
+        (b"\x1f\x8b\x08", "gzip data is damaged"),
+        ("SELECT 1".encode("utf-16")[:-1], "UTF-16 text, but is damaged"),
         (b"CREATE TABLE t (a TEXT);\n\nINSERT INTO t VALUES ('cut", "line 3 is never closed"),
         (b"CREATE TABLE t (a INT);\r\nINSERT INTO u VALUES (1);", "line 2: Table"),
         (b"USE a; CREATE TABLE t (a INT);\nUSE b; CREATE TABLE u (a INT);", "line 2 begins a second database"),
@@ -219,6 +219,43 @@ def test_a_translation_gives_the_rows_that_sqlite_gives(dogs, pool, sql):
     repaired = repair_query(query(dogs, sql), pool)
     assert repaired.changes
     assert list(repaired.execution.rows) == expected, repaired.sql
+
+
+@pytest.mark.parametrize(
+    ("sql", "rows"),
+    [
+        ("SELECT name || '!' FROM Dog WHERE name REGEXP '^B'", [("Bo!",)]),
+        ("SELECT name FROM dog WHERE name NOT RLIKE 'e' AND (name REGEXP 'o') = 1", [("Bo",)]),
+        ("SELECT j->>'$.a', utc_date > 0 FROM (SELECT JSON_OBJECT('a', name) AS j FROM dog WHERE id = 2)", [("Bo", 1)]),
+        ("SELECT iif(1, 2, 3) FROM dual", [(2,)]),
+        ("SELECT d.age FROM Dog d JOIN Dog e ON e.id = d.id AND e.name REGEXP '^R' AND e.no = d.id", [(7,)]),
+    ],
+)
+def test_a_repair_writes_what_both_servers_run(dogs, pool, sql, rows):
+    repaired = repair_query(query(dogs, sql), pool)
+    assert (list(repaired.execution.rows), repaired.execution.error) == (rows, None), repaired.sql
+
+
+def test_the_ties_of_a_gold_with_regexp_are_found(dogs, pool):
+    gold = "SELECT name FROM Dog WHERE name REGEXP '[a-z]' ORDER BY age DESC LIMIT 1"
+    [made] = GoldStore(pool, BudgetConfig()).results([gold], [dogs], "value", "mysql")
+    runs = pool.run([query(dogs, f"SELECT '{name}'") for name in ("Rex", "Bo", "Ace")])
+    assert [made.accepts(0, run, denotation="value") for run in runs] == [True, True, False]
+
+
+@pytest.mark.parametrize("values", [(1, 1, 1), (0, 49, 12594), (1, 7, 12), (0, 255, 65535)])
+def test_a_bit_is_its_number_in_every_expression(tmp_path, pool, values):
+    """The byte 49 is also the digit 1, and the bytes of 12594 are the digits 12."""
+    (path := tmp_path / "bits.mysql").write_text(
+        "CREATE TABLE t (id INT PRIMARY KEY, a BIT(1), b BIT(8), c BIT(16));"
+        f"INSERT INTO t VALUES {(1, *values)}, (2, NULL, NULL, NULL);"
+    )
+    forms = ["{0}", "max({0})", "min({0})", "ifnull({0}, {0})", "coalesce({0}, {0})", "greatest({0}, {0})"]
+    forms += ["(SELECT {0} FROM t WHERE id = 1)", "max({0}) OVER ()", "CASE WHEN id THEN {0} END"]
+    selects = [f"SELECT {', '.join(map(form.format, 'abc'))} FROM t WHERE id = 1" for form in forms]
+    sqls = [*selects, *(f"{select} UNION {select}" for select in selects), f"{selects[1]} GROUP BY id % 2"]
+    sqls += ["WITH u AS (SELECT * FROM t) SELECT max(a) AS x, max(b) AS x, max(c) AS x FROM u ORDER BY 1; -- all"]
+    assert [run.rows or run.error for run in pool.run([query(path, sql) for sql in sqls])] == [(values,)] * len(sqls)
 
 
 def test_a_translation_sees_the_clock_and_is_repaired_further(dogs, pool):

@@ -134,6 +134,35 @@ def test_the_password_is_found_where_the_program_mysql_finds_it(tmp_path, monkey
     }
 
 
+@pytest.mark.parametrize(
+    ("content", "password"),
+    [
+        ("[client]\npassword = abc  # of the shop", "abc"),
+        ('[client]\npassword = "a#b \\" c" # why', 'a#b " c'),
+        ("[client]\npassword=a\\sb\\\\c\\q;d", "a b\\c\\q;d"),
+        ("[client]\r\nuser=me\r\n   password='x=y'\r\n", "x=y"),
+        ("!includedir {folder}/more\n[mysqld]\npassword=no", "included"),
+        ("[Client] # all\npassword=old\n!include {folder}/missing\n; password=no\nloose-password=new", "new"),
+        ("[client]\npassword=first\n!include {folder}/.my.cnf", "first"),
+        ("[mysql]\npassword=own\n[mysqldump]\npassword=no", "own"),
+        ("[client]\npassword", None),
+    ],
+)
+def test_an_option_file_is_read_by_the_rules_of_the_program_mysql(tmp_path, monkeypatch, content, password):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.delenv("MYSQL_PWD", raising=False)
+    (tmp_path / "more").mkdir()
+    (tmp_path / "more" / "a.cnf").write_text("[client]\npassword=included")
+    (tmp_path / "more" / "b.cnf.old").write_text("[client]\npassword=no")
+    (tmp_path / ".my.cnf").write_bytes(b"# K\xf6ln\n" + content.format(folder=tmp_path).encode())
+    assert read_address("host=a").get("password") == password
+
+
+def test_the_url_of_another_client_is_taken():
+    address = read_address("mysql+pymysql://me:pw@/shop?charset=utf8mb4&unix_socket=/run/db.sock")
+    assert address == {"user": "me", "password": "pw", "socket": "/run/db.sock", "ssl-mode": "disabled"}
+
+
 @dataclass(frozen=True)
 class OnLoopback(server._Mysql):
     """A server of this test alone, with TLS, and an sql_mode that changes how texts are read."""

@@ -21,7 +21,7 @@ import duckdb
 from conf.events import FILE_NOTES
 from rewards.sql import files
 from rewards.sql.duckdb.settings import closed
-from rewards.sql.files import TABLE_SUFFIXES, Stamp, digest
+from rewards.sql.files import TABLE_SUFFIXES, Stamp, digest, make_own_folder
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.tables.limits import FileUnreadable, check_size, settings_file
 
@@ -94,7 +94,7 @@ def _loaded(path: str, state: State, text: tuple[str, ...]) -> str:
     file = real if os.path.islink(path) and real.suffix.lower() == suffix else Path(path)
     try:
         key = repr((_table_key(path, state), file.name, text, duckdb.__version__, READER_VERSION))
-        target = _own_folder() / blake2b(key.encode(), digest_size=16).hexdigest() / f"{name}.duckdb"
+        target = make_own_folder("tables") / blake2b(key.encode(), digest_size=16).hexdigest() / f"{name}.duckdb"
         told = target.with_suffix(".json")
         if not (target.is_file() and told.is_file()):
             target.parent.mkdir(exist_ok=True)
@@ -138,15 +138,6 @@ def _table_key(path: str, state: State) -> str:
         except FileUnreadable as error:
             raise DatabaseUnreadable(str(error)) from error
     return digest(path, stamp) + ("" if settings is None else f"-{digest(_companion(path), settings)}")
-
-
-def _own_folder() -> Path:
-    """The folder of this user. Raises OSError when another user has taken its name."""
-    folder = Path(tempfile.gettempdir()) / f"quorum-tables-{os.getuid()}"
-    folder.mkdir(mode=0o700, exist_ok=True)
-    if folder.is_symlink() or folder.stat().st_uid != os.getuid():
-        raise PermissionError(f"{folder} belongs to another user")
-    return folder
 
 
 def _first_line(error: Exception) -> str:

@@ -1,15 +1,22 @@
 """Reads the address of the user's server. No message here repeats a value, because it may be a password."""
 
-import configparser
 import os
 import shlex
+from pathlib import Path
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-from pymysql.optionfile import Parser
+from rewards.sql.mysql.option_file import read_password
 
 VARIABLE = "QUORUM_MYSQL"
 KEYS = ("host", "port", "socket", "user", "password", "ssl-mode", "ssl-ca", "ssl-cert", "ssl-key")
 """Named as the options of the program `mysql`."""
+_OTHER_NAMES = {"unix-socket": "socket", "sslmode": "ssl-mode"}
+"""As SQLAlchemy and JDBC call them."""
+_WITHOUT_EFFECT = frozenset(
+    "charset default-character-set use-unicode binary-prefix characterencoding useunicode "
+    "allowpublickeyretrieval".split()
+)
+"""Usual keys of other clients that change no result here. Every connection uses utf8mb4, which has all letters."""
 TLS_MODES = ("disabled", "preferred", "required", "verify_ca", "verify_identity")
 OPTION_FILE = "~/.my.cnf"
 HOW = (
@@ -32,7 +39,8 @@ def read_address(text: str) -> dict[str, str]:
         pairs = _split_url(text.strip()) if "://" in text.partition("=")[0] else _split_pairs(text)
     except ValueError:
         raise AddressUnfit(HOW) from None
-    address = {key.lower().replace("_", "-"): value for key, value in pairs if value}
+    given = {key.lower().replace("_", "-"): value for key, value in pairs if value}
+    address = {_OTHER_NAMES.get(key, key): value for key, value in given.items() if key not in _WITHOUT_EFFECT}
     if not address.keys() <= set(KEYS):
         raise AddressUnfit(f"{VARIABLE} has a key that is none of {', '.join(KEYS)}")
     if not address.keys() & {"host", "socket"}:
@@ -76,13 +84,4 @@ def _choose_tls_mode(address: dict[str, str]) -> str:
 
 
 def _find_password() -> str | None:
-    if password := os.environ.get("MYSQL_PWD"):
-        return password
-    options = Parser(strict=False, interpolation=None)
-    try:
-        options.read(os.path.expanduser(OPTION_FILE), encoding="utf-8")
-    except (configparser.Error, UnicodeError):
-        raise AddressUnfit(f"{OPTION_FILE} cannot be read: put the password in MYSQL_PWD") from None
-    if not dict(options.items("client") if options.has_section("client") else ()).get("password"):
-        return None
-    return str(options.get("client", "password"))
+    return os.environ.get("MYSQL_PWD") or read_password(Path(os.path.expanduser(OPTION_FILE)))

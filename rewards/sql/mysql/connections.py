@@ -1,7 +1,8 @@
 """Connections to either server, the settings of a session that reads, and how its values become Python's. The
 executor's child imports this module.
 
-Zero dates, and times that are no time of a day, are their text. TINYINT(1) and BIT are integers.
+Zero dates, and times that are no time of a day, are their text. TINYINT(1) and BIT are integers; for a BIT
+that is no stored column, see bits.py.
 """
 
 import ssl
@@ -13,7 +14,7 @@ from pymysql import converters
 from pymysql.constants import FIELD_TYPE
 
 Address = Mapping[str, str]
-"""The keys of address.py, and `database`."""
+"""The keys of address.py, and `database`. One of the private server also has `private`, and the dump's `origin`."""
 CONNECT_S = 10
 """Longest wait for a server, seconds."""
 OTHER_GRAMMARS = frozenset(
@@ -41,7 +42,7 @@ def connect(address: Address, *, silence_s: float | None = None) -> pymysql.Conn
             port=int(address.get("port", 0)),
             unix_socket=address.get("socket"),
             user=address.get("user"),
-            password=address.get("password", "").encode(),  # the driver would encode a text as Latin-1
+            password=address.get("password", "").encode(errors="surrogateescape"),  # the driver would use Latin-1
             database=address.get("database"),
             charset="utf8mb4",
             conv=_CONVERSIONS,

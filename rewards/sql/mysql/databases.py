@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import lru_cache
 from hashlib import blake2b
+from pathlib import Path
 
 import pymysql
 
@@ -22,11 +23,18 @@ from rewards.sql.mysql.address import VARIABLE, AddressUnfit, read_address
 from rewards.sql.mysql.connections import CONNECT_S, begin_reading, connect, fetch, limit_time, message_of
 from rewards.sql.mysql.dump import run_dump
 from rewards.sql.mysql.errors import RECOVERY_S, classify, is_interruption
+from rewards.sql.mysql.letters import NotUtf8
+from rewards.sql.mysql.makes import find_origin
 from rewards.sql.mysql.names import quote_name
 from rewards.sql.mysql.server import OWNER, socket_file
 from rewards.sql.mysql.statements import DumpUnfit
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.sql.scripts.packed import FileUnfit
+from rewards.sql.scripts.plain import is_windows_text, open_plain, tell_note
+from rewards.sql.scripts.recognise import read_head
 
+READER_VERSION = 1
+"""Raise it when a dump is read in another way, so that dumps are loaded again."""
 READ_S = 60.0
 """Longest statement that reads a schema, seconds."""
 KEY_S = 5
@@ -155,24 +163,42 @@ def _on_server(database: str, server: str) -> str:
 @lru_cache(maxsize=4096)
 def _loaded(path: str, stamp: Stamp, socket: str) -> str:
     """The address of the private server's database with the content of a dump. Its reader is made last, and so shows
-    that it is whole.
+    that it is whole. The notes on how it was read are kept beside the socket, so that each process tells them.
     """
-    name = f"q{digest(path, stamp)[:28]}"  # the name of an account has at most 32 characters
+    name = f"v{READER_VERSION}q{digest(path, stamp)[:26]}"  # the name of an account has at most 32 characters
     address = {"socket": socket, "database": name, "user": f"{name}r", "private": "yes"}
+    told = Path(socket).with_name(f"{name}.json")
     try:
+        origin = find_origin(read_head(path).text)
         with connect({"socket": socket, "user": OWNER}) as owner:
             # One thread or process loads a dump, and the others wait here. The lock ends with the session.
             if fetch(owner, "SELECT get_lock(%s, %s)", name, LOAD_S) != [(1,)]:
                 raise DumpUnfit("another process is still loading it")
-            if not fetch(owner, "SELECT 1 FROM mysql.db WHERE user = %s", address["user"]):
-                _fill(owner, path, address | {"user": f"{name}w"})
+            is_whole = fetch(owner, "SELECT 1 FROM mysql.db WHERE user = %s", address["user"])
+            if not (is_whole and told.is_file()):
+                told.write_text(json.dumps(_fill(owner, path, address | {"user": f"{name}w"}, origin)))
                 _make_account(owner, address, "SELECT, SHOW VIEW")
-    except (OSError, DumpUnfit, pymysql.Error) as error:
+            notes = json.loads(told.read_text())
+    except (OSError, FileUnfit, DumpUnfit, pymysql.Error) as error:
         raise DatabaseUnreadable(f"{path} cannot be loaded into MySQL: {message_of(error)}") from error
-    return json.dumps(address)
+    for note in notes:
+        tell_note(path, note)
+    return json.dumps(address | {"origin": origin})
 
 
-def _fill(owner: pymysql.Connection, path: str, loader: dict[str, str]) -> None:
+def _fill(owner: pymysql.Connection, path: str, loader: dict[str, str], origin: str) -> list[str]:
+    """Returns the notes for the user."""
+    with open_plain(path) as script:
+        try:
+            return [*script.notes, *_run(owner, script.path, loader, origin)]
+        except NotUtf8:
+            if not is_windows_text(script.path):
+                raise
+    with open_plain(path, as_windows=True) as script:
+        return [*script.notes, *_run(owner, script.path, loader, origin)]
+
+
+def _run(owner: pymysql.Connection, path: str, loader: dict[str, str], origin: str) -> list[str]:
     """The loader's account stays, as the definer of the views."""
     name = loader["database"]
     fetch(owner, f"DROP DATABASE IF EXISTS {name}")
@@ -180,7 +206,7 @@ def _fill(owner: pymysql.Connection, path: str, loader: dict[str, str]) -> None:
     _make_account(owner, loader, "ALL")
     try:
         with connect(loader) as connection:
-            run_dump(path, connection)
+            notes = run_dump(path, connection, origin)
     except DumpUnfit:
         if owner.open:
             fetch(owner, f"DROP DATABASE {name}")
@@ -190,6 +216,7 @@ def _fill(owner: pymysql.Connection, path: str, loader: dict[str, str]) -> None:
         if kind != "VIEW":
             fetch(owner, f"ANALYZE TABLE {quote_name(table)}")
             fetch(owner, f"FLUSH TABLES {quote_name(table)}")  # MyISAM's files are then whole if the server is killed
+    return notes
 
 
 def _make_account(owner: pymysql.Connection, address: dict[str, str], privileges: str) -> None:

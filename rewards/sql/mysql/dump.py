@@ -1,142 +1,183 @@
-"""Runs the dump of one database, such as mysqldump or mariadb-dump writes, in a new database. No value is changed.
+"""Runs the dump of one database, such as mysqldump or mariadb-dump writes, in a new database. No value is changed
+without a note.
 
 What only concerns the server that wrote it is left out: the database's name, definers, accounts, privileges and
-replication. So is, with a warning, a view or a routine that cannot be made here. A Unicode collation that only the
-other make of server has becomes its counterpart. The account that runs a dump can read no file, and no other database.
+replication. So is, with a note, a view or a routine that cannot be made here. mending.py adapts what only the other
+make of server knows. The account that runs a dump can read no file, and no other database.
 """
 
-import logging
+import codecs
 import mmap
 import os
 import re
+from functools import cache
 
 import pymysql
 
-from conf.events import FILE_NOTES
-from rewards.sql.mysql.connections import code_of, is_mariadb, message_of
+from rewards.sql.mysql.connections import code_of, fetch, message_of
 from rewards.sql.mysql.errors import classify
-from rewards.sql.mysql.statements import Content, DumpUnfit, Statement, split_statements
+from rewards.sql.mysql.letters import NotUtf8, find_changed_values, is_about_letters, is_utf8
+from rewards.sql.mysql.makes import explain_error, name_other_make, name_server
+from rewards.sql.mysql.mending import DENIED, Mender
+from rewards.sql.mysql.statements import NAME, Content, DumpUnfit, Statement, compile_pattern, split_statements
+from rewards.sql.scripts.plain import describe_failure, is_windows_text
 
-logger = logging.getLogger(FILE_NOTES)
-
-
-def _pattern(text: str) -> re.Pattern[bytes]:
-    return re.compile(text.encode(), re.IGNORECASE | re.DOTALL)
-
-
-_NAME = r"""(?:`[^`]*`)+|"[^"]*"|'[^']*'|[^\s@`'"*]+"""
-_LEFT_OUT = _pattern(
+_LEFT_OUT = compile_pattern(
     r"(?:GRANT|REVOKE|FLUSH|CHANGE (?:MASTER|REPLICATION)|(?:START|STOP|RESET) (?:SLAVE|REPLICA|MASTER))\b"
     r"|(?:CREATE|ALTER|DROP) (?:OR REPLACE )?(?:USER|ROLE)\b|DROP (?:DATABASE|SCHEMA)\b"
     r"|SET (?:@@)?(?:GLOBAL\b|(?:SESSION[. ])?SQL_LOG_BIN\b)"
 )
-_USE = _pattern(rf"USE ?({_NAME})$")
-_DATABASE = _pattern(
-    rf"(?:CREATE|ALTER) (?:DATABASE|SCHEMA) (?:IF NOT EXISTS )?(?!DEFAULT |CHAR|COLLATE )({_NAME})(.*)"
+_USE = compile_pattern(rf"USE ?({NAME})$")
+_DATABASE = compile_pattern(
+    rf"(?:CREATE|ALTER) (?:DATABASE|SCHEMA) (?:IF NOT EXISTS )?(?!DEFAULT |CHAR|COLLATE )({NAME})(.*)"
 )
-_CHARACTERS = _pattern(r"(?:CHARACTER SET|CHARSET|COLLATE)[ =]+\w+")
-_DEFINER = _pattern(rf"\bDEFINER\s*=\s*(?:{_NAME})(?:@(?:{_NAME}))?")
-_ACCESSORY = _pattern(
+_QUALIFIED_TABLE = compile_pattern(r"(?:CREATE|DROP) TABLE (?:IF (?:NOT )?EXISTS )?(`[^`]*`|\w+)\.")
+_CHARACTERS = compile_pattern(r"(?:CHARACTER SET|CHARSET|COLLATE)[ =]+\w+")
+_SETS_CHARACTERS = compile_pattern(r"SET .*(?:NAMES|CHARSET|CHARACTER[ _]SET)")
+_DEFINER = compile_pattern(rf"\bDEFINER\s*=\s*(?:{NAME})(?:@(?:{NAME}))?")
+_ACCESSORY = compile_pattern(
     r"CREATE (?:OR REPLACE )?(?:ALGORITHM ?= ?\w+ )?(?:DEFINER ?= ?.*? )?(?:SQL SECURITY \w+ )?"
-    rf"((?:VIEW|FUNCTION|PROCEDURE|EVENT) (?:{_NAME}))"
+    rf"((?:VIEW|FUNCTION|PROCEDURE|EVENT) (?:{NAME}))"
 )
-_TRIGGER = _pattern(r"CREATE (?:OR REPLACE )?DEFINER")
-_ROWS = _pattern("(?:INSERT|REPLACE) ")
-_HEADER = _pattern(r"\n-- Host: [^\n]*Database: ([^\r\n]*)")
-_OF_MYSQL = _pattern(r"\butf8mb4_(?:\w+_)?0900_(a[is]_c[is]|bin)\b")
-_OF_MARIADB = _pattern(r"\b(utf8mb[34])_uca1400_(?:\w+_)?(a[is]_c[is])\b")
-EMPTY, UNKNOWN_COLLATION, WRONG_VALUE = 1065, 1273, 1231
+_TRIGGER = compile_pattern(r"CREATE (?:OR REPLACE )?DEFINER")
+_ROWS = compile_pattern("(?:INSERT|REPLACE) ")
+_HEADER = compile_pattern(r"\n-- Host: [^\n]*Database: ([^\r\n]*)")
+_OTHER_HEADERS = compile_pattern(r"\n(?:-- [^\n:`]+: `([^`\n]+)`|(?:# Database| Source Schema) *: ([^\r\n]+))\r?\n")
+"""The database's name as phpMyAdmin writes it in any language, and as Sequel Ace and Navicat do."""
+_ACCOUNT = re.compile(r" (?:to|for) user '\w+'@'localhost'")
+EMPTY = 1065
 _END_BYTES = 2000
 
 
-def run_dump(path: str, connection: pymysql.Connection) -> None:
-    """Raises DumpUnfit, OSError and pymysql.Error."""
+def run_dump(path: str, connection: pymysql.Connection, origin: str) -> list[str]:
+    """Runs a plain file (scripts/plain.py), and returns the notes for the user. `origin`: the server that wrote it.
+    Raises DumpUnfit, OSError and pymysql.Error.
+    """
     if not os.path.getsize(path):
         raise DumpUnfit("it is empty")
     with open(path, "rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
-        loader = _Loader(connection, content)
+        loader = _Loader(connection, path, content, origin)
         connection.autocommit(False)
         statement = None
-        for statement in split_statements(content):
+        for statement in split_statements(content, loader.note_message):
             loader.run(statement)
         if statement is None:
             raise DumpUnfit("it holds only comments (a carriage return alone ends no line)")
         connection.commit()
         if _HEADER.search(content[:_END_BYTES]) and b"-- Dump completed" not in content[-_END_BYTES:]:
-            logger.warning("%s lacks its last line, `-- Dump completed`: it may have been cut off", path)
-    for note in loader.notes:
-        logger.warning("%s: %s", path, note)
+            loader.note("it lacks its last line, `-- Dump completed`, so it may have been cut off")
+    return list(loader.notes)
 
 
 class _Loader:
-    def __init__(self, connection: pymysql.Connection, content: Content) -> None:
-        self._connection = connection
-        header = _HEADER.search(content[:_END_BYTES])
-        self._name = header[1] if header else b""
-        """Of the database where the dump was made."""
+    def __init__(self, connection: pymysql.Connection, path: str, content: Content, origin: str) -> None:
+        self._connection, self._origin = connection, origin
+        self._mender = Mender(connection, self.note)
+        if header := _HEADER.search(content[:_END_BYTES]) or _OTHER_HEADERS.search(content[:_END_BYTES]):
+            self._mender.name = b"".join(header.groups(b""))
         self._filled: set[bytes] = set()
         """The names of the databases in which it has made tables."""
+        self._has_mark = content[:3] == codecs.BOM_UTF8
+        self._characters = "utf8mb4"
+        """The character set in which the server reads statements."""
+        self._is_windows_text = cache(lambda: is_windows_text(path))
+        self._has_changed_value = False
         self.notes: dict[str, None] = {}
 
+    def note(self, text: str) -> None:
+        self.notes[text] = None
+
+    def note_message(self, message: str) -> None:
+        if failure := describe_failure(message):
+            self.note(failure)
+
     def run(self, statement: Statement) -> None:
-        head, text = statement.head, statement.text
+        text = self._prepare(statement)
+        if text is None:
+            return
+        head, line = statement.head, statement.line
+        holds_rows = bool(_ROWS.match(head))
+        has_other_bytes = self._characters.startswith("utf8") and not is_utf8(text)
+        if self._characters == "latin1" and holds_rows and not text.isascii() and is_utf8(text):
+            self.note("it says SET NAMES latin1, and has texts in UTF-8: if letters look wrong, write utf8mb4 there")
+        if has_other_bytes and not holds_rows:  # the server takes an ENUM or a view with such bytes without a word
+            if self._is_windows_text():
+                raise NotUtf8(line)
+            self.note(f"line {line} is not UTF-8, so its letters may be lost: save the file as UTF-8")
+        try:
+            warnings = self._execute(text, holds_rows=holds_rows)
+        except pymysql.Error as error:
+            if has_other_bytes and (is_about_letters(code_of(error), message_of(error)) or self._is_windows_text()):
+                raise NotUtf8(line) from error
+            self._leave_out(statement, error)
+            return
+        if warnings and holds_rows and (has_other_bytes or not self._has_changed_value):
+            self._check_values(line, has_other_bytes=has_other_bytes)
+        if _SETS_CHARACTERS.match(head):
+            self._follow_character_set()
+
+    def _prepare(self, statement: Statement) -> bytes | None:
+        """The text to run here; None if there is none."""
+        head, mender = statement.head, self._mender
         if _LEFT_OUT.match(head):
-            return
+            return None
         if used := _USE.match(head):
-            self._name = used[1].strip(b"`\"'")
-            return
+            mender.name, mender.is_name_inferred = used[1].strip(b"`\"'"), False
+            return None
         if made := _DATABASE.match(head):
-            self._name = self._name or made[1].strip(b"`\"'")
-            if not (options := _CHARACTERS.findall(made[2])):
-                return
-            text = b" ".join((b"ALTER DATABASE", *options))
-        elif head.upper().startswith(b"CREATE TABLE"):
-            self._filled.add(self._name)
+            mender.name = mender.name or made[1].strip(b"`\"'")
+            options = _CHARACTERS.findall(made[2])
+            return b" ".join((b"ALTER DATABASE", *options)) if options else None
+        if not self._filled and (qualified := _QUALIFIED_TABLE.match(head)):
+            mender.name = mender.name or qualified[1].strip(b"`")
+        if head.upper().startswith(b"CREATE TABLE"):
+            self._filled.add(b"" if mender.is_name_inferred else mender.name)
             if len(self._filled) > 1:
                 raise DumpUnfit(f"line {statement.line} begins a second database: dump only one (mysqldump NAME)")
-        elif _ACCESSORY.match(head) or _TRIGGER.match(head):
-            text = _DEFINER.sub(b"", text, count=1)
-        try:
-            self._execute(text, holds_rows=bool(_ROWS.match(head)))
-        except pymysql.Error as error:
-            accessory = _ACCESSORY.match(head)
-            if accessory is None or classify(error)[0] == "unscorable":
-                raise DumpUnfit(f"line {statement.line}: {message_of(error)}") from error
-            self.notes[f"left out {accessory[1].decode(errors='replace')}: {message_of(error)}"] = None
+        if _ACCESSORY.match(head) or _TRIGGER.match(head):
+            return _DEFINER.sub(b"", statement.text, count=1)
+        return statement.text
 
-    def _execute(self, text: bytes, *, holds_rows: bool) -> None:
-        """A statement is only changed after the server has refused it."""
+    def _execute(self, text: bytes, *, holds_rows: bool) -> int:
+        """Returns the number of warnings. A statement is only changed after the server has refused it."""
         try:
-            self._connection.query(text)
+            with self._connection.cursor() as cursor:
+                cursor.execute(text)
+                return int(cursor.warning_count)
         except pymysql.Error as error:
             if code_of(error) == EMPTY:  # a comment for the other make of server
-                return
-            mended = self._mend(text, error, holds_rows=holds_rows)
+                return 0
+            mended = self._mender.mend(text, error, holds_rows=holds_rows)
             if mended == text:
                 raise
-            self._execute(mended, holds_rows=holds_rows)
+            return self._execute(mended, holds_rows=holds_rows)
 
-    def _mend(self, text: bytes, error: pymysql.Error, *, holds_rows: bool) -> bytes:
-        own_name = re.compile(rb"(?<![\w.`])(?:`%b`|%b)\.(?=[`\w])" % ((re.escape(self._name),) * 2))
-        if holds_rows:
-            head, bracket, rows = text.partition(b"(")
-            return own_name.sub(b"", head) + bracket + rows if self._name else text
-        if code_of(error) == UNKNOWN_COLLATION:
-            if is_mariadb(self._connection):
-                return _OF_MYSQL.sub(self._to_mariadb, text)
-            return _OF_MARIADB.sub(self._to_mysql, text)
-        if code_of(error) == WRONG_VALUE:  # MySQL 8 has dropped this sql_mode
-            return re.sub(rb",NO_AUTO_CREATE_USER|NO_AUTO_CREATE_USER,?", b"", text)
-        return own_name.sub(b"", text) if self._name else text
+    def _leave_out(self, statement: Statement, error: pymysql.Error) -> None:
+        """Raises DumpUnfit unless the statement is a view or a routine that this server cannot make."""
+        accessory, is_lost = _ACCESSORY.match(statement.head), classify(error)[0] == "unscorable"
+        message = _ACCOUNT.sub("", message_of(error))  # the user has never heard of the loader's account
+        if code_of(error) in DENIED:
+            message += " (a dump can use only its own database)"
+        elif not is_lost:
+            cause = explain_error(error, self._connection, self._origin)
+            unknown = "" if self._origin else f" (this server is {name_server(self._connection)})"
+            message += cause or name_other_make(self._connection, self._origin) or unknown
+        if accessory is None or is_lost:
+            raise DumpUnfit(f"line {statement.line}: {message}") from error
+        self.note(f"left out {accessory[1].decode(errors='replace')}: {message}")
 
-    def _to_mariadb(self, found: re.Match[bytes]) -> bytes:
-        new = b"utf8mb4_nopad_bin" if found[1] == b"bin" else b"utf8mb4_uca1400_nopad_" + found[1]
-        return self._replace_collation(found[0], new)
+    def _check_values(self, line: int, *, has_other_bytes: bool) -> None:
+        changes = find_changed_values(self._connection)
+        if has_other_bytes and any(is_about_letters(code, message) for code, message in changes):
+            raise NotUtf8(line)
+        if changes and not self._has_changed_value:
+            self._has_changed_value = True
+            self.note(f"not all values fit their columns, and were changed, first in line {line}: {changes[0][1]}")
 
-    def _to_mysql(self, found: re.Match[bytes]) -> bytes:
-        new = b"utf8mb4_0900_" + found[2] if found[1] == b"utf8mb4" else b"utf8mb3_unicode_520_ci"
-        return self._replace_collation(found[0], new)
-
-    def _replace_collation(self, old: bytes, new: bytes) -> bytes:
-        self.notes[f"this server lacks the collation {old.decode()}, and uses {new.decode()}"] = None
-        return new
+    def _follow_character_set(self) -> None:
+        """The driver reads replies as UTF-8. A file with a byte order mark is UTF-8, whatever it was when dumped."""
+        fetch(self._connection, "SET character_set_results = utf8mb4")
+        [(self._characters,)] = fetch(self._connection, "SELECT @@character_set_client")
+        if self._has_mark and not self._characters.startswith(("utf8", "binary")):
+            fetch(self._connection, "SET NAMES utf8mb4")
+            self._characters = "utf8mb4"

@@ -11,6 +11,7 @@ from sqlglot.parsers.mysql import MySQLParser
 from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.grammar import BoundedParser, made
 from rewards.sql.language import Language
+from rewards.sql.mysql.generator import PORTABLE
 from rewards.sql.mysql.names import RESERVED
 from rewards.sql.mysql.tokens import LEXER, READING
 
@@ -50,7 +51,7 @@ def _fold_keyword(word: str) -> str:
 
 LANGUAGE = Language(
     title="MySQL",
-    sqlglot="mysql",
+    sqlglot=PORTABLE,
     lexer=LEXER,
     heads=READING,
     word=_fold_keyword,

@@ -23,7 +23,10 @@ import pymysql
 from pymysql.cursors import SSCursor
 
 from rewards.sql.mysql import errors
+from rewards.sql.mysql.bits import keep_bits_as_sent, read_bits
+from rewards.sql.mysql.collations import reset_collation, run_past_mix
 from rewards.sql.mysql.connections import CONNECT_S, begin_reading, code_of, connect, fetch, limit_time, message_of
+from rewards.sql.mysql.makes import adapt_query, explain_error
 from rewards.sql.mysql.tokens import prepare
 from rewards.sql.processes.cells import sent_rows
 from rewards.sql.processes.child import Answer, Refused, TooLarge, collect, confine, serve
@@ -43,12 +46,18 @@ class Session:
         self.address = address
         self.connection = connect(address)
         begin_reading(self.connection)
+        keep_bits_as_sent(self.connection)
+        self.has_other_collation = False
         pid = _find_peer(self.connection) if "socket" in address else None
         self.pid = None if watch.cpu_seconds(pid) is None else pid
         """The server's process, if it can be seen."""
         self._seconds, self._clock_ms = 0.0, -1
 
-    def set_limits(self, cpu_seconds: float, clock_ms: int) -> None:
+    def begin_query(self, cpu_seconds: float, clock_ms: int) -> None:
+        """Sets its limits, and undoes what the last query needed."""
+        if self.has_other_collation:
+            reset_collation(self.connection)
+            self.has_other_collation = False
         seconds = 1 + cpu_seconds * (1 if self.pid is None else ELAPSED_PER_CPU_S)
         if seconds != self._seconds:
             limit_time(self.connection, seconds)
@@ -95,7 +104,7 @@ class Executor:
             return "error", (), (), "syntax", "the query is not valid Unicode text", 0
         try:
             session = self._session(address)
-            session.set_limits(cpu_seconds, clock_ms)
+            session.begin_query(cpu_seconds, clock_ms)
         except pymysql.Error as error:
             # The parent tries again in a new process. It first starts a private server that has ended.
             if errors.is_interruption(error) and (address in self._sessions or "private" in json.loads(address)):
@@ -110,17 +119,22 @@ class Executor:
 
     def _run(self, session: Session, text: str, max_rows: int, max_bytes: int) -> Answer:
         cursor = session.connection.cursor(SSCursor)
+        origin = session.address.get("origin", "")
+        text = adapt_query(text, session.connection, origin)
         try:
-            cursor.execute(text)
+            session.has_other_collation = run_past_mix(session.connection, lambda: cursor.execute(text))
             columns = tuple(column[0] for column in cursor.description or ())
             rows = collect(sent_rows(cursor.fetchall_unbuffered(), max_bytes), max_rows, max_bytes)
             if cursor.warning_count:
                 errors.refuse_shortened(session.connection.show_warnings())
+            rows = read_bits(rows, cursor.description or (), session.connection, text)
             return "ok", columns, rows, None, None, 0
         except pymysql.Error as error:
             status, kind, message = errors.classify(error)
             if status == "unscorable" and errors.is_interruption(error):
                 self._leave()  # the parent finds out whether the query was the cause
+            if status == "error" and "private" in session.address:
+                message += explain_error(error, session.connection, origin)
             return status, (), (), kind, message.replace(f"'{session.address['database']}.", "'"), 0
         except TooLarge as error:
             kind, message = "too_large", str(error)

@@ -4,6 +4,7 @@ Only the tables of the named database count, with the columns that the account c
 schema on both makes of server.
 """
 
+import json
 import logging
 import re
 from collections import defaultdict
@@ -16,9 +17,11 @@ from pymysql.constants import FIELD_TYPE
 from conf.events import FILE_NOTES
 from rewards.sql.declarations import by_name, columns_of
 from rewards.sql.examples import table_examples
+from rewards.sql.mysql.collations import run_past_mix
 from rewards.sql.mysql.connections import fetch, message_of
-from rewards.sql.mysql.databases import VIEWS, content_key, opened
+from rewards.sql.mysql.databases import VIEWS, content_key, opened, readable
 from rewards.sql.mysql.errors import classify
+from rewards.sql.mysql.makes import adapt_query
 from rewards.sql.mysql.names import quote_name
 from rewards.sql.mysql.tokens import prepare, quote_text
 from rewards.sql.processes.child import Refused
@@ -162,6 +165,11 @@ def columns_read(database: str, sql: str) -> frozenset[tuple[str, str]] | None:
     except (Refused, UnicodeError):
         return None
     with opened(database) as connection:
-        if _rows(connection, f"PREPARE checked FROM {quote_text(text)}") is None:
+        text = adapt_query(text, connection, json.loads(readable(database)).get("origin", ""))
+        try:
+            run_past_mix(connection, lambda: fetch(connection, f"PREPARE checked FROM {quote_text(text)}"))
+        except pymysql.Error as error:
+            if classify(error)[0] == "unscorable":
+                raise
             return None
     return columns_of(sql, tables, "mysql")

@@ -45,7 +45,8 @@ OPTIONS = (
 )
 MISSING = (
     "a MariaDB or MySQL server is needed for databases that come as dumps: install one (apt-get install "
-    "mariadb-server-core mariadb-client-core), or put the folder of mysqld on the PATH"
+    "mariadb-server-core mariadb-client-core), put the folder of mysqld on the PATH, or name a database on your own "
+    "server as mysql:NAME"
 )
 
 

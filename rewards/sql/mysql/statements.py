@@ -5,21 +5,22 @@ tells the server its own character set.
 import codecs
 import mmap
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import cache
 
+from rewards.sql.scripts.plain import match_end
+from rewards.sql.scripts.recognise import CLIENT_MESSAGE
+
 Content = bytes | mmap.mmap
+NAME = r"""(?:`[^`]*`)+|"[^"]*"|'[^']*'|[^\s@`'"*]+"""
 _COMMENT = rb"(?:--(?=\s|\Z)|\#)[^\n]*+|/\*(?!M?!).*?\*/"
 _BETWEEN = re.compile(rb"(?:\s++|/\*M?!999999\\-[^*]*\*/|" + _COMMENT + rb")*", re.DOTALL)
 """With the line by which mariadb-dump tells its client to run no commands."""
 _DELIMITER = re.compile(rb"DELIMITER[ \t]+(\S+)[^\n]*", re.IGNORECASE)
 _MARKS = re.compile(rb"/\*M?!\d*|\*/")
 _HEAD_BYTES = 400
-_NO_DUMPS = {
-    b"\x1f\x8b": "it is compressed: unpack it with gunzip",
-    codecs.BOM_UTF16_LE: "it is UTF-16, as PowerShell's > writes it: use `mysqldump --result-file=FILE`",
-}
+_MESSAGE = re.compile(CLIENT_MESSAGE.encode())
 
 
 class DumpUnfit(Exception):
@@ -38,30 +39,30 @@ class Statement:
         return b" ".join(_MARKS.sub(b" ", self.text[:_HEAD_BYTES]).split())
 
 
-def split_statements(content: Content) -> Iterator[Statement]:
-    """Without their delimiters. Raises DumpUnfit."""
-    for mark, why in _NO_DUMPS.items():
-        if content[: len(mark)] == mark:
-            raise DumpUnfit(why)
+def compile_pattern(text: str) -> re.Pattern[bytes]:
+    """A pattern for statements, in any letter case and over lines."""
+    return re.compile(text.encode(), re.IGNORECASE | re.DOTALL)
+
+
+def split_statements(content: Content, take_message: Callable[[str], None]) -> Iterator[Statement]:
+    """Without their delimiters. `take_message` gets what mysqldump has told its user between them. Raises DumpUnfit."""
     place = len(codecs.BOM_UTF8) if content[:3] == codecs.BOM_UTF8 else 0
     delimiter, line, counted = b";", 1, 0
-    while (start := _match_end(_BETWEEN, content, place)) < len(content):
+    while (start := match_end(_BETWEEN, content, place)) < len(content):
         line, counted = line + content[counted:start].count(b"\n"), start
         if changed := _DELIMITER.match(content, start):
             delimiter, place = changed[1], changed.end()
             continue
-        end = _match_end(_body(delimiter), content, start)
+        if message := _MESSAGE.match(content, start):
+            take_message(message[0].decode(errors="replace"))
+            place = message.end()
+            continue
+        end = match_end(_body(delimiter), content, start)
         place = end + len(delimiter)
         if content[end:place] not in (delimiter, b""):
             raise DumpUnfit(f"a quote of the statement in line {line} is never closed")
         if end > start:
             yield Statement(text=content[start:end], line=line)
-
-
-def _match_end(pattern: re.Pattern[bytes], content: Content, start: int) -> int:
-    found = pattern.match(content, start)
-    assert found is not None, "every part of it may be empty"
-    return found.end()
 
 
 @cache

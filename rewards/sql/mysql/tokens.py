@@ -4,6 +4,7 @@ A session has the sql_mode that these tokens need (connections.py): double quote
 """
 
 import re
+from itertools import pairwise
 
 from rewards.sql.processes.child import Refused
 from rewards.sql.processes.heads import with_is_prose
@@ -79,6 +80,29 @@ def prepare(sql: str) -> str:
             pieces += [text[done : token.start()], "now"]
             done = tokens[index + 1].start()
     return "".join((*pieces, text[done : tokens[-1].end()]))
+
+
+def write_arrows_as_calls(sql: str) -> str:
+    """A prepared query with the functions for which MySQL's `column->'path'` and `column->>'path'` stand. MariaDB has
+    only these.
+    """
+    if "->" not in sql:
+        return sql
+    tokens = _read_tokens(sql)
+    pieces, done = [], 0
+    for index, (arrow, path) in enumerate(pairwise(tokens)):
+        if arrow[0] not in ("->", "->>") or path.lastgroup != "string":
+            continue
+        first = index - 1
+        if tokens[first].lastgroup not in ("word", "quoted"):
+            continue
+        while first >= 2 and tokens[first - 1][0] == ".":
+            first -= 2
+        start = tokens[first].start()
+        call = f"json_extract({sql[start : tokens[index - 1].end()]}, {path[0]})"
+        pieces += [sql[done:start], f" json_unquote({call})" if arrow[0] == "->>" else f" {call}"]
+        done = path.end()
+    return "".join((*pieces, sql[done:]))
 
 
 def _read_tokens(text: str) -> list[re.Match[str]]:

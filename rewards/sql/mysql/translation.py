@@ -15,6 +15,7 @@ from sqlglot.errors import ErrorLevel, UnsupportedError
 from sqlglot.tokenizer_core import TokenType
 
 from rewards.sql.grammar import made
+from rewards.sql.mysql.generator import PORTABLE
 from rewards.sql.mysql.parse import LANGUAGE, SPACED_CALL, FaithfulParser
 from rewards.sql.query import ParseFailure, Translation
 
@@ -60,11 +61,12 @@ def translate(sql: str, list_tables: Callable[[], Iterable[str]], *, failed: boo
     if failed:
         changes += [*_rewrite_casts(tree), *_respell_tables(tree, list_tables()), *_name_subqueries(tree)]
         changes += ["wrote == as ="] if ("op", "==") in (LANGUAGE.lex(sql) or ()) else []
+        changes += ["wrote -> or ->> with JSON_EXTRACT"] if tree.find(exp.JSONExtract, exp.JSONExtractScalar) else []
         changes += ["removed the space between a function and its bracket"] if SPACED_CALL.search(sql) else []
     if not changes:
         return None
     try:
-        text = tree.sql(dialect="mysql", normalize_functions=False, comments=False, unsupported_level=ErrorLevel.RAISE)
+        text = tree.sql(PORTABLE, normalize_functions=False, comments=False, unsupported_level=ErrorLevel.RAISE)
     except UnsupportedError:
         return None
     return Translation(sql=text, changes=tuple(dict.fromkeys(changes)))

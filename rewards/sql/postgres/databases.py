@@ -27,6 +27,8 @@ from rewards.sql.postgres.server import LOADER, OWNER, READER, socket_folder, st
 from rewards.sql.postgres.settings import READ_S, session
 from rewards.sql.postgres.statements import ScriptUnfit
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.sql.scripts.packed import FileUnfit
+from rewards.sql.scripts.plain import open_plain, tell_note
 
 SERVER = "postgres:"
 VARIABLE = "QUORUM_POSTGRES"
@@ -227,7 +229,7 @@ def _server(path: str, folder: str) -> Iterator[psycopg.Connection]:
     try:
         with psycopg.connect(host=folder, user=OWNER, dbname="postgres", autocommit=True) as server:
             yield server
-    except (OSError, ScriptUnfit, psycopg.Error) as error:
+    except (OSError, FileUnfit, ScriptUnfit, psycopg.Error) as error:
         raise DatabaseUnreadable(f"{path} cannot be loaded into PostgreSQL: {first_line(error)}") from error
 
 
@@ -239,10 +241,13 @@ def _filled(path: str, server: psycopg.Connection, folder: str) -> Iterator[str]
     name = f"loading_{secrets.token_hex(8)}"
     server.execute(SQL("CREATE DATABASE {} TEMPLATE template0 OWNER {}").format(Identifier(name), Identifier(LOADER)))
     try:
-        if (schema := postgis_schema(path)) is not None:
-            _install_postgis(folder, name, schema)
-        with psycopg.connect(host=folder, user=LOADER, dbname=name, client_encoding=ENCODING) as connection:
-            run_script(path, connection)
+        with open_plain(path) as script:
+            if (schema := postgis_schema(script.path)) is not None:
+                _install_postgis(folder, name, schema)
+            with psycopg.connect(host=folder, user=LOADER, dbname=name, client_encoding=ENCODING) as connection:
+                notes = run_script(script.path, connection)
+        for note in (*script.notes, *notes):
+            tell_note(path, note)
         yield name
     finally:
         server.execute(SQL("DROP DATABASE IF EXISTS {} WITH (FORCE)").format(Identifier(name)))

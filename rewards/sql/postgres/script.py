@@ -7,7 +7,6 @@ extension that needs a superuser, and the views over it. The role that runs a sc
 program.
 """
 
-import logging
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -16,11 +15,8 @@ import psycopg
 from psycopg import errors
 from psycopg.sql import SQL, Identifier
 
-from conf.events import FILE_NOTES
 from rewards.sql.postgres.messages import first_line
 from rewards.sql.postgres.statements import Script, ScriptUnfit, Statement
-
-logger = logging.getLogger(FILE_NOTES)
 
 KEPT_SETTINGS = ("search_path", "timezone")
 """Settings of a database that change what a query means. `pg_dump --create` writes them."""
@@ -90,15 +86,17 @@ def postgis_schema(path: str | Path) -> str | None:
     return None
 
 
-def run_script(path: str | Path, connection: psycopg.Connection) -> None:
-    """Runs everything in one transaction. The connection's encoding must be UTF-8. Raises OSError, ScriptUnfit and
-    psycopg.Error.
+def run_script(path: str | Path, connection: psycopg.Connection) -> list[str]:
+    """Runs a plain file in one transaction, and returns the notes for the user. The connection's encoding must be
+    UTF-8. Raises OSError, ScriptUnfit and psycopg.Error.
     """
     with open(path, "rb") as file, connection.transaction():
-        loader = _Loader(Script(file), connection)
+        script = Script(file)
+        loader = _Loader(script, connection)
         loader.run()
     if left_out := loader.left_out:
-        logger.warning("%s: left out %d statements that no table needs, first %s", path, len(left_out), left_out[0])
+        return [*script.notes, f"left out {len(left_out)} statements that no table needs, first {left_out[0]}"]
+    return script.notes
 
 
 class _Loader:

@@ -38,8 +38,8 @@ temp_file_limit = {TEMPORARY_MIB}MB
 """autovacuum would take samples of its own, and planner costs would change with them."""
 ROLES = f"CREATE ROLE {LOADER} LOGIN;\nCREATE ROLE {READER} LOGIN;\n"
 MISSING = (
-    "a PostgreSQL server is needed for databases that come as files: install it (apt-get install postgresql), or put "
-    "its program folder on the PATH"
+    "a PostgreSQL server is needed for databases that come as files: install it (apt-get install postgresql), put "
+    "its program folder on the PATH, or name a database on your own server as postgres:NAME"
 )
 _VERSION = re.compile(r"\d+")
 

@@ -6,11 +6,15 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import IO
 
+from rewards.sql.scripts.plain import describe_failure
+from rewards.sql.scripts.recognise import CLIENT_MESSAGE
+
 _MARK = re.compile(r"""--|/\*|(?<![\w$])[eE]'|['";]|(?<![\w$])\$(?:[^\W\d]\w*)?\$|\\""")
 _ESCAPED_END = re.compile(r"(?:[^'\\]|\\.|'')*+'", re.DOTALL)
 _COMMENT_MARK = re.compile(r"/\*|\*/")
 _ATOMIC = re.compile(r"\s*CREATE\s.*\bBEGIN\s+ATOMIC\b", re.IGNORECASE | re.DOTALL)
 _ATOMIC_END = re.compile(r"(?:;|\bATOMIC)\s*END\s*;$", re.IGNORECASE)
+_MESSAGE = re.compile(CLIENT_MESSAGE)
 _NO_SCRIPTS = {
     b"PGDMP": "it is an archive of pg_dump: `pg_restore -f NEW.pgsql FILE` makes a script of it",
     b"\x1f\x8b": "it is compressed: unpack it with gunzip",
@@ -40,7 +44,12 @@ class Script:
         self.encoding = "utf-8"
         self.escapes = False
         """Whether a backslash escapes in every text: standard_conforming_strings is off."""
+        self.notes: list[str] = []
+        """The failures that pg_dump has reported between the statements."""
         self._file = file
+        self._has_mark = False
+        """Whether it begins with the byte order mark of UTF-8, which then counts more than `encoding`."""
+        self._is_between = True
         self._number = 0
         self._text, self._at = "", 0
         """The current line, and how much of it is read."""
@@ -54,17 +63,20 @@ class Script:
             if not texts:
                 if not code.strip():
                     continue
+                self._is_between = False
                 line, text, code = self._number, text.lstrip(), code.lstrip()
             texts.append(text)
             codes.append(code)
             if code == ";" and _is_whole(whole := "".join(codes)):
                 yield Statement(text="".join(texts), code=whole, line=line)
-                texts, codes = [], []
+                texts, codes, self._is_between = [], [], True
         if texts:
             yield Statement(text="".join(texts), code="".join(codes), line=line)
 
     def rows(self) -> Iterator[str]:
         """The lines behind a COPY."""
+        if "\r" in self._text[self._at :].rstrip():  # the rows would be dropped with the rest of this line
+            raise ScriptUnfit(f"line {self._number} ends with a carriage return alone: save the file with LF or CRLF")
         self._text, self._at = "", 0
         while (line := self._line()) and line.rstrip() != "\\.":
             yield line
@@ -74,11 +86,12 @@ class Script:
         raw = self._file.readline()
         self._number += 1
         if self._number == 1:
+            self._has_mark = raw.startswith(codecs.BOM_UTF8)
             raw = raw.removeprefix(codecs.BOM_UTF8)
             if why := next((why for head, why in _NO_SCRIPTS.items() if raw.startswith(head)), None):
                 raise ScriptUnfit(why)
         try:
-            return raw.decode(self.encoding)
+            return raw.decode("utf-8" if self._has_mark else self.encoding)
         except UnicodeDecodeError:
             raise ScriptUnfit(
                 f"line {self._number} is not {self.encoding.upper()}: name the script's encoding in its line "
@@ -99,6 +112,10 @@ class Script:
     def _pieces(self) -> Iterator[tuple[str, str]]:
         """(text, code) of each part. A semicolon is a part of its own."""
         while self._has_more():
+            if self._is_between and not self._at and (message := _MESSAGE.match(self._text)):
+                if note := describe_failure(self._take(message.end())):
+                    self.notes.append(note)
+                continue
             found = _MARK.search(self._text, self._at)
             before = self._take(found.start() if found else None)
             yield before, before

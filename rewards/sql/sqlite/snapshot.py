@@ -3,6 +3,7 @@
 Committed rows may still be in a write-ahead log (`-wal`). If a writer was killed, its journal (`-journal`) must be
 rolled back before the file is valid. An immutable connection sees neither. `readable` returns a path that can be opened
 immutable: the file itself if it has no log or journal, otherwise a private copy in which SQLite has applied them.
+For an SQL script it is the database that the script makes (script.py).
 
 The original files are only read. A copy is made once for each state of the files. It is removed with the process, or by
 the next one if this one is killed. If another process is writing, there is a short wait; after that the file counts as
@@ -23,6 +24,7 @@ from urllib.parse import quote
 
 from rewards.sql.files import Stamp, stamp_of
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.sql.sqlite.script import load_script
 
 PREFIX = "quorum-databases-"
 """Prefix of the folders with private copies, in the system's folder for temporary files."""
@@ -44,7 +46,7 @@ def readable(path: str | Path) -> str:
     """
     real, state = located(path)
     if state[1] is None and state[2] is None:
-        return real
+        return load_script(real, state[0]) or real
     return _COPIES.copy(real, state)
 
 

@@ -1,0 +1,57 @@
+"""Notices when a dump's texts do not arrive whole. Dumps switch the strict sql_mode off, so a server stores a `?` for
+a byte that is no letter, or shortens the text, and only warns.
+
+A dump may rightly hold any bytes, as the values of binary columns. So for rows the server's warnings decide.
+"""
+
+import re
+
+import pymysql
+
+from rewards.sql.mysql.connections import fetch
+from rewards.sql.mysql.statements import DumpUnfit
+
+INVALID_TEXT, WRONG_VALUE, SHORTENED, OUT_OF_RANGE, TOO_LONG = 1300, 1366, 1265, 1264, 1406
+_COLUMN = re.compile(r"for column '(.*)' at row")
+_ENUMS = "SELECT column_name FROM information_schema.columns WHERE table_schema = database() AND data_type = 'enum'"
+
+
+class NotUtf8(DumpUnfit):
+    """A text of a dump is not in the encoding in which the server reads it."""
+
+    def __init__(self, line: int) -> None:
+        super().__init__(
+            f"line {line} has a text that is not UTF-8, so its letters would be lost: save the file as UTF-8, or name "
+            "its encoding in its line SET NAMES, such as cp1251"
+        )
+
+
+def is_utf8(text: bytes) -> bool:
+    try:
+        text.decode()
+    except UnicodeDecodeError:
+        return False
+    return True
+
+
+def is_about_letters(code: int, message: str) -> bool:
+    """Whether an error or a warning says that a text cannot be stored as it is."""
+    return code in (INVALID_TEXT, SHORTENED) or message.startswith("Incorrect string value")
+
+
+def find_changed_values(connection: pymysql.Connection) -> list[tuple[int, str]]:
+    """(code, message) of the last statement's warnings that a value was stored as another. Raises pymysql.Error."""
+    codes = (WRONG_VALUE, SHORTENED, OUT_OF_RANGE, TOO_LONG)
+    # A warning may quote the bytes that are no text.
+    connection.use_unicode = False
+    try:
+        warnings = connection.show_warnings()
+    finally:
+        connection.use_unicode = True
+    changes = [(code, text.decode(errors="replace")) for level, code, text in warnings if level != b"Note"]
+    changes = [(code, message) for code, message in changes if code in codes]
+    if not changes:
+        return []
+    # The empty value of an ENUM is dumped and stored as it is, yet with a warning.
+    enums = {name for (name,) in fetch(connection, _ENUMS)}
+    return [(code, message) for code, message in changes if enums.isdisjoint(_COLUMN.findall(message))]

@@ -1,0 +1,122 @@
+"""Gives a script to its engine's reader as a plain file: unpacked, not in UTF-16, and without what stands before it.
+
+Lines keep their numbers. A file that was decoded here begins with the byte order mark of UTF-8, and readers trust this
+mark more than a statement that names another encoding. The user's file is only read.
+"""
+
+import codecs
+import logging
+import mmap
+import re
+import tempfile
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import cache
+from itertools import chain
+from pathlib import Path
+
+from conf.events import FILE_NOTES
+from rewards.sql.scripts.packed import FileUnfit, find_compression, read_chunks
+from rewards.sql.scripts.recognise import read_head
+from rewards.tables.limits import FileUnreadable
+from rewards.tables.text import AS_WINDOWS, WINDOWS, find_encoding
+
+logger = logging.getLogger(FILE_NOTES)
+
+CONSOLE_PAGES = ("cp437", "cp850", "cp852", "cp866")
+"""Windows PowerShell's > decodes a program's output with the console's code page. UTF-8's `ö` so becomes `├╢`."""
+_GARBLED = re.compile("[├┬╨╤][^\x00-\x7f─═]|[^\x00-\x7f─-▟][░▒▓╡╢╖╕╣╗╝╜╛]")
+_FAILURE = re.compile("error|couldn't", re.IGNORECASE)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class PlainScript:
+    path: str
+    notes: tuple[str, ...]
+    """What the user should know about how the file was read."""
+
+
+@contextmanager
+def open_plain(path: str, *, as_windows: bool = False) -> Iterator[PlainScript]:
+    """The file itself, or a temporary one. `as_windows`: its bytes are Windows-1252. Raises FileUnfit and OSError."""
+    head = read_head(path)
+    encoding = WINDOWS if as_windows else head.wide
+    if not (encoding or head.stray or find_compression(path)):
+        yield PlainScript(path=path, notes=())
+        return
+    notes = [note for line in head.stray.splitlines() if (note := describe_failure(line))]
+    if as_windows:
+        notes.append(f"it {AS_WINDOWS}")
+    chunks = read_chunks(path)
+    if encoding:
+        page = _find_console_page(path, encoding, notes) if head.wide else None
+        chunks = chain([codecs.BOM_UTF8], (text.encode(page or "utf-8") for text in _decode(path, encoding)))
+    with tempfile.NamedTemporaryFile(prefix="quorum-script-") as file:
+        file.writelines(_drop_stray(chunks, head.stray))
+        file.flush()
+        yield PlainScript(path=file.name, notes=tuple(notes))
+
+
+@cache
+def tell_note(path: str, note: str) -> None:
+    """Says how a script was read, once in a process."""
+    logger.warning("%s: %s", path, note)
+
+
+def describe_failure(message: str) -> str | None:
+    """A note for a message of the program that wrote a dump; None for a mere warning."""
+    if not _FAILURE.search(message):
+        return None
+    return f"it may be incomplete, because it holds the message {message.strip()[:200]!r}"
+
+
+def is_windows_text(path: str) -> bool:
+    """Whether a plain file is no UTF-8, and looks like Western European text in Windows-1252."""
+    try:
+        return find_encoding(Path(path)) == WINDOWS
+    except FileUnreadable:
+        return False
+
+
+def match_end(pattern: re.Pattern[bytes], content: bytes | mmap.mmap, start: int) -> int:
+    """Where a pattern ends that also matches nothing."""
+    found = pattern.match(content, start)
+    assert found is not None, "every part of it may be empty"
+    return found.end()
+
+
+def _decode(path: str, encoding: str) -> Iterator[str]:
+    try:
+        yield from codecs.iterdecode(read_chunks(path), encoding)
+    except UnicodeError as error:
+        raise FileUnfit(f"it begins as {encoding.upper()} text, but is damaged or cut off: dump it again") from error
+
+
+def _find_console_page(path: str, encoding: str, notes: list[str]) -> str | None:
+    """The code page that turns all of a garbled file back into UTF-8."""
+    if not any(_GARBLED.search(text) for text in _decode(path, encoding)):
+        return None
+    for page in CONSOLE_PAGES:
+        try:
+            for _ in codecs.iterdecode((text.encode(page) for text in _decode(path, encoding)), "utf-8"):
+                pass
+        except UnicodeError:
+            continue
+        notes.append(f"PowerShell's > had garbled its letters with the code page {page[2:]}, and they were restored")
+        return page
+    notes.append("PowerShell's > seems to have garbled its letters: dump it again with --result-file, or pg_dump -f")
+    return None
+
+
+def _drop_stray(chunks: Iterable[bytes], stray: str) -> Iterator[bytes]:
+    """Keeps the line breaks of `stray`, which lies within the first chunk behind the mark."""
+    rest = iter(chunks)
+    first = next(rest, b"")
+    mark = codecs.BOM_UTF8 if first.startswith(codecs.BOM_UTF8) else b""
+    first = first.removeprefix(mark) or next(rest, b"")
+    breaks = stray.count("\n")
+    last = first.split(b"\n", breaks)[-1]
+    dropped = len(stray.rpartition("\n")[2].encode())
+    yield mark + b"\n" * breaks + last[dropped:]
+    yield from rest
