@@ -65,13 +65,12 @@ class EngineConfig(Section):
     fused_decoding: Annotated[
         bool,
         Needs("cluster.accelerator=cpu", off=False),
-        Needs(".threads=1", off=False),
         Needs(".enforce_eager=true", off=False),
         Needs(".tensor_parallel_size=1", off=False),
     ] = True
-    """CPU only: run each decoding step of a Qwen2 or Llama model as one call of a kernel of this project. It needs one
-    thread, enforce_eager=true and a C compiler. false, and bfloat16 on a processor with AMX: vLLM's own forward
-    pass."""
+    """CPU only: run each forward pass of a Qwen2, Llama or SmolLM3 model as one call of a kernel of this project. It
+    needs enforce_eager=true and a C compiler, with OpenMP for several threads. false, and bfloat16 on a processor with
+    AMX: vLLM's own forward pass."""
 
     def check_step(self, max_model_len: int, name: str) -> None:
         """Raises ValueError when a step has too few tokens for all sequences, which vLLM would refuse. `name` is the

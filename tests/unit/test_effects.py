@@ -101,7 +101,7 @@ def test_a_sweep_may_name_a_value_that_holds_anyway(written: str) -> None:
 @pytest.mark.parametrize(
     ("others", "name", "off", "on"),
     [
-        ("rollout.engine.threads=2", "rollout.engine.fused_decoding", "false", "true"),
+        ("rollout.engine.enforce_eager=false", "rollout.engine.fused_decoding", "false", "true"),
         ("algo.updates_per_step=2", "algo.importance.mode", "none", "token_truncate"),
     ],
 )
