@@ -74,7 +74,7 @@ class LearnerSpec:
         """Whether trainer/learner/fused.py is used."""
         learner = self.learner
         float32_stream = learner.dtype == "float32" or self.autocast
-        return self.accelerator == "gpu" or (float32_stream and learner.zero_stage < 3 and learner.lora.rank == 0)
+        return self.accelerator == "gpu" or (float32_stream and learner.zero_stage < 3)
 
     @property
     def narrows(self) -> bool:

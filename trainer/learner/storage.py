@@ -11,7 +11,8 @@ from typing import Any
 
 import torch
 from torch import nn
-from torch.nn import functional
+
+from trainer.learner.products import multiply_rows
 
 
 def narrow_frozen(model: nn.Module, *, exact: bool = True) -> None:
@@ -55,16 +56,16 @@ class WideningLinear(nn.Linear):
 
 
 class _WideProduct(torch.autograd.Function):
-    """The float32 copy of the matrix lives for one product, and not until the backward pass."""
+    """No float32 copy of the matrix is kept for the backward pass."""
 
     @staticmethod
     def forward(ctx: Any, inputs: torch.Tensor, weight: torch.Tensor) -> torch.Tensor:
         ctx.save_for_backward(weight)
-        return functional.linear(inputs, weight.float())
+        return multiply_rows(inputs.flatten(0, -2), weight, turned=True).unflatten(0, inputs.shape[:-1])
 
     @staticmethod
     def backward(ctx: Any, grad: torch.Tensor) -> tuple[torch.Tensor, None]:
-        return grad @ ctx.saved_tensors[0].float(), None
+        return multiply_rows(grad.flatten(0, -2), ctx.saved_tensors[0]).unflatten(0, grad.shape[:-1]), None
 
 
 class HostCopies:
