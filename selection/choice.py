@@ -128,16 +128,16 @@ def _enter_proposal(proposal: Proposal) -> Entry:
 def _find_act(written: Sequence[Entry]) -> ReplyWithoutQuery | None:
     """The model's likeliest act, if it more likely asks back or declines than it writes a query."""
     acts = [entry for entry in written if act_of(entry.sql) != "sql"]
-    if 2 * _count_votes(acts) <= _count_votes(written):
+    if 2 * count_votes(acts) <= count_votes(written):
         return None
     by_text: dict[str, list[Entry]] = {}
     for entry in acts:
         by_text.setdefault(entry.sql, []).append(entry)
-    act = max(by_text, key=lambda text: _count_votes(by_text[text]))
+    act = max(by_text, key=lambda text: count_votes(by_text[text]))
     return ReplyWithoutQuery(f"{len(acts)} of {len(written)} candidates ask back or decline: {act[:200]!r}", act)
 
 
-def _count_votes(entries: Sequence[Entry]) -> float:
+def count_votes(entries: Sequence[Entry]) -> float:
     """A sample counts once, and one of the likeliest replies by its probability."""
     return math.fsum(math.exp(entry.logprob or 0.0) if entry.distinct else 1.0 for entry in entries)
 
@@ -179,6 +179,8 @@ def _build_answer(
     # A slow query may be the right one, so an answer says that it was chosen without it.
     if timeouts := [ballot.execution.error for ballot in written if ballot.execution.error_kind == "timeout"]:
         notes.append(f"not every candidate could vote: {len(timeouts)} {timeouts[0]}")
+    if oversized := sum(ballot.execution.error_kind == "too_large" for ballot in written):
+        notes.append(f"not every candidate could vote: {oversized} had too large a result")
     known = winner.entry.known
     if known is not None:
         notes.append(visible(f"{FROM_LOOKUP} {known!r}"))

@@ -4,7 +4,7 @@
 2. `gather`: any other is read once (inquiry.py), and the look-up proposes queries. The surer it is, the fewer replies
    the model adds.
 3. `choose`: queries that conflict with the question get an amended twin (meaning/). All are executed, and the best
-   result answers (choice.py).
+   result answers (choice.py). Large tables may call for a second look (first_rows.py, late_values.py).
 4. `rate`: the checks and the confidence say how sure that answer is (confidence/).
 5. `settle`: the user's verdicts have the last word, and what a person should not be shown is declined (declining.py).
 
@@ -23,14 +23,16 @@ from rewards.carriers import Execution, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from selection.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer
+from selection.answer import FROM_LOOKUP, NoAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.carried import Carried
 from selection.choice import Choice, choose
 from selection.confidence.doubts import Doubts
 from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_verified
 from selection.confidence.trust import Trust
 from selection.declining import decline, find_objection
+from selection.first_rows import choose_first_rows, find_oversized, keep_warning, run_first_rows
 from selection.inquiry import Inquiry
+from selection.late_values import SAMPLING_LINKERS, describe_partial_search, replace_invented_text
 from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
 from selection.replies import Sampled, Sampler, find_candidates
 from selection.weighing import PROPOSALS, REWORDED, count_replies
@@ -107,7 +109,21 @@ class Answerer:
     def answer(self, gathered: Gathered) -> VotedAnswer | NoAnswer:
         """One question from its replies and proposals to its rated answer."""
         gathered, choice = self.choose(gathered)
-        return self.rate(gathered, choice)
+        task, probe = gathered.task, gathered.inquiry.probe
+        has_partial_hints = self.carried.prompt.linking in SAMPLING_LINKERS
+        if first_rows := choose_first_rows(choice, probe):
+            choice = replace(choice, answer=first_rows)
+        elif has_partial_hints and self.carried.repair and isinstance(choice.answer, VotedAnswer):
+            choice = replace(choice, answer=replace_invented_text(task, choice.answer, probe))
+
+        answer = self.rate(gathered, choice)
+        if isinstance(answer, NoAnswer):
+            return answer
+        if first_rows:
+            answer = keep_warning(answer, first_rows)
+        if has_partial_hints and gathered.count:
+            answer = _add_notes(answer, describe_partial_search(task, answer, self.lookup or NO_LOOKUP, probe))
+        return answer
 
     def run_verified(self, task: SqlTask) -> VotedAnswer | tuple[str, ...]:
         """The user's own query with its result, or else the notes on why there is none."""
@@ -120,6 +136,10 @@ class Answerer:
         if lost := inquiry.find_lost_column(verified.sql):
             return (visible(f"{fails}: no such column: {lost}"),)
         [execution] = inquiry.probe.run([verified.sql])
+        if execution.error_kind == "too_large" and (
+            first_rows := run_first_rows(verified.sql, "lookup", inquiry.probe)
+        ):
+            return replace(first_rows, notes=(visible(f"{FROM_LOOKUP} {verified.known.question!r}"), *inquiry.remarks))
         if execution.status != "ok":
             return (visible(f"{fails}: {execution.error}"),)
         return VotedAnswer(
@@ -158,7 +178,7 @@ class Answerer:
         """The choice, and what has competed in the end."""
         choice = self._choose_once(gathered)
         nothing_ran = isinstance(choice.answer, NoAnswer) and not isinstance(choice.answer, ReplyWithoutQuery)
-        if nothing_ran and gathered.sampled.distinct:
+        if nothing_ran and gathered.sampled.distinct and not find_oversized(choice.ballots, gathered.inquiry.probe):
             # Samples cost more than the likeliest replies, but one of them may still run.
             [sampled] = self._sample([gathered.task], gathered.count, search=False)
             gathered = replace(gathered, sampled=sampled)

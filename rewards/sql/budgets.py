@@ -63,8 +63,8 @@ class TimeLimit(BudgetConfig):
             return self.describe_timeout()
         if name not in ("rows", "bytes", "sql_chars", _MEMORY.get(dialect, "rows")):
             return error
-        # Not in a checkpoint, which an edited file would damage.
-        return f"{error}: to allow more, ask a folder from `quorum export` and raise budget.{name} in its quorum.json"
+        # Not in a checkpoint, which an edited file would damage. A shipped model or an endpoint has no run to export.
+        return f"{error}: ask for less, or export a model that you trained and raise budget.{name} in its quorum.json"
 
 
 def fit_budget(budget: BudgetConfig, database: str) -> BudgetConfig:

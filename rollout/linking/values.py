@@ -18,6 +18,7 @@ from unicodedata import category, normalize
 from conf.errors import QuorumError
 from rewards.sql.examples import MAX_VALUE_CHARS
 from rewards.sql.reader import Reader
+from rewards.sql.schema import Table
 from rollout.linking.stems import words
 from rollout.semantic.model import kind_of
 
@@ -112,6 +113,11 @@ def build_index(reader: Reader, file: Path, rows: int | None = None, *, similar:
         raise QuorumError(f"{file} cannot be written: {error}") from error
 
 
+def count_sampled(tables: Sequence[Table]) -> int:
+    """The most texts of one column in a sample."""
+    return SAMPLED // max(1, sum(len(table.columns) for table in tables))
+
+
 def _stored(reader: Reader, rows: int | None) -> Iterator[tuple[str, str, str, str]]:
     queries = dict(_write_queries(reader, rows))
     # A sample is small enough to be read at once. Otherwise one column may fill the memory.
@@ -124,7 +130,7 @@ def _write_queries(reader: Reader, rows: int | None) -> Iterator[tuple[tuple[str
     """For each (table, column) that may hold texts, the query for these."""
     dialect = reader.dialect
     tables = dialect.schema(reader.database).tables
-    share = SAMPLED // max(1, sum(len(table.columns) for table in tables))
+    share = count_sampled(tables)
     for table in tables:
         if table.kind == "view" or (rows and table.kind == "virtual"):
             continue

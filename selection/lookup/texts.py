@@ -149,7 +149,7 @@ class StoredTexts:
 
     def _ask_large_columns(self, wording: Wording) -> Texts:
         found = Texts()
-        among = ", ".join(_quote_runs(wording, self._dialect, room=self._source.budget.sql_chars - 1_000))
+        among = ", ".join(quote_runs(wording, self._dialect, room=self._source.budget.sql_chars - 1_000))
         if not among:
             return found
         sqls = [column.select(f"lower({column.cell}) IN ({among})", HELD) for column in self._large.values()]
@@ -158,7 +158,7 @@ class StoredTexts:
         return found
 
 
-def _quote_runs(wording: Wording, dialect: Dialect, *, room: int) -> Iterator[str]:
+def quote_runs(wording: Wording, dialect: Dialect, *, room: int) -> Iterator[str]:
     """The runs of a question's words as SQL in lower case: the shortest first, and as many as fit `room` characters."""
     runs: list[str] = []
     for length in range(1, ASKED_WORDS + 1):

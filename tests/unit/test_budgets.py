@@ -139,6 +139,6 @@ def test_a_question_over_another_limit_is_told_a_way_that_works(pool, tmp_path, 
         (tmp_path / "quorum.json").write_text(json.dumps({"budget": {name: limit}}))
         return run(pool, database, sql, open_model(str(tmp_path)).budget(task))
 
-    assert ask(1).error.endswith(f"`quorum export` and raise budget.{name} in its quorum.json")
+    assert ask(1).error.endswith(f"export a model that you trained and raise budget.{name} in its quorum.json")
     assert ask(10_000).rows == (("rex",), ("max",))
     assert "quorum.json" not in run(pool, database, sql, BudgetConfig(**{name: 1})).error

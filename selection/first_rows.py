@@ -1,0 +1,102 @@
+"""Answers with the first rows of a result that is over the limit of rows or bytes.
+
+A join that has lost its condition is over that limit too. So such a query only takes the place of one that runs if it
+is the favourite of its source, and if one of its tables is itself longer than the limit.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from rewards.sql.probe import Probe
+from rewards.sql.schema import name_parts
+from selection.answer import NoAnswer, VotedAnswer
+from selection.ballots import Ballot
+from selection.candidate import preference
+from selection.choice import Choice, count_votes, list_model_ballots
+from selection.confidence.trust import Author, Trust
+from selection.lookup.literals import bare
+
+FIRST_ROWS = 1_000
+
+
+def find_oversized(ballots: Sequence[Ballot], probe: Probe) -> Ballot | None:
+    """The favourite query, if a long table makes its result too large. Raises DatabaseUnreadable."""
+    oversized = _list_oversized(ballots)
+    favourites = [ballot for ballot in oversized if ballot.entry.probability > 0.5]
+    written = list_model_ballots(oversized)
+    if 2 * _weigh(written) > _weigh(list_model_ballots(ballots)):
+        favourites.append(written[0])
+    return next((ballot for ballot in favourites if _reads_long_table(ballot.candidate.sql, probe)), None)
+
+
+def choose_first_rows(choice: Choice, probe: Probe) -> VotedAnswer | None:
+    """The answer that takes the place of the chosen one, if there is any. Raises DatabaseUnreadable."""
+    ballot = find_oversized(choice.ballots, probe)
+    if ballot is None and isinstance(choice.answer, NoAnswer):
+        ballot = next(iter(_list_oversized(choice.ballots)), None)
+    if ballot is None:
+        return None
+    return run_first_rows(ballot.candidate.sql, "model" if ballot.entry.known is None else "lookup", probe)
+
+
+def run_first_rows(sql: str, author: Author, probe: Probe) -> VotedAnswer | None:
+    """The query with a LIMIT, as an unsure answer that says so. None if that fails too. Raises DatabaseUnreadable."""
+    count = min(FIRST_ROWS, probe.query.budget.rows)
+    limited = _add_limit(sql, count, probe)
+    [execution] = probe.run([limited])
+    if execution.status != "ok":
+        return None
+    trust = Trust(
+        basis=f"the whole result is too large, so these are only its first {count} rows",
+        reasons=("for the rest, ask for less, or run the query without its LIMIT in the database's own client",),
+        author=author,
+    )
+    dialect = probe.query.dialect
+    return VotedAnswer(sql=limited, execution=execution, agreeing=0, ran=0, candidates=0, dialect=dialect, trust=trust)
+
+
+def keep_warning(rated: VotedAnswer, first_rows: VotedAnswer) -> VotedAnswer:
+    """The answer with what its rating has found, but with no confidence: no held-out answer was cut."""
+    own = first_rows.trust
+    reasons = (*own.reasons, *rated.doubts.sentences)
+    return replace(rated, trust=replace(own, reasons=reasons))
+
+
+def _list_oversized(ballots: Sequence[Ballot]) -> list[Ballot]:
+    """The likeliest first."""
+    oversized = [ballot for ballot in ballots if ballot.execution.error_kind == "too_large"]
+    return sorted(oversized, key=lambda ballot: preference(ballot.candidate))
+
+
+def _weigh(ballots: Sequence[Ballot]) -> float:
+    return count_votes([ballot.entry for ballot in ballots])
+
+
+def _reads_long_table(sql: str, probe: Probe) -> bool:
+    dialect = probe.dialect
+    names = {bare(token.text) for token in dialect.lex(sql) or ()}
+    tables = [table.name for table in dialect.schema(probe.query.database).tables]
+    read = [table for table in tables if name_parts(table)[-1].lower() in names]
+    return bool(list_longer_tables(read, probe.query.budget.rows, probe))
+
+
+def list_longer_tables(tables: Sequence[str], rows: int, probe: Probe) -> list[str]:
+    """Those with more than so many rows. It reads no further. Raises DatabaseUnreadable."""
+    found = probe.run([f"SELECT 1 FROM {probe.dialect.quoted(table)} LIMIT 1 OFFSET {rows}" for table in tables])
+    return [table for table, execution in zip(tables, found, strict=True) if execution.rows]
+
+
+def _add_limit(sql: str, count: int, probe: Probe) -> str:
+    """A subquery may lose its order, so only a query that has a limit of its own becomes one."""
+    tokens = [token for token in probe.dialect.lex(sql) or () if token.text != ";"]
+    end, depth, has_limit = 0, 0, False
+    for token in tokens:
+        end = sql.find(token.text, end) + len(token.text)  # before a last semicolon or comment
+        if token.text == "(":
+            depth += 1
+        elif token.text == ")":
+            depth -= 1
+        elif not depth and token.kind == "word" and token.text.lower() in ("limit", "fetch", "offset"):
+            has_limit = True
+    query = f"SELECT * FROM ({sql[:end]}) AS whole" if has_limit else sql[:end]
+    return f"{query} LIMIT {count}"
