@@ -90,14 +90,18 @@ def _give_way(typed: Mapping[str, str]) -> Iterator[str]:
 
 
 def _count_layers(path: str) -> int:
-    """Of a model's folder, a run, RUN@STEP or a checkpoint; 0 if that does not tell. Who loads the model reports what
-    is wrong with it.
+    """Of a model's or an adapter's folder, a run, RUN@STEP or a checkpoint; 0 if that does not tell. Who loads the
+    model reports what is wrong with it.
     """
-    places = ("config.json", "policy/config.json", "checkpoints/*/policy/config.json")
+    places = ("", "policy/", "checkpoints/*/policy/")
+    patterns = [place + name for name in ("config.json", "adapter_config.json") for place in places]
     try:
         folder, _ = split_checkpoint(Path(os.path.expanduser(path)))
-        files = [file for place in places for file in folder.glob(place)] if path else []
-        return int(json.loads(files[0].read_bytes())["num_hidden_layers"]) if files else 0
+        files = [file for pattern in patterns for file in folder.glob(pattern)] if path else []
+        config = json.loads(files[0].read_bytes())
+        if files[0].name == "adapter_config.json":
+            config = json.loads(Path(config["base_model_name_or_path"], "config.json").read_bytes())
+        return int((config["text_config"] if "text_config" in config else config)["num_hidden_layers"])
     except (OSError, ValueError, LookupError, TypeError):
         return 0
 

@@ -15,11 +15,12 @@ from records.checkpoint import MERGED, POLICY
 from records.files import RecordsDamaged, write_atomically
 from records.run_folder import CHECKPOINTS, CONFIG
 from records.run_settings import RunSettings, read_settings
+from rollout.prompt.template_files import write_trained_templates
 from selection.carried import Carried as Carried
 from selection.weighing import CANDIDATES, SIGNALS, start_weights
 
 CARRIED = "quorum.json"
-SOURCE = "checkpoint.json"
+SOURCE = ".checkpoint"
 """In the merged weights of a read-only checkpoint, which lie in a cache: the path of that checkpoint."""
 
 
@@ -37,10 +38,12 @@ def read_carried(place: Path) -> Carried | None:
 
 
 def write_carried(folder: Path, carried: Carried) -> None:
-    """Writes quorum.json into a model folder. Every setting is written, so no later default changes it. Raises
-    OSError.
+    """Writes quorum.json into a model folder, and the chat template of training where the folder's own differs. Every
+    setting is written, so no later default changes it. Raises OSError.
     """
     write_atomically(folder / CARRIED, carried.model_dump_json(indent=1) + "\n")
+    if carried.prompt.chat_template == "fitted":  # an earlier run's SFT stage must keep its tokenizer's digest
+        write_trained_templates(folder, carried.prompt)
 
 
 def carried_by_run(settings: RunSettings) -> Carried:

@@ -10,7 +10,8 @@ Examples:
 import sys
 
 from conf.arguments import parser
-from conf.terminal import tell_errors
+from conf.events import Lines, listening
+from conf.terminal import say, tell_errors
 from operate.export.folder import export
 from operate.export.hub import check_push, push_folder
 from records.trained_run import trained_run
@@ -22,7 +23,8 @@ def main() -> int:
     if arguments.push_to_hub is not None:
         check_push(arguments.push_to_hub)
     chosen = trained_run(arguments.run, arguments.checkpoint)
-    folder = export(chosen, arguments.to, gguf=arguments.gguf, adapter=arguments.adapter)
+    with listening(Lines(say)):  # merging adapters takes a while
+        folder = export(chosen, arguments.to, gguf=arguments.gguf, adapter=arguments.adapter)
     sys.stdout.write(f"{folder}: the {'adapters' if arguments.adapter else 'policy'} of step {chosen.step}\n")
     if arguments.push_to_hub is not None:
         message = f"Add the policy of step {chosen.step}"

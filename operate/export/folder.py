@@ -37,6 +37,7 @@ from records.weighed import read_weighed
 from rewards.components.list import COMPONENTS
 from rewards.sql.dialect import DIALECTS, dialect_named
 from rewards.sql.files import engine_of
+from rollout.prompt.template_files import write_trained_templates
 from trainer.model_folder import add_earlier_rope_keys
 
 
@@ -160,7 +161,7 @@ def _base(config: RunSettings) -> str:
     if config.saved("model.type") == "tiny":
         return "a small Qwen2 with random weights, fine-tuned on the task source's own traces"
     path = str(config.saved("model.path", "an unknown model"))
-    if Path(path).name in (POLICY, MERGED):
+    if Path(path).name == POLICY or Path(path).match(f"step-*/{MERGED}"):
         return "an unknown model"
     return Path(path).name if Path(path).is_absolute() else path
 
@@ -236,7 +237,9 @@ def _add_gguf(run: TrainedRun, folder: Path, kind: str) -> None:
 def _carry_settings(run: TrainedRun, folder: Path) -> None:
     """The weights of a run can be taken out even if this version cannot read its settings."""
     try:
-        write_carried(folder, read_carried(run.policy) or carried_by_run(run.config))
+        carried = read_carried(run.policy) or carried_by_run(run.config)
+        write_carried(folder, carried)
+        write_trained_templates(folder, carried.prompt)
     except RecordsDamaged as error:
         (folder / CARRIED).unlink(missing_ok=True)
         say(f"the export gets no {CARRIED}, so it does not carry its prompt: {error}")

@@ -29,7 +29,8 @@ def make_chat_template(folder: Path, carried: Carried, dialect: str = "sqlite") 
     opening, _, tail = _render_training(folder, carried, dialect).partition(_MARK)
     tokenizer, thinking = load_tokenizer(folder), carried.prompt.thinking
     user = {"role": "user", "content": _MARK}
-    with_system = Chat(tokenizer, thinking=thinking).render([{"role": "system", "content": _SYSTEM}, user]).text
+    chat = Chat(tokenizer, thinking=thinking, fit=carried.prompt.chat_template == "fitted")
+    with_system = chat.render([{"role": "system", "content": _SYSTEM}, user]).text
     head, _, middle = with_system.partition(_MARK)[0].partition(_SYSTEM)
     turns = rendered(tokenizer, [user, {"role": "assistant", "content": _REPLY}, user], thinking=thinking)
     to_reply, _, to_user = turns.partition(_MARK)[2].partition(_MARK)[0].partition(_REPLY)
@@ -74,7 +75,7 @@ def _render_training(folder: Path, carried: Carried, dialect: str) -> str:
         raise GgufRefused("--gguf writes one system message for all questions, and this model's has places for data")
     task = SqlTask(id="", db_id="", question="", gold_sqls=(), databases=(), dialect=dialect)
     *before, user = TEMPLATES[carried.prompt.template](carried.prompt, task, "")
-    chat = Chat(load_tokenizer(folder), thinking=carried.prompt.thinking)
+    chat = Chat(load_tokenizer(folder), thinking=carried.prompt.thinking, fit=carried.prompt.chat_template == "fitted")
     return chat.render([*before, user | {"content": _MARK}]).text
 
 

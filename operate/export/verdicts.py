@@ -7,8 +7,7 @@ from pathlib import Path
 from conf.errors import QuorumError
 from conf.schema.data import JsonlData
 from conf.terminal import say, visible
-from operate.ask.journal import Said, find_journal
-from operate.ask.last_word import EXPORTED
+from operate.ask.journal import EXPORTED, Said, find_journal
 from operate.ask.model import PLAIN, AskedModel
 from operate.ask.verified import VerifiedQuestions
 from records.files import Json

@@ -15,13 +15,15 @@ import numpy as np
 
 from rollout.models.changes import Changes, Factors, plan_changes
 from rollout.models.lora_folder import AdapterUnfit, read_config
-from rollout.models.tensors import FLOATS, Stored, format_header, list_tensors, multiply, narrow, widen
+from rollout.models.tensors import FLOATS, Stored, format_header, list_tensors, narrow, widen
 from rollout.preflight import check_model_folder, list_weight_files
 from rollout.prompt.tokenizer import tokenizer_files
 
 Dtype = Literal["float32", "bfloat16"]
 _VOCABULARIES = ("tokenizer.json", "tokenizer.model", "vocab.json")
 _DRAWS = 2**16
+_EXACT_BITS = 53
+"""float64 holds every whole number of this many bits."""
 
 
 def plan_merge(adapter: Path, base: Path) -> Changes:
@@ -81,18 +83,30 @@ def _convert(block: Stored, to: str) -> np.ndarray:
 def _merge_blocks(name: str, stored: Stored, factors: Factors, to: str) -> Iterator[np.ndarray]:
     up, down = factors.up.read(), factors.down.read()
     left, right = (down.T, up.T) if factors.transposed else (up, down)
-    left, right = np.ascontiguousarray(left * np.float32(factors.scale)), np.ascontiguousarray(right)
+    left, right = _round_to_grid(left * factors.scale), _round_to_grid(right.T).T
     magnitudes = factors.magnitudes.read() if factors.magnitudes else None
     draws = _draw(stored) if to == "BF16" else None
     for rows, block in stored.split_rows():
         values = block.read() if draws is None else widen(_convert(block, to)).reshape(block.shape)
         with np.errstate(all="ignore"):  # the check below names it
-            values += multiply(left[rows], right)
+            values += (left[rows] @ right).astype(np.float32)
             if magnitudes is not None:
                 values *= (magnitudes[rows] / np.linalg.norm(values.astype(np.float64), axis=1))[:, None]
         if not np.isfinite(values).all():
             raise AdapterUnfit(f"the adapter of {name} in {factors.up.file} is not finite: its training has diverged")
         yield values if draws is None else narrow(values, draws[0][rows, None] ^ draws[1])
+
+
+def _round_to_grid(factor: np.ndarray) -> np.ndarray:
+    """[N, R] in float64, each row as whole multiples of a power of two, with about the precision of float32.
+
+    They have so few bits that every sum of R products is exact. So the order in which BLAS adds does not matter.
+    """
+    bits = (_EXACT_BITS - factor.shape[1].bit_length()) // 2
+    with np.errstate(all="ignore"):  # the caller names what is not finite
+        _, exponents = np.frexp(np.abs(factor).max(axis=1, keepdims=True))
+        whole = np.rint(np.ldexp(factor.astype(np.float64), bits - exponents))
+        return np.asarray(np.ldexp(whole, exponents - bits))
 
 
 def _draw(stored: Stored) -> tuple[np.ndarray, np.ndarray]:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
-from rollout.models.tensors import Stored, format_header, list_tensors, multiply
+from rollout.models.tensors import Stored, format_header, list_tensors
 
 UP, DOWN = ".up", ".down"
 ROWS, COLUMNS = ".row_scales", ".column_scales"
@@ -54,7 +54,8 @@ def _multiply(name: str, factors: dict[str, Stored]) -> np.ndarray:
     """The same bits on every processor, since a run knows its start by them."""
     up, down = factors[name + UP], factors[name + DOWN]
     if up.dtype != "I8":
-        return multiply(up.read(), down.read())
+        # einsum adds rank by rank. BLAS is far faster, but its order differs, which only whole numbers can bear.
+        return np.asarray(np.einsum("ik,kj->ij", up.read(), down.read()))
     product = up.read() @ down.read()
     product *= factors[name + ROWS].read()
     product *= factors[name + COLUMNS].read()

@@ -14,8 +14,8 @@ from rollout.preflight import read_header
 FLOATS = {"F64": "<f8", "F32": "<f4", "F16": "<f2", "BF16": "<u2"}
 """numpy has no bfloat16, which is the upper half of a float32."""
 _NUMBERS = FLOATS | {"I8": "i1", "U8": "u1", "BOOL": "?", "I16": "<i2", "I32": "<i4", "I64": "<i8"}
-BLOCK = 2**18
-"""Numbers in a block of rows. In float32 they fit into the cache of a core."""
+BLOCK = 2**16
+"""Numbers in a block of rows. With their temporary copies they fit into the cache of a core."""
 _ALIGNMENT = 8
 """safetensors pads its header to a multiple of this many bytes."""
 
@@ -113,13 +113,6 @@ def narrow(values: np.ndarray, draws: np.ndarray | None = None) -> np.ndarray:
     [1.0, 1.0078125]
     """
     bits = values.view(np.uint32)
-    added = 0x7FFF + ((bits >> 16) & 1) if draws is None else draws
-    return np.asarray((bits + added) >> 16, np.uint16)
-
-
-def multiply(left: np.ndarray, right: np.ndarray) -> np.ndarray:
-    """The matrix product, with the same bits on every processor, since a run knows its start by them.
-
-    einsum adds rank by rank. BLAS is far faster, but its order differs, which only whole numbers can bear.
-    """
-    return np.asarray(np.einsum("ik,kj->ij", left, right))
+    rounded = bits + (0x7FFF + ((bits >> 16) & 1) if draws is None else draws)
+    rounded >>= 16
+    return np.asarray(rounded, np.uint16)

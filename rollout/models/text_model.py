@@ -14,17 +14,7 @@ from rollout.errors import ModelFolderMissing
 from rollout.preflight import check_model_folder, list_weight_files
 from rollout.prompt.tokenizer import tokenizer_files
 
-WRAPPERS = (
-    "qwen3_5",
-    "qwen3_5_moe",
-    "gemma3",
-    "mistral3",
-    "llava",
-    "llava_next",
-    "llava_onevision",
-    "idefics3",
-    "smolvlm",
-)
+WRAPPERS = ("qwen3_5", "qwen3_5_moe", "gemma3", "mistral3", "llava", "idefics3", "smolvlm")
 """Values of model_type."""
 _LAYOUTS = {
     "model.language_model.": "model.",

@@ -19,6 +19,7 @@ from conf.load import load, to_yaml
 from conf.own_files import CommandLine
 from conf.paths import absolute
 from conf.schema.benchmark import JsonlBenchmark
+from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from conf.web.address import reserve_port
 from measure.hosts.s3 import BUCKET, NoServer, loopback_server
@@ -28,6 +29,7 @@ from records.bucket.download import whole_checkpoints
 from records.bucket.store import Bucket, BucketFailed
 from records.checkpoint import CheckpointStore, RunState
 from records.index.register import Registration
+from records.model_folder import model_folder, whole_model
 from records.run_folder import LedgerRow, RunFolder, is_open
 from records.trained_run import trained_run
 from rollout.tasks import load_tasks
@@ -133,6 +135,25 @@ def test_a_run_goes_on_elsewhere_with_its_settings_and_its_sft_stage(runs, host)
     host("a")  # its folder is behind now
     assert latest(configure(runs, "resume=auto")).state.step == 4
     assert len((folder_of(first) / "ledger.jsonl").read_text().splitlines()) == 4
+
+
+def test_adapters_in_a_bucket_are_merged_elsewhere_with_their_sft_stage(runs, host, tmp_path):
+    from tests.adapter_runs import start_run  # it imports torch
+
+    config = configure(runs)
+    Path(config.run.dir).mkdir(parents=True, exist_ok=True)
+    (tmp_path / "runs").symlink_to(config.run.dir)
+    run = start_run(tmp_path, "stage")
+    expected = (model_folder(PretrainedModel(path=str(run.save(1)))) / "model.safetensors").read_bytes()
+    run.folder.rename(folder_of(config))
+    (folder_of(config) / "sft_stage.json").write_text('{"name": "1f", "facts": {}}')
+    with RunFolder(folder_of(config), resume=True), uploading(config):
+        pass
+    assert not any("merged" in name for name in Bucket(f"{runs}/one").files("checkpoints"))
+    shutil.rmtree(config.run.dir)
+    host("b")
+    merged = whole_model(trained_run(Path(f"s3://{runs}/one")).policy)
+    assert (merged / "model.safetensors").read_bytes() == expected
 
 
 def test_a_checkpoint_whose_upload_broke_off_is_not_seen_and_nothing_is_lost(runs, host, monkeypatch):

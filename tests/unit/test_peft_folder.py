@@ -4,6 +4,7 @@ import json
 import tracemalloc
 from pathlib import Path
 
+import numpy as np
 import pytest
 import torch
 from safetensors.torch import load_file, save_file
@@ -14,7 +15,7 @@ from operate.ask.model import open_model
 from records.model_folder import local_folder, model_folder
 from rollout.errors import ModelFolderMissing
 from rollout.models.lora_folder import CONFIG, WEIGHTS
-from rollout.models.merged import write_merged
+from rollout.models.merged import _round_to_grid, write_merged
 from tests.peft_adapters import compute_logprobs, distance, load_float32, use_cache, write_adapter
 from tests.tiny_qwen2 import tiny_qwen2
 
@@ -77,6 +78,31 @@ def test_the_merged_model_computes_what_peft_does(tmp_path, monkeypatch, kind, t
     assert distance(compute_logprobs(load_float32(resolve(tmp_path / "adapter"))), expected) < 1e-4
 
 
+def test_an_adapter_that_trl_has_trained(tmp_path):
+    from datasets import Dataset
+    from peft import LoraConfig
+    from trl import SFTConfig, SFTTrainer
+
+    from trainer.sft.base_model import train_tokenizer
+
+    text = "SELECT name FROM item WHERE price > 120"
+    tokenizer = train_tokenizer([text] * 20, 300, 256)
+    tiny_qwen2(vocab_size=len(tokenizer)).bfloat16().save_pretrained(tmp_path / "start")
+    small = {"max_steps": 2, "learning_rate": 0.02, "use_cpu": True, "bf16": False, "report_to": "none"}
+    trainer = SFTTrainer(
+        load_float32(tmp_path / "start"),
+        SFTConfig(str(tmp_path / "trl"), **small),
+        train_dataset=Dataset.from_dict({"text": [text] * 2}),
+        processing_class=tokenizer,
+        peft_config=LoraConfig(task_type="CAUSAL_LM"),
+    )
+    trainer.train()
+    adapter = tmp_path / "trl" / "checkpoint-2"
+    expected = compute_logprobs(load_float32(adapter))
+    assert distance(compute_logprobs(load_float32(tmp_path / "start")), expected) > 0.01
+    assert distance(compute_logprobs(load_float32(resolve(adapter))), expected) < 1e-4
+
+
 def test_added_tokens_come_with_the_adapters_own_tokenizer(base, tmp_path):
     model = load_float32(base)
     model.resize_token_embeddings(54)
@@ -123,6 +149,11 @@ def test_adapter_and_base_may_both_be_on_the_hub(adapter, base, tmp_path, monkey
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path / "hub"))
     merged = model_folder(PretrainedModel(path="me/adapter", revision=commit))
     assert distance(compute_logprobs(load_float32(merged)), expected) < 1e-4
+
+
+def test_the_order_in_which_products_are_added_changes_no_bit():
+    left, right = (_round_to_grid(one) for one in np.random.default_rng(0).normal(size=(2, 50, 64)).astype(np.float32))
+    assert np.array_equal(left @ right.T, sum(np.outer(left[:, rank], right[:, rank]) for rank in reversed(range(64))))
 
 
 def test_merging_holds_no_whole_matrix(tmp_path):
