@@ -5,6 +5,7 @@ what it gets, and rewards/replica.py how long it may make no progress. The execu
 however it ends, because their stdin closes.
 """
 
+import logging
 from collections.abc import Sequence
 from contextlib import ExitStack
 from typing import Any
@@ -16,9 +17,11 @@ from rewards.builder import open_scorer
 from rewards.carriers import ScoreRequest
 from rewards.components.memory.trace import VerifiedTrace
 from rewards.ray_calls import CallErrors, answer
-from rewards.ray_nodes import near_options
+from rewards.ray_nodes import choose_scoring_nodes, near_options, select_nodes
 from rewards.replica import ActorCannotStart, ActorFailed, ActorGone, PortFactory, Reply
 from rewards.same_code import check_same_code
+
+logger = logging.getLogger(__name__)
 
 ERRORS = CallErrors(failed=ActorFailed, not_started=ActorCannotStart, lost=ActorGone)
 WATCHED = "watched"
@@ -66,11 +69,26 @@ def ray_actors(config: RewardConfig) -> PortFactory:
     return lambda: RayActorPort(config)
 
 
+def _place(config: RewardConfig) -> dict[str, Any]:
+    """Options that choose the actor's machine. They are made for each actor, since machines come and go."""
+    embedder = config.memory.embedder
+    device = embedder.device if embedder.type in ("transformers", "sentence_transformers") else "cpu"
+    wants_gpu = config.memory.enabled and (device != "cpu" or embedder.type == "vllm")
+    living = {node["NodeID"]: node for node in ray.nodes() if node["Alive"]}
+    chosen = choose_scoring_nodes(list(living.values()), gpu=wants_gpu)
+    if wants_gpu and device == "auto" and not any(living[one]["Resources"].get("GPU") for one in chosen):
+        logger.warning(
+            "no machine with a GPU sees the databases, so the memory reward may embed on a CPU, which is slow: share "
+            "them with one, or set reward.memory.value=by_question"
+        )
+    return select_nodes(chosen) if 0 < len(chosen) < len(living) else near_options()
+
+
 class RayActorPort:
     """The driver's handle to one actor. The process starts at once, and the first call waits until it is ready."""
 
     def __init__(self, config: RewardConfig) -> None:
-        actor: Any = ray.remote(**OPTIONS, **near_options())(RewardActor).remote(config)
+        actor: Any = ray.remote(**OPTIONS, **_place(config))(RewardActor).remote(config)
         self._actor = actor
         self._progress = actor.progress.options(concurrency_group=WATCHED)
         self._methods = {

@@ -55,8 +55,8 @@ def _check_memory(config: MemoryReward) -> None:
         read_pooling(fetch_model(config.embedder.model))
         if (config.embedder.model, config.embedder.device, config.value) == (PUBLISHED_MODEL, "cpu", "published"):
             logger.warning(
-                f"{PUBLISHED_MODEL} embeds every reasoning on the CPU, which can take as long as the step: set "
-                "reward.memory.value=by_question, or put it on a GPU with room (docs/memory.md)"
+                f"{PUBLISHED_MODEL} embeds every reasoning on the CPU, which takes several times as long as a step on "
+                "a GPU: set reward.memory.embedder.device=auto, or reward.memory.value=by_question (docs/memory.md)"
             )
 
 

@@ -21,7 +21,8 @@ LOOK_S = 60.0
 SILENT_S, KNOCK_S = 30.0, 2.0
 """A machine is lost if it takes no connection for the first of these times; it is tried after the second. Ray itself
 needs a minute."""
-_selector: dict[str, str] = {}
+_near: list[str] = []
+"""The nodes that see the files of `near_files`; empty if all do."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -45,16 +46,34 @@ def near_files(folder: Path, files: Sequence[str]) -> Iterator[list[Node]]:
     finally:
         mark.unlink()
     if any(node.lacks for node in nodes):
-        _selector["ray.io/node-id"] = f"in({','.join(node.id for node in nodes if not node.lacks)})"
+        _near[:] = [node.id for node in nodes if not node.lacks]
     try:
         yield nodes
     finally:
-        _selector.clear()
+        _near.clear()
 
 
 def near_options() -> dict[str, Any]:
     """Options of an actor that opens the files of `near_files`; none if every node sees them."""
-    return {"label_selector": dict(_selector)} if _selector else {}
+    return select_nodes(_near) if _near else {}
+
+
+def choose_scoring_nodes(nodes: Sequence[Mapping[str, Any]], *, gpu: bool) -> list[str]:
+    """The ids of the nodes for a reward actor, of those that `ray.nodes()` lists and that see the files of
+    `near_files`: those with a GPU if it wants one, or else those with CPUs. Empty if there is none.
+
+    The actor asks for no resource, so Ray alone would also put it on a head that offers none.
+    """
+    near = [node for node in nodes if node["Alive"] and (not _near or node["NodeID"] in _near)]
+    for resource in ("GPU", "CPU") if gpu else ("CPU",):
+        if found := [node["NodeID"] for node in near if node["Resources"].get(resource)]:
+            return found
+    return []
+
+
+def select_nodes(ids: Sequence[str]) -> dict[str, Any]:
+    """Options that hold an actor to these nodes."""
+    return {"label_selector": {"ray.io/node-id": f"in({','.join(ids)})"}}
 
 
 def first_missing(mark: Path, sizes: Mapping[str, int]) -> str | None:

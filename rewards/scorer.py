@@ -16,7 +16,7 @@ from rewards.carriers import Answer, Cause, RewardResult, ScoreRequest, SqlTask
 from rewards.combine import CONSTANT_FLAG, RIGHT, AnswerValues, Combiner, components_off, no_value
 from rewards.components.component import Facts, RemoteComponent
 from rewards.components.execution import ExecutionVerdict, agreed_digests
-from rewards.components.format import format_fault, format_reward, read_answer
+from rewards.components.format import format_fault, format_reward, read_answer, require_query
 from rewards.components.list import PUBLISHED, components
 from rewards.components.memory.trace import VerifiedTrace
 from rewards.outcomes import earned
@@ -93,8 +93,8 @@ class Scorer:
         self.remember(self.take_verified())
 
     def take_verified(self) -> list[VerifiedTrace]:
-        """The traces verified since the last call. The memory does not contain them yet."""
-        return [] if self._memory is None else self._memory.take_verified()
+        """The traces verified since the last call, with their vectors. The memory does not contain them yet."""
+        return [] if self._memory is None else self._memory.with_vectors(self._memory.take_verified())
 
     def remember(self, traces: Sequence[VerifiedTrace]) -> int:
         """Adds verified traces to the memory. Returns the number of traces in it."""
@@ -145,6 +145,9 @@ class Scorer:
             self._verdict(answer, extraction, comparison)
             for answer, extraction in zip(request.answers, extractions, strict=True)
         ]
+        if self._config.format.needs_query:
+            pairs = zip(extractions, verdicts, strict=True)
+            extractions = [require_query(extraction, verdict.executed.error_kind) for extraction, verdict in pairs]
         digests = agreed_digests([verdict.executed for verdict in verdicts], request.task.denotation)
         facts = self._facts(request, extractions, verdicts)
         scored = [place for place, verdict in enumerate(verdicts) if not verdict.executed.unscorable]

@@ -5,19 +5,16 @@ A limit may stand on the process's own cgroup or on any above it, in version 1 o
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from pathlib import Path, PurePosixPath
 
 import psutil
 
-MEMBERSHIP = Path("/proc/self/cgroup")
-CGROUPS = Path("/sys/fs/cgroup")
+from conf.cgroups import CGROUPS, MEMBERSHIP, list_cgroups, read_value
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Controller:
     """What one version of cgroups calls the parts of its memory controller."""
 
-    mount: str
     limit: str
     usage: str
     reclaimable: tuple[str, ...]
@@ -25,13 +22,11 @@ class _Controller:
 
 
 _VERSION_1 = _Controller(
-    mount="memory",
     limit="memory.limit_in_bytes",
     usage="memory.usage_in_bytes",
     reclaimable=("total_active_file", "total_inactive_file"),
 )
 _VERSION_2 = _Controller(
-    mount="",
     limit="memory.max",
     usage="memory.current",
     reclaimable=("active_file", "inactive_file", "slab_reclaimable"),
@@ -52,31 +47,12 @@ def free_memory() -> int:
 
 def _read_limits() -> Iterator[tuple[int, int]]:
     """The limit and the used bytes of each cgroup that limits this process."""
-    for folder, controller in _list_cgroups():
-        limit = _read(folder / controller.limit)
+    for folder, version in list_cgroups("memory", MEMBERSHIP, CGROUPS):
+        controller = _VERSION_1 if version == 1 else _VERSION_2
+        limit = read_value(folder / controller.limit)
         if not limit.isdecimal():  # "max", or no such cgroup
             continue
-        counts = dict(line.split() for line in _read(folder / "memory.stat").splitlines())
+        counts = dict(line.split() for line in read_value(folder / "memory.stat").splitlines())
         caches = sum(int(counts.get(name, 0)) for name in controller.reclaimable)
-        usage = int(_read(folder / controller.usage) or 0)
+        usage = int(read_value(folder / controller.usage) or 0)
         yield int(limit), max(0, usage - caches)
-
-
-def _list_cgroups() -> Iterator[tuple[Path, _Controller]]:
-    """The own cgroup and all above it. A container may see its own as the root, while its path is still the host's."""
-    for line in _read(MEMBERSHIP).splitlines():
-        _, names, path = line.split(":", 2)
-        if names and "memory" not in names.split(","):
-            continue
-        controller = _VERSION_1 if names else _VERSION_2
-        own = PurePosixPath(path.lstrip("/"))
-        for below in (own, *own.parents):
-            yield CGROUPS / controller.mount / below, controller
-
-
-def _read(file: Path) -> str:
-    """Empty where the system has no such file, or hides it."""
-    try:
-        return file.read_text().strip()
-    except OSError:
-        return ""

@@ -28,7 +28,7 @@ class TransformersEmbedder(Section):
     model: ModelText = SMALL_MODEL
     """The embedding model."""
     device: Word = "cpu"
-    """Where the model runs: cpu or cuda."""
+    """Where the model runs: cpu, cuda, or auto, which is the first GPU of the machine that scores, if it has one."""
 
 
 class SentenceTransformersEmbedder(Section):

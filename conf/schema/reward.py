@@ -151,6 +151,8 @@ class FormatReward(Section):
     thinking: Annotated[bool, Needs()] = True
     """false: the prompt asks for no <think> block. The whole completion is then the answer, and any SQL has the right
     form."""
+    needs_query: bool = False
+    """The answer must parse as a query; it need not run. false, as published: any text after </think> has the form."""
 
 
 class ExecutionReward(Section):
@@ -262,7 +264,7 @@ class MemoryReward(Section):
     embedder: EmbedderConfig = HashingEmbedder()
     """Turns a text into a vector, to find similar ones. Unless it is written, a `store` brings the one that wrote
     it. Without a store, the training of a pretrained model takes all-MiniLM-L6-v2 on a CPU, and the published
-    Qwen3-Embedding-0.6B with a GPU."""
+    Qwen3-Embedding-0.6B on a GPU."""
 
     @model_validator(mode="before")
     @classmethod

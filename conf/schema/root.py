@@ -179,7 +179,7 @@ class TrainConfig(Section):
         """Whether a pretrained model is trained with FINER-SQL's reward and objective."""
         reward, algo = self.reward, self.algo
         pays_running = reward.execution.enabled and reward.execution.wrong_result > 0 and not reward.rank_correct_first
-        published = algo.loss.type == "grpo" and algo.kl.coefficient > 0 and self.prompt.thinking
+        published = algo.loss.type in ("dapo", "grpo") and algo.kl.coefficient > 0 and self.prompt.thinking
         return self.model.type == "pretrained" and pays_running and published
 
     def usable(self) -> Self:
@@ -192,8 +192,11 @@ class TrainConfig(Section):
         memory = self.reward.memory
         if self.model.type == "tiny" or not memory.enabled or memory.store or "embedder" in memory.model_fields_set:
             return self
-        # It stays in host memory: engine and learner fill the devices for which the experiments are made.
-        embedder = TransformersEmbedder(model=PUBLISHED_MODEL if self.cluster.accelerator == "gpu" else SMALL_MODEL)
+        embedder = TransformersEmbedder(model=SMALL_MODEL)
+        if self.cluster.accelerator == "gpu":
+            # On the CPU, all reasoning of a step takes longer than the step. The plan moves it there if it must.
+            device = "auto" if memory.value == "published" and self.prompt.thinking else "cpu"
+            embedder = TransformersEmbedder(model=PUBLISHED_MODEL, device=device)
         reward = self.reward.model_copy(update={"memory": memory.model_copy(update={"embedder": embedder})})
         return self.model_copy(update={"reward": reward})
 

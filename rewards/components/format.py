@@ -3,6 +3,8 @@
 The rules of FINER-SQL: only white space before <think>, reasoning of more than 100 characters, and SQL that is not
 empty. A <think> that the prompt has opened counts as part of the completion. A code fence around the SQL is accepted
 (rewards/sql/completion.py). With thinking switched off, any answer gets the point.
+
+By those rules any word counts as SQL. With reward.format.needs_query it must be a query that the database can parse.
 """
 
 from dataclasses import replace
@@ -23,6 +25,13 @@ def read_answer(answer: Answer, config: FormatReward) -> Extraction:
     """
     found = extract(answer.text, config)
     return found if answer.outcome == "sql" and answer.sql is None else replace(found, sql=answer.sql)
+
+
+def require_query(extraction: Extraction, error_kind: str | None) -> Extraction:
+    """The extraction, which is not well-formed if the execution has shown that its answer is no query."""
+    if extraction.well_formed and extraction.sql is not None and error_kind in ("syntax", "not_a_query"):
+        return replace(extraction, well_formed=False, fault="its answer does not parse as a query")
+    return extraction
 
 
 def format_fault(extraction: Extraction, config: FormatReward) -> str | None:

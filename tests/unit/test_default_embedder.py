@@ -17,6 +17,7 @@ from conf.schema.root import TrainConfig
 from rewards.builder import check_rewards
 from rewards.components.memory.component import MemoryComponent
 from rewards.components.memory.embedders import EmbedderUnavailable, build_embedder
+from rewards.components.memory.pooled import PooledModel, read_pooling
 from rewards.components.memory.trace import VerifiedTrace
 from trainer.plan.demands import other_demands
 from trainer.saved_settings import with_saved_settings
@@ -75,7 +76,11 @@ def test_a_folder_without_pooling_is_refused(tmp_path: Path) -> None:
     ("settings", "expected"),
     [
         (PRETRAINED, TransformersEmbedder(model=SMALL_MODEL)),
-        (("experiment=finer_3b_spider", "data.root=x"), TransformersEmbedder(model=PUBLISHED_MODEL)),
+        (("experiment=finer_3b_spider", "data.root=x"), TransformersEmbedder(model=PUBLISHED_MODEL, device="auto")),
+        (
+            ("experiment=finer_3b_spider", "data.root=x", "reward.memory.value=by_question"),
+            TransformersEmbedder(model=PUBLISHED_MODEL),
+        ),
         (("experiment=quickstart_reasoning",), HashingEmbedder()),
         ((*PRETRAINED, "reward.memory.embedder.type=hashing"), HashingEmbedder()),
         ((*PRETRAINED, "reward.memory.store=memory.sqlite"), HashingEmbedder()),
@@ -116,3 +121,48 @@ def test_a_given_store_brings_its_embedder(tmp_path: Path, start: tuple[str, ...
     assert len(MemoryComponent(memory)) == 1
     written = load(TrainConfig, "train", [*given, "reward.memory.embedder.type=hashing"])
     assert written.reward.memory.embedder == HashingEmbedder()
+
+
+@pytest.mark.parametrize(
+    ("settings", "tokens"),
+    [
+        ({"pooling_mode": "mean"}, slice(None)),
+        ({"pooling_mode": "lasttoken", "include_prompt": True}, slice(-1, None)),
+        ({"pooling_mode": ["cls"]}, slice(1)),
+        ({"pooling_mode": "cls", "pooling_mode_mean_tokens": True}, slice(1)),
+        ({"pooling_mode_cls_token": True, "pooling_mode_mean_tokens": False}, slice(1)),
+        ({"pooling_mode_mean_sqrt_len_tokens": True}, slice(None)),
+    ],
+)
+def test_both_forms_of_a_poolings_config_are_read(tmp_path: Path, settings: dict[str, object], tokens: slice) -> None:
+    write_model(tmp_path, "mean_tokens")
+    (tmp_path / "Pooling" / "config.json").write_text(json.dumps(settings))
+    assert read_pooling(tmp_path) == tokens
+
+
+def test_a_refusal_names_the_pooling_and_the_package(tmp_path: Path) -> None:
+    write_model(tmp_path, "mean_tokens")
+    (tmp_path / "Pooling" / "config.json").write_text(json.dumps({"pooling_mode": ["mean", "max"]}))
+    with pytest.raises(EmbedderUnavailable, match="pools by mean and max.*install the package sentence-transformers"):
+        read_pooling(tmp_path)
+
+
+@pytest.mark.parametrize("pooling", ["mean_tokens", "lasttoken", "cls_token"])
+def test_texts_in_a_batch_get_the_vectors_that_they_get_alone(tmp_path: Path, pooling: str) -> None:
+    folder = write_model(tmp_path, pooling).model
+    alone, together = PooledModel(folder, "auto"), PooledModel(folder, "cpu")
+    alone.batch_tokens, together.batch_tokens = 0, 20
+    texts = ["dogs", "men " * 30, "dogs bite men", "men bite", "dogs"]
+    assert together.encode(texts) == pytest.approx(alone.encode(texts), abs=1e-3 if torch.cuda.is_available() else 1e-5)
+    assert together.computed == 4
+
+
+def test_a_trace_is_embedded_by_one_actor_only(tmp_path: Path) -> None:
+    config = MemoryReward(embedder=write_model(tmp_path, "mean_tokens"))
+    first, second = MemoryComponent(config), MemoryComponent(config)
+    traces = first.with_vectors([VerifiedTrace(task_id="1", db_id="d", reasoning="dogs bite")])
+    for number, memory in enumerate((first, second)):
+        memory.remember(traces)
+        memory.save(tmp_path / f"{number}.sqlite")
+    assert (first.progress(), second.progress(), len(second)) == (1, 0, 1)
+    assert (tmp_path / "0.sqlite").read_bytes() == (tmp_path / "1.sqlite").read_bytes()

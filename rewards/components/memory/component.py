@@ -100,6 +100,10 @@ class MemoryComponent:
         self._pending.clear()
         return taken
 
+    def with_vectors(self, traces: Sequence[VerifiedTrace]) -> list[VerifiedTrace]:
+        """The traces with their vectors, which `remember` of a memory with these settings does not compute again."""
+        return self._store.with_vectors(traces)
+
     def remember(self, traces: Sequence[VerifiedTrace]) -> int:
         """Adds traces, except near-duplicates. Returns the number of verified traces afterwards. Raises
         IndexUnavailable.

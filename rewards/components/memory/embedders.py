@@ -16,6 +16,7 @@ from zlib import crc32
 import numpy as np
 from numpy.typing import NDArray
 
+from conf.revisions import choose_revision
 from conf.schema.embedders import EmbedderConfig
 from conf.schema.embedders import SentenceTransformersEmbedder as SentenceTransformersSettings
 from conf.schema.embedders import TransformersEmbedder as TransformersSettings
@@ -139,7 +140,8 @@ class SentenceTransformersEmbedder:
                 "install it, or use the type hashing"
             ) from error
         try:
-            self._model = SentenceTransformer(settings.model, device=settings.device)
+            revision = choose_revision(settings.model)
+            self._model = SentenceTransformer(settings.model, device=settings.device, revision=revision)
         except (OSError, ValueError) as error:
             raise EmbedderUnavailable(f"the embedding model {settings.model!r} cannot be loaded: {error}") from error
         self._settings = settings
@@ -173,7 +175,10 @@ class VllmEmbedder:
         except ImportError as error:
             raise EmbedderUnavailable("reward.memory.embedder.type=vllm needs vLLM; use the type hashing") from error
         try:
-            self._model = LLM(model=settings.model, runner="pooling", convert="embed")
+            revision = choose_revision(settings.model)
+            self._model = LLM(
+                model=settings.model, revision=revision, tokenizer_revision=revision, runner="pooling", convert="embed"
+            )
         except (OSError, ValueError, RuntimeError) as error:
             raise EmbedderUnavailable(f"the embedding model {settings.model!r} cannot be loaded: {error}") from error
         self._settings = settings

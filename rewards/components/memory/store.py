@@ -13,7 +13,7 @@ import sqlite3
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from zlib import crc32
 
@@ -120,7 +120,15 @@ class TraceStore:
         rows = {text: row for row, text in enumerate(dict.fromkeys(texts))}
         return self._embedder.embed(list(rows))[[rows[text] for text in texts]]
 
+    def with_vectors(self, traces: Sequence[VerifiedTrace]) -> list[VerifiedTrace]:
+        """The traces with their vectors, for stores with the same embedder and settings."""
+        vectors = self._embed_keys(traces) if traces else ()
+        return [replace(one, vector=row.astype("<f4").tobytes()) for one, row in zip(traces, vectors, strict=True)]
+
     def _embed_keys(self, traces: Sequence[VerifiedTrace]) -> Vectors:
+        known = [trace.vector for trace in traces if trace.vector is not None]
+        if known and len(known) == len(traces):
+            return np.frombuffer(b"".join(known), dtype="<f4").reshape(len(traces), -1).astype(np.float32)
         if self._by_question:
             # Where an earlier release has not stored the question, the reasoning is the best description of it.
             return self.embed([trace.question or trace.reasoning for trace in traces])
@@ -249,7 +257,7 @@ class _TraceIndex:
         for number, trace in enumerate(traces, len(self.traces)):
             self._tasks.setdefault(trace.task_id, []).append(number)
             self._databases.setdefault(trace.db_id, []).append(number)
-        self.traces += traces
+        self.traces += [replace(trace, vector=None) for trace in traces]  # the index has them
 
     def allowed(self, query: TraceQuery) -> NDArray[np.bool_]:
         """The traces that the query may use."""

@@ -14,3 +14,6 @@ class VerifiedTrace:
     """False is only possible with reward.memory.keep_failed."""
     question: str = field(default="", compare=False)
     """The text of the question. It is empty in the stores of earlier releases."""
+    vector: bytes | None = field(default=None, compare=False, repr=False)
+    """The float32 vector by which the trace is found, if the actor that verified it has computed that. Every actor then
+    stores the same one, and none computes it again."""
