@@ -34,7 +34,7 @@ from trainer.plan.machine import assumed, here
 from trainer.plan.recipe import find_misfits
 from trainer.plan.scaling import scaled
 from trainer.plan.stages import without_skipped_sft
-from trainer.plan.text import MODELLED, chosen, cost, places, table, transport
+from trainer.plan.text import MODELLED, chosen, cost, describe_disk, describe_slow_embedding, places, table, transport
 
 MACHINE = ("plan.gpu_memory_gib", "plan.node_memory_gib", "cluster.gpus_per_node", "cluster.nodes")
 
@@ -57,7 +57,9 @@ def _plan(config: TrainConfig) -> int:
         sys.stdout.write(chosen(shown(change), machine) + "\n")
         config = applied(config, change)
     plan = checked_plan(config, shape, machine_of)
-    sys.stdout.write(places(plan) + transport(config, shape) + "\n\n")
+    if sentence := describe_slow_embedding(config, plan):
+        say(f"warning: {sentence}")
+    sys.stdout.write(f"{places(plan)}{transport(config, shape)}\n{describe_disk(config, shape)}\n\n")
     if plan.cost is None:
         sys.stdout.write(f"{describe_duration(config, shape, folder)}\n")
     else:

@@ -21,6 +21,7 @@ from trainer.plan.demands import MORE_HOST as MORE_HOST
 from trainer.plan.demands import RAY_GIB as RAY_GIB
 from trainer.plan.demands import REWARD_GIB as REWARD_GIB
 from trainer.plan.demands import engines_of as engines_of
+from trainer.plan.embedding import embed_seconds
 from trainer.plan.estimate import (
     GIB,
     MASTER_AND_MOMENTS,
@@ -81,7 +82,9 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
     if gpu:
         devices = len({(one.node, device) for one in places for device in one.devices})
         learner, load, moved = learner_of(config), load_of(config), count_moved(config, shape)
-        cost = step_cost(shape, learner, rollout, load, device_of(config), fits=fits, devices=devices, moved=moved)
+        speed = device_of(config, machine)
+        embed_s = embed_seconds(config, load, speed)
+        cost = step_cost(shape, learner, rollout, load, speed, fits=fits, devices=devices, moved=moved, embed_s=embed_s)
     return Plan(shape=shape, machine=machine, places=tuple(places), cost=cost, sequences=fits, sft=sft, peak_bytes=peak)
 
 
@@ -142,6 +145,8 @@ def checkpoint_bytes(config: TrainConfig, shape: ModelShape) -> float:
     """Size of one checkpoint on the disk: the policy's weights, and Adam's state for each trained parameter."""
     learner = learner_of(config)
     trained = learner.trained(shape)
+    if config.checkpoint.adapters_only and learner.adapter_rank:  # in stage 0 the adapters are their own float32 copy
+        return float((MASTER_AND_MOMENTS + (learner.weight_bytes if learner.zero_stage else 0)) * trained)
     if learner.zero_stage == 0 and learner.adapter_rank:
         return float(learner.frozen_bytes * shape.parameters + MASTER_AND_MOMENTS * trained)
     if learner.zero_stage == 0:

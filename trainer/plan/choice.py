@@ -28,6 +28,7 @@ from trainer.plan.advice import (
 )
 from trainer.plan.build import Plan, build, lent_bytes, lent_to_sft
 from trainer.plan.demands import rank_demands, sft_demand
+from trainer.plan.embedding import count_on_device
 from trainer.plan.estimate import engine_weights, kv_bytes_per_token
 from trainer.plan.inputs import rollout_of
 from trainer.plan.layout import GIB, Machine, PlanImpossible
@@ -36,6 +37,7 @@ from trainer.plan.transfer import count_chunks
 SHARE, TOKENS = "rollout.engine.gpu_memory_utilization", "learner.micro_batch_tokens"
 TRANSFER, OFFLOAD = "rollout.weight_transfer", "learner.offload_optimizer"
 SLEEP, LEARNER_SLEEP = "rollout.sleep", "learner.sleep"
+EMBEDDER = "reward.memory.embedder.device"
 FILLED = 0.95
 """Share of a device that a choice may fill. The rest is for fragmentation."""
 ENGINE_WORK_GIB = 1.5
@@ -132,7 +134,7 @@ def _with_share(config: TrainConfig, share: float) -> TrainConfig:
 
 
 def _variants(config: TrainConfig) -> Iterator[dict[str, Any]]:
-    """Changes of the learner, from the one that costs least time."""
+    """Changes of the learner and of the embedder, from the one that costs least time."""
     learner, cluster, free = config.learner, config.cluster, config.plan.choose
     longest = max(
         config.prompt.max_tokens + config.rollout.sampling.max_tokens, config.sft.max_tokens * config.sft.enabled
@@ -147,10 +149,11 @@ def _variants(config: TrainConfig) -> Iterator[dict[str, Any]]:
     may_follow = LEARNER_SLEEP in free and learner.lora.rank and not learner.zero_stage and not learner.sleep
     if may_follow and (may_sleep or config.engines_sleep):
         sleeps.append({SLEEP: True, LEARNER_SLEEP: True} if may_sleep else {LEARNER_SLEEP: True})
-    for sleep, offload, transfer, fewer in itertools.product(
-        *([{}, *own] for own in (sleeps, offloads, transfers, tokens))
+    embedders: list[dict[str, Any]] = [{EMBEDDER: "cpu"}] if EMBEDDER in free and count_on_device(config) else []
+    for embedder, sleep, offload, transfer, fewer in itertools.product(
+        *([{}, *own] for own in (embedders, sleeps, offloads, transfers, tokens))
     ):
-        yield sleep | offload | transfer | fewer
+        yield embedder | sleep | offload | transfer | fewer
 
 
 def _engine_share(config: TrainConfig, shape: ModelShape, machine: Machine, completions: int) -> float:
@@ -171,7 +174,8 @@ def _share(config: TrainConfig, shape: ModelShape, machine: Machine) -> float:
     wanted = _engine_share(config, shape, machine, groups * config.rollout.group_size)
     if not config.cluster.colocate:
         engines = max(1, int(1 / config.cluster.rollout_gpus)) if config.cluster.rollout_gpus else 1
-        room = min(0.9, (_fillable(machine) - engines * count_chunks(config, shape)) / machine.gpu_bytes)
+        beside = engines * (count_chunks(config, shape) + count_on_device(config))
+        room = min(0.9, (_fillable(machine) - beside) / machine.gpu_bytes)
         return min(max(wanted, config.rollout.engine.gpu_memory_utilization), math.floor(100 * room / engines) / 100)
     taken = sum(rank.gpu_bytes for rank in rank_demands(config, shape)) - lent_bytes(config, shape)
     if config.sft.enabled and config.sft.evaluate:

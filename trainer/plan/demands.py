@@ -3,12 +3,12 @@
 from dataclasses import asdict, replace
 
 from conf.schema.data import DataConfig, DemoData, JsonlData, MixData
-from conf.schema.embedders import PUBLISHED_MODEL, SMALL_MODEL
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from rollout.weights.transport import choose_transport
 from trainer.learner.spec import LOWER_OUTPUT_BYTES
 from trainer.plan.carriers import Learner
+from trainer.plan.embedding import EMBEDDER_WEIGHTS, count_on_device
 from trainer.plan.estimate import GIB, engine_weights, kv_bytes_per_token, learner_memory, offloaded_bytes
 from trainer.plan.inputs import learner_of, rollout_of
 from trainer.plan.layout import Demand, Machine
@@ -22,8 +22,6 @@ RAY_GIB = 0.45
 """Memory of Ray's own processes on the driver's machine."""
 REWARD_GIB = 0.1
 """Memory of a reward actor that loads no model."""
-EMBEDDER_WEIGHTS = {SMALL_MODEL: 23e6, PUBLISHED_MODEL: 596e6}
-"""Parameters of the default embedding models. The size of another one is not counted."""
 ANSWERING_BYTES = 2.2
 """Memory of the engine of `quorum ask` for each weight, as rollout/native/machine.py checks it."""
 HELDOUT_TASKS = 300
@@ -69,12 +67,8 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
 
 
 def _embedders_on_device(config: TrainConfig) -> tuple[tuple[str, float], ...]:
-    """Reward actors ask Ray for no GPU, so their embedding models are counted with the learner."""
-    memory = config.reward.memory
-    if not memory.enabled or memory.embedder.type != "transformers" or memory.embedder.device == "cpu":
-        return ()
-    each = 2 * EMBEDDER_WEIGHTS.get(memory.embedder.model, 0.0) + config.plan.device_overhead_gib * GIB
-    return (("embedders", config.reward.server.actors * each),)
+    size = count_on_device(config)
+    return (("embedders", size),) if size else ()
 
 
 def _embedder_on_host(config: TrainConfig) -> float:
@@ -146,6 +140,8 @@ def worker_demands(config: TrainConfig, shape: ModelShape, machine: Machine) -> 
         cache = machine.gpu_bytes * engine.gpu_memory_utilization - weights - context
         parts: tuple[tuple[str, float], ...] = (("weights", weights), ("cache", cache), ("context", context))
         parts += (("chunks to receive", count_chunks(config, shape)),)
+        if not config.cluster.colocate:  # or they are counted with the learner
+            parts += _embedders_on_device(config)
         host: tuple[tuple[str, float], ...] = (process,)
         remedy = (
             "raise rollout.engine.tensor_parallel_size, or lower rollout.engine.gpu_memory_utilization or its budgets"

@@ -1,8 +1,7 @@
 """Estimates the memory and time of a run from the model's shape. Pure maths: bytes, tokens, FLOPs and seconds.
 
 The results are modelled, not measured. The formulas count what must be stored, read and multiplied, and divide by the
-device's speed in the settings. They leave out the reward server (it works during generation), stragglers and
-fragmentation.
+device's speed in the settings. They leave out the execution of queries, stragglers and fragmentation.
 
 Sources: memory by ZeRO stage: Rajbhandari et al. 2020, section 3 and figure 1. Activations: counted tensor by tensor as
 in Korthikanti et al. 2022, section 4, for a gated MLP with fused attention (but see `score_bytes`). 6 x parameters
@@ -27,6 +26,11 @@ LOGIT_COPIES = 3
 """float32 numbers for each logit of a chunk that exist at the same time in the backward pass
 (trainer/learner/logprobs.py): the logits, which are overwritten by the gradient, and two more when the entropy has a
 gradient too."""
+HOST_BYTES_S, COPY_BYTES_S = 40e9, 10e9
+"""Assumed for an offloaded optimizer: the bandwidth of host memory for its threads together, and that between a device
+and host memory that is not pinned."""
+HOST_TRAFFIC = 42
+"""Bytes that its step moves for each parameter: 8 to scale the gradient, 28 in AdamW, and 6 to round the weight."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -172,6 +176,7 @@ class StepCost:
     sync_s: float
     step_s: float
     dollars: float
+    embed_s: float = 0.0
 
 
 def step_cost(
@@ -184,20 +189,23 @@ def step_cost(
     fits: int,
     devices: int,
     moved: float,
+    embed_s: float = 0.0,
 ) -> StepCost:
     """`fits`: sequences that fit into an engine together. `devices`: all devices that are paid for. `moved`: bytes that
-    reach an engine in an update.
+    reach an engine in an update. `embed_s`: the time of the memory reward's embedder.
     """
     generate = generate_seconds(shape, rollout, load, device, fits=fits)
     train = train_seconds(shape, learner, load, device)
     sync = moved / device.link_bytes
-    step = (max(generate, train) if load.overlapped else generate + train) + sync
+    stages = (generate, embed_s, train)
+    step = (max(stages) if load.overlapped else sum(stages)) + sync
     return StepCost(
         generate_s=generate,
         train_s=train,
         sync_s=sync,
         step_s=step,
         dollars=step * devices * device.dollars_hour / 3600,
+        embed_s=embed_s,
     )
 
 
@@ -239,4 +247,16 @@ def train_seconds(shape: ModelShape, learner: Learner, load: StepLoad, device: D
     )
     compute = flops * shape.parameters * forwarded_tokens(learner, load) / (learner.ranks * device.train_flops)
     moved = 2 * learner.weight_bytes * trained * (learner.ranks - 1) / learner.ranks
-    return compute + moved / device.link_bytes
+    return compute + moved / device.link_bytes + offload_seconds(shape, learner, load)
+
+
+def offload_seconds(shape: ModelShape, learner: Learner, load: StepLoad) -> float:
+    """Time that an optimizer in host memory adds to a step. In each backward pass the gradients go to the host, and
+    their sum comes back. The new weights follow the update. Ranks copy at the same time, but share the host's memory.
+    """
+    if not learner.offload:
+        return 0.0
+    trained = learner.trained(shape)
+    passes = ceil(forwarded_tokens(learner, load) / learner.ranks / learner.micro_batch_tokens)
+    copied = (2 * passes + 1) * learner.weight_bytes * trained / learner.ranks
+    return copied / COPY_BYTES_S + HOST_TRAFFIC * trained / HOST_BYTES_S

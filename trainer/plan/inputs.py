@@ -1,7 +1,11 @@
 """Takes the inputs of the estimates from a run's settings."""
 
+from dataclasses import replace
+
 from conf.schema.root import TrainConfig
+from trainer.plan.cards import Card, assume_card
 from trainer.plan.carriers import Device, Learner, Rollout, StepLoad
+from trainer.plan.layout import GIB, Machine
 from trainer.plan.transfer import BYTES
 
 
@@ -46,12 +50,19 @@ def load_of(config: TrainConfig) -> StepLoad:
     )
 
 
-def device_of(config: TrainConfig) -> Device:
+def card_of(config: TrainConfig, machine: Machine | None = None) -> Card:
+    """The card that is assumed for the machine's devices, with the speeds that the settings give."""
     plan = config.plan
+    card = assume_card(plan.gpu_memory_gib if machine is None else machine.gpu_bytes / GIB)
+    return replace(card, tflops=plan.peak_tflops or card.tflops, memory_gb_s=plan.memory_gb_s or card.memory_gb_s)
+
+
+def device_of(config: TrainConfig, machine: Machine | None = None) -> Device:
+    plan, card = config.plan, card_of(config, machine)
     return Device(
-        train_flops=plan.peak_tflops * 1e12 * plan.train_efficiency,
-        prefill_flops=plan.peak_tflops * 1e12 * plan.prefill_efficiency,
-        decode_bytes=plan.memory_gb_s * 1e9 * plan.decode_efficiency,
+        train_flops=card.tflops * 1e12 * plan.train_efficiency,
+        prefill_flops=card.tflops * 1e12 * plan.prefill_efficiency,
+        decode_bytes=card.memory_gb_s * 1e9 * plan.decode_efficiency,
         link_bytes=plan.link_gb_s * 1e9,
         dollars_hour=plan.price_gpu_hour,
     )

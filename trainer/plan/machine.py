@@ -5,11 +5,9 @@ anything starts.
 import json
 import logging
 import os
-import shutil
 from pathlib import Path
 
 from conf.schema.root import TrainConfig
-from records.run_folder import CHECKPOINTS
 from rollout.container import total_memory
 from rollout.shape import ModelShape, ShapeUnknown, from_config, shape_of
 from rollout.tasks import TaskSet
@@ -17,11 +15,12 @@ from trainer.plan.advice import applied, shown
 from trainer.plan.build import checkpoint_bytes
 from trainer.plan.choice import checked_plan, choose
 from trainer.plan.devices import visible_devices
+from trainer.plan.disk import check_disk
 from trainer.plan.duration import describe_duration
 from trainer.plan.layout import GIB, Machine, PlanImpossible
 from trainer.plan.recipe import find_misfits
 from trainer.plan.stages import without_skipped_sft
-from trainer.plan.text import brief, chosen
+from trainer.plan.text import brief, chosen, describe_slow_embedding
 
 _NO_SHAPE = (ShapeUnknown, OSError, KeyError, ValueError)
 SLOW_PARAMETERS = 50e6
@@ -64,6 +63,15 @@ def here(config: TrainConfig) -> Machine:
         host_bytes=float(host_memory()),
         source=source + f", where other programs use {taken / GIB:.1f} GiB of a device" * (taken >= 0.05 * GIB),
     )
+
+
+def check_gpu(config: TrainConfig) -> None:
+    """Raises PlanImpossible if the run needs a GPU of this machine, and there is none, unless plan.refuse=false."""
+    try:
+        here(config)
+    except PlanImpossible as error:
+        if config.plan.refuse:
+            raise PlanImpossible(f"{error} (plan.refuse=false starts it all the same)") from error
 
 
 def host_memory() -> int:
@@ -118,7 +126,7 @@ def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None =
     for sentence in find_misfits(config, shape):
         logger.warning(f"warning: {sentence}")
     try:
-        _check_disk(config, checkpoint_bytes(config, shape))
+        check_disk(config, checkpoint_bytes(config, shape))
         plan = checked_plan(config, shape, _machine)
     except PlanImpossible as error:
         if config.plan.refuse:
@@ -127,26 +135,8 @@ def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None =
         return
     for line in brief(plan):
         logger.info(f"plan: {line}")
+    if sentence := describe_slow_embedding(config, plan):
+        logger.warning(f"warning: {sentence}")
     open_ended = config.pipeline.minutes is None and config.resume == "never"
     if tasks is not None and plan.cost is None and shape.parameters >= SLOW_PARAMETERS and open_ended:
         logger.info(f"plan: {describe_duration(config, shape, policy, tasks)}")
-
-
-def _check_disk(config: TrainConfig, needed: float) -> None:
-    """Raises PlanImpossible when the disk is too full for the checkpoints of `needed` bytes that exist at one time."""
-    checkpoint, folder = config.checkpoint, Path(config.run.dir).absolute()
-    if checkpoint.on_failure == "continue" or not (checkpoint.every or checkpoint.last):
-        return
-    disk = shutil.disk_usage(next(place for place in (folder, *folder.parents) if place.is_dir()))
-    # A mounted object store has no size, and says 0.
-    # The oldest is removed after the next is written. A resumed run has some of them on the disk already.
-    written = -(-config.pipeline.steps // checkpoint.every) if checkpoint.every else 1
-    present = sum(one.is_dir() for one in (folder / config.run.name / CHECKPOINTS).glob("*"))
-    count = max(1, min(written, checkpoint.keep + 1) - present)
-    if disk.total and count * needed > disk.free:
-        several = f" for {count} at a time" if count > 1 else ""
-        fewer = "lower checkpoint.keep, " if count > 2 else ""
-        raise PlanImpossible(
-            f"a checkpoint takes {needed / GIB:.1f} GiB, and run.dir={config.run.dir} has {disk.free / GIB:.1f} GiB "
-            f"free{several}: {fewer}name a larger disk, or set checkpoint.on_failure=continue to train without"
-        )

@@ -8,6 +8,7 @@ from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from trainer.plan.build import sequences_held
 from trainer.plan.demands import rank_demands, worker_demands
+from trainer.plan.embedding import embed_seconds
 from trainer.plan.estimate import StepCost, step_cost
 from trainer.plan.inputs import device_of, learner_of, load_of, rollout_of
 from trainer.plan.layout import Machine, PlanImpossible, place
@@ -78,14 +79,16 @@ def _division(
         fits = sequences_held(divided, shape, machine)
     except PlanImpossible:
         return None
+    load, device = load_of(divided), device_of(divided, machine)
     cost = step_cost(
         shape,
         learner_of(divided),
         rollout_of(divided),
-        load_of(divided),
-        device_of(divided),
+        load,
+        device,
         fits=fits,
         devices=devices,
         moved=count_moved(divided, shape),
+        embed_s=embed_seconds(divided, load, device),
     )
     return Scaled(devices=devices, ranks=ranks, workers=workers, prompts=prompts, cost=cost)

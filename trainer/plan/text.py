@@ -6,18 +6,21 @@ from dataclasses import replace
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from rollout.weights.transport import choose_transport, sends_adapters
-from trainer.plan.build import Plan
+from trainer.plan.build import Plan, checkpoint_bytes
 from trainer.plan.demands import HELDOUT_TASKS
+from trainer.plan.disk import count_most
+from trainer.plan.embedding import count_on_device
 from trainer.plan.estimate import generate_seconds
-from trainer.plan.inputs import device_of, load_of, rollout_of
+from trainer.plan.inputs import card_of, device_of, load_of, rollout_of
 from trainer.plan.layout import GIB, Demand, Machine
 from trainer.plan.scaling import Scaled
 from trainer.plan.transfer import count_read, count_sent
 
 TRANSPORTS = {"shared_memory": "shared memory", "ipc": "CUDA IPC", "nccl": "NCCL"}
+SLOW_EMBEDDING = 0.25
 MODELLED = """\
 Modelled: memory by counting tensors, seconds by dividing FLOPs and bytes by what plan.* says a device does. Left out:
-rewards (they overlap generation), SFT, stragglers, fragmentation. Devices, their efficiencies and prices are
+the execution of queries, SFT, sleep mode, stragglers, fragmentation. Devices, their efficiencies and prices are
 your settings (plan.*), not measurements.
 """
 
@@ -90,15 +93,35 @@ def cost(config: TrainConfig, plan: Plan, heldout: int | None = None) -> str:
     count = evaluation.before + evaluation.after + ((steps - 1) // evaluation.every if evaluation.every else 0)
     asked = (evaluation.tasks or HELDOUT_TASKS) if heldout is None else min(heldout, evaluation.tasks or heldout)
     load = replace(load_of(config), prompts=asked, group=1 + evaluation.n)
-    each_s = generate_seconds(plan.shape, rollout_of(config), load, device_of(config), fits=plan.sequences)
+    card, device = card_of(config, plan.machine), device_of(config, plan.machine)
+    each_s = generate_seconds(plan.shape, rollout_of(config), load, device, fits=plan.sequences)
+    embed = f"embed {step.embed_s:.1f} s, " if step.embed_s else ""
     whole_s = steps * step.step_s + count * each_s
     assumed = " (assumed: the data was not read)" * (heldout is None and evaluation.tasks is None)
     return (
-        f"a step: generate {step.generate_s:.1f} s, train {step.train_s:.1f} s, weights {step.sync_s:.2f} s, together "
-        f"{step.step_s:.1f} s and ${step.dollars:.4f}{bound}\n"
+        f"a device: {card.tflops:g} TFLOP/s and {card.memory_gb_s:g} GB/s (plan.peak_tflops, plan.memory_gb_s; by "
+        f"default those of the {card.name})\n"
+        f"a step: generate {step.generate_s:.1f} s, {embed}train {step.train_s:.1f} s, weights {step.sync_s:.2f} s, "
+        f"together {step.step_s:.1f} s and ${step.dollars:.4f}{bound}\n"
         f"an evaluation: {asked:,} questions{assumed} x {load.group} completions, {each_s:,.0f} s\n"
         f"{steps} steps and {count} evaluation{'s' * (count != 1)}: {whole_s / 3600:.1f} h and "
         f"${whole_s * step.dollars / step.step_s:,.0f}\n"
+    )
+
+
+def describe_disk(config: TrainConfig, shape: ModelShape) -> str:
+    """The room that the checkpoints need, also if the run is resumed."""
+    count, each = count_most(config), checkpoint_bytes(config, shape) / GIB
+    return f"checkpoints: up to {count} of {each:.1f} GiB at a time, {count * each:.1f} GiB on the disk"
+
+
+def describe_slow_embedding(config: TrainConfig, plan: Plan) -> str:
+    """A sentence if an embedder on the CPU takes more than SLOW_EMBEDDING of a step; otherwise ''."""
+    if plan.cost is None or count_on_device(config) or plan.cost.embed_s <= SLOW_EMBEDDING * plan.cost.step_s:
+        return ""
+    return (
+        f"the memory reward's embedder takes about {plan.cost.embed_s / plan.cost.step_s:.0%} of a step on the CPU: "
+        "take a GPU with room for it (docs/memory.md), or set reward.memory.value=by_question"
     )
 
 
