@@ -32,6 +32,7 @@ EventKind = Literal[
     "reward_actor_lost",
     "reward_component_back",
     "reward_component_lost",
+    "rewards_equal",
     "rolled_back",
     "rollout_worker_back",
     "rollout_worker_lost",

@@ -36,6 +36,25 @@ def advise_collapse(settings: Settings) -> str:
     return _join([*remedies, *_advise_golds(settings)])
 
 
+def advise_form(settings: Settings) -> str:
+    """For a run whose completions earn 0 because of their form."""
+    remedies = []
+    if settings.get("prompt.thinking", True):
+        shows_ours = settings.get("prompt.template", "finer") in ("finer", "dialog") and not settings.get("prompt.user")
+        if shows_ours and not settings.get("prompt.example"):
+            remedies.append("prompt.example=true, which shows the form")
+        if settings.get("reward.format.min_reasoning_chars"):
+            remedies.append("a lower reward.format.min_reasoning_chars, if the reasoning is only too short")
+    remedies.append("more SFT" if settings.get("sft.enabled") else "an SFT stage that teaches the form")
+    return _join([*remedies, "reward.format_gate=false"])
+
+
+def advise_unsolved(settings: Settings) -> str:
+    """For a run whose questions are beyond the policy."""
+    stage = "more SFT" if settings.get("sft.enabled") else "sft.enabled=true"
+    return _join([stage, *_advise_golds(settings), "a stronger model"])
+
+
 def _advise_golds(settings: Settings) -> list[str]:
     return [] if settings.get("algo.unsolved") == "gold" else ["algo.unsolved=gold, if the questions have gold queries"]
 

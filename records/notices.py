@@ -1,4 +1,5 @@
-"""Finds in the rows of metrics.jsonl that a run learns the wrong thing. Pure, so a finished run can be replayed.
+"""Finds in the rows of metrics.jsonl that a run learns the wrong thing, or nothing (equal_rewards.py). Pure, so a
+finished run can be replayed.
 
 Each step asks other questions, so the share of right samples is too noisy to show that it does *not* rise. What wrong
 completions earn varies far less. So the evidence is that they earn more, and any sign of more right answers silences
@@ -16,11 +17,14 @@ from statistics import fmean
 from typing import Any
 
 from conf.events import EventKind
+from records.equal_rewards import find_equal_rewards
 from records.notice_advice import Settings, advise_collapse, advise_reward
 from rewards.components.list import COMPONENTS
 
 Row = Mapping[str, Any]
-KINDS: tuple[EventKind, ...] = ("wrong_answers_paid", "candidates_collapsed")
+COMPARING: tuple[EventKind, ...] = ("wrong_answers_paid", "candidates_collapsed")
+"""The kinds of notice that compare the first steps with the latest."""
+KINDS: tuple[EventKind, ...] = (*COMPARING, "rewards_equal")
 RIGHT, UNSOLVED, WRONG = "reward/accuracy", "reward/all_wrong_share", "reward/wrong/total"
 TOTAL, SAME, HELDOUT = "reward/total/mean", "reward/unsolved_same_query", "eval/greedy_ex"
 
@@ -152,15 +156,18 @@ def _find_collapse(windows: _Windows, unsolved: _Change, settings: Settings) -> 
 
 
 class Detector:
-    """Is given the rows of a run in order, and finds each kind of notice once. It finds none for agents."""
+    """Is given the rows of a run in order, and finds each kind of notice once. For agents it
+    finds only equal rewards.
+    """
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         self._steps: list[Row] = []
         self._evaluations: list[Row] = []
-        self._in_a_row = dict.fromkeys(KINDS, 0)
+        self._in_a_row = dict.fromkeys(COMPARING, 0)
         """For each kind that has not been found yet."""
         self._looked = 0
+        self._found_equal = False
         # Under a time limit, pipeline.steps is only a bound.
         planned = 0 if settings.get("pipeline.minutes") else settings.get("pipeline.steps", 0)
         self._first_step = max(FIRST_STEP, FIRST_SHARE * planned)
@@ -175,9 +182,22 @@ class Detector:
     def look(self) -> list[Notice]:
         """The new notices. Call it after the last row of each step, so that the step's evaluation counts."""
         count = len(self._steps)
-        if count == self._looked or count < self._first_step or self._settings.get("reward.outcome.enabled"):
+        if count == self._looked:
             return []
         self._looked = count
+        return [*self._look_for_equal(), *self._compare()]
+
+    def _look_for_equal(self) -> list[Notice]:
+        why = None if self._found_equal else find_equal_rewards(self._steps, self._settings)
+        if why is None:
+            return []
+        self._found_equal = True
+        return [Notice(kind="rewards_equal", step=self._steps[-1]["step"], why=why)]
+
+    def _compare(self) -> list[Notice]:
+        count = len(self._steps)
+        if count < self._first_step or self._settings.get("reward.outcome.enabled"):
+            return []
         found = self._find(min(count // 3, MAX_WINDOW))
         step = self._steps[-1]["step"]
         evaluated = len(self._evaluations) > 1 and self._evaluations[-1]["step"] == step

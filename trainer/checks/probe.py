@@ -3,17 +3,22 @@
 GRPO learns from the difference between right and wrong samples, so it needs a few right ones. The probe samples some
 training questions as the training will, and stops at the first sign of SQL. A policy that has one is not delayed by
 more than a few groups. Passing does not promise that the questions are within its reach. A query in prose is SQL too,
-but earns no reward, so a policy that writes no other gets a warning.
+but earns no reward, so a policy that writes no other gets a warning. A query that the format gate leaves without a
+reward is no such sign either, and a policy that writes no other is refused.
 """
 
 import asyncio
 import logging
+from collections import Counter
 from collections.abc import Sequence
 
 from conf.errors import QuorumError
 from conf.load import quoted
+from conf.options import flat
 from conf.schema.root import TrainConfig
+from records.notice_advice import advise_form
 from rewards.carriers import RewardResult
+from rewards.scorer import FORMAT_FLAG
 from rollout.carriers import Prompt
 from rollout.episodes import Episodes
 from rollout.tasks.records import evenly_spaced
@@ -32,11 +37,15 @@ class WritesNoSql(QuorumError):
     """The policy writes almost no query that runs, and the run has no gold query to show it one."""
 
 
+class LacksFormat(QuorumError):
+    """No sample earns a reward, because none has the format."""
+
+
 async def probe(
     prompts: Sequence[Prompt], episodes: Episodes, scoring: Scoring, config: TrainConfig, *, imitates: bool
 ) -> None:
-    """Raises WritesNoSql. Only warns if GRPO `imitates` gold queries or found ones. Samples that could not be scored
-    decide nothing.
+    """Raises WritesNoSql and LacksFormat. Only warns if GRPO `imitates` gold queries or found ones. Samples that could
+    not be scored decide nothing.
     """
     chosen, size = evenly_spaced(prompts, QUESTIONS), config.rollout.group_size
 
@@ -54,9 +63,12 @@ async def probe(
         groups = await asyncio.gather(*map(sample, range(first, min(first + AT_ONCE, len(chosen)))))
         results += [result for group in groups for result, _ in group]
         plain += [result for group in groups for result, in_prose in group if not in_prose]
-        if _shows_sql(plain, len(chosen) * size):
+        if _shows_sql(_drop_gated(plain), len(chosen) * size):
             return
+    if _shows_sql(_drop_gated(plain), len(results)):
+        return
     if _shows_sql(plain, len(results)):
+        _report_gated(results, config, imitates=imitates)
         return
     running = _count_running(results)
     if _shows_sql(results, len(results)):
@@ -71,6 +83,26 @@ async def probe(
         logger.warning(f"{found}. It will learn from the gold queries alone at first. {_advice(config)}")
         return
     raise WritesNoSql(f"{found}, so GRPO has nothing to learn from (pipeline.probe=false tries). {_advice(config)}")
+
+
+def _drop_gated(results: Sequence[RewardResult]) -> list[RewardResult]:
+    return [result for result in results if FORMAT_FLAG not in result.flags]
+
+
+def _report_gated(results: Sequence[RewardResult], config: TrainConfig, *, imitates: bool) -> None:
+    """Raises LacksFormat if nothing could teach the form; otherwise warns."""
+    gated = [result for result in results if FORMAT_FLAG in result.flags]
+    ((fault, _),) = Counter(result.form for result in gated).most_common(1)
+    found = (
+        f"the model writes SQL, but not in the format: of {len(results)} samples, {len(gated)} earn 0 for that, though "
+        f"{sum(result.correct for result in gated)} of them are right (most often: {fault})"
+    )
+    advice = advise_form(dict(flat(config.model_dump(mode="json"))))
+    # Normalised components are compared without the gate.
+    if imitates or config.algo.advantage.rewards != "total" or any(result.total for result in results):
+        logger.warning(f"{found}. {advice}")
+        return
+    raise LacksFormat(f"{found}, so GRPO has nothing to learn from (pipeline.probe=false tries). {advice}")
 
 
 def _count_running(results: Sequence[RewardResult]) -> int:
