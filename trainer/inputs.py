@@ -37,7 +37,8 @@ from trainer.checks.model_check import check_policy
 from trainer.data import check_heldout
 from trainer.evaluation.known_questions import set_unanswerable_aside
 from trainer.link import fit_selector, teachable
-from trainer.plan.machine import check_plan
+from trainer.model_commit import COMMIT_OF, at_begun_commit, find_commit
+from trainer.plan.machine import check_gpu, check_plan
 from trainer.resume import Saved
 from trainer.sft.cache import check_writable, may_hold, seed_of
 
@@ -63,22 +64,37 @@ class Inputs:
 
 def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     """Loads the inputs. `before` is the identity of the run to continue. Raises ResumeRefused if the inputs have
-    another one.
+    another one. Nothing is downloaded before the data and the machine are found.
     """
-    check_rewards(config.reward)
     tasks = load_tasks(config.data, transcripts_suffice=True)
     if config.rollout.lengths is not None:
         read_lengths(Path(config.rollout.lengths))
+    _check_machine(config)
+    check_rewards(config.reward)
     began = time.monotonic()
-    policy = model_folder(config.model) if config.model.type == "pretrained" else None
+    policy, commit = None, {}
+    if config.model.type == "pretrained":
+        policy = model_folder(at_begun_commit(config.model, before.facts if before else {}))
+        commit = find_commit(config.model, policy)
     fetch_s = time.monotonic() - began
     tasks = set_unanswerable_aside(config, tasks)  # first, since `with_sft` makes the saved identity without them
     identity = identity_of(config, tasks, policy)
+    if commit:
+        identity = replace(identity, facts=identity.facts | commit)
     if before is not None:
         identity = before.check_inputs(identity, tasks, config)
         if not before.whole:
             report("identity_unchecked", str(before.where), UNCHECKED.format(where=before.where))
     return Inputs(tasks=tasks, policy=policy and _for_workers(config, policy), identity=identity, fetch_s=fetch_s)
+
+
+def _check_machine(config: TrainConfig) -> None:
+    """Raises QuorumError if the cluster does not answer, or if this machine lacks the GPU or the engine of the run."""
+    if config.cluster.address is not None:
+        check_answers(config.cluster.address)
+    elif config.cluster.accelerator == "gpu":
+        check_gpu(config)
+        check_engines("gpu", config.rollout.engine.dtype)
 
 
 def _for_workers(config: TrainConfig, policy: Path) -> Path:
@@ -112,8 +128,6 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sf
             "data.heldout_databases=N, or set sft.evaluate=false"
         )
     check_known_answers(config, inputs.tasks)
-    if config.cluster.address is not None:
-        check_answers(config.cluster.address)
     # A read-only cache is enough when it holds the SFT stage, and on a cluster another machine and perhaps another user
     # writes it. trainer/sft/stage.py checks again before an SFT stage begins.
     cache = Path(config.sft.cache)
@@ -122,9 +136,8 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sf
     if inputs.policy is not None:
         _check_folder(config, inputs.policy)
     check_plan(config, inputs.policy, None if sft_alone else inputs.tasks)
-    if config.cluster.address is None:
-        check_engines(config.cluster.accelerator, config.rollout.engine.dtype)
     if config.cluster.address is None and config.cluster.accelerator == "cpu":
+        check_engines("cpu", config.rollout.engine.dtype)
         check_memory(inputs.policy, config.rollout.engine)
         cpu_environment(local=True)  # needs a C compiler on some processors
     if inputs.policy is not None:
@@ -172,6 +185,8 @@ def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: S
     which GRPO starts. If it is gone (None), the run keeps what `before` knows of it.
     """
     found = replace(identity_of(config, inputs.tasks, inputs.policy), reread=inputs.identity.reread)
+    commit = {name: fact for name, fact in inputs.identity.facts.items() if name.startswith(COMMIT_OF)}
+    found = replace(found, facts=found.facts | commit)
     if not config.sft.enabled:
         return found
     if policy is not None:

@@ -47,10 +47,11 @@ class PretrainedModel(Section):
 
     type: Literal["pretrained"] = "pretrained"
     path: ModelText
-    """The model: a Hugging Face folder; a run's folder, whose best evaluated checkpoint is used; a .gguf file, which is
-    converted once; or a name on the Hugging Face hub, which is downloaded."""
+    """The model: a Hugging Face folder or a PEFT adapter's; a run's folder, whose best evaluated checkpoint is used; a
+    .gguf file, which is converted once; or a name on the Hugging Face hub, which is downloaded."""
     revision: Word | None = None
-    """Branch, tag or commit of a model on the hub (null: the newest; for the Qwen presets a pinned commit)."""
+    """Branch, tag or commit of a model on the hub (null: the commit in conf/revisions.py, or else the newest, which a
+    resumed run keeps)."""
     random_weights: bool = False
     """Read only the folder's config.json and start from random weights, to measure speed."""
     starter: ModelText | None = None
@@ -65,8 +66,9 @@ class LoraConfig(Section):
     """LoRA: trains small adapters on every linear layer except the output layer, and no other weights (arXiv
     2106.09685).
 
-    Engines get the adapters, and checkpoints merged weights. With engines in bfloat16, the weights below the adapters
-    are kept and saved in that format. The learning rate is usually ten times that of full fine-tuning.
+    Engines get the adapters, and checkpoints merged weights, unless checkpoint.adapters_only=true. With engines in
+    bfloat16, the weights below the adapters are kept and saved in that format. The learning rate is usually ten times
+    that of full fine-tuning.
     """
 
     rank: NonNegativeInt = 0

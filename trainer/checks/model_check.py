@@ -25,6 +25,8 @@ from trainer.learner.spec import PolicyNotLoadable
 
 Packing = Literal["padded", "shared_prefix"]
 
+PACKAGE = Path(__file__).parents[1]
+CHECKED_FOLDERS = ("learner", "batch")
 LIMIT_S = 300.0
 """Longest time for the check, seconds. A cold disk or a busy machine may need it."""
 
@@ -71,11 +73,15 @@ def check_policy(config: TrainConfig, policy: Path) -> None:
 
 def _name_check(policy: Path, settings: str) -> str:
     """The digest of all that the verdict depends on."""
-    package = Path(__file__).parent
-    sources = (file for part in ("learner", "batch") for file in (package / part).rglob("*"))
-    code = [str(file.relative_to(package)) for file in sources if file.is_file() and file.suffix != ".pyc"]
     libraries = engine_versions(("torch", "transformers", "peft"))
-    return digest_of([files_digest(policy, ["config.json"]), settings, files_digest(package, code), libraries])
+    code = files_digest(PACKAGE, list_checked_code())
+    return digest_of([files_digest(policy, ["config.json"]), settings, code, libraries])
+
+
+def list_checked_code() -> list[str]:
+    """The source files with which the learner computes, below PACKAGE."""
+    sources = (file for part in CHECKED_FOLDERS for file in (PACKAGE / part).rglob("*"))
+    return sorted(str(file.relative_to(PACKAGE)) for file in sources if file.is_file() and file.suffix != ".pyc")
 
 
 @contextmanager
