@@ -106,6 +106,7 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
     fixed |= _section("prompt", config.prompt.model_dump() | {"rows": config.prompt.rows})
     fixed |= {"prompt.system": config.prompt.system or "null", "prompt.user": config.prompt.user or "null"}
     fixed |= {"prompt.language": config.prompt.language, "prompt.linking": config.prompt.linking}
+    fixed["prompt.example"] = config.prompt.example
     fixed |= _section("environment", config.environment.model_dump(exclude={"executors", "call_timeout_s"}))
     fixed["learner.lora.rank"] = config.learner.lora.rank
     if config.learner.lora.rank:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Literal, TypeVar
 
+from conf.changed_presets import CHANGED
 from conf.errors import ConfigError
 from conf.load import load, quoted
 from conf.logged_process import RunFailed, run_process
@@ -62,11 +63,15 @@ def with_earlier_defaults(plans: Sequence[Plan]) -> list[Plan]:
 
 def _read_defaults(values: dict[str, Any]) -> dict[str, object]:
     """The values of the settings whose default has changed."""
-    return {EMBEDDER: values.get("reward", {}).get("memory", {}).get("embedder")}
+    named = dict(flat(values))
+    found = {name: named.get(name, change.earlier) for name, change in CHANGED.items()}
+    return found | {EMBEDDER: values.get("reward", {}).get("memory", {}).get("embedder")}
 
 
 def _has_changed(name: str, saved: object, today: object) -> bool:
-    return saved is not None and saved != today
+    if name == EMBEDDER:
+        return saved is not None and saved != today
+    return (saved, today) == CHANGED[name]
 
 
 def _writes(plan: PlannedRun, name: str) -> bool:

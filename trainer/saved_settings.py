@@ -14,6 +14,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from conf.changed_presets import CHANGED_OPTION, with_earlier_values
 from conf.errors import ConfigError
 from conf.explain import explain_validation, fields_at
 from conf.moved import moved
@@ -102,7 +103,11 @@ def _written(overrides: Sequence[str], saved: Mapping[str, Any], today: Mapping[
     for group in typed.keys() & available.keys() - {"experiment"}:
         # With those in folders below: a run may have an option of an earlier release.
         files = (file.relative_to(FOLDER / group).with_suffix("") for file in (FOLDER / group).rglob("*.yaml"))
-        written |= _newly_chosen([option_values(group, str(file)) for file in files], above, saved, today)
+        options = [option_values(group, str(file)) for file in files]
+        chosen = _newly_chosen(options, above, saved, today)
+        if chosen and typed[group] == CHANGED_OPTION:  # the run may have this option as an earlier release had it
+            chosen = _newly_chosen(options, above, saved, with_earlier_values(today))
+        written |= chosen
     return written
 
 

@@ -17,6 +17,6 @@ run: {name: agent_4b}
 prompt: {thinking: true, max_tokens: 2048}
 reward: {format: {thinking: true}}
 rollout: {group_size: 8, sampling: {max_tokens: 14336}}
-learner: {micro_batch_tokens: 16384}
+learner: {micro_batch_tokens: 16384, schedule: constant}
 pipeline: {steps: 200, prompts_per_step: 32}
 evaluation: {every: 50, n: 0}

@@ -1,6 +1,5 @@
 # @package _global_
-# Qwen3.5-9B with LoRA on CoSQL, on GPUs: SFT, then GRPO on its own history. Give data.root=DIR, and as model.path a
-# folder with the model's text part (docs/dialogs.md).
+# Qwen3.5-9B with LoRA on CoSQL, on GPUs: SFT, then GRPO on its own history. Give data.root=DIR.
 defaults:
   - override /data: cosql
   - override /model: qwen3_5_9b
@@ -18,7 +17,7 @@ reward:
   memory: {enabled: false}
 algo: {credit: comb}
 rollout: {group_size: 8, sampling: {max_tokens: 256}}
-learner: {packing: padded, lora: {rank: 32, alpha: 64}, learning_rate: 1.0e-5, micro_batch_tokens: 8192}
+learner: {packing: padded, lora: {rank: 32, alpha: 64}, learning_rate: 1.0e-5, micro_batch_tokens: 8192, schedule: constant}
 sft: {enabled: true, epochs: 1, batch_size: 16, learning_rate: 2.0e-4, max_tokens: 3328}
 pipeline: {steps: 200, prompts_per_step: 32}
 evaluation: {every: 50, n: 0}

@@ -11,6 +11,11 @@ defaults:
   - override /learner: finer
   - override /cluster: single_gpu
 run: {name: finer_3b_bird}
-pipeline: {steps: 4000, prompts_per_step: 1}
+# The published start was tuned on <think>. An instruct model takes that form from an example, and must not be paid for
+# the tags alone.
+prompt: {example: true}
+reward:
+  format: {needs_query: true}
+pipeline: {steps: 4000, prompts_per_step: 1, probe: true}
 evaluation: {every: 200}
 checkpoint: {every: 100, keep: 3}

@@ -7,7 +7,7 @@ defaults:
   - override /model: smollm2_135m_sql
   - override /prompt: short
   - override /reward: dense
-  - override /algo: finer
+  - override /algo: grpo_kl
 run: {name: finer_small}
 prompt: {thinking: true}
 sft:

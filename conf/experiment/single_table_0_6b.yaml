@@ -19,7 +19,7 @@ rollout:
   group_size: 16
   sampling: {max_tokens: 256}
   engine: {gpu_memory_utilization: 0.25}
-learner: {learning_rate: 2.0e-6, micro_batch_tokens: 16384}
+learner: {learning_rate: 2.0e-6, micro_batch_tokens: 16384, schedule: constant}
 pipeline: {steps: 200, prompts_per_step: 16}
 evaluation: {every: 50, tasks: 200, n: 0}
 checkpoint: {every: 50}

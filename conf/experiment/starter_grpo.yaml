@@ -7,7 +7,7 @@ defaults:
   - override /model: smollm2_135m_sql_v2
   - override /prompt: more_names
   - override /reward: dense
-  - override /algo: finer
+  - override /algo: grpo_kl
   - override /evaluation: none
 run: {name: starter_grpo}
 data: {denotation: spider}

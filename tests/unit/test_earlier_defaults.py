@@ -1,4 +1,4 @@
-"""A study that began before a default changed goes on with the default of that time."""
+"""A run or a study that began before a default changed goes on with the default of that time."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -14,8 +14,17 @@ from conf.schema.measure import AblationConfig
 from conf.schema.root import TrainConfig
 from measure.ablation.runs import VariantRun, planned
 from trainer.planned_runs import check_earlier_runs
+from trainer.saved_settings import with_saved_settings
 
 REFERENCE = ("experiment=finer_3b_spider", "data.root=spider")
+EARLIER = (
+    "algo.loss.type=grpo",
+    "algo.importance.cap=3",
+    "learner.schedule=constant",
+    "pipeline.probe=false",
+    "prompt.example=false",
+    "reward.format.needs_query=false",
+)
 
 
 def plan_study(folder: Path, *settings: str, variants: tuple[str, ...] = ("ranked",)) -> list[VariantRun]:
@@ -26,7 +35,10 @@ def begin(plan: VariantRun, *settings: str) -> None:
     plan = replace(plan, arguments=(*plan.arguments, *settings))
     plan.folder.mkdir(parents=True)
     config = absolute(load(TrainConfig, "train", plan.arguments), Path.cwd())
-    (plan.folder / "config.yaml").write_text(yaml.safe_dump(config.model_dump(mode="json")))
+    saved = config.model_dump(mode="json")
+    if not config.reward.format.needs_query:
+        del saved["reward"]["format"]["needs_query"]  # as earlier releases wrote it
+    (plan.folder / "config.yaml").write_text(yaml.safe_dump(saved))
     (plan.folder / "metrics.jsonl").write_text('{"step": 0}\n')
 
 
@@ -41,3 +53,27 @@ def test_a_written_embedder_is_still_compared(tmp_path: Path) -> None:
     begin(plan_study(tmp_path)[0], "reward.memory.embedder.type=hashing")
     with pytest.raises(ConfigError, match="embedder.type=hashing, not transformers"):
         check_earlier_runs(plan_study(tmp_path, "reward.memory.embedder.type=transformers"))
+
+
+def describe_recipe(config: TrainConfig) -> tuple[object, ...]:
+    objective = (config.algo.loss.type, config.algo.importance.cap, config.learner.schedule)
+    return (*objective, config.prompt.example, config.reward.format.needs_query)
+
+
+def test_all_arms_keep_the_loss_and_prompt_with_which_the_study_began(tmp_path: Path) -> None:
+    begin(plan_study(tmp_path)[0], *EARLIER)
+    plans = plan_study(tmp_path, variants=("finer", "ranked", "ranked learner.schedule=linear"))
+    check_earlier_runs(plans)
+    assert [describe_recipe(plan.config) for plan in plans[-2:]] == [
+        ("grpo", 3.0, "constant", False, False),
+        ("grpo", 3.0, "linear", False, False),
+    ]
+
+
+@pytest.mark.parametrize("groups", [(), ("algo=finer", "learner=finer")])
+def test_a_begun_run_keeps_its_loss_schedule_and_prompt(tmp_path: Path, groups: tuple[str, ...]) -> None:
+    plan = plan_study(tmp_path, *groups)[0]
+    assert describe_recipe(plan.config) == ("dapo", 2.0, "linear", True, True)
+    begin(plan, *EARLIER)
+    resumed = with_saved_settings(absolute(plan.config, Path.cwd()), plan.arguments)
+    assert describe_recipe(resumed) == ("grpo", 3.0, "constant", False, False)
