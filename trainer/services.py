@@ -33,6 +33,7 @@ from trainer.learner.agreement import difference_limit
 from trainer.learner.group import LearnerGroup, LearnerPolicy
 from trainer.learner.spec import LearnerSpec
 from trainer.pace import evaluates_natively
+from trainer.plan.embedding import count_on_device
 from trainer.weights.sender import NcclOptions, WeightSender, sender_factory
 
 
@@ -85,10 +86,12 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
         learner = LearnerGroup(_learner_spec(config, folder, str(policy)), config.cluster, take_first)
         stack.push_async_callback(_close_all, learner.close, verdicts.close, rewards.close)
         opened = asyncio.ensure_future(_start_pool(config, folder, 0 if catches_up else version, stack))
+        # An engine measures the free memory of its device when it starts.
+        embeds_on_device = config.cluster.accelerator == "gpu" and count_on_device(config) > 0
         starts = (
             opened,
             asyncio.ensure_future(_start_learner(learner, resumed, after=opened if config.cluster.colocate else None)),
-            asyncio.ensure_future(_start_rewards(rewards, resumed)),
+            asyncio.ensure_future(_start_rewards(rewards, resumed, after=opened if embeds_on_device else None)),
             asyncio.ensure_future(_start_verdicts(verdicts, config, policy)),
         )
         try:
@@ -199,16 +202,26 @@ async def _start_pool(config: TrainConfig, folder: str, version: int, stack: Asy
 async def _start_learner(
     learner: LearnerGroup, resumed: Checkpoint | None, *, after: asyncio.Future[RolloutPool] | None
 ) -> None:
-    if after is not None:
-        await asyncio.wait([after])
-        if after.exception() is not None:
-            return
+    if await _has_failed(after):
+        return
     await learner.start()
     if resumed is not None:
         await learner.load(resumed.folder)
 
 
-async def _start_rewards(rewards: RewardClient, resumed: Checkpoint | None) -> None:
+async def _has_failed(start: asyncio.Future[RolloutPool] | None) -> bool:
+    """Waits for the start, if there is one."""
+    if start is None:
+        return False
+    await asyncio.wait([start])
+    return start.exception() is not None
+
+
+async def _start_rewards(
+    rewards: RewardClient, resumed: Checkpoint | None, *, after: asyncio.Future[RolloutPool] | None
+) -> None:
+    if await _has_failed(after):
+        return
     await rewards.start()
     if resumed is not None and resumed.memory.is_file():
         await rewards.load(str(resumed.memory.resolve()))

@@ -108,8 +108,8 @@ class PipelineConfig(Section):
     """Give the minutes to the stage that needs them. SFT may take all but what the last evaluation needs, unless
     sft.minutes is set. GRPO gets the rest, and only while its groups teach: it may make no step."""
     probe: bool = False
-    """Before the first step, sample a few training questions. A policy that writes no SQL yet is refused, unless there
-    are gold queries to imitate."""
+    """Before the first step, sample a few training questions. A policy that writes no SQL yet, or never in the form
+    that earns a reward, is refused, unless there are gold queries to imitate."""
     prompts_per_step: PositiveInt = 32
     """Groups in one optimizer step."""
     max_staleness: NonNegativeInt = 0
@@ -277,6 +277,7 @@ Choosable = Literal[
     "learner.offload_optimizer",
     "rollout.sleep",
     "learner.sleep",
+    "reward.memory.embedder.device",
 ]
 
 
@@ -293,10 +294,11 @@ class PlanConfig(Section):
     """Memory of one GPU, GiB (a training asks its own GPUs, or those of its cluster)."""
     node_memory_gib: Annotated[PositiveFloat, Needs("cluster.accelerator=gpu", "cluster.address!=null")] = 512.0
     """Memory of one machine, GiB (a training asks its own machine, or those of its cluster)."""
-    peak_tflops: Annotated[PositiveFloat, ON_GPU] = 989.0
-    """Peak speed of one device in bf16 matrix products, 10^12 operations a second."""
-    memory_gb_s: Annotated[PositiveFloat, ON_GPU] = 3350.0
-    """Memory bandwidth of one device, 10^9 bytes a second."""
+    peak_tflops: Annotated[PositiveFloat | None, ON_GPU] = None
+    """Peak speed of one device in bf16 matrix products, 10^12 operations a second (null: that of a usual card with its
+    memory, such as an H100 for 80 GiB)."""
+    memory_gb_s: Annotated[PositiveFloat | None, ON_GPU] = None
+    """Memory bandwidth of one device, 10^9 bytes a second (null: that of the same card)."""
     link_gb_s: Annotated[PositiveFloat, ON_GPU] = 50.0
     """Bandwidth between two devices, 10^9 bytes a second and direction."""
     price_gpu_hour: Annotated[NonNegativeFloat, ON_GPU] = 3.0
