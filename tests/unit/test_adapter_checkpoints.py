@@ -1,12 +1,8 @@
 """Checkpoints that hold only adapters: every command gets the policy that a whole checkpoint has, and exports."""
 
-import asyncio
 import json
 import shutil
-from dataclasses import dataclass
 from pathlib import Path
-from types import SimpleNamespace
-from typing import Any
 
 import pytest
 import torch
@@ -18,78 +14,23 @@ from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from operate.ask.model import open_model
 from operate.export.folder import export
-from records.carried import carried_by_training, find_run, read_carried, write_carried
-from records.checkpoint import CheckpointStore, RunState, check_whole
-from records.identity import Identity, _model_facts, sft_facts
+from records.carried import carried_by_training, find_run, read_carried
+from records.checkpoint import check_whole
 from records.model_folder import model_folder
 from records.trained_run import trained_run
+from rollout.shape import from_config
+from tests.adapter_runs import COMMIT, start_run
 from tests.peft_adapters import compute_logprobs, distance, disturb, load_float32, use_cache
 from tests.tiny_qwen2 import tiny_qwen2
 from trainer.adapter_policy import describe_adapters, write_untrained
-from trainer.learner.loading import load_trained
-from trainer.learner.spec import LearnerSpec
-from trainer.learner.state import Progress, load_state, save_state
-
-COMMIT = "c" * 40
+from trainer.learner.state import Progress, load_state
+from trainer.plan.build import checkpoint_bytes
 
 
 @pytest.fixture(autouse=True)
 def _cache(tmp_path, monkeypatch) -> None:
     use_cache(monkeypatch, tmp_path / "cache")
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path / "hub"))
-
-
-@dataclass
-class Run:
-    """A run's folder, and a learner without a process group that saves into it."""
-
-    folder: Path
-    config: TrainConfig
-    spec: LearnerSpec
-    engine: Any
-
-    def save(self, step: int, *, adapters_only: bool = True) -> Path:
-        start = Path(self.spec.policy)
-
-        async def write(folder: Path) -> None:
-            progress = Progress(applied=step, skipped=0)
-            save_state(folder, self.engine, self.spec, progress, rank=0, world_size=1, adapters_only=adapters_only)
-            if adapters_only:
-                describe_adapters(folder / "policy", start, self.config, self.folder)
-            write_carried(folder / "policy", carried_by_training(self.config))
-            Identity(facts=sft_facts(start) if self.config.sft.enabled else _model_facts(self.config, start)).write(
-                folder
-            )
-
-        state = RunState(step=step, version=step, consumed=0, seed=0, wall_s=0.0)
-        return asyncio.run(CheckpointStore(self.folder / "checkpoints", keep=2).save(state, write)).folder
-
-
-def start_run(place: Path, origin: str = "folder", dtype: str = "float32", stored: str = "bfloat16") -> Run:
-    """`origin` is that of the policy from which GRPO starts: a folder, the hub or an SFT stage."""
-    starts = {"folder": "base", "hub": f"hub/models--them--base/snapshots/{COMMIT}", "stage": "runs/.cache/sft/1f"}
-    start = place / starts[origin]
-    tiny_qwen2().to(getattr(torch, stored)).save_pretrained(start)
-    settings = [f"run.dir={place / 'runs'}", "run.name=mine", f"sft.cache={place / 'runs/.cache/sft'}"]
-    settings += ["learner.lora.rank=4", f"learner.dtype={dtype}", f"rollout.engine.dtype={dtype}"]
-    if origin != "stage":
-        named = [f"model.path={start}"] if origin == "folder" else ["model.path=them/base", f"model.revision={COMMIT}"]
-        settings += ["model=pretrained", "sft=none", *named]
-    config = load(TrainConfig, "train", ["experiment=quickstart", "checkpoint.adapters_only=true", *settings])
-    (place / "runs" / "mine").mkdir(parents=True)
-    (place / "runs" / "mine" / "config.yaml").write_text(to_yaml(config))
-    spec = LearnerSpec(
-        policy=str(start),
-        learner=config.learner,
-        algo=config.algo,
-        completion_budget=8,
-        total_updates=1,
-        bfloat16_base=config.bfloat16_base,
-    )
-    policy = load_trained(spec)
-    disturb(policy)
-    optimizer = torch.optim.AdamW([parameter for parameter in policy.parameters() if parameter.requires_grad])
-    return Run(place / "runs" / "mine", config, spec, SimpleNamespace(module=policy, optimizer=optimizer))
 
 
 def resolve(path: Path | str) -> Path:
@@ -156,9 +97,8 @@ def test_a_read_only_run_is_merged_into_the_cache_and_stays_its_run(tmp_path, mo
     merged = open_model(str(run.folder)).policy
     assert merged.is_relative_to(tmp_path / "cache")
     assert find_run(merged) == run.folder
-    assert str(tmp_path) not in "".join(
-        file.read_text() for file in export(trained_run(run.folder), tmp_path / "out").glob("*.json")
-    )
+    exported = export(trained_run(run.folder), tmp_path / "out")
+    assert not any(bytes(tmp_path) in file.read_bytes() for file in exported.iterdir())
 
 
 def test_the_base_is_found_after_a_move_with_the_run_or_by_its_name_on_the_hub(tmp_path, monkeypatch):
@@ -212,6 +152,13 @@ def test_both_exports_are_the_policy_for_transformers_and_for_quorum(tmp_path, o
     asked = open_model(str(adapter.rename(tmp_path / "moved")))
     assert asked.carried == carried_by_training(run.config)
     assert distance(compute_logprobs(load_float32(asked.policy)), expected) < 1e-4
+
+
+def test_the_plan_counts_the_adapters_and_their_moments_alone(tmp_path):
+    run = start_run(tmp_path)
+    shape = from_config(json.loads((tmp_path / "base" / "config.json").read_text()))
+    trained = sum(parameter.numel() for parameter in run.engine.module.parameters() if parameter.requires_grad)
+    assert checkpoint_bytes(run.config, shape) == 3 * 4 * trained
 
 
 def test_a_checkpoint_without_adapters_has_none_to_export(tmp_path):

@@ -70,7 +70,7 @@ def test_only_adapters_travel_and_give_the_merged_weights(tmp_path, dtype, shard
     planned = count_sent(config, from_config(model.config.to_dict()), config.learner.kept)
     assert sum(one.nbytes for one in arrived.values()) == planned
     assert_merged_alike(model, handle, arrived, dtype)
-    assert describe_adapters(handle) == f"the engines get adapters, and merge them into the weights of {tmp_path}"
+    assert describe_adapters(handle) == f"the engines get adapters, and add them to the weights of {tmp_path}"
 
 
 @pytest.mark.parametrize("prefix", ["", "transformer."])

@@ -306,7 +306,7 @@ def describe_adapters(handle: WeightHandle) -> str:
     base = base_of(handle)
     if base is None:
         return f"the engines get merged weights: rollout.weight_transfer={handle.backend} carries no adapters"
-    said = f"the engines get adapters, and merge them into the weights of {base.folder}"
+    said = f"the engines get adapters, and add them to the weights of {base.folder}"
     whole = [tensor.name for tensor in handle.tensors if tensor.name in base.names]
     if whole:
         said += f"; {len(whole)} weights travel merged, because that folder lacks their names, such as {whole[0]}"
