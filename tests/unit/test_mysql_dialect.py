@@ -129,7 +129,8 @@ def test_what_the_installed_program_dumps_is_read(tmp_path, pool):
     ("content", "said"),
     [
         (b"", "it is empty"),
-        (b"-- dogs\rCREATE TABLE t (a INT);", "only comments"),
+        (b"-- dogs\rCREATE TABLE t (a INT);", "carriage return alone"),
+        (b"-- dogs\n", "only comments"),
         (b"\x1f\x8b\x08", "gzip data is damaged"),
         ("SELECT 1".encode("utf-16")[:-1], "UTF-16 text, but is damaged"),
         (b"CREATE TABLE t (a TEXT);\n\nINSERT INTO t VALUES ('cut", "line 3 is never closed"),
@@ -228,12 +229,20 @@ def test_a_translation_gives_the_rows_that_sqlite_gives(dogs, pool, sql):
         ("SELECT name FROM dog WHERE name NOT RLIKE 'e' AND (name REGEXP 'o') = 1", [("Bo",)]),
         ("SELECT j->>'$.a', utc_date > 0 FROM (SELECT JSON_OBJECT('a', name) AS j FROM dog WHERE id = 2)", [("Bo", 1)]),
         ("SELECT iif(1, 2, 3) FROM dual", [(2,)]),
-        ("SELECT d.age FROM Dog d JOIN Dog e ON e.id = d.id AND e.name REGEXP '^R' AND e.no = d.id", [(7,)]),
     ],
 )
 def test_a_repair_writes_what_both_servers_run(dogs, pool, sql, rows):
     repaired = repair_query(query(dogs, sql), pool)
     assert (list(repaired.execution.rows), repaired.execution.error) == (rows, None), repaired.sql
+
+
+def test_a_rewritten_from_clause_keeps_its_regexp(tmp_path, pool):
+    (path := tmp_path / "owned.mysql").write_text(
+        f"{DOGS} CREATE TABLE toy (dog INT, kind TEXT, FOREIGN KEY (dog) REFERENCES Dog (id));"
+        "INSERT INTO toy VALUES (1, 'ball'), (2, 'rope');"
+    )
+    sql = "SELECT name FROM Dog JOIN toy ON toy.dog_number = Dog.id AND kind REGEXP '^b'"
+    assert repair_query(query(path, sql), pool).execution.rows == (("Rex",),)
 
 
 def test_the_ties_of_a_gold_with_regexp_are_found(dogs, pool):
@@ -243,7 +252,7 @@ def test_the_ties_of_a_gold_with_regexp_are_found(dogs, pool):
     assert [made.accepts(0, run, denotation="value") for run in runs] == [True, True, False]
 
 
-@pytest.mark.parametrize("values", [(1, 1, 1), (0, 49, 12594), (1, 7, 12), (0, 255, 65535)])
+@pytest.mark.parametrize("values", [(1, 1, 1), (0, 49, 12594), (1, 7, 12), (0, 255, 65535), (1, 128, 33152)])
 def test_a_bit_is_its_number_in_every_expression(tmp_path, pool, values):
     """The byte 49 is also the digit 1, and the bytes of 12594 are the digits 12."""
     (path := tmp_path / "bits.mysql").write_text(

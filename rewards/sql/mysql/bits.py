@@ -34,7 +34,7 @@ def read_bits(rows: Rows, description: Sequence[Sequence[Any]], connection: pymy
         are_digits = len(as_digits) == len(cells)
         if cells and are_digits and len(as_bytes) == len(cells):
             are_digits = _are_digits(connection, sql, place, len(description), max(as_digits.values()))
-        any_bytes = {cell: int.from_bytes(cell) for cell in cells}
+        any_bytes = {cell: int.from_bytes(_undo_conversion(cell)) for cell in cells}
         numbers[place] = as_digits if are_digits else any_bytes | as_digits | as_bytes
     return tuple(
         tuple(numbers[place].get(cell, cell) if place in numbers else cell for place, cell in enumerate(row))
@@ -48,6 +48,14 @@ def _fits_as_bytes(cell: bytes, width: int) -> bool:
 
 def _fits_as_digits(cell: bytes, width: int) -> bool:
     return cell.isdigit() and b"%d" % int(cell) == cell and int(cell) < 2**width
+
+
+def _undo_conversion(cell: bytes) -> bytes:
+    """For CASE, MySQL 8 takes the bytes for a text in its latin1, and sends that as UTF-8."""
+    try:
+        return b"".join(letter.encode("cp1252", "ignore") or letter.encode("latin-1") for letter in cell.decode())
+    except UnicodeError:
+        return cell
 
 
 def _are_digits(connection: pymysql.Connection, sql: str, place: int, columns: int, largest: int) -> bool:

@@ -62,7 +62,7 @@ def run_dump(path: str, connection: pymysql.Connection, origin: str) -> list[str
         for statement in split_statements(content, loader.note_message):
             loader.run(statement)
         if statement is None:
-            raise DumpUnfit("it holds only comments (a carriage return alone ends no line)")
+            raise DumpUnfit("it holds only comments")
         connection.commit()
         if _HEADER.search(content[:_END_BYTES]) and b"-- Dump completed" not in content[-_END_BYTES:]:
             loader.note("it lacks its last line, `-- Dump completed`, so it may have been cut off")

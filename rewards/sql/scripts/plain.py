@@ -27,6 +27,7 @@ logger = logging.getLogger(FILE_NOTES)
 CONSOLE_PAGES = ("cp437", "cp850", "cp852", "cp866")
 """Windows PowerShell's > decodes a program's output with the console's code page. UTF-8's `ö` so becomes `├╢`."""
 _GARBLED = re.compile("[├┬╨╤][^\x00-\x7f─═]|[^\x00-\x7f─-▟][░▒▓╡╢╖╕╣╗╝╜╛]")
+_ENDLESS_COMMENT = re.compile(r"(?:^|\r)(?:--|#)[^\r]*+\r\s*+\S")
 _FAILURE = re.compile("error|couldn't", re.IGNORECASE)
 
 
@@ -41,6 +42,8 @@ class PlainScript:
 def open_plain(path: str, *, as_windows: bool = False) -> Iterator[PlainScript]:
     """The file itself, or a temporary one. `as_windows`: its bytes are Windows-1252. Raises FileUnfit and OSError."""
     head = read_head(path)
+    if "\n" not in head.text and _ENDLESS_COMMENT.search(head.text):
+        raise FileUnfit("its lines end with a carriage return alone, which ends no comment: save it with LF or CRLF")
     encoding = WINDOWS if as_windows else head.wide
     if not (encoding or head.stray or find_compression(path)):
         yield PlainScript(path=path, notes=())

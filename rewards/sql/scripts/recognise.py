@@ -96,7 +96,7 @@ def find_engine(head: Head) -> str | None:
     counts = {engine: _count_forms(forms, codes) for engine, forms in _FORMS.items()}
     if any(counts.values()):
         return max(counts, key=counts.__getitem__)
-    return banner.lastgroup if banner else "standard"
+    return "standard"
 
 
 def _blank(found: re.Match[str]) -> str:
