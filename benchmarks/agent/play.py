@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from benchmarks.agent.metrics import Record
 from benchmarks.agent.prompts import WordedRenderer
@@ -13,7 +14,7 @@ from benchmarks.agent.responses import accept_any_response
 from benchmarks.agent.verdicts import record_episode
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.generation.policy import QUESTIONS_UNDER_WAY, pool_of
-from benchmarks.generation.progress import Progress, folder_identity
+from benchmarks.generation.progress import Progress, folder_identity, template_identity
 from conf.errors import unwrap_errors
 from conf.events import Lines, listening
 from conf.schema.agent import AgentBenchmark
@@ -39,7 +40,7 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
         identity, play_missing = _choose_player(config)
         off = () if config.environment.repair else ("repair",)  # older outputs continue without it
         made_with = {
-            "model": identity,
+            **identity,
             "sampling": config.sampling.model_dump(),
             "prompt": config.prompt.dump_for_names(),
             "environment": config.environment.model_dump(exclude={"executors", "call_timeout_s", *off}),
@@ -58,17 +59,20 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
         raise BenchmarkError(f"{error}; the same command continues") from error
 
 
-def _choose_player(config: AgentBenchmark) -> tuple[str, Callable[[Sequence[Question], Progress, Path], float]]:
+def _choose_player(
+    config: AgentBenchmark,
+) -> tuple[dict[str, Any], Callable[[Sequence[Question], Progress, Path], float]]:
     """What identifies the model, and the function that lets it play and returns the seconds."""
     if config.model.path is None:
         from benchmarks.agent.hosted import play_hosted  # a policy needs no HTTP client
 
-        return config.model.source, partial(play_hosted, config)
+        return {"model": config.model.source}, partial(play_hosted, config)
     with listening(Lines(say)):
         folder = model_folder(PretrainedModel(path=config.model.path, revision=config.model.revision))
     length = config.engine.max_model_len or config.prompt.max_tokens + config.sampling.max_tokens
     check_context(folder, check_model_folder(folder), length)
-    return folder_identity(folder), partial(_play_missing, config, folder, length=length)
+    identity = {"model": folder_identity(folder), **template_identity(folder, config.prompt)}
+    return identity, partial(_play_missing, config, folder, length=length)
 
 
 def speed(played: Sequence[Record], seconds: float) -> float | None:

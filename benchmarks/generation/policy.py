@@ -14,7 +14,7 @@ from typing import Any
 
 from benchmarks.carriers import BenchmarkError, Predictions, Question
 from benchmarks.generation.history import rounds
-from benchmarks.generation.progress import Progress, folder_identity, settings
+from benchmarks.generation.progress import Progress, folder_identity, settings, template_identity
 from conf.errors import unwrap_errors
 from conf.events import Lines, listening
 from conf.schema.benchmark import BenchmarkConfig
@@ -49,7 +49,8 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
     except RolloutError as error:
         raise BenchmarkError(str(error)) from error
     started, start_s, seconds = time.perf_counter(), 0.0, 0.0
-    with Progress(output, settings(config, questions, folder_identity(folder)), len(questions)) as progress:
+    made_with = settings(config, questions, folder_identity(folder)) | template_identity(folder, config.prompt)
+    with Progress(output, made_with, len(questions)) as progress:
         later = _prompts(config, folder, questions, progress, output)
         if (first := next(later, None)) is not None:
             prompts = chain([first], later)  # what is wrong with a prompt is known before an engine starts

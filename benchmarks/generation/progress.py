@@ -16,11 +16,13 @@ from typing import Any, TextIO
 from benchmarks.carriers import BenchmarkError, Prediction, Question
 from benchmarks.folder import GENERATIONS
 from conf.schema.benchmark import BenchmarkConfig
+from conf.schema.rollout import PromptConfig
 from rewards.acts import act_of
 from rewards.cases import load_json
 from rewards.hosted.endpoint import FILTERED
 from rewards.sql.completion import NO_ANSWER, extract_sql
 from rewards.sql.glossary import file_beside
+from rollout.prompt.template_files import is_changed_by_fitting
 
 TERMINAL_S, LOG_S = 0.2, 10.0
 """Seconds between two progress messages, in a terminal and in a log."""
@@ -62,6 +64,11 @@ def folder_identity(folder: Path) -> str:
         status = file.stat()
         digest.update(f"{file.relative_to(folder)}\0{status.st_size}\0{status.st_mtime_ns}\n".encode())
     return digest.hexdigest()
+
+
+def template_identity(folder: Path, prompt: PromptConfig) -> dict[str, str | None]:
+    """The entry for prompt.chat_template. It is null where the prompts are those of files that lack it."""
+    return {"prompt.chat_template": "fitted" if is_changed_by_fitting(folder, prompt) else None}
 
 
 class Progress:

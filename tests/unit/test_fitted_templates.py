@@ -9,6 +9,8 @@ import pytest
 import yaml
 from transformers import AutoTokenizer
 
+from benchmarks.carriers import BenchmarkError
+from benchmarks.generation.progress import Progress, template_identity
 from conf.schema.rollout import PromptConfig
 from records.carried import CARRIED, Carried, read_carried, write_carried
 from rewards.carriers import SqlTask
@@ -205,3 +207,17 @@ def test_a_resumed_run_keeps_its_chat_template(is_earlier, expected, tmp_path, m
     monkeypatch.chdir(tmp_path)
     begin(edit=lambda values: is_earlier and values["prompt"].pop("chat_template"))
     assert resumed().prompt.chat_template == expected
+
+
+def test_an_earlier_benchmark_is_continued_only_with_its_own_prompts(tmp_path):
+    def continue_with(source: str, **settings) -> None:
+        (tmp_path / "chat_template.jinja").write_text(source)
+        with Progress(tmp_path, {"seed": 0} | template_identity(tmp_path, PromptConfig(**settings)), 2):
+            pass
+
+    with Progress(tmp_path, {"seed": 0}, 2) as earlier:
+        earlier.add({"key": 0, "completions": []})
+    continue_with(PLAIN)
+    continue_with(DATED, chat_template="original")
+    with pytest.raises(BenchmarkError, match=r"other settings \(prompt\.chat_template\)"):
+        continue_with(DATED)
