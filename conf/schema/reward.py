@@ -269,10 +269,13 @@ class MemoryReward(Section):
     @model_validator(mode="before")
     @classmethod
     def _take_embedder_of_store(cls, values: Any) -> Any:
-        if not isinstance(values, dict) or "embedder" in values or not isinstance(values.get("store"), str):
+        if not isinstance(values, dict) or not isinstance(values.get("store"), str):
+            return values
+        written = values.get("embedder", {})
+        if not isinstance(written, dict) or written.keys() - {"device"}:
             return values
         embedder = read_store_embedder(values["store"])
-        return values if embedder is None else values | {"embedder": embedder}
+        return values if embedder is None else values | {"embedder": embedder | written}
 
 
 class OutcomeReward(Section):

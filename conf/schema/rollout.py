@@ -187,8 +187,8 @@ class PromptConfig(Section):
     example: Annotated[
         bool, Needs(".thinking=true", off=False), Needs(".template=finer", ".template=dialog", off=False)
     ] = False
-    """Show one answer with <think> before the question, so that a model that was never taught this form writes it. Your
-    own `user` text does not get it."""
+    """Show two answers with <think> before the question, so that a model that was never taught this form writes it.
+    Your own `user` text does not get them."""
     chat_template: Literal["fitted", "original"] = "fitted"
     """fitted: the model's chat template writes a fixed date, and reads a switch such as /think only as a word of its
     own (docs/models.md). Most templates need neither. original: the template as it is, as for models that earlier

@@ -1,7 +1,7 @@
 """All settings of a training run, and what follows from several sections. conflicts.py checks them."""
 
 from collections.abc import Iterator
-from typing import Literal, Self
+from typing import Any, Literal, Self
 
 from pydantic import Field, model_validator
 
@@ -44,6 +44,10 @@ def _only_the_total(instead: list[str]) -> str:
     )
 
 
+def _choose_embedding_model(accelerator: str) -> str:
+    return PUBLISHED_MODEL if accelerator == "gpu" else SMALL_MODEL
+
+
 class TrainConfig(Section):
     """Settings of `quorum train`. Hydra combines them, OmegaConf resolves references, and this schema checks them."""
 
@@ -71,6 +75,20 @@ class TrainConfig(Section):
     logging: LoggingConfig
     plan: PlanConfig = PlanConfig()
     profile: ProfileConfig = ProfileConfig()
+
+    @model_validator(mode="before")
+    @classmethod
+    def _move_default_embedder(cls, values: Any) -> Any:
+        """reward.memory.embedder.device alone means the default model, which depends on the cluster."""
+        try:
+            memory = values["reward"]["memory"]
+            if memory["embedder"].keys() != {"device"} or memory.get("store"):
+                return values
+            model = _choose_embedding_model(values["cluster"]["accelerator"])
+        except (TypeError, KeyError, AttributeError):  # sections that are no mappings are not from a command line
+            return values
+        embedder = {"type": "transformers", "model": model, **memory["embedder"]}
+        return values | {"reward": values["reward"] | {"memory": memory | {"embedder": embedder}}}
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:
@@ -192,11 +210,11 @@ class TrainConfig(Section):
         memory = self.reward.memory
         if self.model.type == "tiny" or not memory.enabled or memory.store or "embedder" in memory.model_fields_set:
             return self
-        embedder = TransformersEmbedder(model=SMALL_MODEL)
-        if self.cluster.accelerator == "gpu":
-            # On the CPU, all reasoning of a step takes longer than the step. The plan moves it there if it must.
-            device = "auto" if memory.value == "published" and self.prompt.thinking else "cpu"
-            embedder = TransformersEmbedder(model=PUBLISHED_MODEL, device=device)
+        accelerator = self.cluster.accelerator
+        # On the CPU, all reasoning of a step takes longer than the step. The plan moves the model there if it must.
+        needs_gpu = accelerator == "gpu" and memory.value == "published" and self.prompt.thinking
+        device = "auto" if needs_gpu else "cpu"
+        embedder = TransformersEmbedder(model=_choose_embedding_model(accelerator), device=device)
         reward = self.reward.model_copy(update={"memory": memory.model_copy(update={"embedder": embedder})})
         return self.model_copy(update={"reward": reward})
 

@@ -13,6 +13,9 @@ from conf.schema.reward import FormatReward
 from rewards.carriers import Answer
 from rewards.sql.completion import Extraction, extract_sql
 
+NO_QUERY = ("syntax", "not_a_query", "forbidden")
+"""The kinds of error of a text that is no query that only reads."""
+
 
 def extract(completion: str, config: FormatReward) -> Extraction:
     """The reasoning and the SQL of a completion. SQL inside the thinking is no answer."""
@@ -29,8 +32,8 @@ def read_answer(answer: Answer, config: FormatReward) -> Extraction:
 
 def require_query(extraction: Extraction, error_kind: str | None) -> Extraction:
     """The extraction, which is not well-formed if the execution has shown that its answer is no query."""
-    if extraction.well_formed and extraction.sql is not None and error_kind in ("syntax", "not_a_query"):
-        return replace(extraction, well_formed=False, fault="its answer does not parse as a query")
+    if extraction.well_formed and extraction.sql is not None and error_kind in NO_QUERY:
+        return replace(extraction, well_formed=False, fault="its answer is no query")
     return extraction
 
 

@@ -34,15 +34,20 @@ _THINKING_ANSWER = (
     "First reason between <think> and </think> about the tables, columns and conditions that the question needs. "
     "After </think> write the statement alone: no explanation, no comments, no code fences."
 )
-_EXAMPLE = (
-    "Answer in the form of this example, which is about another database.\n"
+_EXAMPLES = (
+    "Answer in the form of these examples, which are about another database.\n\n"
+    "Question: How many books has each author written?\n"
+    "Answer: <think>The question asks for a count for each author. The names are in the table author, and "
+    "book.author_id refers to it. So I join both and group by the author.</think>\n"
+    "SELECT count(*), author.name FROM book JOIN author ON book.author_id = author.id GROUP BY author.id\n\n"
     "Question: Which books have more than 300 pages?\n"
     "Answer: <think>The question asks for the titles of books. They are in the table book, in the column title. Only "
     "books with more than 300 pages count, so I filter on the column pages.</think>\n"
     "SELECT title FROM book WHERE pages > 300"
 )
-"""It stands between schema and question. In the system message a small model ignores it, and after the question it
-copies it."""
+"""They stand between schema and question. In the system message a small model ignores them, and after the question it
+copies them."""
+_BEGIN = "Begin your answer with <think>, and write the SQL after </think>."
 _AGGREGATE_RULE = "When the statement uses GROUP BY, list aggregates before the grouping columns in the SELECT clause."
 _ACTS = (
     "There are two exceptions. If you need to know what the user means, write CLARIFY: and your question, or the "
@@ -68,8 +73,8 @@ def finer_messages(config: PromptConfig, task: SqlTask, schema: str) -> list[Mes
         asked = f"Evidence: {task.evidence}\n\n{asked}"
     user = f"{described}\n\n{asked}"
     if config.example and config.thinking:
-        # Marked, so that the example's tags become the tokens that the model writes, where it has such.
-        user = mark(["", described, f"\n\n{_EXAMPLE}\n\n", asked, "\nAnswer:"])
+        # Marked, so that the examples' tags become the tokens that the model writes, where it has such.
+        user = mark(["", described, f"\n\n{_EXAMPLES}\n\n", asked, f"\n{_BEGIN}"])
     return [{"role": "system", "content": "\n".join(rules)}, {"role": "user", "content": user}]
 
 

@@ -81,6 +81,10 @@ def test_a_folder_without_pooling_is_refused(tmp_path: Path) -> None:
             ("experiment=finer_3b_spider", "data.root=x", "reward.memory.value=by_question"),
             TransformersEmbedder(model=PUBLISHED_MODEL),
         ),
+        (
+            ("experiment=finer_3b_spider", "data.root=x", "reward.memory.embedder.device=cpu"),
+            TransformersEmbedder(model=PUBLISHED_MODEL),
+        ),
         (("experiment=quickstart_reasoning",), HashingEmbedder()),
         ((*PRETRAINED, "reward.memory.embedder.type=hashing"), HashingEmbedder()),
         ((*PRETRAINED, "reward.memory.store=memory.sqlite"), HashingEmbedder()),

@@ -138,8 +138,12 @@ def test_a_step_adds_its_stages_or_overlaps_them_and_is_paid_for_all_devices():
     assert ahead.step_s == pytest.approx(max(plain.generate_s, plain.train_s) + plain.sync_s)
 
 
+ON_HOST = "reward.memory.embedder.device=cpu"
+"""The sums of these tests are those of learner and engines. test_plan_reference.py has the embedder."""
+
+
 def config(*overrides: str) -> TrainConfig:
-    return load(TrainConfig, "train", ["experiment=finer_3b_spider", "data.root=x", *overrides])
+    return load(TrainConfig, "train", ["experiment=finer_3b_spider", "data.root=x", ON_HOST, *overrides])
 
 
 def test_two_that_share_a_device_too_small_are_refused_with_the_sum():
@@ -290,7 +294,8 @@ def refusal(settings: TrainConfig) -> str | None:
 @pytest.mark.parametrize("name", EXPERIMENTS)
 def test_every_experiment_fits_the_device_that_it_names(name: str) -> None:
     assert advised(with_its_choice(on_devices_of(experiment(name), 16 if "0_5b" in name else 48))) is None
-    assert advised(on_devices_of(experiment(name, "cluster=split"), 80)) is None
+    assert advised(with_its_choice(on_devices_of(experiment(name, "cluster=split"), 80))) is None
+    assert advised(on_devices_of(experiment(name, "cluster=split", ON_HOST), 80)) is None
 
 
 @pytest.mark.parametrize(("name", "gib"), [("single_table_0_6b", 24), ("single_table_1_7b", 48)])
@@ -323,7 +328,7 @@ def test_what_a_refusal_advises_is_accepted_on_the_command_line(gib: int) -> Non
 
 
 def test_advice_costs_speed_before_devices_and_devices_before_what_is_learned() -> None:
-    settings = experiment("finer_3b_bird")
+    settings = experiment("finer_3b_bird", ON_HOST)
     # The optimizer step takes 76 GiB, however few tokens a pass has.
     assert advised(on_devices_of(settings, 100)) == ["rollout.engine.gpu_memory_utilization=0.2"]
     assert advised(on_devices_of(settings, 80)) == ["cluster=split"]
@@ -356,7 +361,7 @@ def test_host_memory_counts_too():
 
 
 def test_the_table_grows_to_1024_devices_and_keeps_ranks_and_prompts_consistent():
-    settings = config("cluster=split", "plan.gpu_memory_gib=160")
+    settings = config("cluster=split", "plan.gpu_memory_gib=160", "reward.memory.value=by_question")
     rows = scaled(settings, shape_of(settings.model), assumed(settings))
     assert [row.devices for row in rows] == [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024]
     assert all(row.prompts % row.ranks == 0 for row in rows)
@@ -477,6 +482,6 @@ def test_too_few_devices_and_too_little_host_memory_are_mended_by_their_own_sett
 def test_host_memory_that_a_rank_lacks_is_not_blamed_on_its_device() -> None:
     said = refusal(experiment("finer_3b_bird", "plan.node_memory_gib=2"))
     assert said is not None
-    assert said.startswith("on a device of 80 GiB the run needs 26 GiB of host memory, and the machine has 2.0")
+    assert said.startswith("on a device of 80 GiB the run needs 24 GiB of host memory, and the machine has 2.0")
     assert said.endswith("none of the changes that were tried fits this machine")
     assert "micro_batch" not in said

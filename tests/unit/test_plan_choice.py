@@ -75,7 +75,8 @@ def test_the_recipes_fit_common_devices(line, gib):
     """The sizes are what cards of 80, 48, 24 and 16 GB report."""
     config = configured(f"{line} plan.gpu_memory_gib={gib}")
     change = choice(config)
-    assert set(change) <= {SHARE, TOKENS, TRANSFER, OFFLOAD}
+    makes_room_for_embedder = {"rollout.sleep"} if "finer_3b" in line and LORA in line else set()
+    assert set(change) <= {SHARE, TOKENS, TRANSFER, OFFLOAD} | makes_room_for_embedder
     plan = build(applied(config, change), shape_of(config.model), assumed(config))
     assert sum(one.demand.gpu_bytes for one in plan.places if one.devices == (0,)) <= 0.95 * gib * GIB
     assert choice(applied(config, change)) == {}
@@ -126,10 +127,10 @@ def test_the_recipe_for_large_models_fits_gaming_cards_beside_a_desktop(size, gi
 def test_a_refusal_names_the_host_memory_and_the_device_that_the_choices_need():
     job = f"{SPIDER} plan.gpu_memory_gib=45 plan.node_memory_gib=64"
     config = configured(job)
-    with pytest.raises(PlanImpossible, match="^on a device of 45 GiB the run needs 69 GiB of host memory") as told:
+    with pytest.raises(PlanImpossible, match="^on a device of 45 GiB the run needs 67 GiB of host memory") as told:
         checked_plan(config, shape_of(config.model), assumed)
     device = int(re.search(r"with this host memory it needs a device of (\d+) GiB", str(told.value))[1])
-    for name, least in (("plan.node_memory_gib", 69), ("plan.gpu_memory_gib", device)):
+    for name, least in (("plan.node_memory_gib", 67), ("plan.gpu_memory_gib", device)):
         assert [bool(choice(applied(config, {name: gib}))) for gib in (least - 1, least)] == [False, True]
 
 
@@ -202,7 +203,7 @@ def test_a_large_model_under_a_small_models_recipe_gets_a_warning(cards, caplog)
 
 
 def test_the_hours_of_a_run_include_its_evaluations():
-    config = configured(f"{SPIDER} cluster=split")
+    config = configured(f"{SPIDER} cluster=split {TRANSFER}=shared_memory")
     plan = build(config, shape_of(config.model), assumed(config))
     said = cost(config, plan, 1034)
     each_s = int(re.search(r"1,034 questions x 31 completions, ([\d,]+) s", said)[1].replace(",", ""))

@@ -49,7 +49,7 @@ def test_the_embedder_leaves_only_a_device_that_has_no_room_for_it() -> None:
         return choose(config, shape_of(config.model), assumed(config))
 
     assert EMBEDDER not in choose_for(45)
-    assert choose_for(24 + 2)[EMBEDDER] == "cpu"
+    assert choose_for(26)[EMBEDDER] == "cpu"
 
 
 def test_an_offloaded_optimizer_costs_its_copies_and_its_step() -> None:

@@ -40,12 +40,13 @@ def task(tmp_path: Path) -> SqlTask:
     return SqlTask(id="t", db_id="dogs", question="Which dogs?", gold_sqls=(GOLD,), databases=(database,))
 
 
-def test_the_example_earns_the_format_point_and_stands_before_the_question(task: SqlTask) -> None:
+def test_the_examples_earn_the_format_point_and_stand_before_the_question(task: SqlTask) -> None:
     config = reference()
     user = finer_messages(config.prompt, task, "SCHEMA")[-1]["content"]
-    schema, example, question = user.split("\n\n")
-    assert (schema, question) == ("Database Schema:\nSCHEMA", "Question: Which dogs?\nAnswer:")
-    assert format_reward(extract(example.partition("Answer: ")[2], config.reward.format), config.reward.format) == 1
+    schema, _, *examples, question = user.split("\n\n")
+    assert (schema, question.splitlines()[0]) == ("Database Schema:\nSCHEMA", "Question: Which dogs?")
+    answers = [extract(example.partition("Answer: ")[2], config.reward.format) for example in examples]
+    assert [format_reward(answer, config.reward.format) for answer in answers] == [1, 1]
 
 
 def test_without_reasoning_there_is_no_example(task: SqlTask) -> None:

@@ -110,6 +110,17 @@ def _valid_variants(config: TrainConfig) -> list[_Variant]:
 def _find(
     config: TrainConfig, variants: Sequence[_Variant], shape: ModelShape, machine: Machine
 ) -> dict[str, Any] | None:
+    """An embedder on the CPU costs more than any other change, also than completions that wait."""
+    keeping = [(change, changed) for change, changed in variants if EMBEDDER not in change]
+    found = _find_among(config, keeping, shape, machine)
+    if found is not None or len(keeping) == len(variants):
+        return found
+    return _find_among(config, [one for one in variants if EMBEDDER in one[0]], shape, machine)
+
+
+def _find_among(
+    config: TrainConfig, variants: Sequence[_Variant], shape: ModelShape, machine: Machine
+) -> dict[str, Any] | None:
     group = config.rollout.group_size
     # Completions that wait for room in the cache cost more than anything that the learner can give up.
     for together in dict.fromkeys((group, math.ceil(group / 4), 1)):
