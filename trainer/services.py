@@ -85,7 +85,7 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
         take_first = kept.take_trainer if kept else None
         learner = LearnerGroup(_learner_spec(config, folder, str(policy)), config.cluster, take_first)
         stack.push_async_callback(_close_all, learner.close, verdicts.close, rewards.close)
-        opened = asyncio.ensure_future(_start_pool(config, folder, 0 if catches_up else version, stack))
+        opened = asyncio.ensure_future(_start_pool(config, folder, version, stack, behind=catches_up))
         # An engine measures the free memory of its device when it starts.
         embeds_on_device = config.cluster.accelerator == "gpu" and count_on_device(config) > 0
         starts = (
@@ -173,21 +173,27 @@ async def _close_all(*closes: Callable[[], Awaitable[None]]) -> None:
     await asyncio.gather(*(close() for close in closes))
 
 
-def _list_workers(config: TrainConfig, folder: str, version: int) -> list[PortFactory]:
+def _list_workers(config: TrainConfig, folder: str, version: int, *, seed_offset: int = 0) -> list[PortFactory]:
     return ray_workers(
         folder,
         config.rollout,
         config.cluster,
         max_model_len=config.prompt.max_tokens + config.rollout.sampling.max_tokens,
-        seed=config.seed,
+        seed=config.seed + seed_offset,
         version=version,
         log_dir=str((Path(config.run.dir) / config.run.name / "logs").resolve()),
     )
 
 
-async def _start_pool(config: TrainConfig, folder: str, version: int, stack: AsyncExitStack) -> RolloutPool:
+async def _start_pool(
+    config: TrainConfig, folder: str, version: int, stack: AsyncExitStack, *, behind: bool = False
+) -> RolloutPool:
+    """`behind`: the folder has version 0, and `version` is published next. The engines' seeds still follow `version`,
+    or a resumed run would draw the numbers of its first steps again.
+    """
+    version, seed_offset = (0, version) if behind else (version, 0)
     length = config.prompt.max_tokens + config.rollout.sampling.max_tokens
-    workers, kept = _list_workers(config, folder, version), find_kept()
+    workers, kept = _list_workers(config, folder, version, seed_offset=seed_offset), find_kept()
     pool = RolloutPool(
         config.rollout,
         kept.lend_engines(workers) if kept else workers,
