@@ -16,9 +16,16 @@ if TYPE_CHECKING:
     from gguf import GGUFWriter
     from numpy.typing import NDArray
 
-ARCHITECTURES = ("llama", "qwen2", "qwen3")
+ARCHITECTURES = ("llama", "qwen2", "qwen3", "smollm3")
 """transformers and GGUF have the same names for them."""
 OTHERWISE = "export without --gguf, and convert the folder with llama.cpp's convert_hf_to_gguf.py"
+_INTERLEAVED = ("llama", "smollm3")
+"""See `_interleave_halves`."""
+_LLAMA3_WORDS = (
+    r"(?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\r\n\p{L}\p{N}]?\p{L}+|\p{N}{1,3}"
+    r"| ?[^\s\p{L}\p{N}]+[\r\n]*|\s*[\r\n]+|\s+(?!\S)|\s+"
+)
+"""How the tokenizer of Llama 3 and SmolLM3 splits a text."""
 
 
 class GgufRefused(QuorumError):
@@ -60,7 +67,17 @@ def read_writable_config(folder: Path) -> dict[str, Any]:
     plain = config["rope_parameters"]["rope_type"] == "default" and config["hidden_act"] == "silu"
     if not plain or config.get("use_sliding_window"):
         raise GgufRefused(f"--gguf writes no scaled RoPE, sliding window or other activation than SiLU: {OTHERWISE}")
+    if architecture == "smollm3":
+        _check_smollm3(config)
     return config
+
+
+def _check_smollm3(config: dict[str, Any]) -> None:
+    """llama.cpp knows only the published form of this architecture. Raises GgufRefused."""
+    layers = config["num_hidden_layers"]
+    rotated = [int(number % 4 != 0) for number in range(1, layers + 1)]
+    if config["no_rope_layers"][:layers] != rotated or config["attention_bias"] or config["mlp_bias"]:
+        raise GgufRefused("--gguf writes a SmolLM3 only if it has no biases and every fourth layer lacks RoPE")
 
 
 def _add_sizes(writer: "GGUFWriter", config: dict[str, Any]) -> None:
@@ -101,9 +118,7 @@ def _add_tokenizer(writer: "GGUFWriter", folder: Path, size: int, template: str 
 
 
 def _splitting_rule(described: dict[str, Any]) -> str:
-    """llama.cpp's name for the rule that splits text into words; rollout/models/convert.py reads the same. Raises
-    GgufRefused.
-    """
+    """llama.cpp's name for the rule that splits text into words. Raises GgufRefused."""
     from transformers.models.qwen2.tokenization_qwen2 import PRETOKENIZE_REGEX
 
     rule = described["pre_tokenizer"] or {}
@@ -116,7 +131,10 @@ def _splitting_rule(described: dict[str, Any]) -> str:
             return "smollm"
         if steps[0].get("pattern") == {"Regex": PRETOKENIZE_REGEX} and not steps[1].get("use_regex"):
             return "qwen2"
-    raise GgufRefused(f"--gguf writes the tokenizers of SmolLM2 and Qwen, and this model has another: {OTHERWISE}")
+        takes_whole_words = described["model"].get("ignore_merges") and not steps[1].get("use_regex")
+        if steps[0].get("pattern") == {"Regex": _LLAMA3_WORDS} and takes_whole_words:
+            return "llama-bpe"
+    raise GgufRefused(f"--gguf writes the tokenizers of SmolLM and Qwen, and this model has another: {OTHERWISE}")
 
 
 def _add_tensors(writer: "GGUFWriter", folder: Path, config: dict[str, Any], kind: str) -> None:
@@ -131,7 +149,7 @@ def _add_tensors(writer: "GGUFWriter", folder: Path, config: dict[str, Any], kin
                 if (name := names.get_name(key, try_suffixes=(".weight", ".bias"))) is None:
                     raise GgufRefused(f"--gguf has no place for the tensor {key}: {OTHERWISE}")
                 values = tensors.get_tensor(key).float().numpy()
-                if config["model_type"] == "llama" and (count := heads.get(key.split(".")[-2])):
+                if config["model_type"] in _INTERLEAVED and (count := heads.get(key.split(".")[-2])):
                     values = _interleave_halves(values, count)
                 stored = gguf.GGMLQuantizationType[_stored_kind(values.shape, kind)]
                 writer.add_tensor(name, gguf.quantize(values, stored), raw_dtype=stored)
