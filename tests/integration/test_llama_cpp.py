@@ -10,8 +10,12 @@ import httpx
 import pytest
 
 from conf.schema.learner import PretrainedModel
+from conf.schema.rollout import PromptConfig
 from operate.export.gguf import write_gguf
+from operate.export.ollama import make_chat_template
+from records.carried import Carried, write_carried
 from records.model_folder import model_folder
+from tests.tiny_smollm3 import write_tiny_smollm3
 
 pytestmark = [
     pytest.mark.integration,
@@ -43,11 +47,25 @@ def llama_server(file, log):
 
 @pytest.mark.parametrize(("kind", "nats"), [("f16", 0.05), ("q8_0", 0.5)])
 def test_llama_cpp_reads_the_same_prompt_and_chooses_the_folder_s_tokens(tmp_path, kind, nats):
+    folder = model_folder(PretrainedModel(path="HuggingFaceTB/SmolLM2-135M-Instruct"))
+    write_gguf(folder, tmp_path / "model.gguf", name="model", kind=kind)
+    compare_answers(folder, tmp_path, nats)
+
+
+def test_llama_cpp_answers_as_a_trained_smollm3_does(tmp_path):
+    folder, carried = (
+        write_tiny_smollm3(tmp_path / "model"),
+        Carried(prompt=PromptConfig(template="bare", thinking=False)),
+    )
+    write_carried(folder, carried)
+    write_gguf(folder, tmp_path / "model.gguf", name="model", kind="f16", template=make_chat_template(folder, carried))
+    compare_answers(folder, tmp_path, nats=0.05)
+
+
+def compare_answers(folder, tmp_path, nats):
     import torch
     from transformers import AutoModelForCausalLM, AutoTokenizer
 
-    folder = model_folder(PretrainedModel(path="HuggingFaceTB/SmolLM2-135M-Instruct"))
-    write_gguf(folder, tmp_path / "model.gguf", name="model", kind=kind)
     tokenizer = AutoTokenizer.from_pretrained(folder)
     model = AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float32)
     with llama_server(tmp_path / "model.gguf", tmp_path / "server.log") as address:

@@ -35,5 +35,5 @@ def test_a_long_prompt_loses_rows_before_columns(tmp_path):
 
 def test_without_rows_the_settings_are_stored_and_hashed_as_before():
     before = {"schema_format", "template", "example_values", "aggregate_rule", "thinking", "max_tokens"}
-    assert PromptConfig().model_dump(mode="json").keys() == before
+    assert PromptConfig().dump_for_names().keys() == before
     assert PromptConfig.model_validate(PromptConfig(rows=3).model_dump()).rows == 3

@@ -123,7 +123,8 @@ def test_the_shipped_adapters_are_small_credited_and_made_for_their_recipe(name,
     assert starter_file(config.model.starter).stat().st_size <= 30_000_000
     prompt = Carried.model_validate_json(about.carried).prompt
     assert prompt.selector is not None
-    assert prompt.model_copy(update={"selector": None}) == config.prompt
+    # They carry no prompt.chat_template, and fitting does not change SmolLM2's.
+    assert prompt.model_copy(update={"selector": None, "chat_template": "fitted"}) == config.prompt
 
 
 @pytest.mark.parametrize(
