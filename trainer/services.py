@@ -33,7 +33,6 @@ from trainer.learner.agreement import difference_limit
 from trainer.learner.group import LearnerGroup, LearnerPolicy
 from trainer.learner.spec import LearnerSpec
 from trainer.pace import evaluates_natively
-from trainer.plan.embedding import count_on_device
 from trainer.weights.sender import NcclOptions, WeightSender, sender_factory
 
 
@@ -87,7 +86,7 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
         stack.push_async_callback(_close_all, learner.close, verdicts.close, rewards.close)
         opened = asyncio.ensure_future(_start_pool(config, folder, version, stack, behind=catches_up))
         # An engine measures the free memory of its device when it starts.
-        embeds_on_device = config.cluster.accelerator == "gpu" and count_on_device(config) > 0
+        embeds_on_device = _embeds_on_device(config)
         starts = (
             opened,
             asyncio.ensure_future(_start_learner(learner, resumed, after=opened if config.cluster.colocate else None)),
@@ -213,6 +212,13 @@ async def _start_learner(
     await learner.start()
     if resumed is not None:
         await learner.load(resumed.folder)
+
+
+def _embeds_on_device(config: TrainConfig) -> bool:
+    memory = config.reward.memory
+    if config.cluster.accelerator != "gpu" or not memory.enabled:
+        return False
+    return memory.embedder.type == "transformers" and memory.embedder.device != "cpu"
 
 
 async def _has_failed(start: asyncio.Future[RolloutPool] | None) -> bool:

@@ -200,7 +200,7 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None, adapter: b
             text = card(run, code=code, data=data, verdicts=write_verdicts(run, hidden))
             if adapters:
                 (hidden / "config.json").unlink()
-                text = _adapt_card(text, adapters)
+                text = _adapt_card(text, adapters, hidden)
             if gguf is not None:
                 _add_gguf(run, hidden, gguf)
             for file in hidden.rglob("*"):
@@ -214,10 +214,12 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None, adapter: b
     return folder
 
 
-def _adapt_card(text: str, adapters: Adapters) -> str:
+def _adapt_card(text: str, adapters: Adapters, folder: Path) -> str:
     vllm_rank = next((rank for rank in VLLM_RANKS if rank >= adapters.rank), adapters.rank)
-    section = _load_template("adapter_card.md.j2").render(asdict(adapters), vllm_rank=vllm_rank)
-    return text.replace("library_name: transformers", "library_name: peft", 1) + "\n" + section + "\n"
+    has_template = (folder / "chat_template.jinja").is_file()
+    template = _load_template("adapter_card.md.j2")
+    section = template.render(asdict(adapters), vllm_rank=vllm_rank, has_template=has_template)
+    return text.replace("library_name: transformers", "library_name: peft", 1).rstrip() + "\n" + section + "\n"
 
 
 def _copy_policy(policy: Path, folder: Path) -> None:

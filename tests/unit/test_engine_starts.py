@@ -75,7 +75,7 @@ class Part:
 
 
 def test_whoever_interrupts_the_starts_finds_none_under_way_while_the_parts_are_closed(monkeypatch) -> None:
-    async def start_pool(*_: object) -> Part:
+    async def start_pool(*_: object, behind: bool) -> Part:
         await Part().start()
         return Part()
 
