@@ -17,6 +17,7 @@ the engine (see worker.py).
 
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -31,8 +32,11 @@ from rollout.tools.calls import BEGIN, END
 from rollout.vllm_backend import (
     build_engine,
     choose_scheduler,
+    keeps_adapters,
     prepare_engine,
     release_memory,
+    set_adapters,
+    share_weights,
     speed_up_imports,
     weights_changed,
 )
@@ -69,6 +73,8 @@ class RolloutEngine:
         self._scheduler.version = spec.version
         self._requests: dict[str, GenerationRequest] = {}
         self._session: int | None = None
+        self._folder: Path | None = folder.resolve()
+        """The folder whose weights vLLM holds unchanged."""
         self._broken = self._asleep = False
 
     @property
@@ -127,26 +133,21 @@ class RolloutEngine:
             WeightsSuperseded: the weights are gone before anything was loaded; the engine goes on with the old ones.
             WeightUpdateFailed: the weights did not arrive whole; the engine refuses to generate from then on.
         """
-        from rollout.weights.receiver import choose_update, init_payload
-
         began = time.perf_counter()
         if isinstance(handle, SharedMemoryHandle):
             SegmentReader(handle)
         self._wake()
         try:
-            if isinstance(handle, NcclHandle) and handle.session != self._session:
-                self._call("init_weight_transfer_engine", init_payload(handle, rank_offset=rank_offset))
-                self._session = handle.session
-            self._call("start_weight_update")
-            self._call(*choose_update(handle))
-            self._call("finish_weight_update")
-            weights_changed(self._engine, self._spec, list_changed(handle))
+            if isinstance(handle, SharedMemoryHandle) and keeps_adapters(self._engine, self._spec, handle):
+                self._adapt(handle)
+            else:
+                self._load(handle, rank_offset)
         except WeightUpdateFailed as error:
             self._broken = True
             raise WeightUpdateFailed(
                 f"weights of version {handle.version} were lost while being loaded: {error}"
             ) from error
-        except (RuntimeError, ValueError, KeyError, AttributeError, TypeError) as error:
+        except (RuntimeError, ValueError, KeyError, AttributeError, TypeError, OSError) as error:
             self._broken = True
             raise WeightUpdateFailed(f"weights of version {handle.version} could not be loaded: {error}") from error
         loaded = time.perf_counter()
@@ -167,6 +168,27 @@ class RolloutEngine:
             aborted=in_flight if again else 0,
             aborted_tokens=tokens if again else 0,
         )
+
+    def _load(self, handle: WeightHandle, rank_offset: int) -> None:
+        from rollout.weights.receiver import choose_update, init_payload
+
+        if isinstance(handle, NcclHandle) and handle.session != self._session:
+            self._call("init_weight_transfer_engine", init_payload(handle, rank_offset=rank_offset))
+            self._session = handle.session
+        self._folder = None
+        self._call("start_weight_update")
+        self._call(*choose_update(handle))
+        self._call("finish_weight_update")
+        weights_changed(self._engine, self._spec, list_changed(handle))
+
+    def _adapt(self, handle: SharedMemoryHandle) -> None:
+        assert handle.base is not None
+        folder = Path(handle.base.folder).resolve()
+        if self._folder != folder:
+            self._load(replace(handle, tensors=()), rank_offset=1)  # without adapters, it is the base
+            share_weights(self._engine, folder)
+            self._folder = folder
+        set_adapters(self._engine, handle)
 
     def sleep(self) -> None:
         """Moves the weights to host memory and drops the cache, until the next group or update. An engine with groups

@@ -28,6 +28,7 @@ from rollout.port import EngineSpec
 from rollout.preflight import check_memory, check_model_folder
 from rollout.scheduling import Scheduler, VllmScheduler
 from rollout.vllm_parts import adopt, check_parts, cpu_misfit, is_tested_release, part
+from rollout.weights.handle import WeightHandle, base_of
 
 GIB = 2**30
 SMALL_POLICY = 2**26
@@ -119,6 +120,10 @@ def build_engine(spec: EngineSpec, collector: Collector) -> Any:
     parallel = spec.engine.tensor_parallel_size > 1
     if parallel and spec.log_file is not None:
         os.environ.update(_workers_log_environment(spec.log_file))
+    if spec.accelerator == "cpu" and not parallel and not cpu_misfit():
+        from rollout.cpu import smollm3
+
+        smollm3.register()
     if _fuses(spec):
         from rollout.cpu import decoder
 
@@ -143,26 +148,56 @@ def prepare_engine(engine: Any, spec: EngineSpec) -> tuple[str, ...]:
     if spec.accelerator != "cpu":
         return ()
     misfit = cpu_misfit()
-    faults: Sequence[str | None] = [misfit] if misfit else _speed_up(engine, fuses=_fuses(spec))
+    faults: Sequence[str | None] = [misfit] if misfit else _speed_up(engine, spec)
     for fault in filter(None, faults):
         warn(fault)  # for commands whose engine is in their own process
     release_memory(engine, spec)
     return tuple(filter(None, (_describe_processor(spec), *faults)))
 
 
-def _speed_up(engine: Any, *, fuses: bool) -> list[str | None]:
+def _speed_up(engine: Any, spec: EngineSpec) -> list[str | None]:
     from rollout.cpu import cache, decoder, sampling
 
     engine.collective_rpc(sampling.install)
     cache.install(_cache_manager(engine))
-    return engine.collective_rpc(decoder.install) if fuses else []
+    if not _fuses(spec):
+        return []
+    faults: list[str | None] = engine.collective_rpc(decoder.install, args=(spec.engine.threads,))
+    share_weights(engine, Path(spec.model))
+    return faults
+
+
+def share_weights(engine: Any, folder: Path) -> None:
+    """For an engine that is prepared for the kernel, and has just loaded the weights of `folder`: a large model is then
+    read from the pages of its files.
+    """
+    from rollout.cpu import decoder
+
+    if any(folder.glob("model*.safetensors")):
+        engine.collective_rpc(decoder.share_weights, args=(folder,))
+
+
+def keeps_adapters(engine: Any, spec: EngineSpec, handle: WeightHandle) -> bool:
+    """Whether the engine takes this update with `set_adapters`, and need not merge it."""
+    if base_of(handle) is None or not _schedules(spec):
+        return False
+    from rollout.cpu import decoder
+
+    return all(engine.collective_rpc(decoder.takes_adapters, args=(handle,)))
+
+
+def set_adapters(engine: Any, handle: WeightHandle) -> None:
+    """The engine must have the weights below these adapters. Raises WeightUpdateFailed."""
+    from rollout.cpu import decoder
+
+    engine.collective_rpc(decoder.adapt, args=(handle,))
 
 
 def choose_scheduler(engine: Any, spec: EngineSpec, collector: Collector, stop: Sequence[int]) -> Scheduler:
     """Ours if a prepared engine has the kernel, and otherwise vLLM's. Ours knows no grammars, and always shares what
     sequences begin with.
     """
-    if _fuses(spec) and spec.engine.prefix_caching and spec.structure is None:
+    if _schedules(spec):
         from rollout.cpu import decoder, drafting, scheduler
 
         (passes,) = engine.collective_rpc(decoder.find_passes)
@@ -170,6 +205,10 @@ def choose_scheduler(engine: Any, spec: EngineSpec, collector: Collector, stop: 
             drafts = drafting.Drafting(stop) if _is_large(spec) else None
             return scheduler.BranchScheduler(passes, spec.engine, stop=stop, seed=spec.seed, drafting=drafts)
     return VllmScheduler(engine, collector, stop=stop, structure=spec.structure)
+
+
+def _schedules(spec: EngineSpec) -> bool:
+    return _fuses(spec) and spec.engine.prefix_caching and spec.structure is None
 
 
 def _is_large(spec: EngineSpec) -> bool:
@@ -182,7 +221,8 @@ def _describe_processor(spec: EngineSpec) -> str | None:
         return None
     lacks = "this processor has neither AVX512-BF16 nor AMX"
     if spec.engine.dtype == "bfloat16":
-        return f"{lacks}, so bfloat16 saves memory and costs time: dtype=auto chooses float32"
+        emulates = f"{lacks}, so bfloat16 saves memory and costs time: dtype=auto chooses float32"
+        return None if _fuses(spec) else emulates
     slower = f"{lacks}: the engines compute in float32, which is slower than bfloat16 with them"
     return slower if _is_large(spec) else None
 
@@ -216,14 +256,14 @@ def _fuses(spec: EngineSpec) -> bool:
 
 def can_fuse(config: EngineConfig, model: Path) -> bool:
     """Whether an engine on a CPU is prepared for the decoding kernel."""
-    alone = config.threads == config.tensor_parallel_size == 1
+    alone = config.tensor_parallel_size == 1
     if not (config.fused_decoding and alone and config.enforce_eager) or cpu_misfit():
         return False
     if config.dtype == "float32":
         return True
     # The kernel has no code for AMX. There, and for other models, vLLM multiplies weights that it has repacked.
     kind = check_model_folder(model).get("model_type")
-    return "AMX" not in bfloat16_instructions() and kind in ("llama", "qwen2")
+    return "AMX" not in bfloat16_instructions() and kind in ("llama", "qwen2", "smollm3")
 
 
 def engine_arguments(spec: EngineSpec) -> dict[str, Any]:

@@ -78,7 +78,7 @@ struct heads {
     float scaling;
 };
 
-/* Floats that `attend` needs. */
+/* Floats that each thread of `attend` needs. */
 static long attention_scratch(struct heads heads, const struct rows *rows)
 {
     return CHUNK * (rows->longest + 3 * heads.width + 4);
@@ -87,10 +87,9 @@ static long attention_scratch(struct heads heads, const struct rows *rows)
 /* Of panels [features, TILE] that hold a row of the batch in each column: where this one's first feature is. */
 INLINE long place(long row, long features) { return row / TILE * TILE * features + row % TILE; }
 
-/* Replaces the queries that panels [features, TILE] begin with by what they attend to. `cache` is [blocks, key heads,
-   (keys, values)]. */
-static void attend(struct heads heads, const struct rows *b, float *panels, long features, struct cache cache,
-                   float *scratch)
+/* `attend` for the key heads from `first_head` to before `end_head`. */
+static void attend_heads(struct heads heads, long first_head, long end_head, const struct rows *b, float *panels,
+                         long features, struct cache cache, float *scratch)
 {
     const long repeats = heads.queries / heads.keys, width = heads.width;
     const long at_once = repeats < CHUNK ? CHUNK / repeats : 1;
@@ -100,7 +99,7 @@ static void attend(struct heads heads, const struct rows *b, float *panels, long
     for (long g = 0; g < b->groups; g++) {
         const long *group = b->order + b->starts[g], members = b->starts[g + 1] - b->starts[g];
         const long prefix = b->shared[g] * cache.size;
-        for (long head = 0; head < heads.keys; head++) {
+        for (long head = first_head; head < end_head; head++) {
             struct cache of_head = cache;
             of_head.head += head * 2 * cache.size * width;
             for (long begin = 0; begin < members; begin += at_once) {
@@ -131,4 +130,15 @@ static void attend(struct heads heads, const struct rows *b, float *panels, long
             }
         }
     }
+}
+
+/* Replaces the queries that panels [features, TILE] begin with by what they attend to. `cache` is [blocks, key heads,
+   (keys, values)]. */
+static void attend(struct heads heads, const struct rows *b, float *panels, long features, struct cache cache,
+                   float *scratch, long threads)
+{
+#pragma omp parallel for num_threads(threads)
+    for (long part = 0; part < threads; part++)
+        attend_heads(heads, heads.keys * part / threads, heads.keys * (part + 1) / threads, b, panels, features, cache,
+                     scratch + part * attention_scratch(heads, b));
 }

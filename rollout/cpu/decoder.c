@@ -1,28 +1,21 @@
-/* The forward pass of a Qwen2 or a Llama for the new tokens of a batch, a row each, on one thread, over vLLM's weights
+/* The forward pass of a Qwen2, a Llama or a SmolLM3 for the new tokens of a batch, a row each, over vLLM's weights
    and its paged cache. The batch is held in panels of TILE of its rows, [features, TILE]: norms, rotations and products
    run over rows of the batch, weights are used as they lie, and what a panel needs stays in the cache.
 
    Compiled with BFLOAT16, weights, keys, values and the inputs of linear layers are bfloat16. Sums, the residual
-   stream, norms, softmax and logits are always float32. */
+   stream, norms, softmax and logits are always float32. Compiled with OpenMP, threads share the products and the heads of
+   keys. */
 
 #include "attention.h"
 #include "draw.h"
-#ifdef BFLOAT16
-#include "pairs.h"
-#else
-#include "halves.h"
-#endif
+#include "linear.h"
 
 const int stored_bytes = sizeof(stored);
-
-struct matrix {
-    const stored *plain;    /* [out, in] */
-    const uint32_t *strips; /* the same in half the bytes (halves.h), or NULL */
-};
 
 struct layer {
     const stored *input_norm, *qkv_bias, *post_norm;
     stored *cache; /* [blocks, key heads, (keys, values)] */
+    long rotates;  /* 0: it has no rotary embedding */
     struct matrix qkv, out, gate_up, down;
 };
 
@@ -30,7 +23,7 @@ struct model {
     const struct layer *layers;
     const stored *norm;  /* the last one */
     const float *angles; /* [positions, width]: cosines, then sines, of half a head's features */
-    long count, hidden, intermediate, block_stride, size;
+    long count, hidden, intermediate, block_stride, size, threads;
     struct heads heads;
     float epsilon;
 };
@@ -58,42 +51,6 @@ static void rms_norm(const float *x, const stored *w, long features, float epsil
         for (long f = 0; f < features; f++)
             store(to + f * TILE + t, load(x + f * TILE + t) * scale * widen(w[f]));
     }
-}
-
-/* Gives a panel x [depth, TILE] the form in which `multiply` reads it. */
-static void prepare(float *x, long depth)
-{
-#ifdef BFLOAT16
-    pair_up(x, depth);
-#endif
-}
-
-/* y += w x, of a prepared panel x [depth, TILE] and a panel y [features, TILE]. Only in the vectors of the `held`
-   columns that hold a row. */
-static void multiply(struct matrix w, long features, long depth, long held, const float *x, float *y)
-{
-#ifdef BFLOAT16
-    pair_products((const pair *)w.plain, features, depth / 2, held, (const pair *)x, y);
-#else
-    const long padded = (held + WIDE * LANES - 1) / (WIDE * LANES) * WIDE * LANES;
-    if (w.strips && 8 * held < 7 * padded) /* `products` is faster only where its vectors are nearly full */
-        return halved_products(w.strips, features, depth, held, x, y);
-#pragma GCC unroll 4
-    for (int vecs = 1; vecs <= VECS; vecs++) /* each with code of its own */
-        if (vecs == (held + LANES - 1) / LANES)
-            products(features, vecs, w.plain, depth, x, TILE, depth, y, TILE, 1);
-#endif
-}
-
-/* y = w x + bias; without a bias y += w x. It may overwrite x. */
-static void linear(struct matrix w, const stored *bias, long features, long depth, long held, float *x, float *y)
-{
-    if (bias)
-        for (long f = 0; f < features; f++)
-            for (long r = 0; r < TILE; r++)
-                y[f * TILE + r] = widen(bias[f]);
-    prepare(x, depth);
-    multiply(w, features, depth, held, x, y);
 }
 
 /* Turns each of `heads` heads of a panel [heads * width, TILE] by its columns' angles [width, TILE]. */
@@ -134,80 +91,90 @@ static void write_cache(const struct model *m, const struct step *s, const float
     }
 }
 
-/* Rows that a panel has. */
-static long held_by(const struct step *s, long panel)
+/* What a pass keeps for all panels, and for the GROUP that is being computed. */
+struct buffers {
+    float *stream, *qkv, *angles; /* all: [hidden, TILE], [projected, TILE], [width, TILE] */
+    float *normed, *gate, *spare; /* a group: [hidden, TILE], [2 intermediate, TILE]; that of an operand */
+};
+
+INLINE long count_projected(const struct model *m) { return (m->heads.queries + 2 * m->heads.keys) * m->heads.width; }
+
+/* The norm of the `rows` of the stream that begin with panel `first`. */
+static struct operand norm_rows(const struct model *m, const stored *w, const struct buffers *b, long first, long rows)
 {
-    return s->count - panel * TILE < TILE ? s->count - panel * TILE : TILE;
+    const long panel = m->hidden * TILE;
+    for (long p = 0; p * TILE < rows; p++)
+        rms_norm(b->stream + (first + p) * panel, w, m->hidden, m->epsilon, b->normed + p * panel);
+    return (struct operand){b->normed, panel, rows, b->spare};
+}
+
+/* Their queries, keys and values. */
+static void project_heads(const struct model *m, const struct layer *layer, const struct buffers *b, long first, long rows)
+{
+    const long projected = count_projected(m), width = m->heads.width;
+    float *qkv = b->qkv + first * projected * TILE;
+    for (long p = 0; p * TILE < rows; p++)
+        for (long f = 0; f < projected; f++)
+            for (long r = 0; r < TILE; r++)
+                qkv[(p * projected + f) * TILE + r] = widen(layer->qkv_bias[f]);
+    linear(&layer->qkv, projected, m->hidden, norm_rows(m, layer->input_norm, b, first, rows), qkv, m->threads);
+    for (long p = 0; layer->rotates && p * TILE < rows; p++)
+        rope(qkv + p * projected * TILE, m->heads.queries + m->heads.keys, width, b->angles + (first + p) * width * TILE);
+}
+
+/* Adds to their stream what they have attended to, and then the MLP. */
+static void finish_layer(const struct model *m, const struct layer *layer, const struct buffers *b, long first, long rows)
+{
+    const long hidden = m->hidden, intermediate = m->intermediate, projected = count_projected(m);
+    const long panels = (rows + TILE - 1) / TILE, both = 2 * intermediate * TILE;
+    float *stream = b->stream + first * hidden * TILE;
+    const struct operand attended = {b->qkv + first * projected * TILE, projected * TILE, rows, b->spare};
+    linear(&layer->out, hidden, m->heads.queries * m->heads.width, attended, stream, m->threads);
+#pragma omp parallel for num_threads(m->threads)
+    for (long half = 0; half < 2 * panels; half++)
+        memset(b->gate + half * intermediate * TILE, 0, intermediate * TILE * sizeof(float));
+    linear(&layer->gate_up, 2 * intermediate, hidden, norm_rows(m, layer->post_norm, b, first, rows), b->gate, m->threads);
+#pragma omp parallel for num_threads(m->threads) collapse(2)
+    for (long p = 0; p < panels; p++)
+        for (long f = 0; f < intermediate; f++)
+            silu_and_mul(b->gate + p * both + f * TILE, b->gate + p * both + (intermediate + f) * TILE, TILE);
+    linear(&layer->down, hidden, intermediate, (struct operand){b->gate, both, rows, b->spare}, stream, m->threads);
 }
 
 /* Returns 0, or 1 without memory. */
 int decode(const struct model *m, const struct step *s)
 {
-    const long hidden = m->hidden, intermediate = m->intermediate, width = m->heads.width, panels = (s->count + TILE - 1) / TILE;
-    const long of_query = m->heads.queries * width, projected = of_query + 2 * m->heads.keys * width;
-    const long kept = hidden + projected + width, passing = hidden + 2 * intermediate;
-    const long floats = (panels * kept + passing) * TILE + attention_scratch(m->heads, &s->rows);
-    float *all = aligned_alloc(sizeof(vec), (floats / LANES + 1) * sizeof(vec));
-    if (!all)
+    const long hidden = m->hidden, width = m->heads.width, projected = count_projected(m);
+    const long panels = (s->count + TILE - 1) / TILE, group = least(panels, GROUP);
+    const long kept = panels * (hidden + projected + width) * TILE, passing = group * (hidden + 2 * m->intermediate) * TILE;
+    const long spare = LANES * (hidden + projected + m->intermediate + LINE);
+    const long floats = kept + passing + spare + m->threads * attention_scratch(m->heads, &s->rows);
+    struct buffers b = {aligned_alloc(sizeof(vec), (floats / LANES + 1) * sizeof(vec))};
+    if (!b.stream)
         return 1;
-    float *xs = all, *qkv = xs + panels * hidden * TILE, *angles = qkv + panels * projected * TILE;
-    float *normed = angles + panels * width * TILE, *gate = normed + hidden * TILE, *scratch = gate + 2 * intermediate * TILE;
+    b.qkv = b.stream + panels * hidden * TILE, b.angles = b.qkv + panels * projected * TILE;
+    b.normed = b.stream + kept, b.gate = b.normed + group * hidden * TILE, b.spare = b.normed + passing;
     for (long c = 0; c < panels * TILE; c++) {
         const long row = c < s->count ? c : 0; /* columns of no row have the first one's inputs */
         for (long f = 0; f < hidden; f++)
-            xs[place(c, hidden) + f * TILE] = s->hidden[row * hidden + f];
+            b.stream[place(c, hidden) + f * TILE] = s->hidden[row * hidden + f];
         for (long f = 0; f < width; f++)
-            angles[place(c, width) + f * TILE] = m->angles[s->positions[row] * width + f];
+            b.angles[place(c, width) + f * TILE] = m->angles[s->positions[row] * width + f];
     }
     for (const struct layer *layer = m->layers; layer < m->layers + m->count; layer++) {
-        for (long p = 0; p < panels; p++) {
-            const float *x = xs + p * hidden * TILE;
-            float *query = qkv + p * projected * TILE;
-            const long held = held_by(s, p);
-            rms_norm(x, layer->input_norm, hidden, m->epsilon, normed);
-            linear(layer->qkv, layer->qkv_bias, projected, hidden, held, normed, query);
-            rope(query, m->heads.queries + m->heads.keys, width, angles + p * width * TILE);
-        }
-        write_cache(m, s, qkv + of_query * TILE, projected, layer->cache);
+        for (long p = 0; p < panels; p += GROUP)
+            project_heads(m, layer, &b, p, least(GROUP * TILE, s->count - p * TILE));
+        write_cache(m, s, b.qkv + m->heads.queries * width * TILE, projected, layer->cache);
         const struct cache cache = {layer->cache, m->block_stride, m->size, width};
-        attend(m->heads, &s->rows, qkv, projected, cache, scratch);
-        for (long p = 0; p < panels; p++) {
-            float *x = xs + p * hidden * TILE;
-            const long held = held_by(s, p);
-            linear(layer->out, NULL, hidden, of_query, held, qkv + p * projected * TILE, x);
-            rms_norm(x, layer->post_norm, hidden, m->epsilon, normed);
-            memset(gate, 0, 2 * intermediate * TILE * sizeof(float));
-            linear(layer->gate_up, NULL, 2 * intermediate, hidden, held, normed, gate);
-            silu_and_mul(gate, gate + intermediate * TILE, intermediate * TILE);
-            linear(layer->down, NULL, hidden, intermediate, held, gate, x);
-        }
+        attend(m->heads, &s->rows, b.qkv, projected, cache, b.spare + spare, m->threads);
+        for (long p = 0; p < panels; p += GROUP)
+            finish_layer(m, layer, &b, p, least(GROUP * TILE, s->count - p * TILE));
     }
     for (long p = 0; p < panels; p++)
-        rms_norm(xs + p * hidden * TILE, m->norm, hidden, m->epsilon, xs + p * hidden * TILE);
+        rms_norm(b.stream + p * hidden * TILE, m->norm, hidden, m->epsilon, b.stream + p * hidden * TILE);
     for (long r = 0; r < s->count; r++)
         for (long f = 0; f < hidden; f++)
-            s->hidden[r * hidden + f] = xs[place(r, hidden) + f * TILE];
-    free(all);
+            s->hidden[r * hidden + f] = b.stream[place(r, hidden) + f * TILE];
+    free(b.stream);
     return 0;
-}
-
-/* The output layer: y [count, features] = (w x)^T, for the first `count` columns of panels x [depth, TILE]. It may
-   overwrite x. */
-void project(const struct matrix *w, long features, long depth, long count, float *x, float *y)
-{
-    enum { ROWS = 96 }; /* of w, which stay in the cache for all panels */
-    for (long column = 0; column < count; column += TILE)
-        prepare(x + column * depth, depth);
-    for (long first = 0; first < features; first += ROWS) {
-        const long taken = features - first < ROWS ? features - first : ROWS;
-        const struct matrix rows = {w->plain + first * depth, w->strips ? w->strips + first * depth / 2 : NULL};
-        for (long column = 0; column < count; column += TILE) {
-            const long held = count - column < TILE ? count - column : TILE;
-            float part[ROWS * TILE] = {0};
-            multiply(rows, taken, depth, held, x + column * depth, part);
-            for (long r = 0; r < held; r++)
-                for (long f = 0; f < taken; f++)
-                    y[(column + r) * features + first + f] = part[f * TILE + r];
-        }
-    }
 }

@@ -1,4 +1,4 @@
-"""Runs the forward passes of a Qwen2 or a Llama on a CPU as one call of decoder.c.
+"""Runs the forward passes of a Qwen2, a Llama or a SmolLM3 on a CPU as one call of decoder.c.
 
 For a small policy, most of a step is overhead: forty calls for each layer through Python, vLLM's modules and torch's
 dispatcher. In addition, vLLM's attention for CPUs handles one row at a time, so it reads a prompt's keys and values
@@ -16,7 +16,8 @@ All this describes vLLM's steps. scheduler.py calls the same kernel without them
 
 import ctypes
 import re
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Mapping, Sequence
+from pathlib import Path
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -32,9 +33,13 @@ from vllm.model_executor.models.qwen2 import Qwen2DecoderLayer, Qwen2Model
 from vllm.v1.attention.backend import AttentionType
 from vllm.v1.attention.backends.cpu_attn import CPUAttentionBackendImpl
 
+from rollout.cpu import adapting, smollm3
 from rollout.cpu.kernel import CHUNK, TILE, Kernel, Layer, Matrix, Model, Rows, distinct, project
 from rollout.cpu.loading import load_kernel
 from rollout.cpu.passes import Passes
+from rollout.weights.handle import SharedMemoryHandle
+from rollout.weights.receiver import copy_tensors
+from rollout.weights.transport import SHARED_BYTES
 
 SERVED: dict[type, type] = {Qwen2Model: Qwen2DecoderLayer, LlamaModel: LlamaDecoderLayer}
 """The type of the layers in each supported model. Both types have the same parts. Subclasses are not supported, because
@@ -55,16 +60,16 @@ def keep_weights() -> None:
     _custom_ops._supports_onednn = False
 
 
-def install(worker: Any) -> str | None:
+def install(worker: Any, threads: int = 1) -> str | None:
     """Gives a worker's model the kernel, if the model is supported. Returns a sentence if it is supported and gets
     slower code all the same. An argument of vLLM's `collective_rpc`.
     """
     model: Any = getattr(worker.model_runner.model, "model", None)
     if not _serves(model):
         return None
-    library, note = load_kernel(model.norm.weight.dtype)
+    library, note = load_kernel(model.norm.weight.dtype, flags=("-fopenmp",) if threads > 1 else ())
     if library is not None:
-        _DECODERS[worker] = Decoder(library, worker.model_runner)
+        _DECODERS[worker] = Decoder(library, worker.model_runner, threads)
     return note
 
 
@@ -74,6 +79,24 @@ def reload(worker: Any, names: Sequence[str]) -> None:
         _DECODERS[worker].reload(names)
 
 
+def takes_adapters(worker: Any, handle: SharedMemoryHandle) -> bool:
+    """Whether a worker's kernel can keep the handle's adapters beside its weights. An argument of `collective_rpc`."""
+    return worker in _DECODERS and _DECODERS[worker].takes_adapters(handle)
+
+
+def adapt(worker: Any, handle: SharedMemoryHandle) -> None:
+    """Gives it these adapters. Only the kernel knows them, so every pass must come from `find_passes`. An argument of
+    `collective_rpc`. Raises WeightUpdateFailed.
+    """
+    _DECODERS[worker].adapt(copy_tensors(handle))
+
+
+def share_weights(worker: Any, folder: Path) -> None:
+    """Says that a worker has just loaded the weights of `folder`. An argument of `collective_rpc`."""
+    if worker in _DECODERS:
+        _DECODERS[worker].share_weights(folder)
+
+
 def find_passes(worker: Any) -> Passes | None:
     """A worker's kernel for a scheduler of ours, if it has one. An argument of `collective_rpc`."""
     return _DECODERS[worker].make_passes() if worker in _DECODERS else None
@@ -81,18 +104,27 @@ def find_passes(worker: Any) -> Passes | None:
 
 def _serves(model: Any) -> bool:
     kind = SERVED.get(type(model))
-    return kind is not None and all(type(layer) is kind and _serves_layer(layer) for layer in model.layers)
+    if kind is None or not all(type(layer) is kind and _serves_layer(layer) for layer in model.layers):
+        return False
+    return any(map(_rotates, model.layers))
+
+
+def _rotates(layer: Any) -> bool:
+    return not isinstance(layer.self_attn.rotary_emb, smollm3.NoRotation)
+
+
+def _serves_rotation(rotary: Any) -> bool:
+    known = type(rotary) in (RotaryEmbedding, Llama3RotaryEmbedding)
+    return known and rotary.is_neox_style and rotary.rotary_dim == rotary.head_size
 
 
 def _serves_layer(layer: Any) -> bool:
     projections, attention, mlp = layer.self_attn, layer.self_attn.attn, layer.mlp
     if isinstance(layer, Qwen2DecoderLayer) and projections.qk_norm:
         return False
-    rotary, impl = projections.rotary_emb, attention.impl
+    impl = attention.impl
     return (
-        type(rotary) in (RotaryEmbedding, Llama3RotaryEmbedding)
-        and rotary.is_neox_style
-        and rotary.rotary_dim == rotary.head_size
+        (not _rotates(layer) or _serves_rotation(projections.rotary_emb))
         and type(impl) is CPUAttentionBackendImpl
         and impl.attn_type == AttentionType.DECODER
         and (impl.alibi_slopes, impl.sinks, impl.sliding_window, impl.logits_soft_cap) == (None, None, -1, 0)
@@ -116,19 +148,21 @@ def _multiplies(weight: torch.Tensor) -> bool:
 class Decoder:
     """Runs one model through the kernel."""
 
-    def __init__(self, library: ctypes.CDLL, runner: Any) -> None:
+    def __init__(self, library: ctypes.CDLL, runner: Any, threads: int = 1) -> None:
         """Takes the place of the forward pass and of the output layer of the runner's model."""
         self._runner, self._library, model = runner, library, runner.model.model
         self._embed, self._otherwise = model.embed_input_ids, model.forward
         self._layer = model.layers[0].self_attn.attn.layer_name
         # A weight update copies into the tensors that there are: vLLM keeps their addresses, as CUDA graphs hold them.
-        self._kernel = Kernel(library, _model(model))
+        self._kernel = Kernel(library, _model(model), threads)
+        self._threads = threads
         self._head = Matrix(library, runner.model.lm_head.weight)
         self._dtype = self._head.weight.dtype
         model.forward, runner.model.lm_head.cpu_linear = self.forward, self._project
 
     def reload(self, names: Sequence[str]) -> None:
-        """Follows an update of these weights, by their names in a checkpoint."""
+        """Follows an update of these weights, by their names in a checkpoint. They replace any adapters."""
+        adapting.clear_adapters(self._kernel)
         found = [re.match(r"model\.layers\.(\d+)\.(\w+)", name) for name in names]
         for layer, part in {(int(one[1]), one[2]) for one in found if one}:
             for name in _PARTS.get(part, ()):
@@ -136,6 +170,19 @@ class Decoder:
         if any("embed_tokens" in name or "lm_head" in name for name in names):
             self._head.reload()
         self._runner.model.lm_head.cpu_linear = self._project  # an update gives the layer torch's product again
+
+    def takes_adapters(self, handle: SharedMemoryHandle) -> bool:
+        """In float32 a merge is exact and the model small, so that adapters would only slow its passes."""
+        return self._dtype == torch.bfloat16 and adapting.takes_adapters(self._kernel, handle)
+
+    def adapt(self, factors: Mapping[str, torch.Tensor]) -> None:
+        adapting.set_adapters(self._kernel, factors)
+
+    def share_weights(self, folder: Path) -> None:
+        model = self._runner.model.model
+        if self._dtype == torch.bfloat16 and sum(weight.nbytes for weight in model.parameters()) >= SHARED_BYTES:
+            adapting.share_weights(self._kernel, model.embed_tokens.weight, folder)
+            self._head.reload()
 
     def make_passes(self) -> Passes:
         model, vocabulary = self._runner.model, self._runner.model_config.get_vocab_size()
@@ -147,7 +194,7 @@ class Decoder:
 
     def _project(self, hidden: torch.Tensor, weight: torch.Tensor, bias: torch.Tensor | None) -> torch.Tensor:
         assert weight.data_ptr() == self._head.weight.data_ptr()
-        return project(self._library, hidden, self._head, bias)
+        return project(self._library, hidden, self._head, bias, self._threads)
 
     def forward(
         self,
@@ -194,7 +241,7 @@ class Decoder:
 
 
 def _model(model: Any) -> Model:
-    attention = model.layers[0].self_attn
+    attention = next(filter(_rotates, model.layers)).self_attn
     angles = attention.rotary_emb.cos_sin_cache
     return Model(
         layers=[_layer(layer) for layer in model.layers],
@@ -219,4 +266,5 @@ def _layer(layer: Any) -> Layer:
         gate_up=mlp.gate_up_proj.weight,
         down=mlp.down_proj.weight,
         cache=attention.attn.kv_cache,
+        rotates=_rotates(layer),
     )

@@ -71,3 +71,20 @@ static void halved_products(const uint32_t *strips, long features, long depth, l
             }
         }
 }
+
+enum { GROUP = 1, UNIT = 96 /* a multiple of STRIP and of BLOCK */ };
+
+/* Panels in float32 are multiplied as they are. */
+static void prepare(struct operand x, long depth) {}
+
+/* y [features, TILE] += w x, of one panel. Only in the vectors of the columns that hold a row. */
+static void multiply(struct matrix w, long features, long depth, struct operand x, float *y, long y_stride)
+{
+    const long held = x.rows, padded = (held + WIDE * LANES - 1) / (WIDE * LANES) * WIDE * LANES;
+    if (w.strips && 8 * held < 7 * padded) /* `products` is faster only where its vectors are nearly full */
+        return halved_products(w.strips, features, depth, held, x.panels, y);
+#pragma GCC unroll 4
+    for (int vecs = 1; vecs <= VECS; vecs++) /* each with code of its own */
+        if (vecs == (held + LANES - 1) / LANES)
+            products(features, vecs, w.plain, depth, x.panels, TILE, depth, y, TILE, 1);
+}

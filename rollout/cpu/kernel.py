@@ -13,6 +13,8 @@ from rollout.cpu.compiler import compile_kernel as compile_kernel
 TILE, CHUNK = 32, 32
 """Limits in the C sources: head sizes and block sizes are multiples of the first number, and a key head has at most the
 second number of query heads."""
+MOST_ADAPTERS = 3
+"""Of one matrix."""
 
 
 def _fields(**types: str) -> list[tuple[str, type]]:
@@ -21,8 +23,12 @@ def _fields(**types: str) -> list[tuple[str, type]]:
     return [(name, kinds[kind]) for kind, names in types.items() for name in names.split()]
 
 
+class _Adapter(ctypes.Structure):
+    _fields_ = _fields(pointers="left right", longs="first features rank")
+
+
 class _Matrix(ctypes.Structure):
-    _fields_ = _fields(pointers="plain strips")
+    _fields_ = [*_fields(pointers="plain strips", longs="adapted"), ("adapters", _Adapter * MOST_ADAPTERS)]
 
 
 _VECTORS = ("input_norm", "qkv_bias", "post_norm", "cache")
@@ -30,7 +36,7 @@ _MATRICES = ("qkv", "out", "gate_up", "down")
 
 
 class _Layer(ctypes.Structure):
-    _fields_ = [*_fields(pointers=" ".join(_VECTORS)), *((name, _Matrix) for name in _MATRICES)]
+    _fields_ = [*_fields(pointers=" ".join(_VECTORS), longs="rotates"), *((name, _Matrix) for name in _MATRICES)]
 
 
 class _Heads(ctypes.Structure):
@@ -39,7 +45,7 @@ class _Heads(ctypes.Structure):
 
 class _Model(ctypes.Structure):
     _fields_ = [
-        *_fields(pointers="layers norm angles", longs="count hidden intermediate block_stride size"),
+        *_fields(pointers="layers norm angles", longs="count hidden intermediate block_stride size threads"),
         ("heads", _Heads),
         *_fields(floats="epsilon"),
     ]
@@ -75,11 +81,22 @@ class Layer:
     """[H, I]."""
     cache: torch.Tensor
     """[blocks, key heads, S, 2 D]. For each block and head: the keys as [D, S], then the values as [S, D]."""
+    rotates: bool = True
+    """Whether queries and keys get the rotary embedding."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Adapter:
+    """Adds `left` [F, R] @ `right` [R, in], both float32, to the rows of a matrix from `first` on."""
+
+    left: torch.Tensor
+    right: torch.Tensor
+    first: int = 0
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Model:
-    """A Qwen2 or a Llama without its embeddings and its output layer."""
+    """A Qwen2, a Llama or a SmolLM3 without its embeddings and its output layer."""
 
     layers: Sequence[Layer]
     norm: torch.Tensor
@@ -161,12 +178,27 @@ class Matrix:
         assert weight.dtype == torch.float32 or weight.shape[1] % 2 == 0, "bfloat16 is multiplied in pairs"
         self._library, self.weight = library, weight
         self.place = _Matrix() if place is None else place
-        self.place.plain = weight.data_ptr()
         self._strips: torch.Tensor | None = None
+        self._adapters: Sequence[Adapter] = ()
         self.reload()
 
+    def adapt(self, adapters: Sequence[Adapter]) -> None:
+        """Replaces the adapters that `Kernel.decode` adds to the weights. Their rows must not overlap."""
+        assert len(adapters) <= MOST_ADAPTERS
+        for place, adapter in zip(self.place.adapters, adapters, strict=False):
+            (features, rank), depth = adapter.left.shape, self.weight.shape[1]
+            assert all(factor.is_contiguous() for factor in (adapter.left, adapter.right))
+            assert adapter.left.dtype == adapter.right.dtype == torch.float32
+            assert adapter.right.shape == (rank, depth)
+            assert adapter.first + features <= len(self.weight)
+            place.left, place.right = adapter.left.data_ptr(), adapter.right.data_ptr()
+            place.first, place.features, place.rank = adapter.first, features, rank
+        self._adapters = adapters  # the kernel has only their addresses
+        self.place.adapted = len(adapters)
+
     def reload(self) -> None:
-        """Must be called after the weights have changed."""
+        """Must be called after the weights have changed or moved."""
+        self.place.plain = self.weight.data_ptr()
         if self.weight.dtype != torch.float32:
             return
         strips = torch.empty(self.weight.numel() // 2, dtype=torch.int32) if self._strips is None else self._strips
@@ -179,7 +211,8 @@ class Matrix:
 class Kernel:
     """The forward pass of one model. It uses the tensors at their addresses at the time of construction."""
 
-    def __init__(self, library: ctypes.CDLL, model: Model) -> None:
+    def __init__(self, library: ctypes.CDLL, model: Model, threads: int = 1) -> None:
+        """`threads` has an effect on a library that was compiled with OpenMP."""
         self._decode = library.decode
         self.model = model
         dtype = stored_dtype(library)
@@ -207,6 +240,7 @@ class Kernel:
             intermediate=model.layers[0].down.shape[1],
             block_stride=cache.stride(0),
             size=self._size,
+            threads=threads,
             heads=_Heads(model.heads, key_heads, width, model.scaling),
             epsilon=model.epsilon,
         )
@@ -249,7 +283,9 @@ class Kernel:
             raise MemoryError("no memory for the forward pass of sampled tokens")
 
 
-def project(library: ctypes.CDLL, hidden: torch.Tensor, matrix: Matrix, bias: torch.Tensor | None) -> torch.Tensor:
+def project(
+    library: ctypes.CDLL, hidden: torch.Tensor, matrix: Matrix, bias: torch.Tensor | None, threads: int = 1
+) -> torch.Tensor:
     """The output layer: `hidden` [N, H], `matrix` [V, H] -> [N, V] float32. Equal rows are computed once."""
     weight = matrix.weight
     if bias is not None:
@@ -261,8 +297,10 @@ def project(library: ctypes.CDLL, hidden: torch.Tensor, matrix: Matrix, bias: to
     rows[:count] = hidden[firsts]
     panels = rows.view(-1, TILE, weight.shape[1]).transpose(1, 2).contiguous()
     logits = hidden.new_empty(count, len(weight))
-    x, y = (ctypes.c_void_p(tensor.data_ptr()) for tensor in (panels, logits))
-    library.project(ctypes.byref(matrix.place), *map(ctypes.c_long, (*weight.shape, count)), x, y)
+    spare = hidden.new_empty(TILE, weight.shape[1] + TILE)
+    sizes = map(ctypes.c_long, (*weight.shape, count))
+    buffers = (ctypes.c_void_p(tensor.data_ptr()) for tensor in (panels, spare, logits))
+    library.project(ctypes.byref(matrix.place), *sizes, *buffers, ctypes.c_long(threads))
     return logits if count == len(hidden) else logits.index_select(0, sources)
 
 
@@ -281,4 +319,4 @@ def distinct(keys: Sequence[Hashable]) -> tuple[torch.Tensor, torch.Tensor]:
 def _layer(layer: Layer, dtype: torch.dtype) -> _Layer:
     tensors = [getattr(layer, name) for name in _VECTORS]
     assert all(tensor.is_contiguous() and tensor.dtype == dtype for tensor in tensors)
-    return _Layer(*(tensor.data_ptr() for tensor in tensors))
+    return _Layer(*(tensor.data_ptr() for tensor in tensors), layer.rotates)

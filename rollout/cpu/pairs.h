@@ -1,38 +1,24 @@
 /* Products in bfloat16 with sums in float32. Two neighbours in a row of weights are one word, and AVX512-BF16 adds
    their products with two inputs in one instruction. So weights are used as they lie, and only a panel's features are
-   paired. Without the instruction the same arithmetic runs in float32, where a product of two bfloat16 is exact. */
+   paired. */
+
+#include <immintrin.h>
 
 typedef uint32_t pair __attribute__((may_alias)); /* the even feature below, the odd one above */
 
-#if defined(__AVX512BF16__) && !defined(PORTABLE)
-#include <immintrin.h>
-
 const int has_instructions = 1;
 
+enum { GROUP = 1, UNIT = BLOCK };
+
 INLINE vec add_pairs(vec sum, uvec a, uvec b) { return (vec)_mm512_dpbf16_ps((__m512)sum, (__m512bh)a, (__m512bh)b); }
-#else
-const int has_instructions = 0;
 
-INLINE vec add_pairs(vec sum, uvec a, uvec b)
-{
-    return sum + (vec)(a & 0xffff0000u) * (vec)(b & 0xffff0000u) + (vec)(a << 16) * (vec)(b << 16);
-}
-#endif
-
-/* The nearest bfloat16, in the upper half of each word. What is not a number stays so. */
-INLINE uvec round_to_upper(vec x)
-{
-    const uvec number = (uvec)(x == x);
-    return (CARRIED((uvec)x) & number & 0xffff0000u) | (~number & 0x7fc00000u);
-}
-
-/* Turns a panel x [depth, TILE] into pairs [depth / 2, TILE] at its beginning. `depth` is even. */
-static void pair_up(float *x, long depth)
+/* Turns a panel [depth, TILE] into pairs [depth / 2, TILE] at its beginning. `depth` is even. */
+static void prepare(struct operand x, long depth)
 {
     for (long d = 0; d < depth; d += 2)
         for (long t = 0; t < TILE; t += LANES) {
-            const vec even = load(x + d * TILE + t), odd = load(x + (d + 1) * TILE + t);
-            *(uvec *)(x + d / 2 * TILE + t) = round_to_upper(even) >> 16 | round_to_upper(odd);
+            const vec even = load(x.panels + d * TILE + t), odd = load(x.panels + (d + 1) * TILE + t);
+            *(uvec *)(x.panels + d / 2 * TILE + t) = round_to_upper(even) >> 16 | round_to_upper(odd);
         }
 }
 
@@ -66,11 +52,13 @@ INLINE void pair_rows(const int rows, const pair *w, long pairs, long held, cons
         pair_product(rows, 1, w, pairs, x + c, y + c);
 }
 
-/* The same for any number of features. */
-static void pair_products(const pair *w, long features, long pairs, long held, const pair *x, float *y)
+/* y [features, TILE] += w x, of one prepared panel. */
+static void multiply(struct matrix matrix, long features, long depth, struct operand x, float *y, long y_stride)
 {
+    const pair *w = (const pair *)matrix.plain;
+    const long pairs = depth / 2;
     for (; features >= BLOCK; features -= BLOCK, w += BLOCK * pairs, y += BLOCK * TILE)
-        pair_rows(BLOCK, w, pairs, held, x, y);
+        pair_rows(BLOCK, w, pairs, x.rows, (const pair *)x.panels, y);
     for (; features; features--, w += pairs, y += TILE)
-        pair_rows(1, w, pairs, held, x, y);
+        pair_rows(1, w, pairs, x.rows, (const pair *)x.panels, y);
 }

@@ -14,6 +14,7 @@ enum { BYTES = 32, BLOCK = 6 };
 typedef float vec __attribute__((vector_size(BYTES), aligned(4), may_alias));
 typedef int ivec __attribute__((vector_size(BYTES), aligned(4), may_alias));
 typedef uint32_t uvec __attribute__((vector_size(BYTES), aligned(4), may_alias));
+typedef uint32_t loose_uvec __attribute__((vector_size(BYTES), aligned(2), may_alias));
 
 enum {
     LANES = BYTES / 4,
@@ -29,6 +30,39 @@ static const float LOWEST = -3.0e38f;
 INLINE vec load(const float *from) { return *(const vec *)from; }
 INLINE void store(float *to, vec value) { *(vec *)to = value; }
 
+INLINE vec load_widened(const uint16_t *from)
+{
+    /* GCC makes one instruction of this list, and four of __builtin_convertvector. */
+#define EIGHT(at) from[at], from[at + 1], from[at + 2], from[at + 3], from[at + 4], from[at + 5], from[at + 6], from[at + 7]
+#ifdef __AVX512F__
+    return (vec)((uvec){EIGHT(0), EIGHT(8)} << 16);
+#else
+    return (vec)((uvec){EIGHT(0)} << 16);
+#endif
+}
+
+/* Keeps GCC from loading a vector again for each product that reads it. */
+#ifdef __AVX2__
+#define IN_REGISTER(vector) __asm__("" : "+v"(vector))
+#else
+#define IN_REGISTER(vector)
+#endif
+
+/* The sum of a vector's lanes, by halves. */
+INLINE float sum_lanes(vec lanes)
+{
+    typedef float eight __attribute__((vector_size(32)));
+    typedef float four __attribute__((vector_size(16)));
+#ifdef __AVX512F__
+    const union { vec whole; eight halves[2]; } wide = {lanes};
+    const union { eight whole; four halves[2]; } narrow = {wide.halves[0] + wide.halves[1]};
+#else
+    const union { eight whole; four halves[2]; } narrow = {lanes};
+#endif
+    const four sums = narrow.halves[0] + narrow.halves[1];
+    return (sums[0] + sums[2]) + (sums[1] + sums[3]);
+}
+
 /* `stored` is the type of weights, keys and values. Everything else is float32. */
 #ifdef BFLOAT16
 typedef uint16_t stored; /* the upper half of a float32 */
@@ -42,16 +76,15 @@ union word {
 
 INLINE float widen(stored value) { return (union word){.bits = (uint32_t)value << 16}.value; }
 INLINE stored narrow(float value) { return value == value ? CARRIED((union word){.value = value}.bits) >> 16 : 0x7fc0; }
-INLINE vec load_stored(const stored *from)
+
+/* The nearest bfloat16, in the upper half of each word. What is not a number stays so. */
+INLINE uvec round_to_upper(vec x)
 {
-    /* GCC makes one instruction of this list, and four of __builtin_convertvector. */
-#define EIGHT(at) from[at], from[at + 1], from[at + 2], from[at + 3], from[at + 4], from[at + 5], from[at + 6], from[at + 7]
-#ifdef __AVX512F__
-    return (vec)((uvec){EIGHT(0), EIGHT(8)} << 16);
-#else
-    return (vec)((uvec){EIGHT(0)} << 16);
-#endif
+    const uvec number = (uvec)(x == x);
+    return (CARRIED((uvec)x) & number & 0xffff0000u) | (~number & 0x7fc00000u);
 }
+
+INLINE vec load_stored(const stored *from) { return load_widened(from); }
 #else
 typedef float stored;
 

@@ -8,7 +8,8 @@ They come in a checkpoint's form, so vLLM's loaders fuse, divide and repack them
 The price: each update reads the whole model from the page cache, and on a GPU copies it to the device.
 
 vLLM's own LoRA is not used. It adds two products to every linear layer at every token, reads adapters only from a
-folder, and is not seen by the kernel of rollout/cpu.
+folder, and is not seen by the kernel of rollout/cpu. In bfloat16 that kernel takes adapters itself, and nothing is
+merged (rollout/cpu/adapting.py).
 """
 
 import json

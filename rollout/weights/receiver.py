@@ -89,6 +89,14 @@ def load_adapters(worker: Any, handle: SharedMemoryHandle) -> None:
     reader.check()
 
 
+def copy_tensors(handle: SharedMemoryHandle) -> dict[str, torch.Tensor]:
+    """The tensors of a segment in this process's own memory. Raises WeightUpdateFailed."""
+    reader = SegmentReader(handle)
+    tensors = {spec.name: _view(reader, spec).clone() for spec in handle.tensors}
+    reader.check()
+    return tensors
+
+
 def _view(reader: SegmentReader, spec: TensorSpec) -> torch.Tensor:
     """The tensor of `spec`, as a view of the segment."""
     count = 1

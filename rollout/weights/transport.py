@@ -4,6 +4,10 @@ from conf.schema.rollout import RolloutConfig
 from conf.schema.root import TrainConfig
 from conf.schema.stages import ClusterConfig
 
+SHARED_BYTES = 2**30
+"""From this size on, an engine on a CPU reads bfloat16 weights from the pages of their files, which processes share. A
+smaller model is a little faster in the engine's own large pages."""
+
 
 def transfer_backend(config: RolloutConfig, cluster: ClusterConfig) -> str:
     """The backend for whole weights: rollout.weight_transfer, with auto decided."""

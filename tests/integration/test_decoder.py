@@ -1,4 +1,4 @@
-"""The kernel for sampled tokens computes the forward pass of a Qwen2 and of a Llama; real compiler, no engine."""
+"""The kernel for sampled tokens computes the forward pass of each architecture; real compiler, no engine."""
 
 import ctypes
 import functools
@@ -7,7 +7,7 @@ import platform
 import numpy as np
 import pytest
 import torch
-from transformers import DynamicCache, LlamaConfig, LlamaModel, Qwen2Config, Qwen2Model
+from transformers import DynamicCache, LlamaConfig, LlamaModel, Qwen2Config, Qwen2Model, SmolLM3Config, SmolLM3Model
 
 from rollout.cpu.kernel import Kernel, Layer, Matrix, Model, Rows, compile_kernel, project, siblings
 from rollout.errors import EngineStartFailed
@@ -33,8 +33,12 @@ def tables(prefixes: list[list[int]], own: list[int], size: int) -> tuple[np.nda
     return np.array([(blocks + [next(new) for _ in range(most)])[:most] for blocks in prefixes], np.int32), lengths
 
 
-Policy = Qwen2Model | LlamaModel
-KINDS = {"qwen2": (Qwen2Model, Qwen2Config), "llama": (LlamaModel, LlamaConfig)}
+Policy = Qwen2Model | LlamaModel | SmolLM3Model
+KINDS = {
+    "qwen2": (Qwen2Model, Qwen2Config),
+    "llama": (LlamaModel, LlamaConfig),
+    "smollm3": (SmolLM3Model, functools.partial(SmolLM3Config, no_rope_layers=[1, 0], pad_token_id=None)),
+}
 
 
 def policy(heads: int, key_heads: int, kind: str = "qwen2", hidden: int = HIDDEN) -> Policy:
@@ -79,6 +83,7 @@ def kernels_model(model: Policy, caches: list[torch.Tensor], positions: int) -> 
                 gate_up=torch.cat([mlp.gate_proj.weight, mlp.up_proj.weight]),
                 down=mlp.down_proj.weight,
                 cache=cache,
+                rotates=bool(getattr(attention, "use_rope", True)),
             )
         )
     return Model(
@@ -124,7 +129,14 @@ def compute_exactly(
 @pytest.mark.parametrize("case", CASES)
 @pytest.mark.parametrize(
     ("kind", "heads", "key_heads", "size"),
-    [("qwen2", 2, 2, 32), ("qwen2", 16, 2, 32), ("qwen2", 6, 3, 64), ("qwen2", 32, 1, 32), ("llama", 9, 3, 32)],
+    [
+        ("qwen2", 2, 2, 32),
+        ("qwen2", 16, 2, 32),
+        ("qwen2", 6, 3, 64),
+        ("qwen2", 32, 1, 32),
+        ("llama", 9, 3, 32),
+        ("smollm3", 4, 2, 32),
+    ],
 )
 @torch.no_grad()
 def test_it_is_a_forward_pass(

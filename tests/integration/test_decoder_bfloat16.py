@@ -9,8 +9,9 @@ import pytest
 import torch
 
 from rollout.cpu import loading
+from rollout.cpu.adapting import SOURCES
 from rollout.cpu.compiler import BFLOAT16, compile_kernel
-from rollout.cpu.kernel import Kernel, Matrix, Model, Rows, project
+from rollout.cpu.kernel import Adapter, Kernel, Matrix, Model, Rows, project
 from rollout.cpu.loading import has_instructions, load_kernel
 from tests.integration.test_decoder import VOCABULARY, WIDTH, angles, kernels_model, policy
 
@@ -38,16 +39,16 @@ def emulating(folder: Path, intrinsics: str = INTRINSICS) -> list[str]:
     return ["-O0", f"-I{folder}", "-D__AVX512F__=1", "-D__AVX512BF16__=1"]
 
 
-@pytest.fixture(scope="module", params=["native", "emulated"])
+@pytest.fixture(scope="module", params=["native", "x86-64-v3", "emulated"])
 def library(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> ctypes.CDLL:
-    if request.param == "native":
-        return compile_kernel(flags=[BFLOAT16])
+    if request.param != "emulated":
+        return compile_kernel(machine=request.param, flags=[BFLOAT16, "-fopenmp"])
     emulated = compile_kernel(flags=[BFLOAT16, *emulating(tmp_path_factory.mktemp("include"))])
     assert has_instructions(emulated)
     return emulated
 
 
-@pytest.mark.parametrize("rows", [0, 1, 9, 16, 17, 32, 33, 57])
+@pytest.mark.parametrize("rows", [0, 1, 5, 9, 12, 13, 16, 17, 32, 33, 57])
 def test_inputs_are_rounded_and_sums_are_float32(library: ctypes.CDLL, rows: int) -> None:
     torch.manual_seed(0)
     hidden, weight = torch.randn(rows, HIDDEN), torch.randn(203, HIDDEN).bfloat16()
@@ -67,7 +68,7 @@ def read_prompt(library: ctypes.CDLL, model: Model, embeddings: torch.Tensor) ->
     return hidden
 
 
-@pytest.mark.parametrize("kind", ["qwen2", "llama"])
+@pytest.mark.parametrize("kind", ["qwen2", "llama", "smollm3"])
 @torch.no_grad()
 def test_it_is_nearer_to_the_exact_pass_than_torchs_bfloat16(library: ctypes.CDLL, kind: str) -> None:
     exact, text = policy(14, 2, kind, HIDDEN), torch.arange(TOKENS) * 7 % VOCABULARY
@@ -83,6 +84,41 @@ def test_it_is_nearer_to_the_exact_pass_than_torchs_bfloat16(library: ctypes.CDL
 
     model.layers[0].gate_up[0, 0] = torch.nan  # weights are read where they lie, and damage is not hidden
     assert read_prompt(library, model, exact.embed_tokens(text)).isnan().all()
+
+
+def read_at_once(
+    library: ctypes.CDLL, model: Model, embeddings: torch.Tensor, threads: int, adapters: dict
+) -> torch.Tensor:
+    kernel, hidden, places = Kernel(library, model, threads), embeddings.clone(), torch.arange(len(embeddings))
+    for (layer, matrix), own in adapters.items():
+        kernel.matrices[layer][matrix].adapt(own)
+    table = torch.arange(len(model.layers[0].cache), dtype=torch.int32).repeat(len(places), 1)
+    kernel.decode(Rows(positions=places, slots=places, table=table, lengths=(places + 1).int()), hidden)
+    return hidden
+
+
+@pytest.mark.parametrize(("tokens", "rank"), [(3, 5), (275, 50)])
+@torch.no_grad()
+def test_adapters_add_to_the_weights_and_threads_change_nothing(library: ctypes.CDLL, tokens: int, rank: int) -> None:
+    """275 tokens are more than share one reading of the weights, and their 640 query features more than stay cached."""
+    exact, halved = policy(10, 2, "smollm3", HIDDEN), policy(10, 2, "smollm3", HIDDEN).bfloat16()
+    exact.load_state_dict(halved.state_dict())
+    text = torch.arange(tokens) * 7 % VOCABULARY
+    caches = [torch.full((9, 2, 32, 2 * WIDTH), torch.nan, dtype=torch.bfloat16) for _ in exact.layers]
+    model = replace(kernels_model(halved, caches, tokens), angles=angles(exact, tokens))
+    before, adapters = exact(text[None]).last_hidden_state[0], {}
+    for number, layer in enumerate(exact.layers):
+        for matrix, modules in SOURCES.items():
+            own = adapters[number, matrix] = []
+            for weight in (layer.get_submodule(module).weight for module in modules):
+                left, right = torch.randn(len(weight), rank) / rank**0.5, 0.05 * torch.randn(rank, weight.shape[1])
+                own.append(Adapter(left=left, right=right, first=sum(len(earlier.left) for earlier in own)))
+                weight += left @ right
+    expected = exact(text[None]).last_hidden_state[0]
+    alone, shared = (read_at_once(library, model, exact.embed_tokens(text), threads, adapters) for threads in (1, 3))
+    assert torch.equal(alone, shared)
+    assert (alone - expected).abs().mean() < 0.02
+    assert (before - expected).abs().mean() > 0.2
 
 
 def test_the_code_for_avx512_bf16_compiles() -> None:

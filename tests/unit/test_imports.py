@@ -36,6 +36,7 @@ EDGES = (
     "rollout.models.convert",
     "rollout.vllm_backend",
     "rollout.weights.adapters",
+    "rollout.weights.mapped",
     "rollout.weights.merging",
     "rollout.weights.receiver",
     "rollout.worker",
