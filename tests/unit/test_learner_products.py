@@ -47,6 +47,16 @@ def test_a_product_is_exact_and_the_same_for_any_threads(rows: int, depth: int, 
     assert multiply_rows(left, matrix, turned=turned).isnan().sum(1).tolist() == [0] * (rows - 1) + [columns]
 
 
+@pytest.mark.parametrize("turned", [False, True])
+@pytest.mark.parametrize(("rows", "depth", "columns"), [(1, 32, 32), (17, 608, 160), (49, 2048, 64), (800, 64, 96)])
+def test_a_bfloat16_matrix_is_widened_exactly_by_the_kernel(rows: int, depth: int, columns: int, turned: bool) -> None:
+    left, right, plus = torch.randn(rows, depth), torch.randn(depth, columns).bfloat16(), torch.randn(rows, columns)
+    with FlopCounterMode(display=False) as by_torch:
+        found = multiply_rows(left, right.T.contiguous() if turned else right, turned=turned, plus=plus)
+    assert by_torch.get_total_flops() == 0
+    assert_near([found], [left.double() @ right.double() + plus])
+
+
 @pytest.mark.parametrize("rows", [1, 15, 16, 23, 603, 769])
 @pytest.mark.parametrize(("depth", "columns"), [(64, 800), (608, 32), (64, 40), (40, 64)])
 def test_sums_and_gradients_of_weights_are_exact_whoever_multiplies(rows: int, depth: int, columns: int) -> None:

@@ -146,6 +146,7 @@ def adapter_fault(config: PreTrainedConfig, lora: LoraConfig, *, packing: Packin
         adapted = built(deepcopy(plain.config), attention=attention_name(packing, "cpu", plain.config))
         adapted.load_state_dict(plain.state_dict())
         without_noise(adapted)
+        fuse(adapted, "cpu")
         # Whatever factor a run has, rounding is to stay small.
         add_adapters(adapted, lora.model_copy(update={"alpha": 4.0 * lora.rank}), seed=0)
         randomise_adapters(adapted)

@@ -1,6 +1,6 @@
-"""Replaces the small operations between the matrix products of a Qwen2 or a Llama by combined ones. On a CPU each
-operation costs a pass through memory, so they are C functions (kernels.py), or else have gradients by hand. On a GPU
-they are compiled kernels. There, the data kept for the backward pass also limits the micro-batch.
+"""Replaces the small operations between the matrix products of a Qwen2, a Llama or a SmolLM3 by combined ones. On a CPU
+each operation costs a pass through memory, so they are C functions (kernels.py), or else have gradients by hand. On a
+GPU they are compiled kernels. There, the data kept for the backward pass also limits the micro-batch.
 
 The parameters keep their names, and the function stays the same. Results differ from transformers' by rounding (on a
 GPU, a norm's product with its weight is rounded once, after it). Compiled operations keep only their inputs for the
@@ -19,14 +19,15 @@ from transformers import Cache
 from transformers.modeling_utils import ALL_ATTENTION_FUNCTIONS
 from transformers.models.llama.modeling_llama import LlamaAttention, LlamaMLP, LlamaRMSNorm
 from transformers.models.qwen2.modeling_qwen2 import Qwen2Attention, Qwen2MLP, Qwen2RMSNorm, apply_rotary_pos_emb
+from transformers.models.smollm3.modeling_smollm3 import SmolLM3Attention, SmolLM3MLP, SmolLM3RMSNorm
 
 from trainer.learner import kernels
 from trainer.learner.attention.tree import RotaryTreeAttention
 from trainer.learner.packing import PrefixLayout
 
-NORMS = (Qwen2RMSNorm, LlamaRMSNorm)
-ATTENTIONS = (Qwen2Attention, LlamaAttention)
-MLPS = (Qwen2MLP, LlamaMLP)
+NORMS = (Qwen2RMSNorm, LlamaRMSNorm, SmolLM3RMSNorm)
+ATTENTIONS = (Qwen2Attention, LlamaAttention, SmolLM3Attention)
+MLPS = (Qwen2MLP, LlamaMLP, SmolLM3MLP)
 LONGEST_WIDENED = 1024
 """For sequences of up to so many tokens, the C function's attention in float32 is faster than torch's in bfloat16."""
 
@@ -42,7 +43,7 @@ def compiled(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def fuse(model: nn.Module, device: str) -> None:
-    """Changes how every norm, attention and MLP of a Qwen2 or a Llama is computed on `device` ("cpu" or "cuda"). Works
+    """Changes how every norm, attention and MLP of these architectures is computed on `device` ("cpu" or "cuda"). Works
     in place, and does nothing to other models.
     """
     fused = {"cpu": ON_CPU, "cuda": ON_GPU}[device]
@@ -76,6 +77,12 @@ class MLPByHand(nn.Module):
 class AttentionByHand(nn.Module):
     sliding_window: int | None = None
     """A Llama's attention has no such attribute: it has no windows."""
+    use_rope: int = 1
+    """Only SmolLM3's attention has this attribute: 0 in its layers without a rotary embedding."""
+
+    def choose_angles(self, angles: tuple[torch.Tensor, torch.Tensor]) -> tuple[torch.Tensor, torch.Tensor]:
+        """The model's cosines and sines, or those of no rotation."""
+        return angles if self.use_rope else (torch.ones_like(angles[0]), torch.zeros_like(angles[1]))
 
     def forward(
         self,
@@ -87,6 +94,7 @@ class AttentionByHand(nn.Module):
     ) -> tuple[torch.Tensor, torch.Tensor | None]:
         """Like transformers' own, but without a cache."""
         assert past_key_values is None, "a fused policy is trained, not sampled from"
+        position_embeddings = self.choose_angles(position_embeddings)
         shape = (*hidden_states.shape[:-1], -1, self.head_dim)
         projected = (self.q_proj, self.k_proj, self.v_proj)
         query, key, value = (part(hidden_states).view(shape) for part in projected)

@@ -1,4 +1,4 @@
-"""Runs the layers of a fused Qwen2 or Llama over a prefix tree on a CPU, and leaves out work that no loss needs.
+"""Runs the layers of a fused model over a prefix tree on a CPU, and leaves out work that no loss needs.
 
 The last MLP computes only the positions that predict a token. With `LowerOutputs`, the frozen first layers compute a
 token once for all passes. Both change results only by rounding.
@@ -9,7 +9,7 @@ from itertools import takewhile
 
 import torch
 from torch import nn
-from transformers import LlamaModel, PreTrainedModel, Qwen2Model
+from transformers import LlamaModel, PreTrainedModel, Qwen2Model, SmolLM3Model
 
 from trainer.learner.attention import prefix
 from trainer.learner.blocks import add_attention, add_mlp, runs_blocks
@@ -23,7 +23,8 @@ ENTRY_BYTES = 200
 def runs_layers(model: PreTrainedModel) -> bool:
     """Whether `predict_hidden` serves the model."""
     base = model.base_model
-    fused = type(base) in (LlamaModel, Qwen2Model) and isinstance(base.layers[-1].self_attn, AttentionByHand)
+    known = type(base) in (LlamaModel, Qwen2Model, SmolLM3Model)
+    fused = known and isinstance(base.layers[-1].self_attn, AttentionByHand)
     return fused and model.config._attn_implementation == prefix.NAME
 
 

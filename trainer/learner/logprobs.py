@@ -14,7 +14,8 @@ import torch
 from transformers import PreTrainedConfig
 
 from trainer.learner.fused import compiled
-from trainer.learner.products import multiply_rows
+from trainer.learner.kernels import WIDTH
+from trainer.learner.products import multiply_rows, widens
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -110,7 +111,7 @@ class _ChunkedLogprobs(torch.autograd.Function):
         accumulate = torch.float64 if hidden.dtype == torch.float64 else torch.float32
         logp = torch.empty(len(targets), dtype=accumulate, device=hidden.device)
         entropy, highest, log_total = (torch.empty_like(logp) for _ in range(3))
-        cast = weight.to(hidden.dtype)
+        cast = _cast_weight(weight, hidden)
         # On a GPU eager operations would walk through the logits one by one.
         statistics = compiled(_statistics) if hidden.is_cuda else _statistics
         ctx.kept = None
@@ -132,7 +133,7 @@ class _ChunkedLogprobs(torch.autograd.Function):
         ctx: Any, grad_logp: torch.Tensor | None, grad_entropy: torch.Tensor | None
     ) -> tuple[torch.Tensor | None, ...]:
         hidden, weight, targets, entropy, highest, log_total = ctx.saved_tensors
-        cast = weight.to(hidden.dtype)
+        cast = _cast_weight(weight, hidden)
         grad_hidden = torch.zeros_like(hidden)
         trained = ctx.needs_input_grad[1]
         grad_weight = torch.zeros(weight.shape if trained else 0, dtype=log_total.dtype, device=weight.device)
@@ -155,6 +156,11 @@ class _ChunkedLogprobs(torch.autograd.Function):
             if trained:
                 grad_weight += grad.T @ hidden[part]
         return grad_hidden, grad_weight.to(weight.dtype) if trained else None, None, None, None
+
+
+def _cast_weight(weight: torch.Tensor, hidden: torch.Tensor) -> torch.Tensor:
+    """The weight in a format that `multiply_rows` takes without converting it for every chunk."""
+    return weight if widens(hidden, weight) and len(weight) % WIDTH == 0 else weight.to(hidden.dtype)
 
 
 def _weighted(

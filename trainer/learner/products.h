@@ -1,4 +1,4 @@
-/* Products of float32 matrices (products.py).
+/* Products in float32, whose right factor may be stored in bfloat16 (products.py).
 
    A task is some rows and SPAN columns of the result. It copies its block of the right factor into panels, which stay in
    the second cache while the rows of the left factor pass by. Meanwhile the next block arrives from memory. One thread
@@ -8,6 +8,12 @@
 #include <omp.h>
 
 enum {
+#ifdef __AVX512F__
+    TILE_ROWS = 12, /* the registers hold the sums of so many rows of a panel */
+#else
+    TILE_ROWS = BLOCK,
+#endif
+    ALWAYS_GATHERS = TILE_ROWS > 8,
     PANELS = 3,
     SPAN = PANELS * STEP,
     DEPTH = 576,     /* most rows of a block */
@@ -16,16 +22,17 @@ enum {
 };
 
 /* c [rows, columns] = a [rows, depth] b + plus. b is [depth, columns], or if `turned` its transpose. `plus` may be c,
-   or NULL. */
+   or NULL. An element of b has `b_bytes`: 4 for float32, and 2 for bfloat16. */
 struct factors {
-    const float *a, *b, *plus;
+    const float *a, *plus;
+    const char *b;
     float *c;
-    long rows, depth, columns, a_stride, b_stride, turned;
+    long rows, depth, columns, a_stride, b_stride, b_bytes, turned;
 };
 
-/* What is still to be fetched of a block: `left` floats of this row, and then whole rows. */
+/* What is still to be fetched of a block, in bytes: `left` of this row, and then whole rows. */
 struct ahead {
-    const float *row;
+    const char *row;
     long left, width, stride, rows;
 };
 
@@ -60,15 +67,44 @@ void transpose(const float *from, float *to, long rows, long columns, long threa
                 turn_square(from + at * columns + i, columns, to + i * rows + at, rows);
 }
 
-INLINE const float *find_block(const struct factors *f, long column)
+INLINE const char *find_block(const struct factors *f, long column)
 {
-    return f->b + column * (f->turned ? f->b_stride : 1);
+    return f->b + column * (f->turned ? f->b_stride : 1) * f->b_bytes;
+}
+
+/* `turn_square` for 8 rows of 16 bfloat16. Two neighbours are turned as one word, and widened afterwards. */
+INLINE void turn_narrow_square(const uint16_t *from, long from_stride, float *to, long to_stride)
+{
+    __m256 pairs[8];
+    turn_square((const float *)from, from_stride / 2, (float *)pairs, 8);
+    for (int i = 0; i < 8; i++, to += 2 * to_stride) {
+        const __m256i both = _mm256_castps_si256(pairs[i]);
+        _mm256_storeu_ps(to, _mm256_castsi256_ps(_mm256_slli_epi32(both, 16)));
+        _mm256_storeu_ps(to + to_stride, _mm256_castsi256_ps(_mm256_and_si256(both, _mm256_set1_epi32(0xffff0000u))));
+    }
+}
+
+/* `pack_block` for bfloat16. */
+static void pack_narrow_block(const struct factors *f, const uint16_t *block, long width, float *panels)
+{
+    const long depth = f->depth, stride = f->b_stride;
+    if (f->turned)
+        for (long i = 0; i < width; i += 8)
+            for (long d = 0; d < depth; d += 16)
+                turn_narrow_square(block + i * stride + d, stride, panels + (i / STEP * depth + d) * STEP + i % STEP, STEP);
+    else
+        for (long d = 0; d < depth; d++)
+            for (long i = 0; i < width; i += STEP)
+                for (int v = 0; v < STEP; v += LANES)
+                    store(panels + i * depth + d * STEP + v, load_widened(block + d * stride + i + v));
 }
 
 /* panels [width / STEP, depth, STEP] = the columns [column, column + width) of the right factor. */
 static void pack_block(const struct factors *f, long column, long width, float *panels)
 {
-    const float *block = find_block(f, column);
+    if (f->b_bytes == 2)
+        return pack_narrow_block(f, (const uint16_t *)find_block(f, column), width, panels);
+    const float *block = (const float *)find_block(f, column);
     const long depth = f->depth, stride = f->b_stride;
     if (f->turned)
         for (long i = 0; i < width; i += 8)
@@ -81,34 +117,51 @@ static void pack_block(const struct factors *f, long column, long width, float *
                     store(panels + i * depth + d * STEP + v, load(block + d * stride + i + v));
 }
 
-/* Multiplies BLOCK rows of a by one panel, for the tile at c + place, and writes the rows from `first` on. It fetches
+/* Adds to `sums` the products of one column of a with one row of a panel. */
+INLINE void add_tile_products(const float *a, long a_stride, const float *panel, vec sums[TILE_ROWS][WIDE])
+{
+    vec row[WIDE];
+    for (int v = 0; v < WIDE; v++) {
+        row[v] = load(panel + v * LANES);
+        if (LANES == LINE) /* vectors this wide outrun the processor's own fetching */
+            __builtin_prefetch(panel + 8 * STEP + v * LANES, 0, 3);
+    }
+#pragma GCC unroll 12
+    for (int r = 0; r < TILE_ROWS; r++)
+        for (int v = 0; v < WIDE; v++)
+            sums[r][v] += a[r * a_stride] * row[v];
+}
+
+/* Multiplies TILE_ROWS rows of a by one panel, for the tile at c + place, and writes the rows from `first` on. It fetches
    its share of the next rows of a, from `soon` on. Unless the inner loop is unrolled in full, GCC keeps sums in memory. */
 static __attribute__((noinline)) void multiply_tile(const struct factors *f, const float *a, const float *panel, long place,
                                                     long first, const float *soon, struct ahead *next)
 {
-    const long depth = f->depth, a_stride = f->a_stride, c_stride = f->columns;
+    /* With a constant stride, twelve rows need no registers for their addresses. */
+    const long depth = f->depth, a_stride = ALWAYS_GATHERS ? DEPTH : f->a_stride, c_stride = f->columns;
     float *c = f->c + place;
     const float *plus = f->plus ? f->plus + place : NULL;
-    vec sums[BLOCK][VECS] = {0};
-    for (int r = 0; r < BLOCK; r++)
-        __builtin_prefetch((plus ? plus : c) + r * c_stride, 0, 2);
+    vec sums[TILE_ROWS][WIDE] = {0};
+    for (int r = 0; r < TILE_ROWS; r++)
+        for (int i = 0; i < STEP; i += LINE)
+            __builtin_prefetch((plus ? plus : c) + r * c_stride + i, 0, 2);
     long d = 0;
     for (; d + LINE <= depth; d += LINE) {
         if (next->rows) {
             __builtin_prefetch(next->row + next->width - next->left, 0, 2);
-            if ((next->left -= LINE) <= 0)
+            if ((next->left -= LINE * sizeof(float)) <= 0)
                 next->row += next->stride, next->left = next->width, next->rows--;
         }
-        for (int r = 0; r < divide_up(BLOCK, PANELS); r++)
+        for (int r = 0; r < divide_up(TILE_ROWS, PANELS); r++)
             __builtin_prefetch(soon + r * a_stride + d, 0, 2);
 #pragma GCC unroll 16
         for (int i = 0; i < LINE; i++)
-            add_products(BLOCK, WIDE, a + d + i, a_stride, panel + (d + i) * STEP, sums);
+            add_tile_products(a + d + i, a_stride, panel + (d + i) * STEP, sums);
     }
     for (; d < depth; d++)
-        add_products(BLOCK, WIDE, a + d, a_stride, panel + d * STEP, sums);
-#pragma GCC unroll 8
-    for (int r = 0; r < BLOCK; r++)
+        add_tile_products(a + d, a_stride, panel + d * STEP, sums);
+#pragma GCC unroll 12
+    for (int r = 0; r < TILE_ROWS; r++)
         for (int v = 0; r >= first && v < WIDE; v++) {
             if (plus)
                 sums[r][v] += load(plus + r * c_stride + v * LANES);
@@ -122,14 +175,14 @@ static void multiply_task(const struct factors *f, long start, long end, long co
     float panels[DEPTH * SPAN] __attribute__((aligned(64)));
     const long width = smaller(SPAN, f->columns - column), later = smaller(SPAN, f->columns - column - width);
     pack_block(f, column, width, panels);
-    const long across = f->turned ? f->depth : later, down = f->turned ? later : f->depth;
-    struct ahead next = {find_block(f, column + width), across, across, f->b_stride, later ? down : 0};
-    for (long row = start; row < end; row += BLOCK) {
-        const long at = smaller(row, f->rows - BLOCK); /* the last tile reaches back into the one before */
+    const long bytes = (f->turned ? f->depth : later) * f->b_bytes, down = f->turned ? later : f->depth;
+    struct ahead next = {find_block(f, column + width), bytes, bytes, f->b_stride * f->b_bytes, later ? down : 0};
+    for (long row = start; row < end; row += TILE_ROWS) {
+        const long at = smaller(row, f->rows - TILE_ROWS); /* the last tile reaches back into the one before */
         const float *a = f->a + at * f->a_stride;
         for (long i = 0; i < width; i += STEP)
             multiply_tile(f, a, panels + i * f->depth, at * f->columns + column + i, row - at,
-                          a + (BLOCK + i / STEP * divide_up(BLOCK, PANELS)) * f->a_stride, &next);
+                          a + (TILE_ROWS + i / STEP * divide_up(TILE_ROWS, PANELS)) * f->a_stride, &next);
     }
 }
 
@@ -139,7 +192,7 @@ static void share_tasks(const struct factors *f, long threads)
 {
     const long blocks = divide_up(f->columns, SPAN), busy = divide_up(2 * threads, blocks);
     const long parts = larger(larger(busy, smaller(threads, f->rows / OWN_ROWS)), divide_up(f->rows, MOST_ROWS));
-    const long rows = divide_up(f->rows, parts * BLOCK) * BLOCK, tasks = divide_up(f->rows, rows) * blocks;
+    const long rows = divide_up(f->rows, parts * TILE_ROWS) * TILE_ROWS, tasks = divide_up(f->rows, rows) * blocks;
     long next[threads];
     for (long owner = 0; owner < threads; owner++)
         next[owner] = tasks * owner / threads;
@@ -162,19 +215,24 @@ static void gather_rows(struct factors *f, float *to, long threads)
     f->a = to, f->a_stride = DEPTH;
 }
 
-/* There are at least BLOCK rows. The columns are a multiple of STEP, and if `turned` the depth is one of 8. */
-void multiply_matrices(const float *a, const float *b, const float *plus, float *c, long rows, long depth, long columns,
-                       long turned, long threads)
+/* There are at least TILE_ROWS rows. The columns are a multiple of STEP, and if `turned` the depth is one of 16. Returns
+   0, or 1 without memory. */
+int multiply_matrices(const float *a, const char *b, const float *plus, float *c, long rows, long depth, long columns,
+                      long b_bytes, long turned, long threads)
 {
     const long each = divide_up(depth, divide_up(depth, DEPTH) * LINE) * LINE;
-    float *gathered = depth % 1024 ? NULL : aligned_alloc(64, rows * DEPTH * sizeof(float)); /* only for speed */
+    const int gathers = ALWAYS_GATHERS || depth % 1024 == 0;
+    float *gathered = gathers ? aligned_alloc(64, rows * DEPTH * sizeof(float)) : NULL;
+    if (gathers && !gathered)
+        return 1;
     for (long d = 0; d < depth; d += each) {
-        struct factors part = {.a = a + d, .b = b + d * (turned ? 1 : columns), .plus = d ? c : plus, .c = c,
-                               .rows = rows, .depth = smaller(each, depth - d), .columns = columns,
-                               .a_stride = depth, .b_stride = turned ? depth : columns, .turned = turned};
+        struct factors part = {.a = a + d, .b = b + d * (turned ? 1 : columns) * b_bytes, .plus = d ? c : plus, .c = c,
+                               .rows = rows, .depth = smaller(each, depth - d), .columns = columns, .a_stride = depth,
+                               .b_stride = turned ? depth : columns, .b_bytes = b_bytes, .turned = turned};
         if (gathered)
             gather_rows(&part, gathered, threads);
         share_tasks(&part, threads);
     }
     free(gathered);
+    return 0;
 }

@@ -1,24 +1,26 @@
-"""Products of float32 matrices as a C function (products.h), for processors with AVX2 and without AVX-512.
+"""Products in float32 as a C function (products.h): of a bfloat16 matrix on x86 processors with AVX2 or more, and of a
+float32 matrix on those without AVX-512.
 
 A pass of a few hundred tokens reads each weight from memory for little arithmetic. torch's products wait for it, and
-these fetch it while they multiply. No copy of a weight is kept, and results do not depend on the number of threads.
-Other processors, number formats and shapes get torch's products, which differ by rounding. These functions record no
-gradient: they are for forward and backward passes by hand.
+these fetch it while they multiply. No copy of a weight is kept: bfloat16 is widened a block at a time, in the cache.
+Results do not depend on the number of threads. Other processors and shapes get torch's products, which differ by
+rounding. These functions record no gradient: they are for forward and backward passes by hand.
 """
 
 from functools import cache
 
 import torch
+from torch.nn import functional
 
 from trainer.learner.kernels import WIDTH, call_kernel, serves
 
 TOKENS = range(16, 769)
-"""The passes that the kernel takes. With fewer or more tokens, torch's products are as fast."""
+"""The passes that the kernel takes in float32. With fewer or more tokens, torch's products are as fast."""
 
 
 @cache
 def beats_torch() -> bool:
-    """Whether the kernel's tiles are made for this processor."""
+    """Whether the kernel is faster for float32 matrices on this processor."""
     return torch.backends.cpu.get_cpu_capability() == "AVX2"
 
 
@@ -30,15 +32,40 @@ def _takes(rows: torch.Tensor, matrix: torch.Tensor) -> bool:
 def multiply_rows(
     rows: torch.Tensor, matrix: torch.Tensor, *, turned: bool = False, plus: torch.Tensor | None = None
 ) -> torch.Tensor:
-    """`rows` [N, D] times `matrix` [D, C], or if `turned` the transpose of [C, D], with a contiguous `plus` [N, C]."""
+    """`rows` [N, D] times `matrix` [D, C], or if `turned` the transpose of [C, D], with a contiguous `plus` [N, C].
+    The result has the format of `rows`. Raises MemoryError.
+    """
     depth, columns = matrix.shape[::-1] if turned else matrix.shape
-    if columns % WIDTH or not _takes(rows, matrix):
-        right = matrix.T if turned else matrix
-        return rows @ right if plus is None else torch.addmm(plus, rows, right)
-    out = rows.new_empty(rows.shape[0], columns)
     assert rows.shape[1] == depth
-    assert plus is None or plus.shape == out.shape
-    call_kernel("multiply_matrices", rows, matrix, plus, out, *rows.shape, columns, turned)
+    assert plus is None or plus.shape == (len(rows), columns)
+    if columns % WIDTH == 0 and widens(rows, matrix):
+        return _multiply_narrow(rows.contiguous(), matrix, turned, plus)
+    if columns % WIDTH == 0 and _takes(rows, matrix):
+        return _multiply(rows, matrix, turned, plus)
+    right = matrix.to(rows.dtype).T if turned else matrix.to(rows.dtype)
+    return rows @ right if plus is None else torch.addmm(plus, rows, right)
+
+
+def widens(rows: torch.Tensor, matrix: torch.Tensor) -> bool:
+    """Whether the kernel multiplies float32 `rows` with this matrix in bfloat16."""
+    return matrix.dtype == torch.bfloat16 and matrix.is_contiguous() and serves(rows)
+
+
+def _multiply_narrow(rows: torch.Tensor, matrix: torch.Tensor, turned: bool, plus: torch.Tensor | None) -> torch.Tensor:
+    count = len(rows)
+    if count >= TOKENS.start:
+        return _multiply(rows, matrix, turned, plus)
+    # Rows of zeros cost less than a float32 copy of the matrix.
+    padded = functional.pad(rows, (0, 0, 0, TOKENS.start - count))
+    out = _multiply(padded, matrix, turned, None)[:count]
+    return out if plus is None else out + plus
+
+
+def _multiply(rows: torch.Tensor, matrix: torch.Tensor, turned: bool, plus: torch.Tensor | None) -> torch.Tensor:
+    columns = matrix.shape[0 if turned else 1]
+    out = rows.new_empty(len(rows), columns)
+    if call_kernel("multiply_matrices", rows, matrix, plus, out, *rows.shape, columns, matrix.element_size(), turned):
+        raise MemoryError(f"out of memory for a product of {len(rows)} rows")
     return out
 
 
@@ -46,9 +73,8 @@ def multiply_columns(left: torch.Tensor, right: torch.Tensor) -> torch.Tensor:
     """The transpose of `left` [N, C] times `right` [N, D], which is the gradient of a weight."""
     if not _takes(left, right):
         return left.T @ right
-    (count, rows), (depth, columns) = left.shape, right.shape
-    assert count == depth
-    turned, out = left.new_empty(rows, depth), left.new_empty(rows, columns)
-    call_kernel("transpose", left, turned, depth, rows)
-    call_kernel("multiply_matrices", turned, right, None, out, rows, depth, columns, False)
-    return out
+    count, rows = left.shape
+    assert count == len(right)
+    turned = left.new_empty(rows, count)
+    call_kernel("transpose", left, turned, count, rows)
+    return _multiply(turned, right, False, None)

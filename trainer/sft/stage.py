@@ -169,8 +169,7 @@ def policy_for(config: TrainConfig, base: Path) -> Policy:
     learner, device = config.learner, {"cpu": "cpu", "gpu": "cuda"}[config.cluster.accelerator]
     dtype = torch.bfloat16 if config.bfloat16_base else torch.float32
     model = load_model(str(base), packing=config.sft.packing, device=device, dtype=dtype)
-    if device == "cuda" or not learner.lora.rank:
-        fuse(model, device)
+    fuse(model, device)
     if learner.lora.rank:
         add_adapters(model, learner.lora, seed=seed_of(config))
     if config.bfloat16_base:
