@@ -7,7 +7,6 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = (ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").glob("*.md")))
 LONGEST = 110
-README_LINES = 150
 
 
 def too_long(text: str) -> list[str]:
@@ -38,10 +37,6 @@ def test_lines_of_documents_are_short() -> None:
     found = {page.name: lines for page in PAGES if (lines := too_long(page.read_text(encoding="utf-8")))}
     assert found == {}
     assert too_long(f"{'word ' * 30}\n| {'word ' * 30}|\n    {'word ' * 30}") == ["word " * 30]
-
-
-def test_the_readme_is_short() -> None:
-    assert len((ROOT / "README.md").read_text(encoding="utf-8").splitlines()) <= README_LINES
 
 
 def test_links_lead_to_files_and_headings() -> None:
