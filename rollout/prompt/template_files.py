@@ -3,6 +3,7 @@
 import json
 from pathlib import Path
 
+from conf.errors import QuorumError, first_line
 from conf.output import replace_text
 from conf.schema.rollout import PromptConfig
 from rollout.prompt.fitting import fit_template, set_thinking_default
@@ -13,7 +14,18 @@ _FILE = "chat_template.jinja"
 
 
 def read_templates(folder: Path) -> dict[str, str]:
-    """The templates by name, as transformers finds them. Raises OSError, and ValueError for a damaged file."""
+    """The templates by name, as transformers finds them. Raises QuorumError."""
+    try:
+        found = _read_files(folder)
+    except (OSError, ValueError, RecursionError, AttributeError, LookupError, TypeError) as error:
+        reason = first_line(error, otherwise=type(error).__name__)
+        raise QuorumError(f"no tokenizer can be loaded from {folder}: its files are damaged ({reason})") from error
+    if not all(isinstance(name, str) and isinstance(source, str) for name, source in found.items()):
+        raise QuorumError(f"no tokenizer can be loaded from {folder}: its chat_template is no text")
+    return found
+
+
+def _read_files(folder: Path) -> dict[str, str]:
     files = {_DEFAULT: folder / _FILE} | {file.stem: file for file in (folder / OTHER_TEMPLATES).glob("*.jinja")}
     found = {name: file.read_text(encoding="utf-8") for name, file in files.items() if file.is_file()}
     config = folder / "tokenizer_config.json"
@@ -26,7 +38,7 @@ def read_templates(folder: Path) -> dict[str, str]:
 
 
 def is_changed_by_fitting(folder: Path, prompt: PromptConfig) -> bool:
-    """Whether the model's prompts differ from those of its template as it is. Raises what `read_templates` raises."""
+    """Whether the model's prompts differ from those of its template as it is. Raises QuorumError."""
     if prompt.chat_template == "original":
         return False
     return any(fit_template(source) != source for source in read_templates(folder).values())
@@ -34,13 +46,15 @@ def is_changed_by_fitting(folder: Path, prompt: PromptConfig) -> bool:
 
 def write_trained_templates(folder: Path, prompt: PromptConfig) -> None:
     """Makes the folder's templates render messages as training did, without any argument. Files are replaced, never
-    written into, since they may be links to another model's. Raises what `read_templates` raises.
+    written into, since they may be links to another model's. Raises QuorumError, OSError.
     """
     before = read_templates(folder)
     fitted = {name: fit_template(text) if prompt.chat_template == "fitted" else text for name, text in before.items()}
     after = {name: set_thinking_default(text, thinking=prompt.thinking) for name, text in fitted.items()}
     if after == before:
         return
+    if misnamed := [name for name in after if Path(name).name != name]:
+        raise QuorumError(f"the tokenizer of {folder} has a chat template whose name is a path: {misnamed[0]!r}")
     for name, source in after.items():
         file = folder / _FILE if name == _DEFAULT else folder / OTHER_TEMPLATES / f"{name}.jinja"
         file.parent.mkdir(exist_ok=True)

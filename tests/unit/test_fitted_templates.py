@@ -11,6 +11,7 @@ from transformers import AutoTokenizer
 
 from benchmarks.carriers import BenchmarkError
 from benchmarks.generation.progress import Progress, template_identity
+from conf.errors import QuorumError
 from conf.schema.rollout import PromptConfig
 from records.carried import CARRIED, Carried, read_carried, write_carried
 from rewards.carriers import SqlTask
@@ -179,6 +180,22 @@ def test_templates_in_the_tokenizers_config_are_written_too_and_no_link_is_writt
         SWITCHES,
         fit_template(SWITCHES),
     )
+
+
+@pytest.mark.parametrize(
+    "config",
+    [b"", b"\xff{", b"[]", b'{"chat_template": 3}', b'{"chat_template": [{}]}', b'{"chat_template": {"default": 3}}'],
+)
+def test_a_damaged_tokenizer_is_one_sentence(config, tmp_path):
+    (tmp_path / "tokenizer_config.json").write_bytes(config)
+    with pytest.raises(QuorumError, match="no tokenizer can be loaded from"):
+        read_templates(tmp_path)
+
+
+def test_no_template_is_written_outside_the_folder(tmp_path):
+    (tmp_path / "tokenizer_config.json").write_text(json.dumps({"chat_template": {"../../other": DATED}}))
+    with pytest.raises(QuorumError, match="whose name is a path"):
+        write_trained_templates(tmp_path, PromptConfig())
 
 
 def save_earlier_export(folder: Path) -> None:
