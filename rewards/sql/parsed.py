@@ -8,7 +8,6 @@ from sqlglot.expressions import Expr
 
 from rewards.sql import open_order, ties
 from rewards.sql.declarations import with_declarations
-from rewards.sql.dialect import Dialect
 from rewards.sql.gold_answer import TieQuery
 from rewards.sql.language import Language
 from rewards.sql.query import Token
@@ -51,8 +50,3 @@ class ParsedDialect(StandardDialect):
 
     def order_probes(self, sql: str, database: str, *, sorted_known: bool) -> tuple[str, ...]:
         return open_order.order_probes(sql, self.language, sorted_known=sorted_known)
-
-
-def name_in_sqlglot(dialect: Dialect) -> str:
-    """The dialect of sqlglot whose SQL this engine runs."""
-    return dialect.language.sqlglot if isinstance(dialect, ParsedDialect) else dialect.name

@@ -9,7 +9,8 @@ from typing import TypeVar
 
 from sqlglot import exp
 
-from rewards.sql.parsed import name_in_sqlglot
+from rewards.sql.dialect import Dialect
+from rewards.sql.parsed import ParsedDialect
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.columns import Placement, place_columns, protect_columns
 from rewards.sql.repair.conditions import is_equality, is_key_column, read_hint, sort_conditions
@@ -39,7 +40,7 @@ def rewrite_query(sql: str, facts: Facts) -> list[Draft]:
             new.sql: Draft(sql=new.sql, changes=(*draft.changes, *new.changes))
             for draft in drafts
             for select in selects_of(draft.sql, catalog)[index : index + 1]
-            for new in _rewrite_select(select, Text(sql=draft.sql, dialect=name_in_sqlglot(catalog.dialect)), facts)
+            for new in _rewrite_select(select, Text(sql=draft.sql, dialect=_name_in_sqlglot(catalog.dialect)), facts)
         }
         drafts = _take_all(rewritten.values())
     return [draft for draft in drafts if draft.changes]
@@ -58,6 +59,11 @@ def _take_all(alternatives: Iterable[T]) -> list[T]:
     if len(taken) > MAX_DRAFTS:
         raise Unmendable
     return taken
+
+
+def _name_in_sqlglot(dialect: Dialect) -> str:
+    """The dialect of sqlglot whose SQL this engine runs."""
+    return dialect.language.sqlglot if isinstance(dialect, ParsedDialect) else dialect.name
 
 
 def _rewrite_select(select: exp.Select, text: Text, facts: Facts) -> list[Draft]:
