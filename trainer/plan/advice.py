@@ -21,6 +21,7 @@ from conf.schema.root import TrainConfig
 from conf.schema.stages import ClusterConfig
 from rollout.shape import ModelShape
 from trainer.plan.build import Plan, build, sequences_held
+from trainer.plan.embedding import count_on_device
 from trainer.plan.layout import GIB, Machine, PlanImpossible
 
 LARGEST_GIB = 1024
@@ -133,6 +134,8 @@ def _levers(config: TrainConfig, shape: ModelShape, machine_of: MachineOf) -> li
         found.append(Lever(weight=2, changes=tuple({"learner.logprob_chunk_tokens": v} for v in chunks)))
         shares = _shares(config, shape, machine_of)
         found.append(Lever(weight=1, changes=tuple({"rollout.engine.gpu_memory_utilization": v} for v in shares)))
+        if count_on_device(config):
+            found.append(Lever(weight=4, changes=({"reward.memory.embedder.device": "cpu"},)))
         found += [*_more_devices(config, machine_of), Lever(weight=12, changes=_adapters(config))]
         found += _fewer_devices(config, shape, machine_of)
     else:
