@@ -52,7 +52,7 @@ def merge_once(adapter: Path, resolve: Resolve) -> Path:
             return write_once(checkpoint / MERGED, partial(_write_whole, adapter, base))
         with weights.open("rb") as opened:
             content = [hashlib.file_digest(opened, "sha256").hexdigest(), weights_digest(base)]
-        source = checkpoint and str(checkpoint.absolute())
+        source = str(checkpoint.absolute()) if checkpoint else None
         folder = find_cache("merged") / digest_of([*content, source, _digest_small_files(adapter, base)])
         return write_once(folder, partial(_write_whole, adapter, base, source=source))
 

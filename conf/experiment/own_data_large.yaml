@@ -30,13 +30,13 @@ algo:
   sampler: {type: difficulty, unseen_first: true, questions: 4, prior: 0.25, floor: 0.1}
 reward:
   format: {thinking: false}
-# ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu. bfloat16 on every processor, because engine, learner
-# and the weights on their way each hold the model.
+# ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu. bfloat16 on every processor, because a large model
+# fits only so. On a CPU, engine and learner take turns, each with both cores.
 rollout:
   workers: 1
   group_size: 8
   sampling: {temperature: 1.0, max_tokens: 512}
-  engine: {dtype: bfloat16, kv_cache_gib: 2.0}
+  engine: {dtype: bfloat16, kv_cache_gib: 2.0, threads: "${by_device:2,1}"}
   group_timeout_s: ${by_device:1500,600}
 learner:
   dtype: auto

@@ -126,8 +126,10 @@ INLINE void dot_product(const int features, const int rows, const stored *w, lon
     vec sums[DOT_FEATURES][DOT_ROWS] = {0};
     const long stride = depth + LINE, whole = count / RUN * RUN;
     for (long d = 0; d < whole; d += RUN, ahead += pace) {
-        for (int f = 0; f < features; f++)
+        for (int f = 0; f < features; f++) {
             __builtin_prefetch(ahead + f * depth * sizeof(stored), 0, 2);
+            __builtin_prefetch(w + f * depth + d + 4 * RUN, 0, 3); /* in a file, most vectors lie across two lines */
+        }
 #pragma GCC unroll 2
         for (int odd = 0; odd < 2; odd++) {
             vec weights[DOT_FEATURES];

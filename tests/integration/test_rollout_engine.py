@@ -8,12 +8,14 @@ from collections.abc import Coroutine, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeVar
+from unittest.mock import patch
 
 import psutil
 import pytest
 import torch
-from transformers import AutoModelForCausalLM, AutoTokenizer, PreTrainedModel, PreTrainedTokenizerBase
+from transformers import AutoModelForCausalLM, AutoTokenizer, PreTrainedModel, PreTrainedTokenizerBase, SmolLM3Config
 
+from conf.processor import bfloat16_instructions
 from conf.schema.learner import LoraConfig
 from conf.schema.rollout import RolloutConfig, SamplingConfig
 from conf.schema.stages import ClusterConfig
@@ -354,6 +356,76 @@ def test_adapters_give_the_log_probabilities_of_merged_weights(
             # Two processes may round the float32 product of the factors differently.
             assert by_adapters.logprobs == pytest.approx(by_weights.logprobs, abs=1e-5 if dtype == "float32" else 2e-2)
             assert pool.restarts == 0
+        finally:
+            await pool.close()
+            sender.close()
+
+    run(runner, work())
+
+
+def save_smollm3(tiny_policy: Path, folder: Path, dtype: torch.dtype) -> None:
+    """A random SmolLM3 with the tiny policy's tokenizer. Its first layer has no rotary embedding."""
+    tokenizer = AutoTokenizer.from_pretrained(tiny_policy)
+    sizes = {"hidden_size": 128, "intermediate_size": 160, "num_attention_heads": 4, "num_key_value_heads": 2}
+    tokens = {"bos_token_id": None, "eos_token_id": tokenizer.eos_token_id, "pad_token_id": None}
+    shape = SmolLM3Config(vocab_size=len(tokenizer), num_hidden_layers=2, no_rope_layers=[0, 1], **sizes, **tokens)
+    shape.initializer_range = 0.1
+    torch.manual_seed(0)
+    AutoModelForCausalLM.from_config(shape, dtype=dtype).save_pretrained(folder)
+    tokenizer.save_pretrained(folder)
+
+
+@pytest.mark.parametrize("kernel", [True, False])
+def test_smollm3_is_computed_as_transformers_does(
+    runner: asyncio.Runner, tiny_policy: Path, tmp_path: Path, kernel: bool
+) -> None:
+    save_smollm3(tiny_policy, tmp_path, torch.float32)
+
+    async def work() -> None:
+        pool = await start(tmp_path, config("float32", fused_decoding=kernel, threads=2))
+        try:
+            assert differences(load(tmp_path), await ask(pool, "sampled", n=8)).max() <= 1e-4
+            scheduler = await find_worker().apply.remote(lambda engine: type(engine._scheduler).__name__)
+            assert scheduler == ("BranchScheduler" if kernel else "VllmScheduler")
+        finally:
+            await pool.close()
+
+    run(runner, work())
+
+
+@pytest.mark.skipif("AMX" in bfloat16_instructions(), reason="there vLLM multiplies weights that it has repacked")
+def test_adapters_leave_the_weights_in_their_file(runner: asyncio.Runner, tiny_policy: Path, tmp_path: Path) -> None:
+    save_smollm3(tiny_policy, tmp_path, torch.bfloat16)
+    model, sender = load(tmp_path, torch.bfloat16), SharedMemorySender(torch.bfloat16)
+    add_adapters(model, LoraConfig(rank=4), seed=0)
+    keep_base_narrow(model, autocast=False)
+    for parameter in model.parameters():
+        if parameter.requires_grad:
+            parameter.data.normal_(std=0.02)
+
+    def share(engine: Any) -> None:
+        from rollout.cpu import decoder
+        from rollout.vllm_backend import share_weights
+
+        with patch.object(decoder, "SHARED_BYTES", 0):
+            share_weights(engine._engine, tmp_path)
+
+    def count_pages(engine: Any) -> tuple[int, int]:
+        """Bytes that the engine reads from the file, and those of which it has made its own copy."""
+        (mapped,) = (part for part in psutil.Process().memory_maps() if str(tmp_path) in part.path)
+        return mapped.rss, mapped.anonymous
+
+    async def work() -> None:
+        pool = await start(tmp_path, config("bfloat16"))
+        try:
+            await find_worker().apply.remote(share)
+            adapters = gathered_adapters(model, tmp_path, sharded=False)
+            await pool.update_weights(publish_adapters(sender, adapters, 1, model=model, folder=str(tmp_path)))
+            group = await ask(pool, "sampled", n=8)
+            assert differences(model, group).mean() <= 2e-2 < 0.1 < differences(load(tmp_path), group).mean()
+            read, copied = await find_worker().apply.remote(count_pages)
+            assert read > 0.7 * (tmp_path / "model.safetensors").stat().st_size
+            assert copied == 0
         finally:
             await pool.close()
             sender.close()

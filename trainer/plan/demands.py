@@ -12,7 +12,7 @@ from trainer.plan.embedding import EMBEDDER_WEIGHTS, count_on_device
 from trainer.plan.estimate import GIB, engine_weights, kv_bytes_per_token, learner_memory, offloaded_bytes
 from trainer.plan.inputs import learner_of, rollout_of
 from trainer.plan.layout import Demand, Machine
-from trainer.plan.transfer import count_chunks, count_sent
+from trainer.plan.transfer import count_chunks, count_sent, count_shared
 
 MORE_HOST = "take a machine with more host memory"
 EXECUTOR_MIB = {"sqlite": 14, "duckdb": 92, "postgres": 35, "mysql": 28}
@@ -38,7 +38,7 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     tensors = tuple(asdict(memory if gpu else replace(memory, buffers=0.0, update=0.0)).items())
     process = ("process", config.plan.process_gib * GIB)
     # Rank 0 gathers the policy in host memory to write it, and where its device or shared memory offers it to engines.
-    gathered = ("policy to write", _count_written(shape, learner))
+    gathered = _find_second_copy(config, shape, learner, writes=not config.checkpoint.adapters_only)
     offered = ("weights to send", count_sent(config, shape, learner.frozen))
     sending = (offered, ("chunks to send", count_chunks(config, shape)))
     device = (*tensors, ("context", config.plan.device_overhead_gib * GIB))
@@ -87,6 +87,21 @@ def _count_written(shape: ModelShape, learner: Learner) -> float:
     return float(shape.parameters * (learner.weight_bytes if learner.zero_stage else in_stage_0))
 
 
+def _find_second_copy(config: TrainConfig, shape: ModelShape, learner: Learner, *, writes: bool) -> tuple[str, float]:
+    """Host memory for whole weights that exist only for a while: the policy that is written, if `writes`, and what
+    engines load before they share it. With adapters on a CPU, these take the room of a pass, which is free then.
+    """
+    if not learner.adapter_rank:
+        return "policy to write", _count_written(shape, learner)
+    written = _count_written(shape, learner) if writes else 0.0
+    if learner.on_gpu:
+        return "policy to write", written
+    loaded = config.rollout.workers * count_shared(config, shape)
+    memory = learner_memory(shape, learner)
+    beyond = max(0.0, max(written, loaded) - memory.activations - memory.logits)
+    return "policy to write" if written >= loaded else "weights while engines start", beyond
+
+
 def count_asleep(config: TrainConfig, shape: ModelShape) -> float:
     """The weights that wait in host memory while the engines are awake."""
     return float(config.learner_sleeps * shape.parameters * learner_of(config).frozen_bytes)
@@ -108,7 +123,7 @@ def sft_demand(config: TrainConfig, shape: ModelShape) -> Demand:
     tensors = tuple(asdict(memory).items())
     process = ("process", config.plan.process_gib * GIB)
     on_device = [*tensors, ("context", config.plan.device_overhead_gib * GIB)]
-    written = ("policy to write", _count_written(shape, alone))
+    written = _find_second_copy(config, shape, alone, writes=True)
     on_host = [process, written, *offloaded] if gpu else [process, *tensors, *([written] if alone.adapter_rank else [])]
     if not gpu and alone.shared_prefix and alone.frozen[1] and (config.sft.epochs is None or config.sft.epochs > 1):
         on_host.append(("outputs of frozen layers", LOWER_OUTPUT_BYTES))
@@ -151,7 +166,8 @@ def worker_demands(config: TrainConfig, shape: ModelShape, machine: Machine) -> 
         # The kernel keeps unchanged float32 weights in half the bytes too (rollout/cpu/halves.h).
         halves = 2.0 * shape.parameters * (engine.fused_decoding and engine.dtype == "float32")
         used = min(engine.kv_cache_gib * GIB, _cached_tokens(config) * kv_bytes_per_token(shape, rollout.weight_bytes))
-        host = (process, ("weights", weights + halves), ("cache", used), (SPARE, engine.kv_cache_gib * GIB - used))
+        own = weights + halves - count_shared(config, shape)
+        host = (process, ("weights", own), ("cache", used), (SPARE, engine.kv_cache_gib * GIB - used))
         remedy = "lower rollout.engine.kv_cache_gib or rollout.workers"
     wide, width = engine.tensor_parallel_size > 1, "rollout.engine.tensor_parallel_size"
     gpus = float(engine.tensor_parallel_size) if wide else config.cluster.rollout_gpus

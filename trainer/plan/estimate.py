@@ -75,7 +75,8 @@ def learner_memory(shape: ModelShape, learner: Learner) -> LearnerMemory:
     activations = activation_bytes(shape, learner) + score_bytes(shape, learner)
     trains_head = not adapters and "embeddings" not in learner.frozen[0]
     logits = 4.0 * shape.vocabulary * (LOGIT_COPIES * chunk + shape.hidden * trains_head)
-    if stage == 0 and learner.frozen_bytes < learner.weight_bytes:  # the output layer is widened for its products
+    # On a CPU the kernel widens the output layer a block at a time.
+    if stage == 0 and learner.frozen_bytes < learner.weight_bytes and (learner.on_gpu or shape.vocabulary % 32):
         logits += 4 * shape.vocabulary * shape.hidden
     if stage == 0 and learner.on_gpu and learner.weight_bytes == 2:
         activations, logits = count_pass(shape, learner)
@@ -132,11 +133,28 @@ def activation_bytes(shape: ModelShape, learner: Learner) -> float:
     at a time is complete. Frozen first layers keep nothing, and a frozen MLP does not keep the inputs of its matrices.
     """
     attention = 2 * shape.heads * shape.head_dim + 2 * shape.kv_heads * shape.head_dim
+    if runs_adapted_blocks(shape, learner):
+        return 4.0 * learner.micro_batch_tokens * _count_in_adapted_blocks(shape, learner, attention)
     layer = 6 * shape.hidden + attention + 4 * shape.intermediate
     layer -= (shape.hidden + shape.intermediate) * ("mlp" in learner.frozen[0])
     kept = shape.layers - learner.frozen[1]
     numbers = shape.layers * shape.hidden + layer if learner.gradient_checkpointing else kept * layer
     return float(learner.micro_batch_tokens * numbers * learner.weight_bytes)
+
+
+def runs_adapted_blocks(shape: ModelShape, learner: Learner) -> bool:
+    """Whether the layers and their adapters are computed by trainer/learner/blocks.py."""
+    in_float32_on_cpu = not learner.on_gpu and learner.weight_bytes == 4 and learner.zero_stage < 3
+    return in_float32_on_cpu and learner.adapter_rank > 0 and learner.shared_prefix and shape.fused
+
+
+def _count_in_adapted_blocks(shape: ModelShape, learner: Learner, attention: int) -> int:
+    """Numbers for one token. A layer keeps the inputs of its halves, and without checkpointing its heads, gate and up.
+    The backward pass of one MLP adds its gated product and three gradients.
+    """
+    inputs, inner = 2 * shape.hidden, attention + 2 * shape.intermediate
+    complete = 1 if learner.gradient_checkpointing else shape.layers
+    return shape.layers * inputs + complete * inner + 4 * (shape.intermediate + shape.hidden)
 
 
 def score_bytes(shape: ModelShape, learner: Learner) -> float:

@@ -106,7 +106,7 @@ class _Costs:
         """
         shape, learner, (parts, first) = self.shape, self.config.learner, frozen
         trained = 0.0 if learner.lora.rank else trained_share(shape, parts)
-        backward = 1.2 if learner.lora.rank else 1.0  # with adapters, torch computes what lies between the products
+        backward = 1.2 if learner.lora.rank else 1.0  # adapters add passes through memory to the products
         passes = shape.layers * (1 + learner.gradient_checkpointing) + (shape.layers - first) * (backward + trained)
         passes -= first * (1 - 1 / epochs)
         # The backward pass computes the logits again, except those of one chunk.

@@ -14,7 +14,7 @@ from trainer.plan.estimate import generate_seconds
 from trainer.plan.inputs import card_of, device_of, load_of, rollout_of
 from trainer.plan.layout import GIB, Demand, Machine
 from trainer.plan.scaling import Scaled
-from trainer.plan.transfer import count_read, count_sent
+from trainer.plan.transfer import count_read, count_sent, keeps_adapters
 
 TRANSPORTS = {"shared_memory": "shared memory", "ipc": "CUDA IPC", "nccl": "NCCL"}
 SLOW_EMBEDDING = 0.25
@@ -52,6 +52,8 @@ def transport(config: TrainConfig, shape: ModelShape) -> str:
     if backend == "shared_memory" and config.cluster.address is not None:
         way += ", and by TCP to other machines"
     sent = f"{count_sent(config, shape, config.learner.kept) / GIB:.2f} GiB"
+    if keeps_adapters(config, shape):
+        return f"an update: {sent} of adapters by {way}; each engine keeps them beside its weights"
     if sends_adapters(config):
         read = f"{count_read(config, shape) / GIB:.2f} GiB"
         return f"an update: {sent} of adapters by {way}; each engine merges them into {read} from the model's files"

@@ -1,8 +1,9 @@
 """The memory that weights need on their way to the engines, and while an engine sleeps. Pure maths, bytes."""
 
+from conf.processor import bfloat16_instructions
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
-from rollout.weights.transport import choose_transport, sends_adapters
+from rollout.weights.transport import SHARED_BYTES, choose_transport, sends_adapters
 from trainer.weights.sender import BUFFER_BYTES, BUFFERS
 
 BYTES = {"bfloat16": 2, "float32": 4}
@@ -15,11 +16,32 @@ def count_sent(config: TrainConfig, shape: ModelShape, frozen: tuple[tuple[str, 
     return float((shape.parameters - shape.frozen_parameters(*frozen)) * BYTES[config.rollout.engine.dtype])
 
 
+def keeps_adapters(config: TrainConfig, shape: ModelShape) -> bool:
+    """Whether the engines' kernel takes the adapters beside its weights (rollout/cpu/adapting.py). The processors of a
+    cluster are unknown.
+    """
+    engine, cluster = config.rollout.engine, config.cluster
+    on_this_cpu = cluster.accelerator == "cpu" and cluster.address is None
+    has_kernel = engine.fused_decoding and engine.enforce_eager and engine.tensor_parallel_size == 1 and shape.fused
+    in_bfloat16 = engine.dtype == "bfloat16" and "AMX" not in bfloat16_instructions()
+    return sends_adapters(config) and on_this_cpu and has_kernel and engine.prefix_caching and in_bfloat16
+
+
+def count_shared(config: TrainConfig, shape: ModelShape) -> float:
+    """The weights that an engine reads from the same pages as the learner: all but those of queries, keys and values,
+    which a file does not have side by side.
+    """
+    if not keeps_adapters(config, shape) or config.learner.zero_stage or 2 * shape.parameters < SHARED_BYTES:
+        return 0.0
+    projected = (shape.heads + 2 * shape.kv_heads) * shape.head_dim
+    return 2.0 * (shape.parameters - shape.layers * projected * shape.hidden)
+
+
 def count_read(config: TrainConfig, shape: ModelShape) -> float:
     """What an engine reads from the model's folder in each update, to merge adapters into it. It is in no demand: the
     system gives up its page cache when memory is short, and a few merged matrices fit where a step has its activations.
     """
-    if not sends_adapters(config):
+    if not sends_adapters(config) or keeps_adapters(config, shape):
         return 0.0
     return float(shape.parameters * BYTES[config.rollout.engine.dtype])
 

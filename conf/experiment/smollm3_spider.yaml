@@ -1,0 +1,39 @@
+# @package _global_
+# GRPO on Spider for SmolLM3-3B, on two CPU cores or with cluster=single_gpu. It starts from the instruct model, asks for
+# no reasoning, and imitates no gold query. Ten databases of the training set are held out; score the benchmark's own
+# questions at the end, by `quorum bench spider` (docs/three_billion.md).
+defaults:
+  - override /data: spider
+  - override /model: smollm3_3b
+  - override /prompt: finer
+  - override /reward: binary
+run: {name: smollm3_spider}
+data: {heldout_databases: 10}
+prompt: {schema_format: compact, example_values: 0, thinking: false, max_tokens: 768}
+# A schema costs as much as a group's completions, so the questions of a step share one.
+algo: {sampler: {type: by_database, questions: 4}}
+reward:
+  format: {thinking: false}
+# ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu. On a CPU, engine and learner take turns, each with
+# both cores, and read one copy of the bfloat16 weights.
+rollout:
+  workers: 1
+  group_size: 8
+  sampling: {temperature: 1.0, max_tokens: 128}
+  engine: {dtype: bfloat16, kv_cache_gib: 1.0, threads: "${by_device:2,1}"}
+  group_timeout_s: ${by_device:1500,600}
+learner:
+  dtype: auto
+  threads: 2
+  lora: {rank: 8}
+  micro_batch_tokens: ${one_sequence_or:1280}
+  logprob_chunk_tokens: 256
+  # Constant, so that a run can be continued with more steps.
+  learning_rate: 5.0e-5
+  warmup_steps: 2
+pipeline:
+  steps: 64
+  prompts_per_step: 4
+  stall_timeout_s: ${by_device:3600,900}
+evaluation: {every: 16, tasks: 120, n: 0}
+checkpoint: {every: 1, keep: 2, adapters_only: true}
