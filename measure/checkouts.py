@@ -3,6 +3,9 @@
 Both run their own `experiment=smollm2_spider` from the same model, in turn and with this Python. For `all_weights`,
 this code freezes nothing. The first step of a training is not counted, because it pays for what is done once. Memory is
 the peak of all processes of a run.
+
+`--measures adapters` is for a model of billions of weights, and is not among the default ones. Both train adapters of
+rank 8 on bfloat16 weights, with one group of 8 completions a step, which is what fits into 24 GiB with older code.
 """
 
 import argparse
@@ -24,8 +27,19 @@ from records.files import read_rows
 from records.run_folder import METRICS
 
 TIMEOUT_S = 7200.0
+RECIPE = ("experiment=smollm2_spider", "data.train_file=train_rows.json")
 VARIANTS = {"all_weights": ("learner.frozen=[]", "learner.learning_rate=4.0e-6")}
 """Further settings of GRPO. Each is compared with the other checkout's plain recipe."""
+ADAPTERS = (
+    *("experiment=own_data_large", "data=spider", "data.train_file=train_rows.json", "data.train_size=64"),
+    *("prompt.schema_format=compact", "prompt.example_values=0", "prompt.linking=none", "prompt.max_tokens=500"),
+    *("rollout.sampling.max_tokens=80", "rollout.engine.kv_cache_gib=0.5", "learner.lora.rank=8"),
+    *("pipeline.prompts_per_step=1", "pipeline.probe=false", "algo.unsolved=compare", "algo.drop_zero_variance=false"),
+    *("sft.enabled=false", "evaluation=none", "evaluation.every=0", "evaluation.patience=null"),
+    *("evaluation.before=false", "evaluation.after=false"),
+    *("checkpoint.every=0", "checkpoint.last=false", "checkpoint.best=false"),
+)
+"""Every group is trained, so that both sides do the same work whatever they sample."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -51,16 +65,23 @@ class Side:
         if run_process(command, name=self.folder.name, log=log, timeout_s=TIMEOUT_S, environment=variables):
             raise RunFailed(f"{self.folder.name} failed: see {log}")
 
-    def train(self, module: str, *settings: str) -> list[dict[str, float]]:
+    def train(self, module: str, *settings: str, recipe: Sequence[str] = RECIPE) -> list[dict[str, float]]:
         """The rows of metrics of a run of the recipe."""
         place = (f"run.dir={quoted(str(self.folder.parent))}", f"run.name={self.folder.name}")
-        self.run(module, "experiment=smollm2_spider", "data.train_file=train_rows.json", *place, *settings)
+        self.run(module, *recipe, *place, *settings)
         return list(read_rows(self.folder / METRICS))
 
 
 def grpo(side: Side, more: Sequence[str] = ()) -> Speed:
     alone = ("sft.enabled=false", "evaluation.before=false", "evaluation.after=false", "checkpoint.every=0")
-    rows = side.train("trainer", *alone, f"pipeline.steps={side.given.steps + 1}", *more)
+    return _rate_of_steps(side.train("trainer", *alone, f"pipeline.steps={side.given.steps + 1}", *more))
+
+
+def adapters(side: Side) -> Speed:
+    return _rate_of_steps(side.train("trainer", f"pipeline.steps={side.given.steps + 1}", recipe=ADAPTERS))
+
+
+def _rate_of_steps(rows: Sequence[dict[str, float]]) -> Speed:
     counted = [row for row in rows if row["step"] > 1 and "perf/step_s" in row]
     completions, seconds = (sum(row[f"perf/{name}"] for row in counted) for name in ("completions", "step_s"))
     return Speed(per_second=completions / seconds, peak_gib=_peak(rows))
@@ -102,6 +123,7 @@ MEASURES: dict[str, Callable[[Side], Speed]] = {
     **{name: partial(grpo, more=settings) for name, settings in VARIANTS.items()},
     "sft": sft,
     "candidates": candidates,
+    "adapters": adapters,
 }
 
 
@@ -128,8 +150,12 @@ def table(found: dict[str, dict[str, list[Speed]]]) -> list[str]:
         other, this = (statistics.median(one.per_second for one in sides[label]) for label in ("other", "this"))
         peaks = (max((one.peak_gib or 0.0 for one in sides[label]), default=0.0) for label in ("other", "this"))
         shown = (f"{peak:.1f}" if peak else "-" for peak in peaks)
-        rows.append((name, f"{other:.2f}", f"{this:.2f}", f"{this / other:.2f}", *shown))
+        rows.append((name, _show_rate(other), _show_rate(this), f"{this / other:.2f}", *shown))
     return aligned(rows)
+
+
+def _show_rate(per_second: float) -> str:
+    return f"{per_second:.2f}" if per_second >= 1 else f"{per_second:.3f}"
 
 
 def _arguments() -> argparse.Namespace:
@@ -141,7 +167,9 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--model", type=folder, required=True, help="the folder of a model after the recipe's SFT")
     parser.add_argument("--data", type=folder, required=True, help="Spider, with the files of `quorum data spider`")
     parser.add_argument("--output", type=folder, required=True, help="a new folder for the runs and speeds.json")
-    parser.add_argument("--measures", nargs="+", choices=MEASURES, default=list(MEASURES))
+    parser.add_argument(
+        "--measures", nargs="+", choices=MEASURES, default=[name for name in MEASURES if name != "adapters"]
+    )
     parser.add_argument("--steps", type=int, default=8, help="counted steps of a training (default: 8)")
     parser.add_argument("--questions", type=int, default=48, help="questions of the benchmark (default: 48)")
     parser.add_argument("--rounds", type=int, default=1)

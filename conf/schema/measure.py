@@ -79,7 +79,7 @@ class ThroughputConfig(Section):
     against: Literal["trl"] | None = None
     """The trainer to compare with; null: measure this trainer alone."""
     workload: Annotated[
-        Literal["short", "long", "both", "spider", "sft", "agent", "one_database", "finer_small"],
+        Literal["short", "long", "both", "spider", "sft", "agent", "one_database", "finer_small", "smollm3_spider"],
         Needs(".weights=trained"),
     ] = "both"
     """The questions and sizes. short: the demo's questions, 32 prompts x 16 completions. long: prompts of 600 tokens,
@@ -88,11 +88,17 @@ class ThroughputConfig(Section):
     agent: 2 prompts x 8 episodes, compared with TRL's tool loop. The model's chat template must know tools.
     one_database: the step of experiment=one_database, with the policy and the questions of `data_root`.
     finer_small: the step of experiment=finer_small with every completion trained, from the SFT stage and with the
-    questions of the run in `data_root`."""
+    questions of the run in `data_root`. smollm3_spider: the step of that experiment, with adapters on both sides and
+    the questions of `data_root`."""
     data_root: Annotated[
         PathText | None,
         Needs(
-            ".workload=spider", ".workload=sft", ".workload=agent", ".workload=one_database", ".workload=finer_small"
+            ".workload=spider",
+            ".workload=sft",
+            ".workload=agent",
+            ".workload=one_database",
+            ".workload=finer_small",
+            ".workload=smollm3_spider",
         ),
     ] = None
     """Folder of Spider in its published layout. For workload=agent, a folder of `quorum data twins`. For
@@ -108,8 +114,8 @@ class ThroughputConfig(Section):
     learning: Annotated[LearningConfig, DEMO_QUESTIONS] = LearningConfig()
     trl: Annotated[PeerConfig, Needs(".against=trl")] = PeerConfig()
     model: ModelConfig
-    """The shape of the policy. With weights=random it may be any published one. For workload=spider, sft and agent this
-    is the model itself."""
+    """The shape of the policy. With weights=random it may be any published one. For workload=spider, smollm3_spider,
+    sft and agent this is the model itself."""
     policy: PathText | None = None
     """Folder of a fine-tuned policy (null: the quickstart's policy for `seed`, which is trained if it is not in the
     cache). With weights=random only its tokenizer is used."""
@@ -143,13 +149,14 @@ class ThroughputConfig(Section):
             raise ValueError("workload=one_database needs a trained project or its run: give data_root=DIR")
         if self.workload == "finer_small" and self.data_root is None:
             raise ValueError("workload=finer_small needs a run of experiment=finer_small: give data_root=RUN")
-        if self.workload in ("spider", "sft", "agent"):
+        if self.workload in ("spider", "sft", "agent", "smollm3_spider"):
             if self.data_root is None:
                 asked = "the questions of `quorum data twins`" if self.workload == "agent" else "Spider's questions"
                 raise ValueError(f"workload={self.workload} asks {asked}: give data_root=DIR")
             if self.policy is None and self.model.type == "tiny":
+                model = "smollm3_3b" if self.workload == "smollm3_spider" else "smollm2_135m"
                 raise ValueError(
-                    f"workload={self.workload} needs a pretrained model: give model=smollm2_135m or policy=FOLDER"
+                    f"workload={self.workload} needs a pretrained model: give model={model} or policy=FOLDER"
                 )
         return self
 

@@ -65,9 +65,12 @@ def generation_flops(shape: ModelShape, groups: Sequence[GroupLengths]) -> int:
     return sum(group_forward_flops(shape, group.prompt, group.completions) for group in groups)
 
 
-def training_flops(shape: ModelShape, groups: Sequence[GroupLengths]) -> int:
-    """Operations of one forward and one backward pass over the distinct completions."""
-    return 3 * sum(group_forward_flops(shape, group.prompt, group.distinct) for group in groups)
+def training_flops(shape: ModelShape, groups: Sequence[GroupLengths], *, adapters: bool = False) -> int:
+    """Operations of one forward and one backward pass over the distinct completions. Weights below adapters need no
+    gradient, which halves the backward pass.
+    """
+    passes = 2 if adapters else 3
+    return passes * sum(group_forward_flops(shape, group.prompt, group.distinct) for group in groups)
 
 
 def utilisation(shape: ModelShape, *, tokens: float, seconds: float, peak: float) -> float:
@@ -78,13 +81,19 @@ def utilisation(shape: ModelShape, *, tokens: float, seconds: float, peak: float
 
 
 def peak_shares(
-    shape: ModelShape, frozen: tuple[tuple[str, ...], int], *, tokens: float, seconds: Mapping[str, float], peak: float
+    shape: ModelShape,
+    frozen: tuple[tuple[str, ...], int],
+    *,
+    tokens: float,
+    seconds: Mapping[str, float],
+    peak: float,
+    adapters: bool = False,
 ) -> dict[str, float]:
     """The shares of `peak` FLOP/s that the stages "generate" and "train" reach in a step whose prefix trees have
     `tokens`. Only the linear layers count, and of a frozen one only the products that are computed: a lower bound.
     """
     parts, first = frozen
     layer = 2 * layer_products(shape) * tokens
-    backward = (shape.layers - first) * (1 + trained_share(shape, parts))
+    backward = (shape.layers - first) * (1 if adapters else 1 + trained_share(shape, parts))
     passes = {"generate": shape.layers, "train": shape.layers + backward}
     return {stage: count * layer / (seconds[stage] * peak) for stage, count in passes.items() if seconds[stage]}

@@ -2,6 +2,7 @@
 
 import json
 import sys
+from collections.abc import Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
@@ -9,7 +10,7 @@ from typing import Any
 from conf.load import load
 from conf.schema.measure import ThroughputConfig
 from conf.schema.root import TrainConfig
-from measure.throughput.arithmetic import generation_flops, peak_shares, training_flops
+from measure.throughput.arithmetic import GroupLengths, generation_flops, peak_shares, training_flops
 from measure.throughput.blocks import (
     STAGES,
     TAIL,
@@ -64,12 +65,15 @@ def compare(workload: Workload, config: ThroughputConfig, folder: Path) -> dict[
         for name, of in blocks.items()
     }
     shape = from_config(json.loads((workload.policy / "config.json").read_text(encoding="utf-8")))
-    floor = _floor(shape, last, step=config.warmup_steps + config.steps + TAIL, peak=max(peaks), found=found)
+    adapters, last_step = learner.lora.rank > 0, config.warmup_steps + config.steps + TAIL
+    floor = _floor(shape, recorded_lengths(last, step=last_step), adapters=adapters, peak=max(peaks), found=found)
     result = _result(workload, found, floor) | {"trl_completion_s_by_micro_batch": timed}
     ours = [step for block in blocks["synchronous"] for step in block.measured(config.warmup_steps, config.steps)]
     seconds = {stage: sum(step.seconds[stage] for step in ours) for stage in STAGES}
     tokens = sum(step.tokens_forwarded for step in ours)
-    result["share_of_peak"] = peak_shares(shape, learner.kept, tokens=tokens, seconds=seconds, peak=max(peaks))
+    result["share_of_peak"] = peak_shares(
+        shape, learner.kept, tokens=tokens, seconds=seconds, peak=max(peaks), adapters=adapters
+    )
     if config.weights == "random":
         for name in workload.variants:
             measured = [step for block in blocks[name] for step in block.measured(config.warmup_steps, config.steps)]
@@ -108,10 +112,11 @@ def _result(workload: Workload, found: dict[str, Figures], floor: dict[str, floa
     }
 
 
-def _floor(shape: ModelShape, run: Path, *, step: int, peak: float, found: dict[str, Figures]) -> dict[str, float]:
+def _floor(
+    shape: ModelShape, groups: Sequence[GroupLengths], *, adapters: bool, peak: float, found: dict[str, Figures]
+) -> dict[str, float]:
     """The time of one step at the machine's peak speed, and how many times longer both trainers need."""
-    groups = recorded_lengths(run, step=step)
-    generation, training = generation_flops(shape, groups), training_flops(shape, groups)
+    generation, training = generation_flops(shape, groups), training_flops(shape, groups, adapters=adapters)
     seconds = (generation + training) / peak
     return {
         "generation_gflop": generation / 1e9,

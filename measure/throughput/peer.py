@@ -16,6 +16,7 @@ from unittest.mock import patch
 
 import torch
 from datasets import Dataset
+from peft import LoraConfig
 from transformers import AutoModelForCausalLM, AutoTokenizer, PreTrainedModel, TrainerCallback
 from trl import GRPOConfig, GRPOTrainer
 
@@ -169,6 +170,12 @@ def peer_model(config: TrainConfig, folder: str) -> PreTrainedModel:
     return model
 
 
+def peer_adapters(config: TrainConfig) -> LoraConfig | None:
+    """TRL's `peft_config`: the learner's adapters, if it has any."""
+    lora = config.learner.lora
+    return LoraConfig(r=lora.rank, lora_alpha=lora.alpha, target_modules="all-linear") if lora.rank else None
+
+
 def main(arguments: Sequence[str]) -> int:
     spec = json.loads(Path(arguments[0]).read_text(encoding="utf-8"))
     config = load(TrainConfig, "train", spec["settings"])
@@ -188,6 +195,7 @@ def main(arguments: Sequence[str]) -> int:
         with Path(spec["output"]).open("w", encoding="utf-8") as file:
             trainer = TimedTrainer(
                 model=peer_model(config, spec["policy"]),
+                peft_config=peer_adapters(config),
                 processing_class=tokenizer,
                 args=GRPOConfig(**grpo_options(config, spec)),
                 train_dataset=Dataset.from_dict({"prompt": asked, "place": list(range(len(texts)))}),

@@ -20,7 +20,7 @@ from trl import GRPOConfig, GRPOTrainer
 
 from conf.load import load
 from conf.schema.root import TrainConfig
-from measure.throughput.peer import Tally, TimedTrainer, peer_model
+from measure.throughput.peer import Tally, TimedTrainer, peer_adapters, peer_model
 from measure.throughput.peer_options import grpo_options
 
 LEAST_COMPLETIONS = 4
@@ -120,6 +120,7 @@ def main(arguments: Sequence[str]) -> int:
     torch.set_num_threads(spec["threads"])
     trainer = TimedTrainer(
         model=peer_model(config, spec["policy"]),
+        peft_config=peer_adapters(config),
         processing_class=AutoTokenizer.from_pretrained(spec["policy"], trust_remote_code=False),
         args=GRPOConfig(**grpo_options(config, spec | {"micro_batch": 1})),
         train_dataset=Dataset.from_dict({"prompt": ["not read"]}),

@@ -5,6 +5,7 @@
   ever end a completion. So this shows only speed: no answer earns anything, and groups that teach nothing must be kept
 * device: the same with a policy of any published shape and the sizes in `measure`
 * spider: real questions for a pretrained policy, as in experiment=smollm2_spider
+* smollm3_spider: the step of that experiment, with adapters on both sides. TRL gets float32 weights on a CPU
 * one_database: the step of experiment=one_database, with the policy, questions and prompts of a trained project
 * finer_small: the step of experiment=finer_small, with its KL term, its rewards and every completion trained. Policy,
   questions and prompts are those with which a run of it began GRPO
@@ -38,7 +39,7 @@ _RANKS = ("learner.ranks=2", "learner.threads=1")
 DEVICES = {
     # As the quickstart trains its own policy, which is a folder here.
     "cpu": ("cluster=local", "rollout.sampling.max_tokens=64", "learner.learning_rate=3.0e-4"),
-    "gpu": ("cluster=single_gpu", "learner=finer", "rollout=finer"),
+    "gpu": ("cluster=single_gpu", "learner=finer", "learner.schedule=constant", "rollout=finer"),
 }
 QUICKSTART_PROMPT = 192
 LONG_PROMPT = 600
@@ -51,6 +52,7 @@ MICRO_BATCH = {
     "long": 32,
     "device": 16,
     "spider": 4,
+    "smollm3_spider": 1,
     "sft": 8,
     "agent": 2,
     "one_database": 16,
@@ -80,7 +82,7 @@ def two_cores(workload: str, variant: Variant) -> tuple[str, ...]:
     """
     if workload in ("one_database", "finer_small"):
         return () if variant.endswith("one_step_ahead") else ("rollout.workers=2", "learner.threads=2")
-    if workload in ("spider", "agent"):
+    if workload in ("spider", "smollm3_spider", "agent"):
         return ()
     engines = 1 if workload != "short" and variant.endswith("one_step_ahead") else 2
     return (f"rollout.workers={engines}", *_RANKS)
@@ -89,6 +91,7 @@ def two_cores(workload: str, variant: Variant) -> tuple[str, ...]:
 def make_workload(name: str, config: ThroughputConfig, folder: Path) -> Workload:
     """Makes or finds the workload's policy and data. Raises RunFailed."""
     real = {"spider": _spider, "agent": _agent, "one_database": _one_database, "finer_small": _finer_small}
+    real["smollm3_spider"] = _smollm3_spider
     workload = {"short": _short, "long": _long, "device": _device, **real}[name](config, folder)
     # The recorded lengths of an episode lack what its tools have answered.
     tunes = config.trl.micro_batch is None and name != "agent"
@@ -169,6 +172,24 @@ def _spider(config: ThroughputConfig, folder: Path) -> Workload:
             "learner.warmup_steps=0",
         ),
         micro_batch=config.trl.micro_batch or MICRO_BATCH["spider"],
+        variants=("synchronous", *config.variants),
+    )
+
+
+def _smollm3_spider(config: ThroughputConfig, folder: Path) -> Workload:
+    assert config.data_root is not None, "the schema asks for it"
+    policy = pretrained(config)
+    return Workload(
+        name="smollm3_spider",
+        policy=policy,
+        settings=(
+            "experiment=smollm3_spider",
+            "cluster=single_gpu" if config.device == "gpu" else "cluster=local",
+            f"data.root={quoted(config.data_root)}",
+            *_training_alone(policy),
+            "learner.warmup_steps=0",
+        ),
+        micro_batch=config.trl.micro_batch or MICRO_BATCH["smollm3_spider"],
         variants=("synchronous", *config.variants),
     )
 

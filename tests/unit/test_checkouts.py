@@ -5,7 +5,9 @@ from argparse import Namespace
 
 import pytest
 
+from conf.load import load
 from conf.processes import ROOT
+from conf.schema.root import TrainConfig
 from measure import checkouts
 
 
@@ -27,6 +29,14 @@ def test_the_sides_take_turns_and_the_first_step_is_not_counted(tmp_path, monkey
     lines = checkouts.table(checkouts.compare(given))
     assert started == [("grpo-other-0", False), ("grpo-this-0", False), ("all_weights-this-0", True)]
     assert lines[1].split() == ["grpo", "8.00", "32.00", "4.00", "8.0", "2.0"]
+
+
+def test_adapters_are_measured_on_one_trained_group_a_step(tmp_path):
+    config = load(TrainConfig, "train", [*checkouts.ADAPTERS, "data.root=spider", f"model.path={tmp_path}"])
+    assert (config.learner.lora.rank, config.rollout.engine.dtype) == (8, "bfloat16")
+    assert (config.pipeline.prompts_per_step, config.rollout.group_size) == (1, 8)
+    assert not config.algo.drops_equal_groups
+    assert not config.sft.enabled
 
 
 def test_a_missing_input_is_named_before_anything_runs(tmp_path, monkeypatch, capsys):

@@ -214,6 +214,20 @@ def test_every_variant_is_a_valid_configuration(workload, variant):
     assert config.pipeline.max_staleness == variant.endswith("one_step_ahead")
 
 
+def test_both_trainers_get_the_adapters_of_the_3b_experiment(tmp_path, monkeypatch):
+    from measure.throughput.peer import peer_adapters
+
+    monkeypatch.setattr("measure.throughput.workloads.pretrained", lambda config: tmp_path)
+    given = ["against=trl", "workload=smollm3_spider", "model=smollm3_3b", "data_root=spider"]
+    workload = make_workload("smollm3_spider", load(ThroughputConfig, "throughput", given), tmp_path)
+    train = load(TrainConfig, "train", [*workload.settings, *VARIANTS["synchronous"]])
+    adapters = peer_adapters(train)
+    assert (adapters.r, adapters.lora_alpha, adapters.target_modules) == (8, 32, "all-linear")
+    options = grpo_options(train, {"micro_batch": 2, "generation": "transformers", "output": "x.jsonl", "steps": 2})
+    assert (options["num_generations"], options["gradient_accumulation_steps"]) == (8, 16)
+    assert workload.tunes_micro_batch
+
+
 def test_wrong_settings_are_refused():
     with pytest.raises(ConfigError, match="give against=trl, or weights=random"):
         load(ThroughputConfig, "throughput", [])

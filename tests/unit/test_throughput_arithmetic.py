@@ -69,4 +69,5 @@ def test_shares_of_the_peak_count_only_the_products_that_are_computed():
     # A layer has 120 numbers in its matrices: 240 operations for a token.
     given = {"tokens": 10, "seconds": {"generate": 1.0, "train": 2.0}, "peak": 48000.0}
     assert peak_shares(SHAPE, ((), 0), **given) == pytest.approx({"generate": 0.1, "train": 0.15})
+    assert peak_shares(SHAPE, ((), 0), **given, adapters=True)["train"] == pytest.approx(0.1)
     assert peak_shares(SHAPE, (("embeddings",), 1), **given)["train"] == pytest.approx(0.1)
