@@ -46,7 +46,7 @@ def add_random_adapters(model):
             parameter.data = 0.05 * torch.randn(parameter.shape)
 
 
-def make_models(folder, kind):
+def make_models(folder, kind, *, autocast=False):
     """The learner's model with adapters, and the plain one below them."""
     torch.manual_seed(0)
     plain = AutoModelForCausalLM.from_config(CONFIGS[kind]).bfloat16()
@@ -54,7 +54,7 @@ def make_models(folder, kind):
     model = load_model(str(folder), packing="shared_prefix", device="cpu", dtype=torch.bfloat16)
     fuse(model, "cpu")
     add_random_adapters(model)
-    keep_base_narrow(model, autocast=False)
+    keep_base_narrow(model, autocast=autocast)
     return model, AutoModelForCausalLM.from_pretrained(folder, dtype=torch.float64)
 
 
@@ -87,6 +87,19 @@ def test_log_probabilities_and_gradients_are_exact(tmp_path, kind, checkpointing
         reference = WithoutAdapters(policy)(BATCH)[0]
         torch.testing.assert_close(reference.double(), compute_plainly(base), rtol=0, atol=1e-5)
     assert (reference - found).abs().mean() > 0.05
+
+
+def test_under_autocast_the_fused_modules_give_nearly_the_same_gradient(tmp_path):
+    """As on processors with instructions for bfloat16."""
+    model, exact = make_models(tmp_path, "smollm3", autocast=True)
+    add_random_adapters(exact)
+    with torch.autocast("cpu", dtype=torch.bfloat16):
+        found = Policy(model, temperature=1.0, chunk=8).train()(BATCH)[0]
+    expected = compute_plainly(exact.double())
+    assert 0 < (found - expected).abs().mean() < 0.02
+    gradient = torch.cat([part.flatten() for part in list_gradients(model, found)])
+    wanted = torch.cat([part.flatten() for part in list_gradients(exact, expected)])
+    assert (gradient - wanted).norm() / wanted.norm() < 0.05
 
 
 @pytest.mark.parametrize(("checkpointing", "numbers"), [(False, 2 * 64 + 2 + 128 + 64 + 2 * 96), (True, 2 * 64 + 2)])

@@ -211,7 +211,7 @@ EXTENDED = {"reward=tidy", "data=saved", "environment=look"}
 def documented() -> Iterator[tuple[str, str, list[str]]]:
     """(page, module, settings) of each command of the documentation."""
     verbs = {" ".join(verb): module for verb, (module, _) in VERBS.items()}
-    for page in (ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").glob("*.md"))):
+    for page in (ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md"))):
         text = re.sub(r"\\\n\s*", "", page.read_text())
         for line in re.findall(r"^    (.*)|`([^`\n]+)`", text, re.MULTILINE):
             command = re.match(rf"(?:python -m ([\w.]+)|quorum ({'|'.join(verbs)}))(?= |$)(.*)", "".join(line))

@@ -71,7 +71,8 @@ def on_cpu(folder: Path, *, kind: str = "llama", size: int = 0, **settings: Any)
         ({"dtype": "bfloat16"}, ("AVX512-BF16",), True),
         ({"dtype": "bfloat16"}, ("AMX", "AVX512-BF16"), False),
         ({"dtype": "bfloat16", "kind": "gemma2"}, ("AVX512-BF16",), False),
-        ({"threads": 2}, (), False),
+        ({"dtype": "bfloat16", "kind": "smollm3"}, (), True),
+        ({"threads": 2}, (), True),
         ({"enforce_eager": False}, (), False),
         ({"tensor_parallel_size": 2}, (), False),
         ({"fused_decoding": False}, (), False),
@@ -92,8 +93,11 @@ def test_which_engines_get_the_kernel(
 
 def test_missing_instructions_are_named_where_they_cost_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(vllm_backend, "multiplies_bfloat16", lambda: False)
+    monkeypatch.setattr(vllm_backend, "bfloat16_instructions", tuple)
     assert _describe_processor(on_cpu(tmp_path)) is None
-    assert "dtype=auto chooses float32" in str(_describe_processor(on_cpu(tmp_path, dtype="bfloat16")))
+    assert _describe_processor(on_cpu(tmp_path, dtype="bfloat16")) is None  # the kernel widens the weights
+    emulated = on_cpu(tmp_path, dtype="bfloat16", fused_decoding=False)
+    assert "dtype=auto chooses float32" in str(_describe_processor(emulated))
     large = on_cpu(tmp_path, size=SMALL_POLICY + 1)
     assert "neither AVX512-BF16 nor AMX: the engines compute in float32" in str(_describe_processor(large))
     monkeypatch.setattr(vllm_backend, "multiplies_bfloat16", lambda: True)

@@ -90,11 +90,11 @@ def test_a_fused_policy_is_the_same_function_with_the_same_gradients(
     [
         ({"dtype": "float32"}, True),
         ({"dtype": "float32", "zero_stage": 2}, True),
-        # Sharded weights are whole while their own module runs; adapters and bfloat16 weights are untested there.
+        # Sharded weights are whole while their own module runs; bfloat16 weights are untested there.
         ({"dtype": "float32", "zero_stage": 3}, False),
         ({"dtype": "bfloat16"}, True),
         ({"dtype": "bfloat16", "zero_stage": 1}, False),
-        ({"dtype": "float32", "lora": {"rank": 4}}, False),
+        ({"dtype": "float32", "lora": {"rank": 4}}, True),
     ],
 )
 def test_only_plain_learners_are_fused(settings: dict[str, object], plain: bool) -> None:
