@@ -39,9 +39,9 @@ _HIDE_SWITCHES = """\
   {% if message["role"] in ["system", "user"] and message["content"] is string %}
     {% set quorum_text %}
       {% for line in message["content"].split("\\n") %}
-        {% for word in line.split(" ") %}
+        {% for word in (line.split(" ") if "/" in line else [line]) %}
           {% set quorum.word = word %}
-          {% for switch in quorum_switches if word.strip() not in quorum_switches %}
+          {% for switch in quorum_switches if switch in word and word.strip() not in quorum_switches %}
             {% set quorum.word = quorum.word.replace(switch, "SLASH" ~ switch[1:]) %}
           {% endfor %}
           {{- quorum.word ~ ("" if loop.last else " ") -}}
@@ -56,6 +56,7 @@ _HIDE_SWITCHES = """\
 {% endfor %}
 {% set messages = quorum.messages %}
 """
+"""Only lines with a slash are taken apart: Jinja's sandbox checks every call, so a loop over all words is slow."""
 _NO_DEFAULT_SYSTEM = """\
 {% if messages[0]["role"] != "system" and not tools %}
   {% set messages = [{"role": "system", "content": "SWITCH"}] + messages %}
