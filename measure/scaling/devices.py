@@ -56,7 +56,7 @@ def table(config: SimulationConfig) -> Iterator[Row]:
     """One row for each number of devices, divided between ranks and workers as the plan finds best. Numbers that cannot
     be divided are left out.
     """
-    base = load(TrainConfig, "train", config.train)
+    base = _without_embedder(load(TrainConfig, "train", config.train))
     shape, machine = shape_of(base.model), assumed_machine(base)
     for devices in config.devices:
         prompts = max(base.pipeline.prompts_per_step, math.ceil(config.prompts_per_device * devices))
@@ -65,6 +65,12 @@ def table(config: SimulationConfig) -> Iterator[Row]:
             row = _row(train, shape, machine, devices, config)
             if row is not None:
                 yield row
+
+
+def _without_embedder(train: TrainConfig) -> TrainConfig:
+    """The simulated devices only sample and train. All of scoring is `score_group_s`, on scorers of its own."""
+    memory = train.reward.memory.model_copy(update={"enabled": False})
+    return train.model_copy(update={"reward": train.reward.model_copy(update={"memory": memory})})
 
 
 def _with(base: TrainConfig, *, prompts: int, max_staleness: int) -> TrainConfig:
