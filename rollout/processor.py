@@ -25,6 +25,10 @@ fault for every 4 KiB. Large pages save about a tenth of the time of matrix prod
 FEW_KERNELS = dict.fromkeys(("ONEDNN_PRIMITIVE_CACHE_CAPACITY", "LRU_CACHE_CAPACITY"), "192")
 """oneDNN and torch each keep a kernel for the last 1,024 shapes of bfloat16 products. In training, every forward pass
 has new shapes, and the old kernels take gigabytes. An engine's shapes come back, so it keeps them."""
+JOIN_HOLES = "glibc.malloc.tcache_count=0:glibc.malloc.mxfast=0"
+"""An aligned block leaves a sliver of memory beside it, which glibc would keep in its caches of small blocks. The block
+of a freed tensor is then a few bytes too small for the next one of its size. With the large tensors of a model below
+adapters, the heap grows to several times what is in use."""
 _ANSWER = "int mkl_serv_intel_cpu_true(void) { return 1; }"
 _NEEDED = frozenset(("avx2", "fma"))
 _PROCESSORS = Path("/proc/cpuinfo")
@@ -40,9 +44,12 @@ def cpu_environment(*, local: bool) -> dict[str, str]:
     return KEEP_MEMORY | {"LD_PRELOAD": f"{answer()} {own}" if own else str(answer())}
 
 
-def training_environment(*, local: bool) -> dict[str, str]:
-    """`cpu_environment` for a process that trains."""
-    return cpu_environment(local=local) | FEW_KERNELS
+def training_environment(*, local: bool, adapters: bool = False) -> dict[str, str]:
+    """`cpu_environment` for a process that trains, with or without `adapters`."""
+    variables = cpu_environment(local=local) | FEW_KERNELS
+    if adapters:
+        variables["GLIBC_TUNABLES"] = f"{JOIN_HOLES}:{variables['GLIBC_TUNABLES']}"  # a user's own come last, and win
+    return variables
 
 
 def slowed_down(processors: str) -> bool:

@@ -41,8 +41,9 @@ def rank_options(config: LearnerConfig, cluster: ClusterConfig, *, beside_engine
     On a private local Ray, a CPU rank reserves no core in Ray's count, because learner.threads limits it. All ranks of
     a private Ray are on this machine and communicate over the loopback interface.
     """
+    local, adapters = cluster.address is None, config.lora.rank > 0
     variables = {
-        **(training_environment(local=cluster.address is None) if cluster.accelerator == "cpu" else {}),
+        **(training_environment(local=local, adapters=adapters) if cluster.accelerator == "cpu" else {}),
         "OMP_NUM_THREADS": str(config.threads),
         "TOKENIZERS_PARALLELISM": "false",
         "DS_ACCELERATOR": {"cpu": "cpu", "gpu": "cuda"}[cluster.accelerator],

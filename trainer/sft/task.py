@@ -152,8 +152,9 @@ async def _run_stage(
 
 def _options(config: TrainConfig) -> dict[str, Any]:
     cluster = config.cluster
+    local, adapters = cluster.address is None, config.learner.lora.rank > 0
     variables = {
-        **(training_environment(local=cluster.address is None) if cluster.accelerator == "cpu" else {}),
+        **(training_environment(local=local, adapters=adapters) if cluster.accelerator == "cpu" else {}),
         "OMP_NUM_THREADS": str(config.sft.threads),
         "TOKENIZERS_PARALLELISM": "false",
     }
