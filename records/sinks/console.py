@@ -29,7 +29,7 @@ HEADLINE: tuple[tuple[str, str, Callable[[float], str]], ...] = (
     ("greedy EX", "eval/greedy_ex", lambda v: f"{100 * v:.1f} %"),
     ("entropy", "policy/entropy", lambda v: f"{v:.3f}"),
     ("mismatch", "mismatch/logp_abs_mean", lambda v: f"{v:.2g}"),
-    ("completions/s", "perf/completions_per_s", lambda v: f"{v:.1f}"),
+    ("completions/s", "perf/completions_per_s", lambda v: f"{v:.1f}" if v >= 1 else f"{v:.2g}"),
 )
 """Label, key and format of the numbers shown for each step."""
 

@@ -6,7 +6,7 @@ from contextlib import suppress
 from rich.console import Console
 
 from records.metrics import Row
-from records.sinks.console import Mode, RichConsole, duration, open_console
+from records.sinks.console import HEADLINE, Mode, RichConsole, duration, open_console
 
 ROW: Row = {
     "step": 2,
@@ -30,6 +30,11 @@ def render(mode: Mode, *, terminal: bool = False) -> str:
     console.note("checkpoint [step-0002] written")
     console.close()
     return out.getvalue()
+
+
+def test_a_slow_rate_keeps_two_digits() -> None:
+    (show,) = (show for name, _, show in HEADLINE if name == "completions/s")
+    assert [show(rate) for rate in (0.0361, 0.15, 8.54)] == ["0.036", "0.15", "8.5"]
 
 
 def test_plain_lines_say_the_numbers_that_matter_and_nothing_else() -> None:
