@@ -1,10 +1,10 @@
 """The inputs and outputs of scoring: questions, answers, executions and reward results."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, time, timedelta
 from decimal import Decimal
-from typing import Literal
+from typing import Any, Literal
 
 from conf.schema.data import Denotation
 
@@ -149,6 +149,9 @@ class SqlTask:
     transcript: Transcript | None = None
     """For a row of messages: what supervised fine-tuning imitates. Such a task may lack golds and `databases`, and then
     serves nothing else."""
+    columns: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
+    """The task's row in the data set, by column name, for the user's reward functions. It is no part of the task's
+    equality, hash or digest."""
 
     @property
     def has_gold(self) -> bool:
