@@ -83,12 +83,12 @@ unit: setup
 embedders: setup
 	UV_FIND_LINKS="$$PIP_FIND_LINKS" $(BIN)/uv pip install -q --python $(BIN)/python --target $(VENV)/embedders --no-deps \
 	  -r requirements/embedders.txt
-	PYTHONPATH=$(VENV)/embedders $(BIN)/python -m pytest tests/integration/test_embedders.py $(ARGS)
+	PYTHONPATH=$(VENV)/embedders $(BIN)/python -m pytest tests/integration/rewards/test_embedders.py $(ARGS)
 
 # Other tools read our semantic models. Their packages stay beside the environment, because nothing else needs them.
 semantic-readers: setup
 	$(BIN)/uv pip install -q --python $(BIN)/python --target $(VENV)/readers dbt-semantic-interfaces==0.10.5 'sidemantic==0.13.*'
-	$(BIN)/python -m pytest tests/unit/test_semantic_model.py $(ARGS)
+	$(BIN)/python -m pytest tests/unit/curation/semantic/test_semantic_model.py $(ARGS)
 
 # What a training run survives: half an hour on two cores.
 chaos: setup

@@ -18,7 +18,7 @@ from records.run_folder import LedgerRow, RunFolder
 from records.summary import summarise
 from rewards.carriers import ErrorKind, RewardResult, SqlTask
 from rollout.carriers import Completion, Group, Prompt, ScoredGroup
-from tests.tiny_qwen2 import tiny_qwen2
+from tests.support.models.tiny_qwen2 import tiny_qwen2
 
 os.environ["HF_HUB_DISABLE_TELEMETRY"] = "1"  # TRL's own trainers would report each test
 

@@ -3,7 +3,7 @@
 A task names its dialect (`SqlTask.dialect`). Scoring, checks, prompts and benchmarks call `dialect_of(task)` and know
 no engine. To add an engine, write a folder like `sqlite/`, a section of `BudgetConfig` for what only this engine can
 count, and a line in DIALECTS. `StandardDialect` (standard.py) has the methods that few engines need of their own.
-tests/unit/test_dialect.py has the smallest one.
+tests/unit/rewards/sql/test_dialect.py has the smallest one.
 
 An engine and its libraries are imported when a task first names it.
 """

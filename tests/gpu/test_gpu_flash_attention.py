@@ -4,7 +4,7 @@ import pytest
 import torch
 from torch.nn import functional
 
-from tests.shared_row import shared_row
+from tests.support.models.shared_row import shared_row
 from trainer.learner.attention import flash
 
 pytestmark = [

@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from tests.tiny_qwen2 import tiny_qwen2
+from tests.support.models.tiny_qwen2 import tiny_qwen2
 from trainer.learner.fused import fuse
 
 pytestmark = [

@@ -3,8 +3,8 @@
 import pytest
 import torch
 
-from tests.episodes import episodes, plain_logprobs
-from tests.tiny_qwen2 import tiny_qwen2
+from tests.support.models.tiny_qwen2 import tiny_qwen2
+from tests.support.prompts.episodes import episodes, plain_logprobs
 from trainer.learner.attention import flash
 from trainer.learner.packing import pack_padded, pack_shared_prefix
 from trainer.learner.policy import Policy

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from conf.processes import ROOT
-from tests.dogs import write_dogs
+from tests.support.databases.dogs import write_dogs
 
 _SWITCHES = (
     "--headless",

@@ -16,16 +16,31 @@ LOGS = ROOT / ".test-logs"
 
 TRAINING = {
     # These share the fixture `finished`, a whole run.
-    "recipes": ("python_front", "training_run", "jobs_on_ray", "chaos"),
-    "recovery": ("disturbed_run", "adapter_run"),
-    "asynchronous": ("asynchronous_run", "single_table", "spider_smoke"),
+    "recipes": (
+        "quorum/test_python_front",
+        "trainer/test_training_run",
+        "operate/test_jobs_on_ray",
+        "measure/test_chaos",
+    ),
+    "recovery": ("trainer/test_disturbed_run", "trainer/test_adapter_run"),
+    "asynchronous": ("trainer/test_asynchronous_run", "curation/test_single_table", "trainer/test_spider_smoke"),
 }
 """Jobs of tests/integration that train as a user does, with their files."""
 SERVICES = {
     # In this order, the last three share one Ray and one process with vLLM's imports.
-    "engines": ("trained_policy", "benchmark_policy", "shared_prompts", "rollout_engine"),
-    "learner": ("learner_group", "learner_ranks", "replay"),
-    "rewards": ("reward_client", "ray_calls", "reward_http", "cluster_devices"),
+    "engines": (
+        "operate/test_trained_policy",
+        "benchmarks/test_benchmark_policy",
+        "rollout/test_shared_prompts",
+        "rollout/test_rollout_engine",
+    ),
+    "learner": ("trainer/test_learner_group", "trainer/test_learner_ranks", "trainer/test_replay"),
+    "rewards": (
+        "rewards/test_reward_client",
+        "rewards/test_ray_calls",
+        "rewards/test_reward_http",
+        "rollout/test_cluster_devices",
+    ),
 }
 """Its other jobs of many processes. One more job takes the remaining files."""
 PARTS = ("wheel", "training", "integration", "releases", "unit", "lint")
@@ -73,7 +88,7 @@ def _test_files(folder: str) -> list[str]:
 
 
 def _integration_files(stems: Sequence[str]) -> list[str]:
-    return [f"tests/integration/test_{stem}.py" for stem in stems]
+    return [f"tests/integration/{stem}.py" for stem in stems]
 
 
 def _others() -> list[str]:

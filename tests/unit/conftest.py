@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.chat_server import Reply, Serve, Server
+from tests.support.answering.chat_server import Reply, Serve, Server
 
 # Before anything imports torch.
 os.environ["OMP_NUM_THREADS"] = "1"

@@ -1,7 +1,7 @@
 """The commands of README and of the tutorial's first and last page, run as printed, in their order, from the wheel.
 
 Training gets more settings, which make it small. Tutorials 2 to 4 are followed by
-tests/unit/test_tutorial.py, and the commands for jobs by test_jobs_on_ray.py.
+tests/unit/repository/test_tutorial.py, and the commands for jobs by test_jobs_on_ray.py.
 """
 
 import json
@@ -20,7 +20,7 @@ from urllib.request import urlopen
 import pytest
 
 from conf.web.address import reserve_port
-from tests.unit.test_tutorial import follow
+from tests.support.commands.tutorial import follow
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(1200)]
 ROOT = Path(__file__).resolve().parents[2]
@@ -28,7 +28,7 @@ PAGES = ("README.md", "docs/tutorial-1-database.md", "docs/tutorial-5-cluster.md
 ELSEWHERE = re.compile(
     r"quorum (jobs|submit|bench (spider|bird)) |quorum train .*(cluster=nodes|cluster\.address=|=finer_3b)| --help$"
 )
-"""Commands that need a cluster, a GPU or a published data set, and help, which tests/unit/test_help.py reads."""
+"""Commands that need a cluster, a GPU or a published data set, and help, which tests/unit/conf/test_help.py reads."""
 
 STAGE = ("sft.epochs=null", "sft.steps=2", "sft.batch_size=4", "sft.every=0")
 SHORT = (

@@ -7,7 +7,7 @@ import pytest
 
 from conf import PACKAGES
 from conf.moved import MODULES
-from tests.dogs import write_dogs
+from tests.support.databases.dogs import write_dogs
 
 pytestmark = pytest.mark.integration
 

@@ -1,6 +1,6 @@
 """The memory of a forward and backward pass on a GPU in SFT and in ZeRO stage 0: a float32 residual stream, and
 products under autocast. Pure maths, counted tensor by tensor and compared with fake tensors at full size
-(tests/unit/test_full_size_memory.py).
+(tests/unit/trainer/plan/test_full_size_memory.py).
 """
 
 from rollout.shape import ModelShape

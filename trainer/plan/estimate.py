@@ -6,7 +6,7 @@ device's speed in the settings. They leave out the execution of queries, straggl
 Sources: memory by ZeRO stage: Rajbhandari et al. 2020, section 3 and figure 1. Activations: counted tensor by tensor as
 in Korthikanti et al. 2022, section 4, for a gated MLP with fused attention (but see `score_bytes`). 6 x parameters
 FLOPs for a trained token: Kaplan et al. 2020, section 2.1. DeepSpeed's copies of gradients: counted in a running
-learner (tests/unit/test_learner_memory.py).
+learner (tests/unit/trainer/plan/test_learner_memory.py).
 """
 
 from dataclasses import astuple, dataclass

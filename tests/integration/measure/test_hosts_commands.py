@@ -1,0 +1,123 @@
+"""The commands of the container files and of tutorial 5, on hosts with their user, their shared volumes and a read-only
+root. No host has a route out.
+"""
+
+import json
+import os
+import re
+from types import SimpleNamespace
+
+import pytest
+import yaml
+
+from measure.chaos.trial import SMALL
+from measure.hosts.cluster import Cluster
+from measure.hosts.network import USER, NoNamespaces, open_network, wait_for
+from rewards.http import HEALTH
+from tests.support.paths import ROOT
+
+pytestmark = [pytest.mark.integration, pytest.mark.timeout(1800)]
+
+DOCKER = ROOT / "docker"
+TUTORIAL = ROOT / "docs" / "tutorial-5-cluster.md"
+PLACEHOLDERS = {r"\bHEAD\b": "head", r"\bTOKEN\b": "a-token-for-this-test", "/shared": "/home/shared"}
+
+
+def words(command):
+    """A host cannot have new folders in its root, so the volumes are below /home."""
+    return command.replace("=/data", "=/home/data").replace("=/runs", "=/home/runs").split()
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    try:
+        with open_network(tmp_path / "hosts") as network:
+            yield Cluster(network, {"QUORUM_REWARD_TOKEN": "a-token-for-this-test"})
+    except NoNamespaces as error:
+        pytest.skip(str(error))
+
+
+@pytest.fixture
+def volumes(cluster, tmp_path):
+    for name in ("data", "runs"):
+        (tmp_path / name).mkdir()
+        os.chown(tmp_path / name, USER, USER)
+    return {f"/home/{name}": str(tmp_path / name) for name in ("data", "runs")}
+
+
+@pytest.mark.slow
+def test_the_image_shows_its_help_and_the_reward_server_answers_another_host(cluster, volumes):
+    server, client = cluster.add("other", volumes), cluster.add("client")
+    (command,) = {line for line in (DOCKER / "Dockerfile").read_text().splitlines() if line.startswith("CMD ")}
+    assert "Train a model" in client.run(*json.loads(command.removeprefix("CMD ")))
+    rewards = yaml.safe_load((DOCKER / "compose.yaml").read_text())["services"]["rewards"]["command"]
+    ask = f"import httpx; httpx.get('http://other:8400{HEALTH}').raise_for_status()"
+    wait_for(lambda: client.run("python", "-c", ask), server.start(*words(rewards)))
+
+
+@pytest.mark.slow
+def test_the_ray_job_runs_with_a_head_that_has_no_cpus(cluster, volumes, tmp_path):
+    job = yaml.safe_load((DOCKER / "rayjob.yaml").read_text())["spec"]
+    head, worker = cluster.add("head", volumes), cluster.add("worker1", volumes)
+    cluster.start_head(head, cpus=int(job["rayClusterSpec"]["headGroupSpec"]["rayStartParams"]["num-cpus"]))
+    cluster.start_workers(worker, cpus=4)
+    on_gpus = ("experiment=finer_3b_bird", "cluster=nodes")
+    command = [word for word in words(job["entrypoint"]) if word not in on_gpus]
+    small = (*SMALL, "cluster.address=auto", "pipeline.steps=2", "rollout.workers=1")
+    wait_for(lambda: head.run("quorum", "jobs", "list", "--address", "http://head:8265"))
+    said = head.run("ray", "job", "submit", "--address=http://head:8265", "--", *command, *small, limit_s=1200)
+    summary = json.loads((tmp_path / "runs" / "quickstart" / "summary.json").read_text())
+    assert (summary["status"], summary["steps"]) == ("finished", 2)
+    assert "do not see" not in said
+    assert not list(worker.files.glob("tmp/quorum-files-*/copy-*"))
+
+
+def read_tutorial():
+    """The page's command lines, each with the `export` before it. A line without a name here fails the tests."""
+    text = TUTORIAL.read_text(encoding="utf-8")
+    for placeholder, value in PLACEHOLDERS.items():
+        text = re.sub(placeholder, value, text)
+    plan, export, *others = re.findall(r"^ {4}(\S.*)", text, re.MULTILINE)
+    names = ("head", "worker", "train", "submit", "stop")
+    return {"plan": plan} | {name: f"{export}\n{line}" for name, line in zip(names, others, strict=True)}
+
+
+@pytest.fixture(scope="module")
+def tutorial(tmp_path_factory):
+    """The hosts after step 2 of the page. They have none of the variables of the image."""
+    folder, lines = tmp_path_factory.mktemp("tutorial"), read_tutorial()
+    shared = folder / "shared"
+    shared.mkdir()
+    os.chown(shared, USER, USER)
+    try:
+        with open_network(folder / "hosts") as network:
+            head, worker = (network.add(name, {"/home/shared": str(shared)}) for name in ("head", "worker1"))
+            # What docs/security.md advises, so that the head does not even try an outside address.
+            (head.home / "ray_bootstrap_config.yaml").touch()
+            head.variables["RAY_USAGE_STATS_REPORT_URL"] = "off"
+            for host, line in ((head, lines["head"]), (worker, lines["worker"])):
+                # Each host would take a third of the whole machine's memory.
+                host.variables["RAY_DEFAULT_OBJECT_STORE_MAX_MEMORY_BYTES"] = str(256 * 2**20)
+                assert host.start("sh", "-c", line).wait() == 0, host.log.read_text()
+            yield SimpleNamespace(lines=lines, shared=shared, worker=worker, client=network.add("client"))
+    except NoNamespaces as error:
+        pytest.skip(str(error))
+
+
+def test_tutorial_5_plans_submits_and_stops_from_a_machine_outside_the_cluster(tutorial):
+    client, lines, run = tutorial.client, tutorial.lines, tutorial.shared / "runs" / "quickstart"
+    assert "4000 steps" in client.run("sh", "-c", lines["plan"])
+    following = client.start("sh", "-c", lines["submit"])
+    wait_for(lambda: client.expect("SFT ..."), following)
+    job = re.search(r"^quickstart-\S+$", client.log.read_text(), re.MULTILINE)[0]
+    assert client.run("sh", "-c", re.sub(r"\bID\b", job, lines["stop"])) == "asked to stop\n"
+    following.wait()
+    client.expect(f"job {job} stopped")
+    assert json.loads((run / "summary.json").read_text())["status"] == "stopped"
+
+
+@pytest.mark.slow
+def test_tutorial_5_trains_on_a_machine_of_the_cluster(tutorial):
+    tutorial.worker.run("sh", "-c", tutorial.lines["train"], limit_s=1200)
+    summary = json.loads((tutorial.shared / "trials" / "quickstart" / "summary.json").read_text())
+    assert (summary["status"], summary["steps"]) == ("finished", 1)

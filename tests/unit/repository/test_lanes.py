@@ -1,0 +1,138 @@
+"""The runner of CI loses no test file and no failure, and knows which tests a change can affect."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.lanes import parts
+from tests.lanes.__main__ import conclude, merge_durations
+from tests.lanes.affected import NoSuchRevision, find_affected, list_changes
+from tests.lanes.parts import PARTS, ROOT, Job, list_jobs
+from tests.lanes.runner import Ended, run_jobs
+
+
+def write(root: Path, files: dict[str, str]) -> None:
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+
+
+@pytest.mark.parametrize("lanes", [1, 2, 3])
+def test_every_test_file_is_in_one_job(lanes):
+    jobs = [job for job in list_jobs(PARTS, lanes=lanes) if job.tests]
+    named = [ROOT / word for job in jobs for word in job.command if word.startswith("tests/")]
+    assert sorted(named) == sorted(file for file in ROOT.glob("tests/**/test_*.py") if file.parent.name != "gpu")
+    assert len({job.name for job in jobs}) == len(jobs)
+
+
+def test_every_release_is_checked(tmp_path, monkeypatch):
+    write(tmp_path, {"63f86c71/check.py": "", "later/check.py": "", "README.md": ""})
+    monkeypatch.setattr(parts, "RELEASES", tmp_path)
+    commands = [job.command[1:] for job in list_jobs(["releases"], lanes=2)]
+    assert commands == [(f"{tmp_path}/63f86c71/check.py", "--resume"), (f"{tmp_path}/later/check.py",)]
+
+
+def test_lanes_run_side_by_side_from_both_ends_and_go_on_after_a_failure(tmp_path, capsys):
+    def job(name: str, program: str) -> Job:
+        return Job(name, (sys.executable, "-S", "-c", program), light=name != "first")
+
+    waits = f"import os, time\nwhile not os.path.exists('{tmp_path}/sign'): time.sleep(0.01)\nprint('seen', end='')"
+    jobs = [job("first", waits), job("middle", f"open('{tmp_path}/sign', 'w')"), job("last", "raise SystemExit('bad')")]
+    ended = run_jobs(jobs, lanes=1, logs=tmp_path)
+    assert {one.job.name: one.code for one in ended} == {"first": 0, "middle": 0, "last": 1}
+    lines = capsys.readouterr().out.splitlines()
+    assert lines.index("[last] bad") < lines.index("[middle] begins") < lines.index("[first] seen")
+    assert conclude(ended, [], 1.0, filtered=False) == 1
+    assert "FAILED: last;" in capsys.readouterr().out
+
+
+def test_the_further_lane_takes_no_job_of_many_processes(tmp_path, capsys):
+    run_jobs([Job(name, ("true",), light=name == "c") for name in "abc"], lanes=1, logs=tmp_path)
+    told = [line[:8] for line in capsys.readouterr().out.splitlines()]
+    assert told.index("[c] begi") < told.index("[a] ends") < told.index("[b] begi")
+
+
+@pytest.mark.parametrize(
+    ("codes", "ran", "filtered", "expected"),
+    [
+        ((0, 0), True, False, 0),
+        ((0, -9), True, False, 1),
+        ((0, 5), True, False, 1),
+        ((0, 5), True, True, 0),
+        ((5, 5), False, True, 1),
+    ],
+)
+def test_a_job_without_tests_passes_only_where_the_user_chose_others(codes, ran, filtered, expected):
+    ended = [Ended(Job(f"job{number}", (), tests=True), code, 1.0) for number, code in enumerate(codes)]
+    assert conclude(ended, [["1.0", "1.0", "passed", "test"]] * ran, 2.0, filtered=filtered) == expected
+
+
+def test_a_failure_is_shown_before_the_next_test_and_every_duration_is_kept(tmp_path, monkeypatch):
+    tests = "import time\ndef test_bad(): assert 1 + 1 == 3\ndef test_long(): print('next'); time.sleep(1)\n"
+    write(tmp_path, {"test_two.py": tests})
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    command = [sys.executable, "-m", "pytest", "-qs", "-p", "tests.lanes.progress", "--durations-file=job.tsv"]
+    output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True).stdout
+    assert output.index("FAILED test_two.py::test_bad") < output.index("assert (1 + 1) == 3") < output.index("next")
+    rows = merge_durations(tmp_path)
+    found = {test: (outcome, float(seconds)) for seconds, _, outcome, test in rows}
+    assert found.keys() == {"test_two.py::test_bad", "test_two.py::test_long"}
+    assert found["test_two.py::test_bad"][0] == "failed"
+    assert found["test_two.py::test_long"] >= ("passed", 1.0)
+    assert (tmp_path / "durations.tsv").read_text().splitlines()[1:] == ["\t".join(row) for row in rows]
+
+
+def product(name: str) -> str:
+    """Not written out, because tests/unit/repository/test_named_commands.py would look for the file."""
+    return f"records/{name}"
+
+
+PROJECT = {
+    product("low.py"): "",
+    product("high.py"): "def later():\n    from . import low",
+    product("page/__main__.py"): "from records.gone import name",
+    product("page/page.css"): "",
+    "conf/verbs.py": "VERBS = ['records.page']",
+    "conf/front.py": "import conf.verbs",
+    "tests/a/conftest.py": "",
+    "tests/a/test_high.py": "from records.high import later",
+    "tests/test_command.py": "MODULE = 'records.page'",
+    "tests/test_front.py": "from conf import front",
+    "tests/test_table.py": "'''records.low'''\nimport conf.verbs",
+    "tests/test_manual.py": "PAGES = ROOT / 'docs'",
+}
+
+
+@pytest.mark.parametrize(
+    ("changed", "expected"),
+    [
+        (product("low.py"), "high"),
+        (product("gone.py"), "command front"),
+        (product("page/page.css"), "command front"),
+        ("conf/verbs.py", "front table"),
+        ("tests/a/conftest.py", "high"),
+        ("tests/test_table.py", "table"),
+        ("docs/new.md", "manual"),
+        ("requirements/cpu-dev.txt", "command front high manual table"),
+        ("NOTICE", ""),
+    ],
+)
+def test_a_change_affects_the_tests_that_reach_it(tmp_path, changed, expected):
+    write(tmp_path, PROJECT)
+    found = find_affected(tmp_path, [changed])
+    assert sorted(Path(name).stem.removeprefix("test_") for name in found) == expected.split()
+
+
+def test_changes_are_edited_removed_and_new_files(tmp_path):
+    write(tmp_path, {"same": "1", "edited": "2", "removed": "3", ".gitignore": "ignored"})
+    who = ("-c", "user.name=Test", "-c", "user.email=test@example.invalid", "-c", "commit.gpgsign=false")
+    for arguments in (("init",), ("add", "."), (*who, "commit", "--message=first")):
+        subprocess.run(["git", *arguments], cwd=tmp_path, check=True, capture_output=True)
+    write(tmp_path, {"edited": "22", "new file": "", "ignored": ""})
+    (tmp_path / "removed").unlink()
+    assert list_changes(tmp_path, "HEAD") == {"edited", "removed", "new file"}
+    with pytest.raises(NoSuchRevision, match="nowhere"):
+        list_changes(tmp_path, "nowhere")

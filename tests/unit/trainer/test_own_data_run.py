@@ -1,0 +1,101 @@
+"""Whole runs of experiment=own_data with real rewards and records. A scripted policy stands for engines and learner."""
+
+import contextlib
+import shutil
+from pathlib import Path
+
+import pytest
+
+import trainer.guard
+import trainer.run
+import trainer.sft.task
+from records.carried import read_carried
+from records.files import read_rows
+from records.heldout import SFT_HELDOUT, read_evaluations
+from records.model_folder import policy_of
+from tests.support.runs.scripted_run import (
+    COUNT,
+    OLDEST,
+    train,  # noqa: F401 (a fixture)
+)
+from trainer.sft.progress import SftProgress
+
+RUN = Path("runs/own_data")
+
+
+def test_patience_ends_a_run_that_keeps_its_best_checkpoint_and_says_what_it_added(train, capsys):  # noqa: F811
+    policy = train({"sql": OLDEST})
+    *_, curve, added = capsys.readouterr().out.splitlines()
+    assert added.startswith("GRPO added 100.0 points (95 % interval")
+    assert curve.startswith("learning curve: ")
+    assert "own_data: 5 steps of GRPO" in Path(curve.removeprefix("learning curve: ")).read_text()
+    assert sorted(folder.name for folder in (RUN / "checkpoints").iterdir()) == ["step-000003", "step-000005"]
+    assert policy_of(RUN).parent.name == "step-000003"
+    assert "the best of 6 evaluations" in (RUN / "report.html").read_text()
+    for row in read_rows(RUN / "ledger.jsonl"):
+        assert row["gold"] == [group for group, task, _ in row["trained"] if task == "oldest"]
+    golds = [logprobs for logprobs in policy.trained if len(logprobs) > 1]
+    assert (len(golds), set(golds[0])) == (5, {-0.5})
+    train({"sql": OLDEST}, "resume=auto")
+    assert "has ended after 5 steps" in capsys.readouterr().err
+
+
+def test_a_policy_that_is_copied_out_of_its_run_keeps_its_settings(train, tmp_path):  # noqa: F811
+    train({"sql": OLDEST}, "pipeline.steps=1", "rollout.sampling.max_tokens=77", "prompt.example_values=1")
+    carried = read_carried(shutil.copytree(policy_of(RUN), tmp_path / "elsewhere"))
+    assert (carried.prompt.schema_format, carried.prompt.example_values) == ("qualified", 1)
+    assert (carried.sampling.max_tokens, carried.repair) == (77, True)
+
+
+def test_sft_is_evaluated_on_questions_that_have_only_an_answer(train, monkeypatch, tmp_path):  # noqa: F811
+    async def fine_tuned(config, tasks, record, *, name):
+        async with contextlib.AsyncExitStack() as opened:
+            accuracy = trainer.sft.task._Accuracy(config, tasks, opened)
+            for step in (0, 2):
+                due = trainer.sft.task.Due(step=step, base=tmp_path / "model")
+                found = await accuracy.of(due, lambda version, engines: version)
+                record(SftProgress(step=step, steps=2, seconds=1.0, greedy_ex=found.accuracy, heldout=found))
+        return tmp_path / "model"
+
+    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    train({"sql": OLDEST}, "pipeline.steps=1")
+    before, after = read_evaluations(RUN / SFT_HELDOUT)
+    assert (len(before.wrong), len(after.right), before.right, after.wrong) == (19, 19, (), ())
+    assert (before.shown[0].text, after.shown[0].text) == ("SELECT name FROM dog", COUNT)
+    assert (after.shown[0].question, after.shown[0].gold[-3:]) == ("how many?", "[2]")
+
+
+@pytest.mark.parametrize("end", [KeyboardInterrupt, trainer.sft.task.SftLost])
+def test_a_stage_that_ends_early_names_the_way_on_and_has_a_report(train, monkeypatch, capsys, end):  # noqa: F811
+    async def fine_tuned(config, tasks, record, *, name):
+        record(SftProgress(step=7, steps=90, seconds=1.0, loss=2.0))
+        raise end("lost")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(trainer.run, "fine_tuned", fine_tuned)
+        with pytest.raises(end):
+            train({"sql": OLDEST})
+    assert capsys.readouterr().out.splitlines()[-1].endswith("the same command with resume=auto")
+    assert "<dt>SFT step</dt><dd>7 of 90</dd>" in (RUN / "report.html").read_text()
+    train({"sql": OLDEST}, "resume=auto", "pipeline.steps=1")
+    assert [row["step"] for row in read_rows(RUN / "ledger.jsonl")] == [1]
+
+
+def test_answers_alone_skip_sft_and_time_ends_the_run(train, capsys):  # noqa: F811
+    train({"answer": 9}, "pipeline.minutes=1e-9", "sft.search_minutes=0")
+    lines = capsys.readouterr().out.splitlines()
+    assert "no question has SQL to imitate, so there is no SFT stage" in lines
+    assert lines[-1].startswith("GRPO added nothing: ")
+    (row,) = read_rows(RUN / "ledger.jsonl")
+    assert [entry[1:] for entry in row["dropped"]] == [["oldest", "all_wrong"]]
+    (step,) = (row for row in read_rows(RUN / "metrics.jsonl") if "reward/total/mean" in row)
+    assert (step["reward/total/mean"], step["reward/all_wrong_share"]) == (0.25, 0.5)
+
+
+def test_a_found_query_is_imitated_where_no_sample_is_right(train, capsys):  # noqa: F811
+    train({"question": "What is the highest age?", "answer": 9}, "pipeline.minutes=1e-9")
+    assert "a search found a query for 2 of 2 questions without SQL" in capsys.readouterr().out
+    _, oldest = read_rows(RUN / "found_queries.jsonl")
+    assert oldest["sql"] == "SELECT max(dog.age) FROM dog"
+    (row,) = read_rows(RUN / "ledger.jsonl")
+    assert row["dropped"] == []
