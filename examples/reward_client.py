@@ -44,6 +44,8 @@ def compute_score(
         "completion": solution_str,
         "denotation": denotation,
         "thinking": thinking,
+        # verl passes no prompt, so only the completion shows that the chat template has opened the block.
+        "thinking_opened": "</think>" in solution_str and "<think>" not in solution_str,
     }
     result = score_case(url, case)
     if result["total"] is None:  # no gold query can be used, or the completion ends every process that runs it
@@ -61,7 +63,7 @@ def score_case(url: str, case: Mapping[str, Any]) -> dict[str, Any]:
         time.sleep(pause)
         try:
             with urlopen(request, timeout=TIMEOUT_S) as reply:
-                result: dict[str, Any] = json.load(reply)["results"][0]
+                body = json.load(reply)
         except HTTPError as error:
             why = f"status {error.code}, {error.read().decode(errors='replace')}"
             if error.code < 500:  # a wrong token or case stays wrong
@@ -69,6 +71,9 @@ def score_case(url: str, case: Mapping[str, Any]) -> dict[str, Any]:
         except (OSError, HTTPException) as error:
             why = str(error)
         else:
+            if "warning" in body:
+                warnings.warn(body["warning"], stacklevel=2)
+            result: dict[str, Any] = body["results"][0]
             if result["total"] is not None or result.get("cause") in ("data", "policy"):
                 return result
             why = result["error"]

@@ -146,9 +146,11 @@ class Scoring:
             rules = rules_of_settings(command_line(given, "score").settings, databases, denotation)
         self._scorer = ExampleScorer(rules, self._opened)
 
-    def score(self, examples: Sequence[Mapping[str, Any]], folder: Path) -> list[Score]:
+    def score(self, examples: Sequence[Mapping[str, Any]], folder: Path) -> tuple[list[Score], str | None]:
+        """The scores, and a warning for the program to raise."""
         with listening(Lines(say)):
-            return [_score(result) for result in self._scorer.score(examples, folder)]
+            scores = [_score(result) for result in self._scorer.score(examples, folder)]
+        return scores, self._scorer.warning
 
 
 def _score(result: "RewardResult") -> Score:

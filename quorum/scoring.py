@@ -38,8 +38,8 @@ class Scorer:
         argument, and if the scorer's process is lost; the next call starts another.
 
         Args:
-            completion: a query, with or without a code fence and reasoning; or messages, of which the assistant's last
-                one counts.
+            completion: a query, which may follow reasoning and stand in a code fence, in tags or in prose; or messages,
+                of which the assistant's last one counts.
             gold: the right query, or several of which any is right.
             database: a file, postgres:NAME, mysql:NAME, or a db_id if the scorer has `databases`. A list names several
                 instances.
@@ -54,7 +54,10 @@ class Scorer:
         in parallel.
         """
         plain = [plain_value(example, "") for example in examples]
-        scores: list[Score] = self._holder.call("score", plain, working_directory())
+        scores: list[Score]
+        scores, warning = self._holder.call("score", plain, working_directory())
+        if warning is not None:
+            warnings.warn(warning, stacklevel=2)
         return scores
 
     def close(self) -> None:
@@ -153,7 +156,9 @@ def reward_function(
     """Starts a scorer, as a function for `reward_funcs` of TRL's GRPOTrainer. Raises QuorumError.
 
     Args:
-        settings, databases, denotation: as for `open_scorer`.
+        *settings: as for `open_scorer`.
+        databases: as for `open_scorer`.
+        denotation: as for `open_scorer`.
         gold_column: the column of the data set with the gold query, or a list of them.
         database_column: the column with the database. None: "database", or "db_id" with `databases`. The columns
             "question" and "ordered" are read too, if the data set has them.

@@ -4,9 +4,11 @@ verl needs a number for every completion, and cannot leave one out of its group.
 tried again and then raised: as a 0 it would teach the policy that a right query is wrong.
 """
 
+import json
 import threading
 import warnings
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from typing import Any
 
 from conf.errors import QuorumError
@@ -15,6 +17,8 @@ from quorum.results import Score
 from quorum.scoring import Place, Scorer, open_scorer
 
 ATTEMPTS = 3
+GOLD_KEYS = ("sql", "SQL", "query", "gold_sql", "gold_sqls", "gold", "ground_truth", "target")
+"""Where a `ground_truth` that is a mapping has its gold query."""
 _OF_VERL = ("reward_router_address", "reward_model_tokenizer")
 """What verl adds to a call when it also serves a reward model."""
 
@@ -26,7 +30,7 @@ _opening = threading.Lock()
 def compute_score(
     data_source: str,
     solution_str: str,
-    ground_truth: str | Iterable[str],
+    ground_truth: str | Iterable[str] | Mapping[str, Any],
     extra_info: Mapping[str, Any] | None = None,
     *,
     settings: str | Iterable[Setting] = (),
@@ -39,10 +43,14 @@ def compute_score(
     Args:
         data_source: not read.
         solution_str: the completion.
-        ground_truth: the gold query, or several of which any is right.
+        ground_truth: the gold query, or several of which any is right. Or a mapping, also as JSON, that has them
+            under one of GOLD_KEYS, and may have the keys of `extra_info`.
         extra_info: has "database", or "db_id" with `databases`. "question" and "ordered" are read too, and a text
             "prompt" that ends by opening <think>.
-        settings, databases, denotation, keywords: as for `open_scorer`; verl's `reward_kwargs`.
+        settings: as for `open_scorer`. This and the following come from verl's `reward_kwargs`.
+        databases: as for `open_scorer`.
+        denotation: as for `open_scorer`.
+        **keywords: as for `open_scorer`.
 
     Returns:
         "score", the reward; "acc", 1 for a right result; and "unscorable". That is 1, and the others are 0, if no gold
@@ -51,7 +59,10 @@ def compute_score(
     Raises:
         QuorumError: an argument is wrong, the database is missing, or the infrastructure has failed ATTEMPTS times.
     """
-    example = _build_example(solution_str, ground_truth, extra_info or {}, "database" if databases is None else "db_id")
+    gold, row = _read_truth(ground_truth)
+    example = _build_example(
+        solution_str, gold, {**(extra_info or {}), **row}, "database" if databases is None else "db_id"
+    )
     own = {name: value for name, value in keywords.items() if name not in _OF_VERL}
     given = gather_settings([settings] if isinstance(settings, str) else list(settings), own)
     assert isinstance(given, list), "verl's settings hold no loaded configuration"
@@ -60,6 +71,20 @@ def compute_score(
         warnings.warn(f"compute_score gives 0 to a completion that it cannot score: {score.error}", stacklevel=2)
     # Always the same keys, and only numbers: verl makes an array of each, and averages it.
     return {"score": score.reward or 0.0, "acc": float(bool(score.correct)), "unscorable": float(score.reward is None)}
+
+
+def _read_truth(truth: Any) -> tuple[Any, dict[str, Any]]:
+    """The gold queries, and what else `ground_truth` says about the row. Raises QuorumError."""
+    if isinstance(truth, str) and truth.lstrip().startswith(("{", "[")):
+        with suppress(ValueError):  # then it is reported as a gold query that does not run
+            truth = json.loads(truth)
+    if not isinstance(truth, Mapping):
+        return truth, {}
+    row = {name: value for name, value in truth.items() if value is not None}  # Parquet gives every row every key
+    for key in GOLD_KEYS:
+        if key in row:
+            return row[key], row
+    raise QuorumError(f"ground_truth has the keys {list(row)}: put the gold query under 'sql'")
 
 
 def _build_example(completion: str, gold: str | Iterable[str], extra: Mapping[str, Any], key: str) -> dict[str, Any]:

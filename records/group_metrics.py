@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from statistics import fmean, pstdev
 
+from conf.functions import PREFIX
 from records.metrics_keys import ERROR_KINDS, MISTAKES, PASS_AT, RESPONSES
 from rewards.carriers import Outcome, RewardResult
 from rewards.components.list import COMPONENTS
@@ -49,7 +50,9 @@ def reward_metrics(groups: Sequence[ScoredGroup]) -> dict[str, float]:
     results = [result for group in groups for result in group.results]
     scored = [result for result in results if result.status == "scored"]
     metrics = _spread("reward/total", _totals(scored))
-    for component in COMPONENTS:
+    named = {name for result in scored for name in result.components}
+    functions = sorted(name for name in named if name.startswith(PREFIX))
+    for component in (*COMPONENTS, *functions):
         values = [r.components.get(component) for r in scored]
         metrics |= _spread(f"reward/{component}", [v for v in values if v is not None])
     if results:

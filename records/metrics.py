@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from records.metrics_keys import KEYS, Reduction
+from records.metrics_keys import KEYS, Reduction, find_key
 
 Row = dict[str, int | float | None]
 """`step`, `version`, then metric keys. null means that the value was not finite."""
@@ -62,7 +62,9 @@ def _reduce(key: str, samples: _Samples) -> float:
     """Combines the values of one key. The result is NaN if any value is not finite, so that no reduction hides it."""
     if not all(map(math.isfinite, samples.values)):
         return math.nan
-    return _REDUCE[KEYS[key].reduction](samples)
+    entry = find_key(key)
+    assert entry is not None, "`add` takes only registered keys"
+    return _REDUCE[entry.reduction](samples)
 
 
 class StepMetrics:
@@ -81,7 +83,7 @@ class StepMetrics:
 
     def add(self, key: str, value: float, *, weight: float = 1.0) -> None:
         """Adds one value. `weight`, such as the number of tokens behind it, counts in means. Raises UnknownMetric."""
-        if key not in KEYS:
+        if find_key(key) is None:
             close = difflib.get_close_matches(key, KEYS, n=1)
             hint = f"; did you mean {close[0]}?" if close else ""
             raise UnknownMetric(f"metric {key!r} is not registered in records/metrics_keys.py{hint}")
@@ -98,7 +100,8 @@ class StepMetrics:
         """The flat row, with keys in the order of the registry. Values that are not finite become null and are
         counted.
         """
-        reduced = {key: _reduce(key, self._samples[key]) for key in KEYS if key in self._samples}
+        ordered = dict.fromkeys([*KEYS, *self._samples])
+        reduced = {key: _reduce(key, self._samples[key]) for key in ordered if key in self._samples}
         lost = sum(not math.isfinite(value) for value in reduced.values())
         row: Row = {"step": self.step, "version": self.version}
         row.update({key: value if math.isfinite(value) else None for key, value in reduced.items()})

@@ -4,11 +4,13 @@ A key that is not listed here cannot be logged. `python -m records.metrics_page`
 from this file.
 """
 
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from types import MappingProxyType
 from typing import Literal, get_args
 
+from conf.functions import PREFIX
 from conf.schema.data import MixData
 from rewards.carriers import ErrorKind, Outcome
 from rewards.components.list import COMPONENTS
@@ -225,6 +227,14 @@ _REWARD += _family(
     "NAME",
     COMPONENTS,
 )
+_REWARD += _keys(
+    "reward",
+    [
+        (f"{PREFIX}NAME/mean", "reward", "mean", "Mean value of your reward function NAME, before its weight."),
+        (f"{PREFIX}NAME/std", "reward", "mean", "Standard deviation of the values of your reward function NAME."),
+        (f"wrong/{PREFIX}NAME", "reward", "mean", "What your reward function NAME adds to wrong/total."),
+    ],
+)
 _ERROR_MEANINGS = {
     "syntax": "do not parse",
     "not_a_query": "are statements of another kind, not queries",
@@ -420,3 +430,23 @@ GROUPS: Mapping[str, tuple[MetricKey, ...]] = MappingProxyType(
     }
 )
 KEYS: Mapping[str, MetricKey] = MappingProxyType({key.name: key for group in GROUPS.values() for key in group})
+_FUNCTION = re.compile(rf"(?<=/){PREFIX}\w+")
+
+
+def find_key(name: str) -> MetricKey | None:
+    """The entry of a metric. The metrics of all the user's reward functions share theirs.
+
+    >>> find_key("reward/function/short/mean").name
+    'reward/function/NAME/mean'
+    """
+    return KEYS.get(name) or KEYS.get(_FUNCTION.sub(f"{PREFIX}NAME", name))
+
+
+def list_functions(rows: Iterable[Iterable[str]]) -> list[str]:
+    """The components of the user's reward functions that have a metric in these rows.
+
+    >>> list_functions([{"step": 1, "reward/function/short/mean": 0.5}])
+    ['function/short']
+    """
+    names = {name for row in rows for name in row}
+    return sorted({found[0] for found in map(_FUNCTION.search, names) if found})

@@ -18,6 +18,7 @@ from typing import Any
 
 from conf.events import EventKind
 from records.equal_rewards import find_equal_rewards
+from records.metrics_keys import list_functions
 from records.notice_advice import Settings, advise_collapse, advise_reward
 from rewards.components.list import COMPONENTS
 
@@ -134,7 +135,7 @@ def _find_paid(windows: _Windows, right: _Change, settings: Settings) -> str | N
     added = (1 - fmean((right.before, right.after))) * wrong.rise
     if added < LEAST_RISE * spread.before or added < WRONG_PART * total.rise:
         return None
-    parts = {name: windows.compare(f"reward/wrong/{name}") for name in COMPONENTS}
+    parts = {name: windows.compare(f"reward/wrong/{name}") for name in (*COMPONENTS, *list_functions(windows.latest))}
     rises = {name: part.rise for name, part in parts.items() if part is not None}
     risen = sorted(rises, key=rises.__getitem__, reverse=True)
     named = ", ".join(f"{name} {rises[name]:+.2f}" for name in risen if rises[name] >= wrong.rise / 10)

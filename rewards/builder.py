@@ -3,7 +3,7 @@ files exist. The check downloads an embedding model of the type transformers, an
 """
 
 import logging
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from importlib.util import find_spec
 
@@ -11,6 +11,7 @@ from conf.errors import QuorumError
 from conf.schema.embedders import PUBLISHED_MODEL
 from conf.schema.reward import MemoryReward, RewardConfig
 from rewards.combine import Combiner
+from rewards.functions.scoring import check_functions
 from rewards.scorer import Scorer
 from rewards.sql.executor import ExecutorPool
 
@@ -24,11 +25,13 @@ class EmbedderMissing(QuorumError):
     """The package of reward.memory.embedder.type is not installed."""
 
 
-def check_rewards(config: RewardConfig) -> None:
-    """Checks a reward configuration. Raises ConfigError, EmbedderMissing, EmbedderUnavailable, MemoryStoreInvalid,
-    EndpointRefused.
+def check_rewards(config: RewardConfig, columns: Collection[str] | None = ()) -> None:
+    """Checks a reward configuration. `columns` are those that the data has for reward.functions; None if unknown.
+
+    Raises ConfigError, EmbedderMissing, EmbedderUnavailable, MemoryStoreInvalid, EndpointRefused.
     """
     Combiner(config)
+    check_functions(config, columns)
     if config.judge.api is not None:
         from rewards.hosted.client import OpenAIEndpoint  # slow to import, and few runs have a judge
 

@@ -153,6 +153,10 @@ class SqlTask:
     """The task's row in the data set, by column name, for the user's reward functions. It is no part of the task's
     equality, hash or digest."""
 
+    def __deepcopy__(self, memo: object) -> "SqlTask":
+        """A task is frozen, and a stream of 100,000 is copied at each start."""
+        return self
+
     @property
     def has_gold(self) -> bool:
         """Whether there is a gold query."""

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from hashlib import blake2b
 from pathlib import Path
 from typing import Any, get_args
@@ -117,7 +117,7 @@ def _cases(records: Iterable[Record | BadLine], root: Path, golds_only: bool, na
         try:
             case = parse_case(_fields(keys.rename(record), golds_only), root)
             warn_of_doubt(case.task, f"{name} line {record.line or record.index + 1}")
-            yield case
+            yield replace(case, task=replace(case.task, columns=record.fields))
         except (CaseInvalid, DataError) as error:
             yield BadLine(number=record.line or record.index + 1, reason=str(error).removeprefix(f"{record.where}: "))
     keys.name_ignored(name)

@@ -17,13 +17,14 @@ cause, because they were executed before the run.
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from conf.schema.reward import LOST_LIMIT, RewardConfig
 from rewards.carriers import Answer, Cause, RewardResult, ScoreRequest, SqlTask, plain_answers
 from rewards.combine import RemoteComponents
 from rewards.components.memory.trace import VerifiedTrace
+from rewards.functions.arguments import Sampled, TrainingState
 from rewards.pending import PendingGroup, PendingGroups, QueuePeak
 from rewards.replica import ActorLost, Memory, PortFactory, Replica, Reply, RewardServerLost
 
@@ -100,6 +101,20 @@ class RewardClient:
         """
         return await self._remote.join(task, answers, await self._executed(task, answers))
 
+    async def score_sampled(
+        self, task: SqlTask, answers: Sequence[Answer], sampled: Sampled
+    ) -> tuple[RewardResult, ...]:
+        """Like `score`, with the prompt and the tokens for the user's functions."""
+        return await self._remote.join(task, answers, await self._executed(task, answers), sampled)
+
+    def begin_training(self, state: TrainingState) -> None:
+        """Tells the user's functions where the training stands. Each `commit` then counts a step."""
+        self._remote.functions.state = state
+
+    def drop_verified(self) -> None:
+        """Forgets the traces that wait for `commit`, for a caller that never extends the memory."""
+        self._verified.clear()
+
     async def _executed(self, task: SqlTask, answers: Sequence[Answer]) -> tuple[RewardResult, ...]:
         """The results of the reward actors for a group, without the remote components."""
         self._serve_all()
@@ -108,6 +123,8 @@ class RewardClient:
 
     async def commit(self) -> None:
         """Ends a step: adds the traces that the actors verified to the memory of every actor, in a fixed order."""
+        functions = self._remote.functions
+        functions.state = replace(functions.state, step=functions.state.step + 1)
         found = sorted(self._verified, key=lambda t: (t.task_id, t.reasoning, t.db_id, t.correct))
         self._verified.clear()
         if found:
@@ -164,6 +181,7 @@ class RewardClient:
 
     async def close(self) -> None:
         """Ends the actors and their executors. Groups that still wait get RewardServerLost."""
+        self._remote.close()
         tasks = [*self._servers, *self._changes, *([self._starting] if self._starting else [])]
         for task in tasks:
             task.cancel()

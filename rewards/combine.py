@@ -13,7 +13,7 @@ loses only the format point.
 A reward actor computes the local components of a group and its total. Remote components are then called by the driver,
 which adds their values to the results. The actor is free by then, so only this group waits, and they get the execution
 value. Every missing value is counted, also those of local components. If a component gives no value to OUTAGES groups
-in a row, this is reported as an event.
+in a row, this is reported as an event. The user's functions are added last (rewards/functions/scoring.py).
 """
 
 import asyncio
@@ -28,6 +28,8 @@ from rewards.carriers import Answer, RewardResult, ScoreRequest, SqlTask
 from rewards.components.component import Facts, RemoteComponent
 from rewards.components.format import read_answer
 from rewards.components.list import NEED_GOLD, AnyComponent, components
+from rewards.functions.arguments import Sampled
+from rewards.functions.scoring import RewardFunctions
 
 RANK_GAP = 0.95
 RIGHT = 2
@@ -69,6 +71,7 @@ class Combiner:
         # The graded term comes last, as in the published sum: totals are the same to the last bit.
         self._earned = sorted((part for part in parts if part.role != "deducted"), key=lambda one: one.role == "graded")
         self._deducted = [part for part in parts if part.role == "deducted"]
+        self._function_weights = config.function_weights
         self._scale = self._wrong_scale() if config.rank_correct_first else 1.0
 
     def group(self, answers: Sequence[AnswerValues]) -> list[float | None]:
@@ -121,10 +124,11 @@ class Combiner:
         parts = dict.fromkeys((part.name for part in self._earned), 0.0) | self._terms(answer)
         parts |= {part.name: -part.weight * (answer.values.get(part.name) or 0.0) for part in self._deducted}
         uncut = sum(parts.values())
+        added = {name: weight * (answer.values.get(name) or 0.0) for name, weight in self._function_weights.items()}
         if self.gated(answer):
-            return parts | {"format": -uncut}
-        kept = (result.total or 0.0) / uncut if uncut else 0.0
-        return {name: kept * value for name, value in parts.items()}
+            return parts | {"format": -uncut} | added
+        kept = ((result.total or 0.0) - sum(added.values())) / uncut if uncut else 0.0
+        return {name: kept * value for name, value in parts.items()} | added
 
     def _sum(self, answer: AnswerValues) -> float:
         total = 0.0
@@ -172,7 +176,7 @@ def _filled(answer: AnswerValues, means: Mapping[str, float]) -> AnswerValues:
 
 
 class RemoteComponents:
-    """The remote components of a configuration. Used from one event loop."""
+    """The remote components of a configuration, and the user's functions. Used from one event loop."""
 
     def __init__(self, config: RewardConfig) -> None:
         self._config = config
@@ -181,9 +185,18 @@ class RemoteComponents:
         self._remote = [one for one in listed if isinstance(one, RemoteComponent)]
         self._outages = dict.fromkeys((one.name for one in listed), 0)
         """Groups in a row that a component gave no value."""
+        self.functions = RewardFunctions(config)
+
+    def close(self) -> None:
+        """Ends the processes of the user's functions."""
+        self.functions.close()
 
     async def join(
-        self, task: SqlTask, answers: Sequence[Answer], results: tuple[RewardResult, ...]
+        self,
+        task: SqlTask,
+        answers: Sequence[Answer],
+        results: tuple[RewardResult, ...],
+        sampled: Sampled | None = None,
     ) -> tuple[RewardResult, ...]:
         """Adds the remote values to the components and totals of the results. Raises the errors of components."""
         scored = [place for place, result in enumerate(results) if result.status == "scored"]
@@ -207,7 +220,7 @@ class RemoteComponents:
                 joined[place] = self._joined(results[place], one, total)
             results = tuple(joined)
         self._count_outages(results, off)
-        return results
+        return await self.functions.join(task, answers, results, sampled)
 
     async def join_all(
         self, requests: Sequence[ScoreRequest], results: Sequence[tuple[RewardResult, ...]]
@@ -217,7 +230,7 @@ class RemoteComponents:
         return await asyncio.gather(*(self.join(request.task, request.answers, found) for request, found in pairs))
 
     def _facts(self, task: SqlTask, answer: Answer, result: RewardResult) -> Facts:
-        extraction = read_answer(answer, self._config.format)
+        extraction = read_answer(answer, self._config.format, task)
         return Facts(task=task, answer=answer, extraction=extraction, level=result.level)
 
     def _joined(self, result: RewardResult, valued: AnswerValues, total: float | None) -> RewardResult:

@@ -8,7 +8,7 @@ import asyncio
 import os
 from collections import defaultdict
 from collections.abc import Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from hashlib import blake2b
 from pathlib import Path
@@ -16,6 +16,7 @@ from typing import Annotated, Any, get_args
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError
 
+from conf.downloads import GET_DATABASES
 from conf.errors import ConfigError, QuorumError, first_line
 from conf.load import load
 from conf.notice import warn_once
@@ -29,6 +30,7 @@ from rewards.builder import check_rewards, open_scorer
 from rewards.carriers import RewardResult, ScoreRequest, SqlTask, plain_answers
 from rewards.chat_messages import is_reasoning, read_reasoning, strip_think_tags
 from rewards.combine import RemoteComponents
+from rewards.form_watch import FormWatch
 from rewards.sql.completion import END_THINK, THINK
 from rewards.sql.files import SUFFIXES, engine_of, expected_files, on_server
 
@@ -61,6 +63,8 @@ def rules_of_settings(overrides: Sequence[str], databases: str | None, denotatio
                 "denotation"
             )
     reward = absolute(load(ScoreConfig, "score", [*NO_FILES, *overrides]), Path.cwd()).reward
+    if reward.format.strict is None:
+        reward = reward.model_copy(update={"format": reward.format.model_copy(update={"strict": False})})
     return Rules(
         reward=reward,
         format_required="thinking" in reward.format.model_fields_set,
@@ -87,7 +91,7 @@ def _folder(databases: str | None) -> Path | None:
         return None
     folder = Path(os.path.expanduser(str(databases))).absolute()
     if not os.path.isdir(folder):
-        raise ConfigError(f"databases={folder}: no such folder")
+        raise ConfigError(f"databases={folder}: no such folder; {GET_DATABASES}")
     return folder
 
 
@@ -136,7 +140,11 @@ class Example(BaseModel):
 
     @property
     def text(self) -> str:
-        return THINK * self.prompt.rstrip().endswith(THINK) + self.completion
+        if self.prompt:
+            opened = self.prompt.rstrip().endswith(THINK)
+        else:  # verl passes no prompt, and TRL passes a chat's before its template is applied
+            opened = END_THINK in self.completion and THINK not in self.completion
+        return THINK + self.completion if opened else self.completion
 
 
 class ExampleScorer:
@@ -147,7 +155,10 @@ class ExampleScorer:
         self._rules = rules
         self._scorer = opened.enter_context(open_scorer(rules.reward))
         self._loop = opened.enter_context(asyncio.Runner())
-        self._remote = RemoteComponents(rules.reward)
+        self._remote = opened.enter_context(closing(RemoteComponents(rules.reward)))
+        self._forms = FormWatch()
+        self.warning: str | None = None
+        """About the last call: why all its completions earned 0. Only one call gets it."""
 
     def score(self, examples: Sequence[object], folder: Path) -> list[RewardResult]:
         """One result for each mapping with the fields of `Example`, in order. Relative paths start at `folder`.
@@ -167,7 +178,9 @@ class ExampleScorer:
         found: dict[int, RewardResult] = {}
         for numbers, group in zip(groups.values(), results, strict=True):
             found.update(zip(numbers, group, strict=True))
-        return [found[number] for number in range(len(read))]
+        ordered = [found[number] for number in range(len(read))]
+        self.warning = self._forms.add([example.text for example in read], ordered)
+        return ordered
 
     def _task(self, example: Example, folder: Path) -> SqlTask:
         databases = tuple(file for name in example.database for file in self._instances(name, folder))

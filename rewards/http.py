@@ -22,6 +22,7 @@ from ray import serve
 from ray.serve.config import HTTPOptions
 
 from conf.cli import run_entrypoint
+from conf.downloads import GET_DATABASES
 from conf.errors import ConfigError, QuorumError
 from conf.schema.reward_commands import RewardHttpConfig
 from conf.web.address import authority, check_port
@@ -30,6 +31,7 @@ from rewards.builder import check_rewards
 from rewards.carriers import RewardResult, SqlTask, plain_answers
 from rewards.cases import Case, CaseInvalid, load_json, parse_case
 from rewards.client import RewardClient, RewardStats
+from rewards.form_watch import FormWatch
 from rewards.http_proxy import HEALTH, access, variables
 from rewards.ray_start import start_private_ray
 from rewards.replica import RewardServerLost
@@ -47,6 +49,7 @@ class RewardHttp:
     def __init__(self, config: RewardHttpConfig) -> None:
         self._root = Path(config.databases).resolve()
         self._client = RewardClient(config.reward, ray_actors(config.reward))
+        self._forms = FormWatch()
 
     @app.post("/score")
     async def score(self, request: Request) -> Response:
@@ -56,12 +59,16 @@ class RewardHttp:
         cases = parse_request(await request.body(), self._root)
         try:
             results = await self._scored(cases)
-            await self._client.commit()
         except QuorumError as error:
             raise HTTPException(503, str(error)) from error
+        finally:
+            # A request may be a part of a group, or a validation. Learning from it would make rewards depend on order.
+            self._client.drop_verified()
+        warning = self._forms.add([case.completion for case in cases], results)
         records = [as_record(case.id, result) for case, result in zip(cases, results, strict=True)]
         # FastAPI's own encoder gives up on an id of deep lists that JSON takes.
-        return Response(json.dumps({"results": records}), media_type="application/json")
+        reply = {"results": records, "warning": warning} if warning else {"results": records}
+        return Response(json.dumps(reply), media_type="application/json")
 
     @app.get(HEALTH)
     async def health(self) -> dict[str, str]:
@@ -126,7 +133,7 @@ def run(config: RewardHttpConfig) -> int:
     if not access(config, os.environ).tokens and not config.loopback:
         raise ConfigError(f"host={config.host} is open to others: set a bearer token in {config.token_variable}")
     if not Path(config.databases).is_dir():
-        raise QuorumError(f"databases={config.databases}: no such folder")
+        raise QuorumError(f"databases={config.databases}: no such folder; {GET_DATABASES}")
     check_rewards(config.reward)
     check_port(config.host, config.port, host_setting="host=", port_setting="port=")
     os.environ.update(variables(config))

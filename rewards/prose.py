@@ -1,8 +1,8 @@
-"""Finds the query in a reply that has prose around it, as instruct models write before any training.
+"""Finds the query in a reply that has prose or tags around it, as instruct models write before any training.
 
-Those who measure or use a model read replies this way. Rewards and the published benchmarks do not, so that training
-still teaches the plain form. A reply that is only SQL stays as it is, also if it is wrong or has several statements.
-The choice never depends on a database, and takes linear time.
+Those who measure or use a model read replies this way. The published benchmarks do not, nor does a reward with a
+strict format, which teaches the plain form. A reply that is only SQL stays as it is, also if it is wrong or has several
+statements. The choice never depends on a database, and takes linear time.
 """
 
 import re
@@ -13,6 +13,9 @@ from rewards.carriers import Answer
 from rewards.sql.completion import MAX_COMPLETION_CHARS, THINK, begins_query, extract_sql, unfenced
 from rewards.sql.processes.heads import first_keyword, with_is_prose
 
+TAGS = ("solution", "answer", "sql")
+"""The first that holds a query counts: agents explore in <sql>, and answer in one of the others."""
+_TAG = re.compile(rf"</?(?:{'|'.join(TAGS)})>", re.IGNORECASE)
 _MARKS = re.compile(r"`{3,}+|~{3,}+")
 _SPAN = re.compile(r"`([^`\n]++)`")
 _FROM = re.compile(r"\bfrom\b", re.IGNORECASE)
@@ -35,7 +38,8 @@ _PIECE = re.compile(
 def find_query(reply: str) -> str:
     """The query in a reply without its reasoning, or the reply if there is none in it.
 
-    Of several fences the last one counts. Fragments without FROM and a fence that was cut count only if no other does.
+    Tags come before fences, and of several the last one counts. Fragments without FROM and a fence that was cut count
+    only if no other fence does.
 
     >>> find_query("Here you are:\\n```sql\\nSELECT 1\\n```\\nIt returns one row.")
     'SELECT 1'
@@ -44,6 +48,24 @@ def find_query(reply: str) -> str:
     """
     if len(reply) > MAX_COMPLETION_CHARS or THINK in reply or act_of(reply) != "sql":
         return reply
+    return _find_tagged(reply) or _find_untagged(reply)
+
+
+def _find_tagged(reply: str) -> str | None:
+    """The closing tag may be missing, because trainers stop at it."""
+    is_statement = _begins_with_query(reply) or _STATEMENT.match(reply)
+    if not _TAG.search(_PIECE.sub("", reply) if is_statement else reply):  # a query's texts may hold tags
+        return None
+    for tag in TAGS:
+        for opened in reversed(re.split(f"(?i)<{tag}>", reply)[1:]):
+            body = re.split(f"(?i)</{tag}>", opened)[0]
+            query = _find_tagged(body) or _find_untagged(unfenced(body) or "")
+            if _is_query(query) or _STATEMENT.match(query):
+                return query
+    return None
+
+
+def _find_untagged(reply: str) -> str:
     if _begins_with_query(reply):
         own = _cut_prose(reply)
         has_fence = any(piece["fence"] for piece in _PIECE.finditer(reply))

@@ -26,11 +26,13 @@ import json
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import closing
 from itertools import islice
 from pathlib import Path
 from typing import TextIO
 
 from conf.cli import run_entrypoint
+from conf.downloads import GET_DATABASES
 from conf.errors import QuorumError
 from conf.output import refuse_input
 from conf.schema.reward_commands import ScoreConfig
@@ -68,14 +70,17 @@ def run(config: ScoreConfig) -> int:
     if not source.is_file():
         raise QuorumError(f"input={source}: no such file")
     if not root.is_dir():
-        raise QuorumError(f"databases={root}: no such folder")
+        raise QuorumError(f"databases={root}: no such folder; {GET_DATABASES}")
     refuse_input("output", Path(config.output), {"input": source, "reward.memory.store": config.reward.memory.store})
-    check_rewards(config.reward)
+    check_rewards(config.reward, columns=None)
     try:
         cases = read_case_file(source, root)
         # The scorer first: what it refuses costs no file that is there already.
-        with open_scorer(config.reward) as scorer, asyncio.Runner() as loop:
-            remote = RemoteComponents(config.reward)
+        with (
+            open_scorer(config.reward) as scorer,
+            asyncio.Runner() as loop,
+            closing(RemoteComponents(config.reward)) as remote,
+        ):
 
             def score(requests: Sequence[ScoreRequest]) -> list[tuple[RewardResult, ...]]:
                 return loop.run(remote.join_all(requests, scorer.score_batch(requests)))

@@ -75,7 +75,10 @@ class Scorer:
 
     def score_batch(self, requests: Sequence[ScoreRequest]) -> list[tuple[RewardResult, ...]]:
         """The results of several groups. Their candidates are executed together."""
-        extracted = [[read_answer(answer, self._config.format) for answer in request.answers] for request in requests]
+        extracted = [
+            [read_answer(answer, self._config.format, request.task) for answer in request.answers]
+            for request in requests
+        ]
         candidates = [
             (request.task, [e.sql for e in extractions if e.sql is not None])
             for request, extractions in zip(requests, extracted, strict=True)

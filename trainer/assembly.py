@@ -18,7 +18,7 @@ from trainer.pipeline.buffer import GroupBuffer
 from trainer.pipeline.conversations import Conversations
 from trainer.pipeline.fresh import FreshCheck
 from trainer.pipeline.loop import TrainingLoop
-from trainer.pipeline.producer import Produced, Producer, score
+from trainer.pipeline.producer import Produced, Producer, score_samples
 from trainer.preemption import Preemption
 from trainer.services import Services
 from trainer.timing import StageClock
@@ -75,7 +75,7 @@ class Assembly:
             (prompt.task for prompt in self.data.prompts.values()),
             renderer=renderer,
             episodes=self._episodes(),
-            score=partial(score, self.services.rewards),
+            score=partial(score_samples, self.services.rewards),
             sampling=config.rollout.sampling,
             thinking=config.prompt.thinking,
             observe=None if kind == "none" else observe,

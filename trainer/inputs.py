@@ -22,6 +22,7 @@ from records.sinks.console import RunConsole
 from rewards.answers.floor import answer_floor
 from rewards.builder import check_rewards
 from rewards.components.list import NEED_GOLD, components
+from rewards.functions.arguments import list_columns
 from rollout.cluster import check_answers
 from rollout.models.shared import shared_copy
 from rollout.preflight import check_context, check_memory, check_model_folder, stop_tokens
@@ -70,7 +71,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     if config.rollout.lengths is not None:
         read_lengths(Path(config.rollout.lengths))
     _check_machine(config)
-    check_rewards(config.reward)
+    check_rewards(config.reward, list_columns(tasks.train) if tasks.train else None)
     began = time.monotonic()
     policy, commit = None, {}
     if config.model.type == "pretrained":

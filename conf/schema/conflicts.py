@@ -282,10 +282,10 @@ def _failures_are_mended_before_the_run_ends(config: "TrainConfig") -> None:
         )
     remote, judge = config.reward.remote, config.reward.judge
     for name, used, away_s in (
-        ("remote.timeout_s", remote.url, remote.timeout_s),
+        ("remote.timeout_s", remote.url or config.reward.functions, remote.timeout_s),
         ("judge.group_timeout_s", judge.api, judge.group_timeout_s),
     ):
-        if used is not None and away_s >= stall_s:
+        if used and away_s >= stall_s:
             raise ValueError(
                 f"reward.{name}={away_s:g} would wait for a group's values when pipeline.stall_timeout_s="
                 f"{stall_s:g} has ended the run: lower the former or raise the latter"

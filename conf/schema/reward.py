@@ -9,8 +9,17 @@ from datetime import UTC, datetime
 from functools import cache
 from typing import Annotated, Any, ClassVar, Literal
 
-from pydantic import AfterValidator, Field, NonNegativeFloat, PositiveFloat, PositiveInt, model_validator
+from pydantic import (
+    AfterValidator,
+    BeforeValidator,
+    Field,
+    NonNegativeFloat,
+    PositiveFloat,
+    PositiveInt,
+    model_validator,
+)
 
+from conf.functions import FunctionSpec, check_entries, parse_function
 from conf.schema.base import Needs, PathText, Section, Word
 from conf.schema.embedders import EmbedderConfig, HashingEmbedder, read_store_embedder
 from conf.schema.endpoint import JudgeReward, http_address
@@ -153,6 +162,10 @@ class FormatReward(Section):
     form."""
     needs_query: bool = False
     """The answer must parse as a query; it need not run. false, as published: any text after </think> has the form."""
+    strict: Annotated[bool | None, Needs()] = None
+    """true, as published: the query must stand alone, or alone in a code fence. false: it is also found in <answer>,
+    <solution> or <sql> tags, and after prose. null: false for prompts that are yours (rows of messages, Python's
+    scorers, cases with "thinking": false), otherwise true."""
 
 
 class ExecutionReward(Section):
@@ -318,8 +331,9 @@ class RemoteReward(Section):
     required: Annotated[bool, CALLED] = True
     """What a missing value means. true: the completion is unscorable. false: it gets the mean of its group's values, or
     0 if the group has none."""
-    timeout_s: Annotated[PositiveFloat, CALLED] = 60.0
-    """Longest wait for the values of one group, including retries, seconds."""
+    timeout_s: Annotated[PositiveFloat, Needs(".url!=null", "reward.functions!=null")] = 60.0
+    """Longest wait for the values of one group, including retries, seconds. It also limits each call of one of
+    reward.functions."""
 
 
 class ServerConfig(Section):
@@ -366,6 +380,10 @@ def right_earns_most(config: "RewardConfig") -> "RewardConfig":
     return config
 
 
+def _as_entries(value: object) -> object:
+    return [value] if isinstance(value, str) else value
+
+
 class RewardConfig(Section):
     """What an answer is worth: the components, and how they become one number."""
 
@@ -377,6 +395,9 @@ class RewardConfig(Section):
     penalties: PenaltyConfig = PenaltyConfig()
     remote: RemoteReward = RemoteReward()
     judge: JudgeReward = JudgeReward()
+    functions: Annotated[tuple[Word, ...], BeforeValidator(_as_entries), AfterValidator(check_entries)] = ()
+    """Your own Python functions with the signature of TRL's rewards, one or a list: FILE.py:NAME or MODULE:NAME, with
+    :WEIGHT after it unless that is 1. Each weighted value is added to the reward (docs/rewards.md)."""
     format_gate: bool = True
     """The reward is 0 when the format is wrong, as published. It has no effect while the format component is off."""
     rank_correct_first: bool = False
@@ -388,6 +409,15 @@ class RewardConfig(Section):
     """The run stops when more than this share of a step's completions could not be scored because of the
     infrastructure. Completions that are unscorable because of the data or the policy do not count."""
     server: ServerConfig = ServerConfig()
+
+    @property
+    def function_specs(self) -> list[FunctionSpec]:
+        return [parse_function(entry) for entry in self.functions]
+
+    @property
+    def function_weights(self) -> dict[str, float]:
+        """By the name of each function's component."""
+        return {spec.component: spec.weight for spec in self.function_specs}
 
     @model_validator(mode="after")
     def _ranks_can_be_kept(self) -> "RewardConfig":

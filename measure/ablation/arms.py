@@ -36,7 +36,7 @@ WHOLE: dict[str, tuple[str, tuple[str, ...]]] = {
 NO_REASONING = "without_reasoning"
 
 _KEPT = re.compile(
-    r"reward\.(format\.(thinking|min_reasoning_chars)"
+    r"reward\.(format\.(thinking|strict|min_reasoning_chars)"
     r"|memory\.(store|embedder.*|min_\w+|max_words|duplicate_cosine|same_database)"
     r"|execution\.(budget\..*|instances|order_dependent_gold)|server\..*|max_unscorable_share)"
 )

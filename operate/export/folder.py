@@ -13,6 +13,7 @@ from pathlib import Path
 from jinja2 import Environment, FileSystemLoader, StrictUndefined, Template
 
 from conf.errors import QuorumError
+from conf.functions import parse_function
 from conf.output import write_folder
 from conf.terminal import say
 from operate.export.adapter import Adapters, find_adapters, write_adapters
@@ -122,7 +123,7 @@ def card(run: TrainedRun, *, code: str, data: dict[str, str], verdicts: int = 0)
         n=int(evaluation.get("eval/n", 0)) or config.saved("evaluation.n"),
         scores=scores(run),
         weighed=read_weighed(run.folder).get(run.step),
-        rewards=[name for name in COMPONENTS if _rewarded(config, name)],
+        rewards=[name for name in COMPONENTS if _rewarded(config, name)] + _name_functions(config),
     )
 
 
@@ -140,6 +141,15 @@ def _count_sft_steps(run: TrainedRun) -> int | None:
         return None if run.config.saved("sft.enabled") else 0
     kept = [row["sft/kept_step"] for row in rows if row.get("sft/kept_step") is not None]
     return int(kept[-1] if kept else rows[-1]["step"])
+
+
+def _name_functions(config: RunSettings) -> list[str]:
+    """The user's reward functions, without their paths, because a card is published."""
+    try:
+        specs = [parse_function(str(entry)) for entry in config.saved("reward.functions") or ()]
+    except ValueError as error:
+        raise QuorumError(f"reward.functions in the run's config.yaml: {error}") from error
+    return [f"the function `{spec.name}`" for spec in specs if spec.weight]
 
 
 def _rewarded(config: RunSettings, component: str) -> bool:

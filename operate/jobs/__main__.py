@@ -89,7 +89,7 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
     """
     from conf.load import load
     from operate.jobs.settings import KINDS, find_starter
-    from operate.jobs.submit import submit
+    from operate.jobs.submit import FUNCTIONS, submit
 
     if not job.ended:
         raise QuorumError(f"{job.id} is {job.status.lower()}: stop it before it is resumed")
@@ -109,6 +109,7 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
         name=job.id.rsplit("-", 3)[0],
         folder=folder,
         starter=starter,
+        functions=json.loads(job.metadata.get(FUNCTIONS, "[]")),
     )
 
 

@@ -68,6 +68,7 @@ def _run(arguments: argparse.Namespace) -> int:
         name=settings.name,
         folder=settings.folder,
         starter=settings.starter,
+        functions=settings.functions,
     )
     sys.stdout.write(f"{identity}\n")
     sys.stderr.write(f"results: {settings.folder}; watch with: quorum jobs logs {identity} --follow\n")

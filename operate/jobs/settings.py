@@ -22,6 +22,7 @@ from conf.schema.benchmark import (
 from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
 from conf.shipped import SHIPPED
+from operate.jobs.functions import find_functions, write_setting
 from records.model_folder import read_choice
 
 
@@ -55,6 +56,8 @@ class JobSettings:
     """CPUs that its actors request from Ray."""
     starter: str | None = None
     """See `find_starter`."""
+    functions: tuple[str, ...] = ()
+    """The entries of reward.functions, if their files travel with the job."""
 
 
 def take_address(overrides: Sequence[str]) -> tuple[str | None, list[str]]:
@@ -88,6 +91,8 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSetti
     """
     inside = [*overrides, "++cluster.address=auto"]
     config = load(kind.schema, kind.primary, inside)
+    specs = config.reward.function_specs if isinstance(config, TrainConfig) else []
+    functions, must_send = find_functions(specs, base)
     relative = relative_paths(config, base or Path.cwd())
     key = runs_bucket(config)
     if base is None and key is not None and isinstance(config, TrainConfig):
@@ -103,6 +108,8 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSetti
         )
     # The job's working directory is its package: what was relative is said again.
     arguments = [*inside, *(f"++{name}={_written(path)}" for name, path in relative.items())]
+    if functions:
+        arguments.append(write_setting(functions))
     final = load(kind.schema, kind.primary, arguments)
     return JobSettings(
         arguments=tuple(arguments),
@@ -110,6 +117,7 @@ def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSetti
         folder=_folder(final),
         cpus=_cpus(final),
         starter=find_starter(final),
+        functions=functions if must_send else (),
     )
 
 

@@ -24,6 +24,7 @@ from conf import PACKAGES
 from conf.errors import QuorumError
 from conf.options import FOLDER as CONF
 from operate.jobs.client import ARGUMENTS, CODE, FOLDER, JobsClient, JobsUnavailable, JobUnknown
+from operate.jobs.functions import pack_functions
 from records.index.register import CODE_VERSION, JOB_ID, code_version
 from rollout.models.starter import SHIPPED, list_starter_files, starter_file
 
@@ -32,6 +33,8 @@ SUFFIXES = (".py", ".c", ".h", ".yaml", ".j2", ".css", ".js")
 SIDE_BY_SIDE = ("curation", "trainer", "benchmarks")
 """The packages of one layer, which do not import each other."""
 MAX_BYTES = 20 * 2**20
+FUNCTIONS = "quorum_functions"
+"""Key in a job's metadata: the reward functions that were sent, as this machine names them."""
 
 
 class PackageTooLarge(QuorumError):
@@ -79,6 +82,17 @@ def stage(root: Path, folder: Path, module: str = "trainer", starter: str | None
     return total
 
 
+def stage_functions(entries: Sequence[str], folder: Path) -> list[str]:
+    """Copies the user's reward functions into the package. Returns the arguments that name them there."""
+    if not entries:
+        return []
+    files, setting = pack_functions(entries)
+    for place, file in files.items():
+        (folder / place).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(file, folder / place)
+    return [setting]
+
+
 STOP_WAIT_S = 60
 """How long Ray waits between SIGTERM and SIGKILL when a job is stopped, seconds. A run writes its summary in this
 time."""
@@ -101,6 +115,7 @@ def submit(
     name: str,
     folder: str,
     starter: str | None = None,
+    functions: Sequence[str] = (),
 ) -> str:
     """Submits `python -m module arguments`. Returns the job's id. Raises SubmitFailed, PackageTooLarge."""
     # Ray puts the id into addresses and into names of files.
@@ -110,11 +125,15 @@ def submit(
     variables = {CODE_VERSION: code, JOB_ID: identity, "RAY_JOB_STOP_WAIT_TIME_S": str(STOP_WAIT_S)}
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as package:
         stage(CONF.parent, Path(package), module, starter)
+        packed = stage_functions(functions, Path(package))
+        metadata = {ARGUMENTS: json.dumps([python, module, *arguments]), FOLDER: folder, CODE: code}
+        if functions:
+            metadata[FUNCTIONS] = json.dumps(functions)
         job = {
-            "entrypoint": shlex.join([python, "-m", module, *arguments]),
+            "entrypoint": shlex.join([python, "-m", module, *arguments, *packed]),
             "submission_id": identity,
             "runtime_env": {"working_dir": package, "env_vars": variables},
-            "metadata": {ARGUMENTS: json.dumps([python, module, *arguments]), FOLDER: folder, CODE: code},
+            "metadata": metadata,
         }
         try:
             with JobsClient(address).connection() as client:

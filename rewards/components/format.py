@@ -5,13 +5,15 @@ empty. A <think> that the prompt has opened counts as part of the completion. A 
 (rewards/sql/completion.py). With thinking switched off, any answer gets the point.
 
 By those rules any word counts as SQL. With reward.format.needs_query it must be a query that the database can parse.
+Unless the format is strict, the query may also stand in tags or in prose (rewards/prose.py).
 """
 
 from dataclasses import replace
 
 from conf.schema.reward import FormatReward
-from rewards.carriers import Answer
-from rewards.sql.completion import Extraction, extract_sql
+from rewards.carriers import Answer, SqlTask
+from rewards.prose import find_query
+from rewards.sql.completion import Extraction, begins_query, extract_sql
 
 NO_QUERY = ("syntax", "not_a_query", "forbidden")
 """The kinds of error of a text that is no query that only reads."""
@@ -22,12 +24,26 @@ def extract(completion: str, config: FormatReward) -> Extraction:
     return extract_sql(completion, thinking=config.thinking)
 
 
-def read_answer(answer: Answer, config: FormatReward) -> Extraction:
+def is_strict(config: FormatReward, task: SqlTask | None) -> bool:
+    """Whether the query must stand alone. Quorum's prompts ask for that, and a user's may ask for anything."""
+    if config.strict is not None:
+        return config.strict
+    return task is None or (task.format_required and not task.messages)
+
+
+def read_answer(answer: Answer, config: FormatReward, task: SqlTask | None = None) -> Extraction:
     """The reasoning and the SQL of an answer. If the environment knows the query, it replaces the one in the text. An
     agent's response without a query has none, whatever its text is.
     """
     found = extract(answer.text, config)
-    return found if answer.outcome == "sql" and answer.sql is None else replace(found, sql=answer.sql)
+    if answer.outcome != "sql" or answer.sql is not None:
+        return replace(found, sql=answer.sql)
+    if found.sql is None or is_strict(config, task):
+        return found
+    if not config.thinking and found.fault and not begins_query(found.sql):  # it reasons without being asked to
+        reply = extract_sql(answer.text, thinking=True).sql
+        found = replace(found, sql=reply, well_formed=reply is not None, fault=None)
+    return replace(found, sql=found.sql and find_query(found.sql))
 
 
 def require_query(extraction: Extraction, error_kind: str | None) -> Extraction:

@@ -29,7 +29,8 @@ Rewards = Sequence[float | None]
 
 def component_weights(config: RewardConfig) -> dict[str, float]:
     """The weight of each raw component that is on, without penalties."""
-    return {part.name: part.weight for part in components(config) if part.role != "deducted"}
+    built_in = {part.name: part.weight for part in components(config) if part.role != "deducted"}
+    return built_in | config.function_weights
 
 
 def compared_rewards(

@@ -18,11 +18,12 @@ from conf.options import flat
 from conf.schema.root import TrainConfig
 from records.notice_advice import advise_form
 from rewards.carriers import RewardResult
+from rewards.components.format import is_strict
 from rewards.scorer import FORMAT_FLAG
 from rollout.carriers import Prompt
 from rollout.episodes import Episodes
 from rollout.tasks.records import evenly_spaced
-from trainer.pipeline.producer import Scoring, score
+from trainer.pipeline.producer import Scoring, score_samples
 
 logger = logging.getLogger(__name__)
 
@@ -50,11 +51,12 @@ async def probe(
     chosen, size = evenly_spaced(prompts, QUESTIONS), config.rollout.group_size
 
     async def sample(number: int) -> list[tuple[RewardResult, bool]]:
-        """Each scored sample, and whether its query stands in prose."""
+        """Each scored sample, and whether its query stands in prose, where the reward does not look."""
         group = await episodes.group(chosen[number], id=f"probe-{number}", n=size, sampling=config.rollout.sampling)
         read = episodes.find_queries(group)
-        scored = await score(scoring, chosen[number].task, read.trajectories)
-        in_prose = (one.sql != written.sql for one, written in zip(read.answers, group.answers, strict=True))
+        scored = await score_samples(scoring, chosen[number], read.trajectories)
+        strict = is_strict(config.reward.format, chosen[number].task)
+        in_prose = (strict and one.sql != written.sql for one, written in zip(read.answers, group.answers, strict=True))
         return [pair for pair in zip(scored, in_prose, strict=True) if pair[0].status == "scored"]
 
     results: list[RewardResult] = []
@@ -75,7 +77,8 @@ async def probe(
         logger.warning(
             f"the model writes prose around its queries: of {len(results)} samples, {running} hold a query that runs, "
             f"and {_count_running(plain)} are only that. Evaluations find the query, but the reward needs it alone: "
-            "give some questions their `sql` for SFT, or ask for the query alone in prompt.system"
+            "give some questions their `sql` for SFT, or ask for the query alone in prompt.system, or set "
+            "reward.format.strict=false"
         )
         return
     found = f"the model writes no SQL yet: of {len(results)} samples, {running} run and none is right"

@@ -28,7 +28,7 @@ from rollout.episodes import Episodes
 from rollout.prompt import PromptRenderer
 
 Observe = Callable[[Sequence[tuple[SqlTask, str]]], list[str]]
-Score = Callable[[SqlTask, Sequence[Trajectory]], Awaitable[tuple[RewardResult, ...]]]
+Score = Callable[[Prompt, Sequence[Trajectory]], Awaitable[tuple[RewardResult, ...]]]
 
 
 class Conversations:
@@ -85,7 +85,7 @@ class Conversations:
 
     async def _answered(self, prompt: Prompt, id: str, n: int) -> ScoredGroup:
         group = await self._episodes.group(prompt, id=id, n=n, sampling=self._sampling)
-        return ScoredGroup(group=group, results=await self._score(prompt.task, group.trajectories))
+        return ScoredGroup(group=group, results=await self._score(prompt, group.trajectories))
 
     async def _after(self, played: Sequence[ScoredGroup], task: SqlTask) -> Prompt:
         """The prompt of `task`. The last played turn has the history before it, and adds its own answer."""

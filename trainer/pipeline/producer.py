@@ -6,10 +6,11 @@ handle lost workers and actors. An exception that reaches this module ends the r
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from conf.schema.rollout import SamplingConfig
 from rewards.carriers import Answer, RewardResult, SqlTask
+from rewards.functions.arguments import Sampled
 from rollout.carriers import Prompt, ScoredGroup, Trajectory
 from rollout.episodes import Episodes
 from trainer.timing import now
@@ -29,10 +30,38 @@ class Scoring(Protocol):
     async def score(self, task: SqlTask, answers: Sequence[Answer]) -> tuple[RewardResult, ...]: ...
 
 
+@runtime_checkable
+class SampledScoring(Protocol):
+    """A `Scoring` that also reads the prompt and the tokens, for the user's reward functions.
+
+    >>> scoring: SampledScoring = RewardClient(config, actors)  # doctest: +SKIP
+    """
+
+    async def score_sampled(
+        self, task: SqlTask, answers: Sequence[Answer], sampled: Sampled
+    ) -> tuple[RewardResult, ...]: ...
+
+
 async def score(scoring: Scoring, task: SqlTask, trajectories: Sequence[Trajectory]) -> tuple[RewardResult, ...]:
     """One result for each trajectory. An episode that lost its environment is unscorable, whatever its answer is."""
     answers = [one.answer for one in trajectories if one.ended != "lost"]
-    found = iter(await scoring.score(task, answers) if answers else ())
+    return _with_lost(trajectories, await scoring.score(task, answers) if answers else ())
+
+
+async def score_samples(
+    scoring: Scoring, prompt: Prompt, trajectories: Sequence[Trajectory]
+) -> tuple[RewardResult, ...]:
+    """Like `score`, for the reward of a training."""
+    kept = [one for one in trajectories if one.ended != "lost"]
+    if not kept or not isinstance(scoring, SampledScoring):
+        return await score(scoring, prompt.task, trajectories)
+    token_ids = [sum((turn.completion.token_ids for turn in one.turns), ()) for one in kept]
+    sampled = Sampled(prompt=prompt.text, opened=prompt.opened, token_ids=token_ids)
+    return _with_lost(trajectories, await scoring.score_sampled(prompt.task, [one.answer for one in kept], sampled))
+
+
+def _with_lost(trajectories: Sequence[Trajectory], results: Sequence[RewardResult]) -> tuple[RewardResult, ...]:
+    found = iter(results)
     return tuple(
         RewardResult(status="unscorable", total=None, error=one.error, cause="infrastructure")
         if one.ended == "lost"
@@ -102,7 +131,7 @@ class Producer:
         generated = now()
         self.scoring.add(position)
         try:
-            results = await score(self._scoring, prompt.task, group.trajectories)
+            results = await score_samples(self._scoring, prompt, group.trajectories)
         finally:
             self.scoring.discard(position)
         scored = ScoredGroup(group=group, results=results)

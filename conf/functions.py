@@ -1,0 +1,104 @@
+"""How reward.functions names a user's function. Nothing here imports it.
+
+An entry is SOURCE:NAME or SOURCE:NAME:WEIGHT. The source is a file (my/rewards.py), an import path (my.rewards), or an
+import path below the folder from which it is imported (/home/ada/my.rewards). TRL's my.rewards.NAME is read too.
+"""
+
+import math
+import os
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Self, TypeVar
+
+from pydantic import BaseModel
+
+Config = TypeVar("Config", bound=BaseModel)
+PREFIX = "function/"
+"""Begins the name of a function's component, so that a function may be called `length` or `format`."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class FunctionSpec:
+    """One entry of reward.functions.
+
+    >>> parse_function("my_reward.py:short:0.5")
+    FunctionSpec(source='my_reward.py', name='short', weight=0.5)
+    """
+
+    source: str
+    name: str
+    weight: float = 1.0
+
+    def __str__(self) -> str:
+        entry = f"{self.source}:{self.name}"
+        return entry if self.weight == 1.0 else f"{entry}:{self.weight!r}"
+
+    @property
+    def component(self) -> str:
+        """Its name in results and metrics."""
+        return PREFIX + self.name
+
+    @property
+    def is_bare_module(self) -> bool:
+        """Whether the source is an import path without a folder."""
+        return "/" not in self.source and not self.source.endswith(".py")
+
+    def find_file(self) -> Path | None:
+        """The file that the source names; None if there is none, or if only Python's import path could tell."""
+        if self.is_bare_module:
+            return None
+        path = Path(self.source)
+        module = path.parent / path.name.replace(".", "/")
+        candidates = [path] if path.suffix == ".py" else [module / "__init__.py", Path(f"{module}.py")]
+        return next(filter(os.path.isfile, candidates), None)
+
+    def split_source(self) -> tuple[Path, str]:
+        """The folder from which the module is imported, and its name there. A file in a package is imported with its
+        package, so that its relative imports work.
+        """
+        path = Path(os.path.abspath(self.source))
+        root, module = path.parent, path.name.removesuffix(".py")
+        while path.suffix == ".py" and root.name.isidentifier() and os.path.isfile(root / "__init__.py"):
+            root, module = root.parent, f"{root.name}.{module}"
+        return root, module.removesuffix(".__init__")
+
+    def locate(self, base: Path) -> Self:
+        """With an absolute source. An import path that is not found in `base` stays: it is an installed module."""
+        located = replace(self, source=str(base / os.path.expanduser(self.source)))
+        return self if self.is_bare_module and located.find_file() is None else located
+
+
+def parse_function(entry: str) -> FunctionSpec:
+    """Raises ValueError."""
+    named, weight = entry, 1.0
+    head, _, tail = entry.rpartition(":")
+    with suppress(ValueError):
+        named, weight = head, float(tail)
+    source, _, name = named.rpartition(":" if ":" in named else ".")
+    is_module = all(part.isidentifier() for part in Path(source).name.split("."))
+    has_source = (is_module or source.endswith(".py")) and "\0" not in source
+    has_name = name.isidentifier() and name.isascii() and not named.endswith(".py")
+    if not (has_source and has_name):
+        raise ValueError(f"{entry!r} names no function: write FILE.py:NAME or MODULE:NAME, and :WEIGHT if it is not 1")
+    if not math.isfinite(weight):
+        raise ValueError(f"the weight of {entry!r} must be a finite number")
+    return FunctionSpec(source=source, name=name, weight=weight)
+
+
+def check_entries(entries: tuple[str, ...]) -> tuple[str, ...]:
+    """Raises ValueError."""
+    names = [parse_function(entry).name for entry in entries]
+    for name in names:
+        if names.count(name) > 1:
+            raise ValueError(f"two functions are called {name}, and would share their metrics: rename one")
+    return entries
+
+
+def locate_functions(config: Config, base: Path) -> Config:
+    """A command's configuration, with the sources of reward.functions resolved against `base`."""
+    reward = dict(config).get("reward")
+    if not isinstance(reward, BaseModel) or not (entries := dict(reward).get("functions")):
+        return config
+    located = tuple(str(parse_function(entry).locate(base)) for entry in entries)
+    return config.model_copy(update={"reward": reward.model_copy(update={"functions": located})})

@@ -1,0 +1,86 @@
+"""Takes the user's reward functions to the cluster, in the job's package. Their code is read here, and never run.
+
+A function's module travels with the modules and packages beside it that it imports. Installed packages and data files
+do not travel.
+"""
+
+import ast
+import os
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from conf.errors import ConfigError
+from conf.functions import FunctionSpec, parse_function
+from conf.load import quoted
+
+FOLDER = "reward-functions"
+"""In the package. Python cannot import this name, so nothing in it hides a package."""
+
+
+def write_setting(entries: Sequence[str]) -> str:
+    return f"++reward.functions=[{','.join(map(quoted, entries))}]"
+
+
+def find_functions(specs: Sequence[FunctionSpec], base: Path | None) -> tuple[tuple[str, ...], bool]:
+    """The entries with absolute sources, and whether they must be sent. They need not if all lie in `base`, which the
+    cluster sees. An absolute path or a module that is not here is taken to be the cluster's. Raises ConfigError.
+    """
+    entries, must_send = [], False
+    for spec in specs:
+        places = [spec.locate(folder) for folder in (base, Path.cwd()) if folder is not None]
+        found = next((one for one in places if one.find_file()), None)
+        if found is not None:
+            must_send |= base is None or not Path(os.path.abspath(found.source)).is_relative_to(base)
+        elif base is not None and not base.is_dir():  # only the cluster sees it
+            found = places[0]
+        elif places[0] != spec:
+            raise ConfigError(f"reward.functions: {spec} cannot be loaded: there is no such file")
+        entries.append(str(found or spec))
+    return tuple(entries), must_send
+
+
+def pack_functions(entries: Sequence[str]) -> tuple[dict[Path, Path], str]:
+    """The files to send by their place in the package, and the setting that names the functions there. Raises
+    ConfigError.
+    """
+    files, packed = {}, []
+    for number, spec in enumerate(map(parse_function, entries)):
+        if (file := spec.find_file()) is not None:
+            root, place = spec.split_source()[0], Path(FOLDER, str(number))
+            for source in _list_sources(root, Path(os.path.abspath(file))):
+                files[place / source.relative_to(root)] = source
+            spec = replace(spec, source=str(place / os.path.relpath(spec.source, root)))
+        packed.append(str(spec))
+    return files, write_setting(packed)
+
+
+def _list_sources(root: Path, first: Path) -> set[Path]:
+    found: set[Path] = set()
+    waiting = [first]
+    while waiting:
+        file = waiting.pop()
+        if file in found or not file.is_file() or not file.is_relative_to(root):
+            continue
+        found.add(file)
+        packages = (root / folder for folder in file.relative_to(root).parents[:-1])
+        waiting += [package / "__init__.py" for package in packages]
+        for module in _list_imports(root, file):
+            waiting += [Path(f"{module}.py"), module / "__init__.py"]
+    return found
+
+
+def _list_imports(root: Path, file: Path) -> Iterator[Path]:
+    """Where each module that the file may import would lie, without an ending. Raises ConfigError."""
+    try:
+        tree = ast.parse(file.read_bytes(), file.name)
+    except (OSError, SyntaxError, ValueError) as error:
+        raise ConfigError(f"reward.functions: {file} cannot be sent: {error}") from error
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import):
+            yield from (root.joinpath(*alias.name.split(".")) for alias in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            start = file.parents[: node.level][-1] if node.level else root
+            module = start.joinpath(*(node.module or "").split("."))
+            yield module
+            yield from (module / alias.name for alias in node.names)

@@ -1,0 +1,95 @@
+"""The process of one reward function (rewards/functions/child.py), as its caller sees it."""
+
+import os
+import signal
+import subprocess
+import sys
+from contextlib import suppress
+from multiprocessing.connection import Pipe
+from pathlib import Path
+from typing import Any
+
+from conf.errors import QuorumError
+from conf.functions import FunctionSpec
+from conf.installation import hiding_environment
+from conf.terminal import visible
+
+CHILD = Path(__file__).with_name("child.py")
+STDERR = 2
+
+
+class FunctionFailed(QuorumError):
+    """A reward function could not be imported, or gave no values."""
+
+
+class FunctionHung(FunctionFailed):
+    """A reward function did not return in time, and its process was killed."""
+
+
+class FunctionProcess:
+    """For one caller at a time; any thread may `kill` it. Linux also kills it when the thread that made it ends."""
+
+    def __init__(self) -> None:
+        self.notes: set[str] = set()
+        """See `Caller.notes`."""
+        self._connection, theirs = Pipe()
+        with theirs:
+            self._process = subprocess.Popen(
+                [sys.executable, "-P", "-u", str(CHILD), str(theirs.fileno())],
+                env=os.environ | hiding_environment(),
+                stdin=subprocess.DEVNULL,
+                stdout=STDERR,  # a command's own output may be data
+                pass_fds=(theirs.fileno(),),
+                start_new_session=True,
+            )
+
+    @property
+    def alive(self) -> bool:
+        return self._process.poll() is None
+
+    def load(self, spec: FunctionSpec, timeout_s: float) -> list[str]:
+        """Imports the function, and returns the names of the arguments that it requires. Raises FunctionFailed."""
+        try:
+            required: list[str] = self._ask("load", (*_find_source(spec), spec.name), "server", timeout_s)
+        except FunctionFailed:
+            self.kill()
+            raise
+        return required
+
+    def call(self, arguments: tuple[Any, ...], timeout_s: float) -> list[float | None]:
+        """The values for the arguments of `Caller.call`. Raises FunctionFailed."""
+        values: list[float | None] = self._ask("call", arguments, "remote", timeout_s)
+        return values
+
+    def kill(self) -> None:
+        """Ends the process, with those that the function has started."""
+        if self._process.returncode is None:
+            with suppress(ProcessLookupError):
+                os.killpg(self._process.pid, signal.SIGKILL)
+        self._process.wait()
+
+    def _ask(self, job: str, arguments: tuple[Any, ...], section: str, timeout_s: float) -> Any:
+        """`section`: the one of `reward` that sets this time limit."""
+        try:
+            self._connection.send((job, arguments))
+            if not self._connection.poll(timeout_s):
+                self.kill()
+                raise FunctionHung(f"it took longer than reward.{section}.timeout_s={timeout_s:g}")
+            error, value, self.notes = self._connection.recv()
+        except (EOFError, OSError):
+            self.kill()
+            raise FunctionFailed(f"its process ended with exit code {self._process.returncode}") from None
+        if error is not None:
+            raise FunctionFailed(visible(error))
+        return value
+
+
+def _find_source(spec: FunctionSpec) -> tuple[str, str, str]:
+    """The arguments of the child's `import_source`. Raises FunctionFailed."""
+    if spec.is_bare_module:
+        return "", spec.source, ""
+    file = spec.find_file()
+    if file is None:
+        raise FunctionFailed("there is no such file")
+    root, module = spec.split_source()
+    return str(root), module, os.path.abspath(file)

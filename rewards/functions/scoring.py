@@ -1,0 +1,159 @@
+"""Adds the values of the user's reward functions to the results of a group.
+
+As in TRL, each value times its weight is added to the total, whatever the other components did: no gate or lower bound
+applies to it. None means that the function does not apply, and adds nothing. A function that fails makes the whole
+group unscorable. Different functions run at the same time, and each gets one group after another.
+"""
+
+import asyncio
+import logging
+import time
+from collections.abc import Collection, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from typing import Any
+
+from conf.errors import ConfigError
+from conf.events import report
+from conf.functions import FunctionSpec
+from conf.schema.reward import LOST_LIMIT, RewardConfig
+from rewards.carriers import Answer, RewardResult, SqlTask
+from rewards.functions.arguments import ALWAYS_GIVEN, Sampled, TrainingState, build_call
+from rewards.functions.process import FunctionFailed, FunctionHung, FunctionProcess
+
+logger = logging.getLogger(__name__)
+
+
+def check_functions(config: RewardConfig, columns: Collection[str] | None) -> None:
+    """Imports each function in a process that ends at once. `columns` are the data set's; None if they are not known.
+
+    Raises ConfigError.
+    """
+    for spec in config.function_specs:
+        process = FunctionProcess()
+        try:
+            required = process.load(spec, config.server.timeout_s)
+        except FunctionFailed as error:
+            raise ConfigError(f"reward.functions: {spec} cannot be loaded: {error}") from error
+        finally:
+            process.kill()
+        given = dict.fromkeys([*ALWAYS_GIVEN, *sorted(columns or ())])
+        missing = [name for name in required if name not in given]
+        if missing and columns is not None:
+            raise ConfigError(
+                f"reward.functions: {spec} needs the argument {missing[0]!r}, and the data has no such column; "
+                f"a function can take {', '.join(given)}"
+            )
+
+
+class _Function:
+    """One function. Its process starts with the first call, and again after it was lost."""
+
+    def __init__(self, spec: FunctionSpec, config: RewardConfig) -> None:
+        self.spec, self._config = spec, config
+        self._subject = f"reward function {spec.name}"
+        self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="reward-function")
+        self._process: FunctionProcess | None = None
+        self._closed = False
+        self._noted: set[str] = set()
+        self._failures = 0
+        self._hangs: list[float] = []
+        """When it hung, since it last returned."""
+
+    async def fetch(self, call: tuple[Any, ...]) -> list[float | None] | str:
+        """The values of a group, or a sentence that says why there are none."""
+        try:
+            values, notes = await asyncio.wrap_future(self._thread.submit(self._call, call, time.monotonic()))
+        except FunctionFailed as error:
+            why = f"the {self._subject} failed: {error}"
+            if not self._failures:
+                report("reward_component_lost", self._subject, why)
+            self._failures += 1
+            return why
+        if self._failures:
+            why = f"the {self._subject} is back after {self._failures} unscorable groups"
+            report("reward_component_back", self._subject, why)
+            self._failures = 0
+        for note in sorted(notes - self._noted):
+            logger.warning(f"the {self._subject} {note}")
+        self._noted |= notes
+        return values
+
+    def close(self) -> None:
+        self._closed = True
+        self._thread.shutdown(wait=False, cancel_futures=True)
+        if self._process is not None:
+            self._process.kill()
+
+    def _call(self, call: tuple[Any, ...], queued_at: float) -> tuple[list[float | None], set[str]]:
+        timeout_s = self._config.remote.timeout_s
+        # Otherwise a function that always hangs would use up its time limit for every group of the step.
+        if len(self._hangs) >= LOST_LIMIT and queued_at < self._hangs[-1]:
+            raise FunctionHung(f"{len(self._hangs)} calls took longer than reward.remote.timeout_s={timeout_s:g}")
+        try:
+            process = self._start()
+            values = process.call(call, timeout_s)
+        except FunctionHung:
+            self._hangs.append(time.monotonic())
+            raise
+        self._hangs.clear()
+        return values, process.notes
+
+    def _start(self) -> FunctionProcess:
+        if self._process is None or not self._process.alive:
+            self._process = FunctionProcess()
+            if self._closed:  # meanwhile, so `close` has not seen this process
+                self._process.kill()
+            self._process.load(self.spec, self._config.server.timeout_s)
+        return self._process
+
+
+class RewardFunctions:
+    """The functions of a configuration. Used from one event loop. `close` ends their processes."""
+
+    def __init__(self, config: RewardConfig) -> None:
+        self._functions = [_Function(spec, config) for spec in config.function_specs]
+        self._weights = config.function_weights
+        self.state = TrainingState()
+
+    async def join(
+        self, task: SqlTask, answers: Sequence[Answer], results: tuple[RewardResult, ...], sampled: Sampled | None
+    ) -> tuple[RewardResult, ...]:
+        """The results with the functions' values among their components and in their totals."""
+        if not self._functions or all(result.total is None for result in results):
+            return results
+        call = build_call(task, answers, results, sampled, self.state)
+        replies = await asyncio.gather(*(function.fetch(call) for function in self._functions))
+        columns = []
+        for function, reply in zip(self._functions, replies, strict=True):
+            if isinstance(reply, str):
+                return tuple(_make_unscorable(result, function.spec.component, reply) for result in results)
+            columns.append(reply)
+        return tuple(map(self._add_values, results, zip(*columns, strict=True)))
+
+    def close(self) -> None:
+        for function in self._functions:
+            function.close()
+
+    def _add_values(self, result: RewardResult, values: Sequence[float | None]) -> RewardResult:
+        if result.total is None:
+            return result
+        total, components = result.total, dict(result.components)
+        for (name, weight), value in zip(self._weights.items(), values, strict=True):
+            components[name] = value
+            total += weight * (value or 0.0)
+        return replace(result, total=total, components=components)
+
+
+def _make_unscorable(result: RewardResult, component: str, why: str) -> RewardResult:
+    if result.total is None:
+        return result
+    return RewardResult(
+        status="unscorable",
+        total=None,
+        components=result.components | {component: None},
+        sql=result.sql,
+        error=why,
+        cause="infrastructure",
+        gaps=(*result.gaps, component),
+    )
