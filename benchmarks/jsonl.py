@@ -214,9 +214,9 @@ def _floors(
     with Runner(config.execution, "replace") as runner:
         scored = JsonlScorer(runner, Voting.configured(config, questions.questions)).score(asked, predictions)
         verdicts = [one.verdict["exec"] for one in scored if one.verdict["exec"] is not None]
-    row = ["the look-up of the model's known questions", f"{100 * sum(verdicts) / max(1, len(verdicts)):.1f}"]
+    row = ["retrieval of the training questions", f"{100 * sum(verdicts) / max(1, len(verdicts)):.1f}"]
     floor = {"right": sum(verdicts), "questions": len(verdicts)}
-    return figures | {"lookup": floor}, [*tables, ("Floor", ["without a model", "%"], [row])]
+    return figures | {"lookup": floor}, [*tables, ("Baseline", ["without a model", "%"], [row])]
 
 
 def _analyse(

@@ -7,7 +7,7 @@ For any other model it is vLLM's OpenAI server, to which everything after -- is 
 chat. On a CPU without options of vLLM, vLLM then starts only when a request needs it.
 
 On the loopback address, only requests that name this machine are answered. Any other address needs a key, in
-QUORUM_VISITOR_KEY or VLLM_API_KEY, or as -- --api-key KEY. Every path except /health then asks for it.
+QUORUM_VISITOR_KEY or VLLM_API_KEY, or as -- --api-key KEY. Every request for data then needs it.
 
 Examples:
   quorum serve shop

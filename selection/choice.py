@@ -155,7 +155,7 @@ def _vote(ballots: Sequence[Ballot], task: SqlTask, voter: str) -> Ballot | None
 def _explain_no_answer(task: SqlTask, sampled: Sampled, ballots: Sequence[Ballot], carried: Carried) -> NoAnswer:
     count = len(sampled.completions)
     if not count:
-        return NoAnswer(f"no query of the look-up runs ({ballots[0].execution.error}); --n 1 asks the model")
+        return NoAnswer(f"no query from retrieval runs ({ballots[0].execution.error}); --n 1 asks the model")
     written = list_model_ballots(ballots)
     if not written:
         said = sampled.completions[0].text[:200]

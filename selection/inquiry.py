@@ -50,7 +50,7 @@ class Inquiry:
         if self._learned and (difference := describe_difference(self._learned, self._schema)):
             remarks.append(difference)
         if self._carried.weights is not None and self._lookup is None:
-            remarks.append(f"the model answers without its known questions, because its {LOOKUP} is not here")
+            remarks.append(f"the model answers without retrieval, because its {LOOKUP} is not here")
         return tuple(remarks)
 
     def find_lost_column(self, sql: str) -> str | None:

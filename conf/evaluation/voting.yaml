@@ -1,3 +1,3 @@
-# 30 candidates for each held-out question, and value-aware voting.
+# 30 candidates for each validation question, and value-aware voting.
 n: 30
 selection: value_aware

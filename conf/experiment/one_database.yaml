@@ -1,6 +1,6 @@
 # @package _global_
 # A small model that learns one database in a quarter of an hour on two cores: SFT for as long as it needs, then GRPO
-# while it teaches. The model answers together with a look-up of the known questions (docs/one_database.md).
+# while it teaches. The model answers together with retrieval of the known questions (docs/one_database.md).
 defaults:
   - override /data: jsonl
   - override /model: smollm2_135m_sql

@@ -1,5 +1,5 @@
 # @package _global_
-# A pretrained model on your own questions, in half an hour: SFT on those with SQL until held-out accuracy levels off,
+# A pretrained model on your own questions, in half an hour: SFT on those with SQL until validation accuracy levels off,
 # then GRPO on all. The run keeps its best checkpoint and says what GRPO added (docs/learning.md).
 defaults:
   - override /data: jsonl

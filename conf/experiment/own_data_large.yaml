@@ -1,6 +1,6 @@
 # @package _global_
 # A model of about 0.5 B weights or more on your own questions: it is asked for SQL, reads the schema, and trains
-# adapters on frozen bfloat16 weights. SFT until held-out accuracy levels off, then GRPO (docs/learning.md).
+# adapters on frozen bfloat16 weights. SFT until validation accuracy levels off, then GRPO (docs/learning.md).
 # Rank and rates are those of Thinking Machines' tinker-cookbook for adapters on every linear layer: 2e-4 in
 # recipes/sl_basic.py, rank 32 and 4e-5 in recipes/rl_loop.py. They have not been tuned here.
 defaults:

@@ -232,7 +232,7 @@ class JsonlBenchmark(BenchmarkConfig):
     data: JsonlQuestions
     answered_by: Word | None = None
     """With the answers of `quorum ask` as predictions: the run or export that gave them. Its known questions give the
-    floor, and tell which queries have an unseen shape (null: model.path)."""
+    retrieval baseline, and tell which queries have an unseen shape (null: model.path)."""
 
 
 class DialogBenchmark(BenchmarkConfig):

@@ -1,4 +1,4 @@
-# For a pretrained model and your own questions: until held-out accuracy levels off. The epochs are an upper limit.
+# For a pretrained model and your own questions: until validation accuracy levels off. The epochs are an upper limit.
 enabled: true
 epochs: 30.0
 batch_size: 16

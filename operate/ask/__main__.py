@@ -139,7 +139,7 @@ def _answer_many(model: AskedModel, questions: list[Question], arguments: argpar
             for note in notes:
                 if not note.startswith((FROM_LOOKUP, AMENDED)):  # each answer has its own
                     say(note)
-            say(total + f", {looked_up} by the look-up" * bool(looked_up) + _count_outcomes(found))
+            say(total + f", {looked_up} by retrieval" * bool(looked_up) + _count_outcomes(found))
     return 0
 
 

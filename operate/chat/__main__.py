@@ -1,8 +1,8 @@
 """quorum chat: chats with a model about a database, in the terminal or as a local web page.
 
 Shows the query of each answer, its rows, and a chart for two or three columns. A question may follow up on an earlier
-one, or answer the model's question back. An answer that you call right, or for which you give the right query or
-answer, extends the training file, unless its question is held out.
+one, or answer the model's clarifying question. An answer that you call right, or for which you give the right query or
+answer, extends the training file, unless its question is in the validation or test set.
 
 Examples:
   quorum chat shop

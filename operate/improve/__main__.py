@@ -1,8 +1,8 @@
 """quorum improve: trains a project's current model on what is new, and replaces it unless the result is worse.
 
-It reads the project's train.jsonl, where accepted feedback goes, and never changes it. A share of the new questions is
-held out. Both models then answer the held-out questions, and the last line says which one is current, and why. Without
-new lines it trains for longer. Settings are those of `quorum train`, and win over the project's quorum.yaml.
+It reads the project's train.jsonl, where accepted feedback goes, and never changes it. A share of the new questions
+joins the validation set. Both models then answer that set, and the last line says which one is current, and why.
+Without new examples it trains for longer. Settings are those of `quorum train`, and override the project's quorum.yaml.
 
 Examples:
   quorum improve shop --minutes 5

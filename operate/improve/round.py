@@ -44,8 +44,8 @@ LEAST_SHARE = 0.5
 """Of a round's minutes, what its training gets however slow the answers are."""
 UNRATED = 0.5
 """The chance that a query is right, if the model has no confidence."""
-ADVICE = "correct the lines, or repeat with --trust if they are right"
-WORSE = "look at the lost questions, and at the new lines that are like them; if these are right, give more --minutes"
+ADVICE = "correct the examples, or repeat with --trust if they are right"
+WORSE = "look at the lost questions, and at similar new examples; if these are right, give more --minutes"
 
 
 def improve_project(project: Path, settings: Sequence[str], *, trust: bool = False) -> list[str]:
@@ -106,7 +106,7 @@ class _Round:
         minutes = self._count_minutes(fmean(before[task.id].seconds for task in asked) * len(asked))
         train(configure_round(self._config, current, self._run, self._number, minutes))
         checkpoint = choose_checkpoint(self._run)
-        say(f"comparing both models on {len(asked)} held-out questions ...")
+        say(f"comparing both models on {len(asked)} validation questions ...")
         found = self._compare(plan, asked, before, checkpoint)
         objection = object_to_model(found, trust=self._trust)
         record = {"from_version": current.number, "objection": objection, **asdict(found)}
@@ -136,7 +136,7 @@ class _Round:
             earlier = list(evenly_spaced(earlier, max((most + 1) // 2, most - len(new))))
             new = list(evenly_spaced(new, most - len(earlier))) if most > len(earlier) else []
         if not (asked := self._examiner.keep_scorable([*earlier, *new])):
-            raise DataError("no held-out question has a gold query that runs, so no two models can be compared")
+            raise DataError("no validation question has a gold query that runs, so no two models can be compared")
         return asked
 
     def _prepare(self, plan: Plan, asked: Sequence[SqlTask]) -> dict[str, Reply]:
@@ -184,9 +184,9 @@ class _Round:
 
     def _describe(self, found: Comparison) -> list[str]:
         parts = {
-            "earlier held-out questions": found.earlier,
-            "new held-out questions": found.new,
-            "earlier training questions, by the look-up without their lines": found.recalled,
+            "earlier validation questions": found.earlier,
+            "new validation questions": found.new,
+            "earlier training questions, by retrieval without their own examples": found.recalled,
         }
         lines = [
             "{1} -> {2} right of {0} {3}".format(len(part), *count_right(part), name)

@@ -52,7 +52,7 @@ class Comparison:
     @property
     def score(self) -> str:
         before, after = count_right(self.heldout)
-        return f"right on {after} of {len(self.heldout)} held-out questions, against {before}"
+        return f"right on {after} of {len(self.heldout)} validation questions, against {before}"
 
 
 def count_right(outcomes: Sequence[Outcome]) -> tuple[int, int]:
@@ -76,7 +76,7 @@ def object_to_lines(contradicting: int, alike: int, new: int) -> str | None:
     """Why the new lines are not worth a training. Of `new` lines, `alike` have the words of an earlier one."""
     if contradicting < max(LEAST_CONTRADICTIONS, OF_ALIKE * alike, OF_NEW * new):
         return None
-    return f"{contradicting} of the {alike} new lines that have the words of an earlier line contradict it"
+    return f"{contradicting} of the {alike} new examples that are worded like an earlier one contradict it"
 
 
 def object_to_model(found: Comparison, *, trust: bool = False) -> str | None:
@@ -88,14 +88,14 @@ def object_to_model(found: Comparison, *, trust: bool = False) -> str | None:
     for earlier in (found.earlier, [*found.earlier, *found.recalled]):
         if shows_loss(earlier):
             lost, gained = count_changes(earlier)
-            return f"the round loses {lost} and gains {gained} of {len(earlier)} questions from before the new lines"
+            return f"the round loses {lost} and gains {gained} of {len(earlier)} questions from before the new examples"
     (before, after), count = count_right(found.new), len(found.new)
     usual = count_right(found.earlier)[1]
     rate = HARDER * usual / max(1, len(found.earlier))
     if after - before <= LUCK and _chance_of_at_most(after, count, rate) < UNLIKELY:
         return (
-            f"the new lines teach nothing about each other: the new model is right on {after} of the {count} that are "
-            f"held out, and on {usual} of {len(found.earlier)} earlier questions"
+            f"the new examples teach nothing about each other: the new model is right on {after} of the {count} in the "
+            f"validation set, and on {usual} of {len(found.earlier)} earlier questions"
         )
     return None
 

@@ -108,13 +108,13 @@ class Confidence(Section):
     def meaning(self) -> str:
         """What sure meant on the held-out questions, or why nothing is called so."""
         if (own := self.of_lookup) is not None:
-            return f"such answers were right in {own.right} of {own.of} known questions, each asked without its line"
+            return f"such answers were right in {own.right} of {own.of} cross-validated questions"
         if self.threshold is not None:
-            return f"such answers were right in {self.right} of {self.of} held-out questions"
+            return f"such answers were right in {self.right} of {self.of} validation questions"
         needed, percent = self.needed, f"{100 * self.target:g} %"
         had = f"{self.of}, of which {self.right} were right" if self.of else "none"
         return (
-            f"nothing is called sure: that takes {needed} held-out answers of high confidence, {percent} of them "
+            f"nothing is called sure: that takes {needed} validation answers of high confidence, {percent} of them "
             f"right, and the run had {had}"
         )
 

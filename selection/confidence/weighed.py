@@ -87,7 +87,7 @@ class Weighed:
             return f"{self.confidence.meaning.capitalize()}. {self._advise(self.confidence)}{further}"
         given = [verdict.both for verdict in self._all if verdict.certainty != "unsure"]
         return (
-            f"{len(given)} of {len(self._all)} held-out answers are verified or sure, and {sum(given)} of these are "
+            f"{len(given)} of {len(self._all)} validation answers are verified or sure, and {sum(given)} of these are "
             f"right (evaluation.sure={self.confidence.target:g}).{further}"
         )
 
@@ -100,7 +100,7 @@ class Weighed:
             return ""
         rights = [right for _, right in self.folded.answers]
         return (
-            f" In folds of {self.folded.asked} training questions, the look-up alone had {len(rights)} likely "
+            f" Cross-validated on {self.folded.asked} training questions, retrieval alone had {len(rights)} likely "
             f"answers that are not verified, and {sum(rights)} were right."
         )
 
@@ -110,13 +110,13 @@ class Weighed:
             return ""
         right = sum(verdict.both for verdict in self.contrasts)
         misleading = sum(not verdict.both and verdict.certainty != "unsure" for verdict in self.contrasts)
-        return f" Of {len(self.contrasts)} made contrast questions, {right} are right, and {misleading} wrong but sure."
+        return f" Of {len(self.contrasts)} synthetic near misses, {right} are right, and {misleading} wrong but sure."
 
     def _advise(self, confidence: Confidence) -> str:
         if not 0 < confidence.of < confidence.needed:
             return "A better model, or a lower evaluation.sure, would have some."
         needed = math.ceil(confidence.needed * len(self._all) / confidence.of)
-        return f"At this rate, about {needed} held-out questions are needed."
+        return f"At this rate, about {needed} validation questions are needed."
 
     @property
     def right(self) -> dict[str, int]:
@@ -136,8 +136,8 @@ class Weighed:
     def sentence(self) -> str:
         right, count = self.right, len(self.verdicts)
         found = (
-            f"Right on {right['both']} of {count} held-out questions ({100 * right['both'] / count:.1f} %); the floor, "
-            f"a look-up of known questions, has {right['lookup']}, and the model alone {right['model']}."
+            f"Right on {right['both']} of {count} validation questions ({100 * right['both'] / count:.1f} %). "
+            f"Retrieval alone gets {right['lookup']} right, and the model alone {right['model']}."
         )
         known_right, known = self.by_shape(True)
         others_right, others = self.by_shape(False)

@@ -64,7 +64,7 @@ def read_lookup(folder: str | Path) -> Lookup | None:
     except OSError as error:
         raise QuorumError(f"{file} cannot be read ({error.strerror}): make it a readable file, or remove it") from error
     except ValidationError as error:
-        advice = "copy it again from the run that made the model, or remove it to answer without known questions"
+        advice = "copy it again from the run that made the model, or remove it to answer without retrieval"
         raise QuorumError(f"{file} is damaged: {advice}") from error
 
 

@@ -97,7 +97,7 @@ def test_the_last_line_counts_right_answers_beside_the_floor_and_by_shape(run, c
     run("pipeline.steps=2")
     last = capsys.readouterr().out.splitlines()[-1]
     assert last.startswith(
-        "Right on 3 of 4 held-out questions (75.0 %); the floor, a look-up of known questions, has 2, and the model "
+        "Right on 3 of 4 validation questions (75.0 %). Retrieval alone gets 2 right, and the model "
         "alone 1. Right on 2 of the 2 whose query has a shape that occurs in training, and on 1 of the 2 others. GRPO "
     )
     assert "2 of 4: the look-up of known questions alone" in (RUN / "report.html").read_text()
@@ -127,7 +127,7 @@ def test_an_export_answers_with_its_look_up_and_knows_its_schema(run):
     alone = answer(folder, "How old is Duke?")
     assert (alone.sql, alone.notes) == (
         COUNT,
-        (f"the model answers without its known questions, because its {LOOKUP} is not here",),
+        (f"the model answers without retrieval, because its {LOOKUP} is not here",),
     )
 
 
@@ -306,7 +306,7 @@ def test_a_lost_question_is_in_no_score_and_many_end_the_run(run, monkeypatch, c
 
     monkeypatch.setattr(selection.choice, "cast_ballots", losing)
     run("pipeline.steps=1", "reward.max_unscorable_share=0.3")
-    assert "Right on 3 of 3 held-out" in capsys.readouterr().out
+    assert "Right on 3 of 3 validation" in capsys.readouterr().out
     with pytest.raises(QuorumError, match="1 of 4 held-out tasks could not be answered .* the executor is gone"):
         run("run.name=strict", "reward.max_unscorable_share=0.2")
 

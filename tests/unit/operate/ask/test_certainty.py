@@ -142,7 +142,7 @@ def test_nothing_is_sure_with_fewer_candidates_or_on_another_database_than_was_m
 
 def test_the_terminal_says_how_sure_an_answer_is_before_it_shows_it(run_ask):
     _, out, _ = run_ask("How many dogs?")
-    assert out.splitlines()[0].endswith("%): such answers were right in 46 of 50 held-out questions")
+    assert out.splitlines()[0].endswith("%): such answers were right in 46 of 50 validation questions")
     assert (out.startswith("Sure ("), out.splitlines()[2:4]) == (True, ["It returns the number of dogs:", DOGS])
 
     _, out, _ = run_ask("How many parrots are there?")

@@ -207,7 +207,7 @@ def test_a_killed_or_worse_round_leaves_the_model_and_hands_on_what_it_found(pro
 def test_lines_that_contradict_earlier_ones_are_refused_before_a_training(project, monkeypatch):
     add_lines(project / "train.jsonl", ({"question": f"How old is {name}?", "answer": 7} for name in NAMES[10:14]))
     (last,) = improve(project, monkeypatch, training=None)
-    assert "nothing was trained: 4 of the 4 new lines" in last
+    assert "nothing was trained: 4 of the 4 new examples" in last
     add_lines(project / "train.jsonl", map(age_of, NAMES[10:14]))
     assert improve(project, monkeypatch)[-1].startswith("Version 2 is now")
 
@@ -220,7 +220,7 @@ def test_lines_with_the_plural_of_a_stored_text_contradict_too(project, monkeypa
     train_as(project, "first")
     wrong = ({"question": count(name)["question"], "answer": 7} for name in ("Luko", "Tobko", "Kirko"))
     add_lines(project / "train.jsonl", wrong)
-    assert "nothing was trained: 3 of the 3 new lines" in improve(project, monkeypatch, training=None)[-1]
+    assert "nothing was trained: 3 of the 3 new examples" in improve(project, monkeypatch, training=None)[-1]
 
 
 @pytest.mark.parametrize("form", ["cp1252", "utf-16", "list", "csv"])

@@ -24,7 +24,7 @@ def falling(*rights, top=0.99, step=0.001):
 def test_the_threshold_is_the_lowest_at_which_the_target_holds():
     answers = falling(*[True] * 27, *[False] * 5)
     found = set_threshold({}, answers, 0.9)
-    assert (found.threshold, found.meaning) == (0.961, "such answers were right in 27 of 30 held-out questions")
+    assert (found.threshold, found.meaning) == (0.961, "such answers were right in 27 of 30 validation questions")
     assert (found.is_sure(0.961), found.is_sure(0.96)) == (True, False)
     assert set_threshold({}, answers, 0.8).of == 32
 
@@ -40,8 +40,8 @@ def test_too_few_questions_make_nothing_sure_and_the_run_says_how_many_it_takes(
     assert (found.threshold, found.is_sure(1.0)) == (None, False)
     verdict = HeldoutAnswer(task_id="a", both=True, model=True, lookup=True, known_shape=None)
     assert Weighed(step=0, weights={}, candidates=1, verdicts=(verdict,) * 20, confidence=found).sureness == (
-        "Nothing is called sure: that takes 22 held-out answers of high confidence, 90 % of them right, and the run "
-        "had 11, of which 11 were right. At this rate, about 40 held-out questions are needed."
+        "Nothing is called sure: that takes 22 validation answers of high confidence, 90 % of them right, and the run "
+        "had 11, of which 11 were right. At this rate, about 40 validation questions are needed."
     )
 
 

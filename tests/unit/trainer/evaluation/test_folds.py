@@ -94,7 +94,7 @@ def vouch(folded, heldout=()):
 def test_folds_support_sure_answers_only_where_the_look_up_is_right(fit):
     good = fit(AGE.format)
     bad = fit(lambda name: AGE.format(name).replace("age", f"age + {NAMES.index(name)}00"))
-    assert vouch(good).meaning == "such answers were right in 30 of 30 known questions, each asked without its line"
+    assert vouch(good).meaning == "such answers were right in 30 of 30 cross-validated questions"
     assert (bad.asked, vouch(bad).calls_sure) == (30, False)
     assert bad.coefficients["constant"] < Lookup(()).coefficients.constant < good.coefficients["constant"]
 
