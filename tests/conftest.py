@@ -22,6 +22,9 @@ from tests.support.models.tiny_qwen2 import tiny_qwen2
 
 os.environ["HF_HUB_DISABLE_TELEMETRY"] = "1"  # TRL's own trainers would report each test
 
+# pytest shows the values of a failed assertion only in the modules that it rewrites.
+pytest.register_assert_rewrite("tests.support.benchmarks", "tests.support.commands", "tests.support.runs")
+
 # CI repeats the same examples, so that a change is judged by itself; everywhere else hypothesis goes on looking.
 # No deadline: how long an example takes is the machine's business.
 settings.register_profile("ci", derandomize=True, deadline=None)
