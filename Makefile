@@ -8,7 +8,7 @@ export TOKENIZERS_PARALLELISM := false
 # Hundreds of processes would compile this project's modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: setup gpu quickstart finer_small test test-changed test-wheel test-all unit embedders semantic-readers chaos lint metrics-page lock lock-gpu clean
+.PHONY: setup gpu quickstart finer_small test test-changed test-wheel test-all unit embedders semantic-readers chaos lint docs docs-serve metrics-page lock lock-gpu lock-docs clean
 
 # The distribution's Python comes first, if it has its headers: it is built with profile-guided optimisation, which
 # pyenv's is not by default, and the tests spend much of their time in imports.
@@ -101,6 +101,26 @@ lint: setup
 	$(BIN)/mypy -p trials
 	$(BIN)/lint-imports
 
+# The site, in build/site. Its packages stay beside the environment, because nothing else needs them. The PATH has
+# ruff, which formats the signatures in the reference.
+DOCS_TOOLS := $(VENV)/docs
+MERMAID_VERSION := 11.17.2
+MKDOCS := PATH="$(abspath $(BIN)):$$PATH" PYTHONPATH=$(DOCS_TOOLS) $(BIN)/python -m mkdocs
+docs: $(DOCS_TOOLS)/.ready
+	$(MKDOCS) build --strict $(ARGS)
+
+docs-serve: $(DOCS_TOOLS)/.ready
+	$(MKDOCS) serve $(ARGS)
+
+$(DOCS_TOOLS)/.ready: requirements/docs.txt | setup
+	@rm -rf $(DOCS_TOOLS)
+	@$(BIN)/uv pip install -q --python $(BIN)/python --target $(DOCS_TOOLS) --no-deps -r $<
+	@if command -v npm >/dev/null; then \
+	  cd $(DOCS_TOOLS) && archive=$$(npm pack --loglevel=error mermaid@$(MERMAID_VERSION)) && \
+	  tar -xzf $$archive --strip-components=2 package/dist/mermaid.min.js && rm $$archive; \
+	fi
+	@touch $@
+
 # Write docs/metrics.md again after a change of records/metrics_keys.py.
 metrics-page: setup
 	$(BIN)/python -m records.metrics_page
@@ -114,6 +134,11 @@ lock: setup
 lock-gpu: setup
 	$(BIN)/uv pip compile -q --no-config pyproject.toml --extra gpu --extra postgres --extra mysql requirements/gpu.in --python-version 3.11 \
 	  --no-emit-index-url --no-emit-find-links --no-annotate --no-header -o requirements/gpu.txt
+
+# The same for the site, after `make lock`: its build imports Quorum, so shared packages need the same versions.
+lock-docs: setup
+	$(BIN)/uv pip compile -q --no-config requirements/docs.in -c $(LOCK) --python-version 3.11 \
+	  --no-emit-index-url --no-emit-find-links --no-annotate --no-header -o requirements/docs.txt
 
 clean:
 	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .import_linter_cache .test-logs

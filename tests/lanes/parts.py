@@ -43,7 +43,7 @@ SERVICES = {
     ),
 }
 """Its other jobs of many processes. One more job takes the remaining files."""
-PARTS = ("wheel", "training", "integration", "releases", "unit", "lint")
+PARTS = ("wheel", "training", "integration", "releases", "unit", "lint", "docs")
 """From the longest jobs of many processes to those of one."""
 UNIT_JOBS = 3
 """For each lane. Short jobs leave no core idle for long at the end, but each imports torch again."""
@@ -80,6 +80,7 @@ def list_jobs(
     }
     jobs["releases"] = [_release(check) for check in sorted(RELEASES.glob("*/check.py"))]
     jobs["lint"] = [Job("lint", ("make", "--keep-going", "lint"), light=True)]
+    jobs["docs"] = [Job("docs", ("make", "docs"), light=True)]
     return [job for part in PARTS if part in parts for job in jobs[part]]
 
 
