@@ -140,7 +140,7 @@ def test_tables_of_one_name_in_several_schemas_are_told_apart(rest, table):
 def test_a_made_line_verifies_nothing_wherever_it_lies(source, asking, pool, tmp_path):
     task, file = asking("How old is Rex?"), tmp_path / "train.jsonl"
     line = {"question": task.question, "sql": AGE.format("Rex"), "database": task.databases[0]}
-    earlier_form = {"question": "", "sql": "", "ordered": None} | line  # that of release 87081140's grown.jsonl
+    earlier_form = {"question": "", "sql": "", "ordered": None} | line  # that of release 0.4.0's grown.jsonl
     file.write_text(json.dumps(line | {"source": source} if source else earlier_form) + "\n")
     (tmp_path / "grown.jsonl").write_text(json.dumps(earlier_form) + "\n")
     data = JsonlData(train=str(file))

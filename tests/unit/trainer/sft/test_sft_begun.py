@@ -64,7 +64,7 @@ def test_an_interrupted_stage_goes_on_from_its_checkpoints_under_a_name_that_no_
 
 def test_a_run_of_format_1_finds_its_stage_by_the_hash_of_that_format(config, tmp_path, monkeypatch):
     monkeypatch.setattr("trainer.sft.warmup_hash.version", lambda library: "1")
-    name = "6bafac6dcb0692c3aa43"  # from the code of release 61eaf72, for these inputs
+    name = "6bafac6dcb0692c3aa43"  # from the code of release 0.1.0, for these inputs
     (tmp_path / "cache" / name).mkdir(parents=True)
     (tmp_path / "config.yaml").write_text(yaml.safe_dump(FORMAT_1))
     assert name_for(config, tmp_path) == (name, True)
