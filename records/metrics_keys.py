@@ -84,13 +84,13 @@ _POLICY = _keys(
     [
         ("loss", "nats", "mean", "Value of the whole objective that was minimised, KL term included."),
         ("entropy", "nats/token", "mean", "Mean entropy of the policy's next-token distribution over trained tokens."),
-        ("kl_reference", "nats/token", "mean", "Estimated divergence from the reference policy (k1, k2 or k3 as set)."),
-        ("kl_old", "nats/token", "mean", "Estimated divergence (k3) from the behaviour policy of the ratio."),
+        ("kl_reference", "nats/token", "mean", "Estimated divergence (KL) from the frozen reference model."),
+        ("kl_old", "nats/token", "mean", "KL divergence from the old policy, by the estimator k3."),
         (
             "active_share",
             "share",
             "mean",
-            "Trained tokens in the policy gradient, not ruled out by weight, age or entropy.",
+            "Trained tokens that are active, and so count in the policy gradient.",
         ),
         ("ratio_mean", "ratio", "mean", "Mean importance ratio, new over old probability, over active tokens."),
         ("ratio_min", "ratio", "min", "Smallest importance ratio of an active token."),
@@ -101,7 +101,12 @@ _POLICY = _keys(
         ("learning_rate", "rate", "last", "Learning rate used by the step's last update."),
         ("masked_share", "share", "mean", "Completion tokens left out of the loss."),
         ("advantage_abs_mean", "advantage", "mean", "Mean absolute advantage over trained tokens."),
-        ("gold_groups", "groups", "sum", "Groups whose gold query was imitated (algo.unsolved=gold)."),
+        (
+            "gold_groups",
+            "groups",
+            "sum",
+            "Groups with no right completion, whose gold query was imitated instead (`algo.unsolved=gold`).",
+        ),
         ("skipped_updates", "count", "sum", "Updates skipped because a gradient was not finite."),
     ],
 )
@@ -109,9 +114,14 @@ _POLICY = _keys(
 _SFT = _keys(
     "sft",
     [
-        ("loss", "nats", "mean", "Mean cross-entropy of the answer tokens since the last line."),
+        ("loss", "nats", "mean", "Mean cross-entropy of the answer tokens since the last logged line."),
         ("steps", "steps", "last", "Optimizer steps that the stage is to make."),
-        ("kept_step", "steps", "last", "With an evaluation: the step whose policy is kept so far; 0: the base model."),
+        (
+            "kept_step",
+            "steps",
+            "last",
+            "The step with the best evaluation so far, whose weights are kept. 0 means the starting model.",
+        ),
     ],
 )
 
@@ -132,19 +142,19 @@ _MISMATCH = _keys(
             "effective_sample_share",
             "share",
             "mean",
-            "Effective sample size of the importance weights over their number.",
+            "Effective sample size of the importance weights, divided by their number. 1 means equal weights.",
         ),
         (
             "after_sync_abs_mean",
             "nats",
             "mean",
-            "The check after a weight update: logp_abs_mean of the trained version's own tokens.",
+            "`logp_abs_mean` of only those tokens that were sampled with the learner's present weights.",
         ),
         (
             "unchecked_steps",
             "steps",
             "last",
-            "Steps since that check was made last, in runs ahead of the learner; 0: in this one.",
+            "Steps since `after_sync_abs_mean` was last checked, if sampling runs ahead. 0 means in this step.",
         ),
     ],
 )
@@ -159,7 +169,7 @@ _REWARD = _keys(
             "accuracy",
             "share",
             "mean",
-            "Scored completions with a gold's result, by the task's `denotation`: mean over groups (pass@1).",
+            "The share of a group's scored completions that are right, averaged over groups (pass@1).",
         ),
         (
             "zero_variance_share",
@@ -167,47 +177,72 @@ _REWARD = _keys(
             "mean",
             "Groups whose combined rewards are all equal.",
         ),
-        ("all_right_share", "share", "mean", "Groups of zero variance in which every completion is right."),
+        ("all_right_share", "share", "mean", "Groups whose completions are all right and have equal rewards."),
         ("all_wrong_share", "share", "mean", "Groups without a right completion, whatever their rewards are."),
         ("distinct_queries", "count", "mean", "Different queries in a group, white space aside."),
         ("distinct_results", "count", "mean", "Different results in a group; a query that fails has none."),
-        ("unsolved_same_query", "share", "mean", "In groups without a right completion: pairs with the same query."),
-        ("unsolved_same_result", "share", "mean", "In those groups: pairs with the same result."),
+        (
+            "unsolved_same_query",
+            "share",
+            "mean",
+            "Pairs of completions that have the same query, within groups that have no right completion.",
+        ),
+        (
+            "unsolved_same_result",
+            "share",
+            "mean",
+            "Pairs of completions that give the same result, within groups that have no right completion.",
+        ),
         ("wrong/total", "reward", "mean", "Mean combined reward of wrong completions."),
-        ("recovery", "share", "mean", "For conversations: right turns directly after a wrong one."),
-        ("interaction", "share", "mean", "For conversations: follow-ups that are right, with all turns before them."),
-        ("unscorable", "count", "sum", "Completions the infrastructure could not score; masked out of the loss."),
+        ("recovery", "share", "mean", "In conversations, the accuracy of turns that follow a wrong turn."),
+        (
+            "interaction",
+            "share",
+            "mean",
+            "In conversations, follow-up turns that are right and whose earlier turns were all right too.",
+        ),
+        ("unscorable", "count", "sum", "Completions that are unscorable because the infrastructure failed."),
         (
             "unscorable_share",
             "share",
             "mean",
-            "Those over all completions; the run ends above reward.max_unscorable_share.",
+            "`reward/unscorable` as a share of all completions. The run ends above `reward.max_unscorable_share`.",
         ),
-        ("unscorable_data", "count", "sum", "Completions without a reward because no gold counts; masked as well."),
+        ("unscorable_data", "count", "sum", "Completions that are unscorable for lack of a usable gold query."),
         (
             "unscorable_policy",
             "count",
             "sum",
-            "Completions that lose an SQL process or a reward actor each time while others are served; masked as well.",
+            "Completions that are unscorable because they crash or hang the scoring process on every try.",
         ),
         *[
             (f"response/{name}", "share", "mean", f"For agents: episodes whose response is {what}.")
             for name, what in RESPONSES.items()
         ],
-        ("component_gaps", "count", "sum", "Values that a component of the reward could not give: it was unreachable."),
+        (
+            "component_gaps",
+            "count",
+            "sum",
+            "Values that are missing because a component of the reward, such as a hosted judge, did not answer.",
+        ),
         ("no_sql_share", "share", "mean", "Scored completions from which no query could be extracted."),
-        ("cache_hit_share", "share", "last", "Queries, golds aside, whose verdict a reward actor knew already."),
+        ("cache_hit_share", "share", "last", "Queries of the policy whose verdict was in a reward actor's cache."),
         (
             "memory_traces",
             "count",
             "last",
-            "Verified traces in the memory that the step's completions were scored with.",
+            "The number of stored reasoning texts with which the `memory` reward compared this step's reasoning.",
         ),
     ],
 )
 _REWARD += _family(
     "reward",
-    ("pass_at_K", "share", "mean", "Unbiased estimate that one of K completions is right; groups of >= K."),
+    (
+        "pass_at_K",
+        "share",
+        "mean",
+        "Unbiased estimate of the chance that any of K completions is right, from groups of at least K.",
+    ),
     "K",
     PASS_AT,
 )
@@ -223,7 +258,13 @@ _REWARD += [
 ]
 _REWARD += _family(
     "reward",
-    ("wrong/NAME", "reward", "mean", "Weighted part of NAME in wrong/total; format bears what its gate takes."),
+    (
+        "wrong/NAME",
+        "reward",
+        "mean",
+        "What the component NAME adds to the mean reward of wrong completions, after weighting. "
+        "When a format error sets the reward to 0, the lost reward is charged to `format`.",
+    ),
     "NAME",
     COMPONENTS,
 )
@@ -261,8 +302,13 @@ _LENGTH = _keys(
         ("completion_right_mean", "tokens", "mean", "Mean length of right completions."),
         ("completion_wrong_mean", "tokens", "mean", "Mean length of wrong completions."),
         ("truncated_share", "share", "mean", "Completions that hit the token limit."),
-        ("wasted_turns_mean", "turns", "mean", "Turns of an agent's episode that brought nothing, mean."),
-        ("prompt_mean", "tokens", "mean", "Mean prompt length, one prompt a group."),
+        (
+            "wasted_turns_mean",
+            "turns",
+            "mean",
+            "Mean number of wasted turns in an agent's episode, such as invalid, repeated or failed tool calls.",
+        ),
+        ("prompt_mean", "tokens", "mean", "Mean prompt length. Each group's prompt counts once."),
         ("prompt_max", "tokens", "max", "Longest prompt."),
     ],
 )
@@ -274,14 +320,14 @@ _ASYNC = _keys(
             "staleness_mean",
             "versions",
             "mean",
-            "Policy versions a group's oldest token lags the trained version; mean.",
+            "Mean staleness of the step's groups.",
         ),
-        ("staleness_max", "versions", "max", "Largest such lag in the step."),
-        ("token_staleness_mean", "versions", "mean", "Policy versions a trained token lags; mean."),
-        ("token_staleness_max", "versions", "max", "Largest such lag of a trained token."),
+        ("staleness_max", "versions", "max", "Largest staleness of a group in the step."),
+        ("token_staleness_mean", "versions", "mean", "Mean staleness of the trained tokens."),
+        ("token_staleness_max", "versions", "max", "Largest staleness of a trained token."),
         ("queue_s", "s", "mean", "Time a scored group waited for the learner."),
-        ("in_flight", "groups", "last", "Groups admitted and not yet trained or dropped when the step began."),
-        ("dropped_stale", "groups", "sum", "Groups dropped because they were older than max_staleness."),
+        ("in_flight", "groups", "last", "Groups that were begun, but not yet trained or dropped, as the step began."),
+        ("dropped_stale", "groups", "sum", "Groups dropped because their staleness exceeded `pipeline.max_staleness`."),
         ("dropped_zero_variance", "groups", "sum", "Groups dropped because their rewards are all equal."),
         ("dropped_unscorable", "groups", "sum", "Groups dropped because too few completions could be scored."),
         ("continued", "count", "sum", "Running completions that continued after a weight update (in_flight=keep)."),
@@ -290,15 +336,20 @@ _ASYNC = _keys(
             "aborted_tokens_mean",
             "tokens",
             "mean",
-            "Mean length that these had reached; above length/completion_mean where short completions are favoured.",
+            "Mean length that completions had reached when a weight update restarted them.",
         ),
-        ("resampled", "groups", "sum", "Groups drawn in place of others that teach nothing (algo.resample)."),
+        ("resampled", "groups", "sum", "Extra groups that were sampled to replace dropped ones (`algo.resample`)."),
         ("worker_restarts", "count", "last", "Rollout workers replaced since the engines were last started."),
-        ("token_mismatches", "count", "last", "Of these, workers whose tokens differed from ours; 0 is expected."),
+        (
+            "token_mismatches",
+            "count",
+            "last",
+            "Rollout workers replaced because their engine read other tokens than it was sent. It should be 0.",
+        ),
         ("reward_queue", "groups", "max", "Most groups that waited for a reward actor at once."),
         ("reward_queue_s", "s", "max", "Longest time that a group waited for a reward actor."),
         ("reward_restarts", "count", "last", "Reward actors replaced since the engines were last started."),
-        ("executor_restarts", "count", "last", "SQL processes replaced, as told by each reward actor at work."),
+        ("executor_restarts", "count", "last", "SQL processes that the present reward actors have had to replace."),
     ],
 )
 
@@ -319,22 +370,22 @@ _PERF = _keys(
         ("sync_pause_s", "s", "sum", "Weight update: the longest that an engine took to pause."),
         ("sync_transfer_s", "s", "sum", "Weight update: the longest that an engine took to load."),
         ("sync_resume_s", "s", "sum", "Weight update: the longest that an engine took to reset its cache and resume."),
-        ("check_s", "s", "sum", "Time of checking the data; like the next three in the first line of a process."),
+        ("check_s", "s", "sum", "Time of checking the databases and gold queries before training."),
         ("sft_s", "s", "sum", "Time of the SFT stage, or of finding it in its cache."),
         ("render_s", "s", "sum", "Time of rendering the prompts."),
         ("start_s", "s", "sum", "Time of starting Ray, engines, reward actors and learner, restarts included."),
         ("evaluate_s", "s", "sum", "Time of evaluation."),
         ("checkpoint_s", "s", "sum", "Time of writing a checkpoint."),
         ("completions", "count", "sum", "Completions sampled for training."),
-        ("completions_per_s", "1/s", "last", "Completions sampled for training over the step's wall time."),
+        ("completions_per_s", "1/s", "last", "Completions sampled for training, divided by the step's wall time."),
         ("generated_tokens", "tokens", "sum", "Completion tokens sampled for training."),
         ("tokens_trained", "tokens", "sum", "Completion tokens that entered the loss."),
-        ("tokens_forwarded", "tokens", "sum", "Tokens the learner forwarded: prompts and padding included."),
+        ("tokens_forwarded", "tokens", "sum", "Tokens in the learner's forward passes, with prompts and padding."),
         (
             "packing_ratio",
             "share",
             "mean",
-            "Trained over forwarded tokens; above 1 where shared beginnings are forwarded once.",
+            "`tokens_trained` divided by `tokens_forwarded`. It can exceed 1, as a shared prefix is computed once.",
         ),
         ("rss_gib", "GiB", "max", "Memory of the driver and its descendants; pages that they share count once."),
         ("gpu_memory_gib", "GiB", "max", "Peak device memory of a learner rank."),
@@ -350,43 +401,63 @@ _PERF = _keys(
 _EVAL = _keys(
     "eval",
     [
-        ("greedy_ex", "share", "last", "Greedy execution accuracy on the held-out tasks."),
+        ("greedy_ex", "share", "last", "Execution accuracy of greedy answers on the validation set."),
         *(
-            (f"response/{name}", "share", "last", f"For agents: the same where the right response is {what}.")
+            (f"response/{name}", "share", "last", f"An agent's accuracy where the right response is {what}.")
             for name, what in RESPONSES.items()
         ),
-        ("twin_ex", "share", "last", "For agents: questions answered rightly on both of their databases (twins)."),
+        (
+            "twin_ex",
+            "share",
+            "last",
+            "Questions that an agent gets right on both a database and its twin, a copy that needs another response.",
+        ),
         ("mean_at_n", "share", "last", "Mean accuracy of n sampled candidates."),
         ("recall_at_n", "share", "last", "Tasks for which at least one of n candidates is right."),
         ("vote_ex", "share", "last", "Accuracy of the candidate chosen by voting over n candidates."),
-        ("tasks", "count", "last", "Held-out tasks evaluated."),
-        ("scored", "count", "last", "Those of them that could be scored, over which the accuracies are means."),
+        ("tasks", "count", "last", "Validation tasks that were evaluated."),
+        ("scored", "count", "last", "Validation tasks that could be scored. The accuracies cover only these."),
         ("n", "count", "last", "Candidates sampled for each task."),
         (
             "unscorable",
             "count",
             "last",
-            "Candidates the infrastructure could not score; their tasks leave the accuracies.",
+            "Candidates without a score because the infrastructure failed. Their tasks count in no accuracy.",
         ),
-        ("unscorable_data", "count", "last", "Candidates of tasks without a gold that counts, which leave them too."),
+        (
+            "unscorable_data",
+            "count",
+            "last",
+            "Candidates whose task has no usable gold query. These tasks count in no accuracy.",
+        ),
         (
             "unscorable_policy",
             "count",
             "last",
-            "Candidates that lose an SQL process or a reward actor each time; they count as wrong.",
+            "Candidates that crash or hang the scoring process on every try. They count as wrong.",
         ),
         ("tokens_mean", "tokens", "last", "Mean length of the sampled candidates."),
     ],
 )
-_EVAL += _family("eval", ("greedy_ex/NAME", "share", "last", "greedy_ex on data.NAME of a mix."), "NAME", SOURCES)
+_EVAL += _family(
+    "eval",
+    (
+        "greedy_ex/NAME",
+        "share",
+        "last",
+        "With several data sources (`data=mix`), the greedy accuracy on the source NAME.",
+    ),
+    "NAME",
+    SOURCES,
+)
 
 _DATA = _keys(
     "data",
     [
-        ("position", "count", "last", "Positions of the task stream consumed since the run began."),
+        ("position", "count", "last", "Training tasks drawn since the run began, repeats included."),
         ("epoch", "epochs", "last", "Passes over the training tasks, as a fraction."),
-        ("prompts_shortened", "count", "sum", "Prompts that lost columns to meet their token budget."),
-        ("columns_dropped", "count", "sum", "Columns left out of those prompts."),
+        ("prompts_shortened", "count", "sum", "Prompts that omit columns of the schema to fit their token limit."),
+        ("columns_dropped", "count", "sum", "Columns of the schema that were omitted to shorten prompts."),
     ],
 )
 
@@ -405,10 +476,10 @@ _TOKENS = _keys(
     "tokens",
     [
         ("turns", "count", "sum", "Turns that were checked."),
-        ("prompt_mismatch", "count", "sum", "Turns with other tokens before them than the engine was sent."),
+        ("prompt_mismatch", "count", "sum", "Turns whose context in training differs from what the engine was sent."),
         ("mask_mismatch", "count", "sum", "Turns whose loss or log-probabilities do not match the sampled tokens."),
         ("control_mismatch", "count", "sum", "Observations with other control tokens than those of the template."),
-        ("end_mismatch", "count", "sum", "Turns that follow an unfinished one."),
+        ("end_mismatch", "count", "sum", "Turns that follow a turn which the policy did not finish."),
         ("text_mismatch", "count", "sum", "Turns whose tokens spell another text than the environment read."),
         ("redraw_share", "share", "mean", "Turns that would change if their text were tokenised again."),
     ],

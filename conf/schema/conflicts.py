@@ -147,7 +147,7 @@ def _plans_can_be_taught(config: "TrainConfig") -> None:
 
 def _lookup_can_be_weighed(config: "TrainConfig") -> None:
     if config.evaluation.lookup and config.environment.type != "none":
-        raise ValueError("an agent has no candidates for the look-up to compete with: set evaluation.lookup=false")
+        raise ValueError("an agent has no candidates for retrieval to compete with: set evaluation.lookup=false")
 
 
 def _credit_has_turns(config: "TrainConfig") -> None:

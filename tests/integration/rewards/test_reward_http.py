@@ -153,6 +153,18 @@ def test_metrics_for_prometheus(server: str) -> None:
     assert "quorum_reward_queue_groups 0.0" in text
 
 
+def test_a_reward_does_not_depend_on_earlier_requests(server: str) -> None:
+    why = (
+        "<think>The question asks for the name of every dog. That name is stored in one table, which has a row for "
+        "each animal, so I select its column name and need no filter, join or sorting at all.</think>"
+    )
+    right = case(1, "", completion=f"{why}SELECT name FROM dog")
+    httpx.post(f"{server}/score", json={"cases": [right]}, headers=TOKEN, timeout=120).raise_for_status()
+    # The counters are those of the last reply, which comes before anything could be remembered.
+    httpx.post(f"{server}/score", json={"cases": [right]}, headers=TOKEN, timeout=120).raise_for_status()
+    assert "quorum_reward_memory_traces 0.0" in httpx.get(f"{server}/metrics", headers=TOKEN, timeout=60).text
+
+
 def test_the_documented_trl_client(server: str, monkeypatch: pytest.MonkeyPatch) -> None:
     (code,) = re.findall(r"```python\n(.*?)```", (ROOT / "docs" / "rewards.md").read_text(), re.DOTALL)
     monkeypatch.setenv("QUORUM_REWARD_TOKEN", "secret")

@@ -228,7 +228,7 @@ def test_every_group_metric_is_registered() -> None:
 def test_the_documentation_lists_exactly_the_registered_keys() -> None:
     listed = []
     for name, meaning in re.findall(r"^\| `([a-z]+/[^`]+)` \|(.*)", DOCS.read_text(encoding="utf-8"), re.MULTILINE):
-        if mark := re.search("[A-Z]+", name):
+        if name not in KEYS and (mark := re.search("[A-Z]+", name)):
             words = re.findall(r"`(\w+)`", meaning.partition(f" {mark[0]}: ")[2])
             listed += [name.replace(mark[0], word) for word in words]
         else:
@@ -252,7 +252,7 @@ def test_a_stale_table_is_written_again_and_the_text_around_it_stays() -> None:
 def test_a_group_without_a_table_in_the_documentation_is_named() -> None:
     page = DOCS.read_text(encoding="utf-8")
     with pytest.raises(TableMissing, match="## sft"):
-        update_tables(re.sub(r"(?:^\|.*\n)+", "", page, count=1, flags=re.MULTILINE))
+        update_tables(re.sub(r"^\| key .*\n(?:\|.*\n)+", "", page, count=1, flags=re.MULTILINE))
 
 
 def test_keys_are_unique() -> None:

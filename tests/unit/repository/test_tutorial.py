@@ -71,6 +71,16 @@ def test_the_first_page_makes_a_database_and_questions_about_it(project: Path) -
     assert {task.question for task in tasks.train}.isdisjoint(task.question for task in tasks.heldout)
 
 
+def test_the_users_function_gives_the_totals_that_the_page_says(project: Path) -> None:
+    follow("tutorial-2-reward.md", project)
+    (project / "databases" / "shop").mkdir(parents=True)
+    shutil.copy(project / "shop.sqlite", project / "databases" / "shop")
+    files = ("input=cases.jsonl", "databases=databases", "output=/dev/stdout")
+    printed = run(project, "-m", "rewards.score", *files, "reward=binary", "reward.functions=my_reward.py:short")
+    assert [json.loads(line)["total"] for line in printed.splitlines()] == pytest.approx([0.76, 0.69])
+    assert run(project, "-c", READ, str(ROOT / "docs/tutorial-2-reward.md")).split() == ["score", "train"]
+
+
 LOGGED = r"""
 import json
 import re
@@ -92,7 +102,7 @@ print(metrics["reward/star/mean"], re.search(r"\bstar\b", drawn) is not None)
 
 
 def test_the_new_reward_deducts_what_the_page_says_and_is_logged_and_drawn(project: Path) -> None:
-    follow("tutorial-2-reward.md", project)
+    follow("design/components.md", project)
     (project / "databases" / "shop").mkdir(parents=True)
     shutil.copy(project / "shop.sqlite", project / "databases" / "shop")
     command = ("input=cases.jsonl", "databases=databases", "output=scores.jsonl", "reward.format.thinking=false")
@@ -104,7 +114,7 @@ def test_the_new_reward_deducts_what_the_page_says_and_is_logged_and_drawn(proje
     gained = [after["total"] - before["total"] for before, after in zip(*scores, strict=True)]
     assert gained == pytest.approx([0.25, 0])
     assert run(project, "-c", LOGGED).split() == ["0.5", "True"]
-    assert run(project, "-c", READ, str(ROOT / "docs/tutorial-2-reward.md")).split() == ["score", "train"]
+    assert run(project, "-c", READ, str(ROOT / "docs/design/components.md")).split() == ["score", "train"]
 
 
 SAVED = r"""
