@@ -51,7 +51,7 @@ def _new(to: ArgumentParser) -> None:
     add_columns(to)
     to.add_argument(
         "--model",
-        help="the model to start from: a name on the hub, a folder, or one that ships (default: one that fits)",
+        help="the starting model: a name on the hub, a folder, or one that ships (default: one that fits)",
     )
     to.add_argument(
         "--minutes",
@@ -95,6 +95,24 @@ def _compile(to: ArgumentParser) -> None:
     )
 
 
+def _download(to: ArgumentParser) -> None:
+    to.add_argument(
+        "name",
+        metavar="NAME",
+        choices=("spider", "bird", "bird-dev"),
+        help="spider, bird, or bird-dev: BIRD without its training set of about 9 GB",
+    )
+    to.add_argument("folder", nargs="?", metavar="FOLDER", type=read_path, help="default: ./spider or ./bird")
+    to.add_argument(
+        "--from",
+        dest="sources",
+        metavar="ARCHIVE",
+        action="append",
+        default=[],
+        help="a ZIP file that you have, or its address on a mirror; repeat it for each archive",
+    )
+
+
 def _report(to: ArgumentParser) -> None:
     _run(to)
     to.add_argument("--picture", metavar="FILE", type=Path, help="also draw accuracy and reward, as an SVG file")
@@ -129,7 +147,7 @@ def _models(to: ArgumentParser) -> None:
     get.add_argument("--revision", help="branch, tag or commit on the hub")
     starter = verbs.add_parser("starter", help="keep what a run has learned as small adapters, for model.starter")
     starter.add_argument("run", metavar="RUN", help="a run, or the folder of its model")
-    starter.add_argument("--base", required=True, help="its start: a choice of model=, or a name on the hub")
+    starter.add_argument("--base", required=True, help="its starting model: a choice of model=, or a hub name")
     starter.add_argument("--credit", required=True, help="the training data and its licence, which the file keeps")
     starter.add_argument("--to", required=True, metavar="FILE", type=Path, help="the new safetensors file")
 
@@ -196,7 +214,7 @@ def _improve(to: ArgumentParser) -> None:
     to.add_argument("project", metavar="PROJECT", type=Path, help="the folder that `quorum new` made")
     to.add_argument("settings", nargs="*", metavar="SETTING", help="of `quorum train`, name=value")
     to.add_argument("--minutes", type=read_minutes, help="time for the whole round (default: pipeline.minutes)")
-    to.add_argument("--trust", action="store_true", help="take the new lines as right; only the score decides")
+    to.add_argument("--trust", action="store_true", help="take the new examples as right; only the score decides")
     instead = to.add_mutually_exclusive_group()
     instead.add_argument("--list", action="store_true", help="show the project's models; * is the current one")
     instead.add_argument(
@@ -250,6 +268,7 @@ ARGUMENTS: Mapping[str, Callable[[ArgumentParser], None]] = MappingProxyType(
         "operate.replay": _replay,
         "operate.jobs": _jobs,
         "operate.jobs.command": _submit,
+        "curation.download": _download,
         "curation.dsl.compile": _compile,
         "curation.dsl.decompile": _decompile,
         "records.index": _runs,

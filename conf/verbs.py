@@ -51,11 +51,12 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
         ("jobs",): ("operate.jobs", "list, follow, stop and resume jobs"),
     },
     "Make data": {
+        ("data", "download"): ("curation.download", "get Spider or BIRD, or unpack an archive of it"),
         ("data", "build"): ("curation.build", "make a data set of single-table questions"),
         ("data", "spider"): ("curation.spider", "select the questions of Spider that the recipe uses"),
         ("data", "geoquery"): ("curation.geoquery", "prepare GeoQuery, with answers in place of gold queries"),
         ("data", "wtq"): ("curation.wtq", "prepare WikiTableQuestions, which has only answers"),
-        ("data", "grow"): ("curation.grow", "make questions from a database, and variants of yours"),
+        ("data", "grow"): ("curation.grow", "generate synthetic questions about a database"),
         ("data", "twins"): ("curation.twins", "make questions for agents, some without an answer"),
         ("data", "dialogs"): ("curation.dialogs", "make conversations from single questions"),
         ("data", "teach"): ("operate.teach", "keep the right answers of a teacher as rows for SFT"),

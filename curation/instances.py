@@ -18,6 +18,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from conf.cli import run_entrypoint
+from conf.downloads import GET_DATABASES
 from conf.errors import QuorumError, first_line
 from conf.schema.data import Denotation
 from conf.schema.reward_commands import InstancesConfig
@@ -63,7 +64,7 @@ def run(config: InstancesConfig) -> int:
     if not Path(config.input).is_file():
         raise QuorumError(f"input={config.input}: no such file")
     if not root.is_dir():
-        raise QuorumError(f"databases={root}: no such folder")
+        raise QuorumError(f"databases={root}: no such folder; {GET_DATABASES}")
     databases = _databases(config)
     new_folder(target)
     outcomes, failed = [], 0

@@ -21,6 +21,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from conf.cli import run_entrypoint
+from conf.downloads import advise_download
 from conf.errors import ConfigError, QuorumError
 from conf.output import new_output, refuse_existing, replace_text
 from conf.schema.spider_files import SpiderFilesConfig
@@ -30,7 +31,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import instance_files
 from rewards.sql.query import Query
 from rollout.tasks.carriers import DataError
-from rollout.tasks.published import GOLD_KEYS, Entry, read_entries
+from rollout.tasks.published import GOLD_KEYS, Entry, check_present, read_entries
 from rollout.tasks.records import read_json_list
 
 TRAIN, DEV = "train_spider.json", "dev.json"
@@ -58,8 +59,7 @@ class LeftOut:
 def run(config: SpiderFilesConfig) -> int:
     """Writes the files and prints what they hold. Raises QuorumError; nothing is written then."""
     root, output = Path(config.data.root), Path(config.output or config.data.root)
-    if not root.is_dir():
-        raise DataError(f"data.root={root}: no such folder")
+    check_present(root / TRAIN, root, "spider")
     refuse_existing("output", *(output / name for name in (*SELECTED.values(), DROPPED)))
     entries = {name: read_entries(root / name, GOLD_KEYS["spider"]) for name in SELECTED}
     unknown = set(config.without) - {entry.db_id for file in entries.values() for entry in file}
@@ -87,7 +87,8 @@ def find_left_out(name: str, entries: Sequence[Entry], config: SpiderFilesConfig
     folder = Path(config.data.root) / "database"
     instances = {db_id: instance_files(folder, db_id) for db_id in {entry.db_id for entry in entries}}
     if not any(instances.values()):
-        raise DataError(f"not one database of {name} is there: unpack the databases to {folder}")
+        download = advise_download("spider", config.data.root)
+        raise DataError(f"not one database of {name} is there: unpack the databases to {folder}; {download}")
     faults: dict[Entry, tuple[str, str | None] | None] = {}
     for entry in entries:
         if entry.db_id in config.without:

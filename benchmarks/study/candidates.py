@@ -14,7 +14,7 @@ from conf.schema.data import BirdData, SpiderData
 from conf.schema.selection import CandidateFile
 from rewards.carriers import SqlTask
 from rewards.sql.files import on_server
-from rollout.tasks.published import list_train_files
+from rollout.tasks.published import check_present, list_train_files
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -119,6 +119,7 @@ def _questions(config: CandidateFile, data: SpiderData | BirdData) -> QuestionSe
     file, *others = [root / data.heldout_file] if heldout else list_train_files(data)
     if others:
         raise BenchmarkError("candidates answer the questions of one file: name it in data.train_file")
+    check_present(file, root, data.type)
     return read_published(
         *(file, folder, data.type),
         name=f"the question file {file}",

@@ -4,12 +4,14 @@ Only `read_entries` reads such files. So training, benchmarks and the study of v
 same text.
 """
 
+import os
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Literal
 
+from conf.downloads import advise_download
 from conf.notice import warn_once
 from conf.schema.data import BirdData, Denotation, SpiderData
 from conf.terminal import visible
@@ -139,6 +141,14 @@ def list_train_files(config: SpiderData | BirdData) -> list[Path]:
     return [first, *others]
 
 
+def check_present(file: Path, root: Path, name: str) -> None:
+    """Raises DataError, with the command that gets the data set `name`, if a file of it is missing."""
+    if os.path.exists(file):
+        return
+    reason = "No such file or directory" if os.path.isdir(root) else f"data.root={root}: no such folder"
+    raise DataError(f"{file}: cannot be read: {reason}; {advise_download(name, root)}")
+
+
 def load_spider(config: SpiderData) -> TaskSet:
     """Loads ROOT/train_spider.json, ROOT/dev.json, ROOT/database/<db_id>/*.sqlite. Every file in a database folder is
     an instance (the test-suite release adds many), and `<db_id>.sqlite` is the primary one.
@@ -146,15 +156,17 @@ def load_spider(config: SpiderData) -> TaskSet:
     The training tasks are also used for supervised fine-tuning. Raises DataError.
     """
     root = Path(config.root)
+    download = advise_download("spider", root)
     train_files, heldout_file = list_train_files(config), root / config.heldout_file
     if not any(map(Path.is_file, train_files)) and heldout_file.is_file():
         raise DataError(
             f"{train_files[0]} is missing and only {config.heldout_file} is there: add the training file, or set "
-            f"data.train_file={config.heldout_file} to try the machinery on the held-out questions"
+            f"data.train_file={config.heldout_file} to try the machinery on the held-out questions; {download}"
         )
+    check_present(train_files[0], root, "spider")
     databases = root / config.database_folder
     read = partial(read_split, source="spider", denotation=config.denotation)
-    advice = f"unpack the databases to {databases}, or set data.database_folder"
+    advice = f"unpack the databases to {databases}, or set data.database_folder; {download}"
     if config.heldout_databases is not None:
         return hold_out(with_databases(read(train_files, databases, split="train", size=None), advice), config)
     train = read(train_files, databases, split="train", size=config.train_size)
@@ -169,23 +181,26 @@ def load_bird(config: BirdData) -> TaskSet:
     The training tasks are also used for supervised fine-tuning. Raises DataError.
     """
     root = Path(config.root)
+    download = advise_download("bird", root)
     train_file, heldout_file = root / config.train_file, root / config.heldout_file
     if not train_file.is_file() and heldout_file.is_file():
         raise DataError(
             f"{train_file} is missing and only {config.heldout_file} is there: add BIRD's training set, or set "
             f"data.train_file={config.heldout_file} data.train_database_folder={config.heldout_database_folder} to try "
-            "the machinery on the held-out questions"
+            f"the machinery on the held-out questions; {download}"
         )
+    check_present(train_file, root, "bird")
     read = partial(read_split, source="bird", denotation=config.denotation)
     databases = root / config.train_database_folder
-    advice = f"unpack the databases to {databases}, or set data.train_database_folder"
+    advice = f"unpack the databases to {databases}, or set data.train_database_folder; {download}"
     if config.heldout_databases is not None:
         return hold_out(with_databases(read(train_file, databases, split="train", size=None), advice), config)
     train = with_databases(read(train_file, databases, split="train", size=config.train_size), advice)
     databases = root / config.heldout_database_folder
+    check_present(heldout_file, root, "bird")
     heldout = read(heldout_file, databases, split="heldout", size=config.heldout_size)
     advice = f"unpack them to {databases}, or hold out databases of the training file with data.heldout_databases=N"
-    return _task_set(train, with_databases(heldout, advice))
+    return _task_set(train, with_databases(heldout, f"{advice}; {download}"))
 
 
 def _task_set(train: Loaded, heldout: Loaded) -> TaskSet:

@@ -1,0 +1,65 @@
+"""The published data sets: their addresses, their licences, and what their archives hold."""
+
+from dataclasses import dataclass, replace
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Part:
+    """One archive of a data set."""
+
+    archive: str
+    url: str
+    questions: str
+    """The file by which the archive is recognised."""
+    databases: str
+    """The folder of the databases, beside `questions`. It may come as a ZIP file of that name."""
+    below: str = ""
+    """Where the loaders expect both, relative to data.root."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DataSet:
+    credit: str
+    page: str
+    benchmark: str
+    """Its verb below `quorum bench`."""
+    parts: tuple[Part, ...]
+    licence: str = "CC BY-SA 4.0, https://creativecommons.org/licenses/by-sa/4.0/"
+
+
+_SPIDER = Part(
+    archive="spider_data.zip",
+    # Without confirm=t, Google Drive sends a page that says that it has not scanned so large a file.
+    url="https://drive.usercontent.google.com/download?id=1403EGqzIDoHMdQF4c9Bkyl7dZLZ5Wt6J&export=download&confirm=t",
+    questions="train_spider.json",
+    databases="database",
+)
+_BIRD_DEV = Part(
+    archive="dev.zip",
+    url="https://bird-bench.oss-cn-beijing.aliyuncs.com/dev.zip",
+    questions="dev.json",
+    databases="dev_databases",
+)
+_BIRD_TRAIN = Part(
+    archive="train.zip",
+    url="https://bird-bench.oss-cn-beijing.aliyuncs.com/train.zip",
+    questions="train.json",
+    databases="train_databases",
+    below="train",
+)
+_BIRD = DataSet(
+    credit="BIRD, by Li et al. (NeurIPS 2023)",
+    page="https://bird-bench.github.io",
+    benchmark="bird",
+    parts=(_BIRD_DEV, _BIRD_TRAIN),
+)
+DATA_SETS = {
+    "spider": DataSet(
+        credit="Spider 1.0, by Yu et al. (EMNLP 2018)",
+        page="https://yale-lily.github.io/spider",
+        benchmark="spider",
+        parts=(_SPIDER,),
+    ),
+    "bird": _BIRD,
+    "bird-dev": replace(_BIRD, parts=(_BIRD_DEV,)),
+}

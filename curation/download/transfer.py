@@ -1,0 +1,52 @@
+"""Downloads one file with the downloader of huggingface_hub, which shows progress and resumes a broken transfer.
+
+It sends no token. What has arrived stays in a partial file, from which the next call goes on.
+"""
+
+import time
+from http import HTTPStatus
+from pathlib import Path
+
+from conf.errors import QuorumError, first_line
+from conf.terminal import say, visible
+
+PAUSES_S = (2.0, 10.0, 30.0)
+"""Before each further attempt. The library itself does not try again after a server's error or a reset."""
+
+
+class DownloadFailed(QuorumError):
+    """The message is only the reason."""
+
+
+def download_file(url: str, target: Path, title: str) -> None:
+    """`title` names the progress bar. Raises DownloadFailed, and OSError for the disk."""
+    from huggingface_hub.errors import HfHubHTTPError, OfflineModeIsEnabled
+    from huggingface_hub.file_download import http_get
+    from huggingface_hub.utils import httpx
+
+    partial = target.with_suffix(".part")
+    for pause_s in (*PAUSES_S, None):
+        try:
+            with partial.open("ab") as stream:
+                # A range counts bytes as they are sent, so they must not be compressed on the way.
+                headers = {"Accept-Encoding": "identity"}
+                http_get(url, stream, resume_size=stream.tell(), headers=headers, displayed_filename=title)
+            partial.replace(target)
+            return
+        except OfflineModeIsEnabled as error:
+            raise DownloadFailed("HF_HUB_OFFLINE is set") from error
+        except (httpx.InvalidURL, httpx.ConnectError) as error:
+            raise DownloadFailed(first_line(error, otherwise="no connection")) from error
+        except HfHubHTTPError as error:
+            status = error.response.status_code
+            reason = f"the server answers with status {status}"
+            if status == HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE:
+                partial.unlink()
+            elif status < HTTPStatus.INTERNAL_SERVER_ERROR:
+                raise DownloadFailed(reason) from error
+        except httpx.HTTPError as error:
+            reason = first_line(error, otherwise="the connection broke")
+        if pause_s is not None:
+            say(visible(f"{title}: {reason}; trying again in {pause_s:g} s"))
+            time.sleep(pause_s)
+    raise DownloadFailed(reason)
