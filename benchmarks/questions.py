@@ -8,11 +8,13 @@ takes questions evenly spaced over the file instead.
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Literal
 
 from benchmarks.carriers import BenchmarkError, Key, Question, QuestionSet
-from conf.schema.data import DemoData, Denotation, JsonlData
+from conf.downloads import advise_download
+from conf.schema.data import DemoData, Denotation, JsonlData, list_files
 from conf.schema.question_sets import BirdQuestions, JsonlQuestions, SpiderQuestions
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import SqlTask
@@ -42,6 +44,8 @@ BIRD = {
     ),
 }
 """For each split, the places of its questions and databases."""
+BIRD_DOWNLOADS = {"dev": "bird-dev", "train": "bird"}
+"""What `quorum data download` calls the data of a split."""
 SQLITE_HEADER = b"SQLite format 3\x00"
 
 
@@ -54,9 +58,10 @@ def load_spider(data: SpiderQuestions | DemoData, limit: int | None) -> Question
         return _whole("demo held-out", heldout, range(len(heldout)), limit)
     root = Path(data.root)
     questions_at, tables_at, databases_at = SPIDER[data.split]
-    file = first_place(root, (data.questions,) if data.questions else questions_at, "Spider's question file")
-    tables = first_place(root, (data.tables,) if data.tables else tables_at, "Spider's tables.json")
-    folder = first_place(root, (data.databases,) if data.databases else databases_at, "the database folder")
+    find = partial(first_place, root, download="spider")
+    file = find((data.questions,) if data.questions else questions_at, "Spider's question file")
+    tables = find((data.tables,) if data.tables else tables_at, "Spider's tables.json")
+    folder = find((data.databases,) if data.databases else databases_at, "the database folder")
     found = read_published(file, folder, "spider", name=f"Spider {data.split}", limit=limit)
     schemas: dict[str, Any] = {record.text("db_id"): record.fields for record in read_json_list(tables)}
     unknown = sorted({question.task.db_id for question in found.questions} - schemas.keys())
@@ -69,8 +74,9 @@ def load_bird(data: BirdQuestions, limit: int | None) -> QuestionSet:
     """The questions of the split with their primary instances. Raises BenchmarkError, DataError."""
     root = Path(data.root)
     questions_at, databases_at = BIRD[data.split]
-    file = first_place(root, (data.questions,) if data.questions else questions_at, "BIRD's question file")
-    folder = first_place(root, (data.databases,) if data.databases else databases_at, "the database folder")
+    find = partial(first_place, root, download=BIRD_DOWNLOADS.get(data.split))
+    file = find((data.questions,) if data.questions else questions_at, "BIRD's question file")
+    folder = find((data.databases,) if data.databases else databases_at, "the database folder")
     return read_published(file, folder, "bird", name=f"BIRD {data.split}", limit=limit, instances="primary")
 
 
@@ -87,7 +93,8 @@ def load_jsonl(
     Gold queries that stand beside an answer are executed within `budget`, and must find it. Raises BenchmarkError,
     DataError.
     """
-    file = Path(data.questions)
+    files = list_files(data.questions)
+    file = ", ".join(map(str, files))
     source = JsonlData(
         train=data.questions,
         database=data.database,
@@ -95,7 +102,7 @@ def load_jsonl(
         columns=data.columns,
         denotation=data.denotation,
     )
-    loaded, _ = read_split(source, file, "heldout", None)
+    loaded, _ = read_split(source, files, "heldout", None)
     if loaded.dropped:
         raise BenchmarkError(f"{len(loaded.dropped)} databases are missing, the first: {loaded.dropped[0].detail}")
     if not loaded.tasks:
@@ -104,12 +111,12 @@ def load_jsonl(
     other = next((task.id for task in others), None)
     if other is not None and not agents:
         raise BenchmarkError(f"{file}: question {other} has no gold query: measure it with `quorum bench agent`")
-    _check_databases(loaded.tasks, file)
+    _check_databases(loaded.tasks, files[0])
     check_agreement(loaded.tasks[:limit], budget or BudgetConfig())
     names = [task.id for task in loaded.tasks]
     places = range(len(names))
     named = any(name != f"jsonl-heldout-{place}" for place, name in zip(places, names, strict=True))
-    return _whole(file.name, loaded.tasks, names if named else places, limit)
+    return _whole(", ".join(one.name for one in files), loaded.tasks, names if named else places, limit)
 
 
 def read_published(
@@ -153,14 +160,17 @@ def _whole(name: str, tasks: Sequence[SqlTask], keys: Sequence[Key], limit: int 
     return QuestionSet(name=name, questions=tuple(questions[:limit]), whole=len(tasks), keys=tuple(keys))
 
 
-def first_place(root: Path, choices: Sequence[str], what: str) -> Path:
-    """The first of several places that exists. Raises BenchmarkError, which names them all."""
+def first_place(root: Path, choices: Sequence[str], what: str, *, download: str | None = None) -> Path:
+    """The first of several places that exists. Raises BenchmarkError, which names them all, and how to get the data
+    set `download`.
+    """
+    advice = f"; {advise_download(download, root)}" if download else ""
     if not root.is_dir():
-        raise BenchmarkError(f"data.root={root} is not a folder; {what} expected in it")
+        raise BenchmarkError(f"data.root={root} is not a folder; {what} expected in it{advice}")
     for choice in choices:
         if (root / choice).exists():
             return root / choice
-    raise BenchmarkError(f"{what} expected at {' or '.join(str(root / choice) for choice in choices)}")
+    raise BenchmarkError(f"{what} expected at {' or '.join(str(root / choice) for choice in choices)}{advice}")
 
 
 def _check_databases(tasks: Sequence[SqlTask], folder: Path) -> None:

@@ -17,6 +17,8 @@ from pydantic.fields import FieldInfo
 
 from conf.buckets import bucket_key, working_folder
 from conf.errors import ConfigError
+from conf.functions import locate_functions
+from conf.hub_data import on_hub
 from conf.schema.base import Kind
 from conf.server_address import SERVERS, refuse_server_address
 
@@ -61,6 +63,7 @@ def absolute(config: Config, base: Path) -> Config:
     """The configuration with its relative paths resolved against `base`. If run.dir is a bucket, what lies in it and
     the default caches get their working folders on this machine. Raises ConfigError.
     """
+    config = locate_functions(config, base)
     runs = runs_bucket(config)
     return change_paths(config, lambda value, marks: _in_bucket(value, runs) or _absolute(value, marks, base))
 
@@ -84,6 +87,11 @@ def runs_bucket(config: BaseModel) -> str | None:
 def path_settings(config: BaseModel) -> dict[str, str]:
     """The settings that hold one path or model, by dotted name."""
     return {name: value for name, value in _settings(config) if isinstance(value, str)}
+
+
+def path_lists(config: BaseModel) -> dict[str, tuple[str, ...]]:
+    """The settings that hold a list of paths, by dotted name."""
+    return {name: value for name, value in _settings(config) if isinstance(value, tuple)}
 
 
 def change_paths(config: Config, change: Callable[[str, set[Kind]], str]) -> Config:
@@ -123,7 +131,7 @@ def _in_bucket(value: str, runs: str | None) -> str | None:
 
 def _absolute(value: str, marks: set[Kind], base: Path) -> str:
     refuse_server_address(value)
-    if Path(value).is_absolute() or value.startswith(SERVERS):  # a database on a server is no file
+    if Path(value).is_absolute() or value.startswith(SERVERS) or on_hub(value):  # the last two are no files
         return value
     place = base / _at_home(value)
     return str(place) if Kind.PATH in marks or split_checkpoint(place)[0].exists() else value

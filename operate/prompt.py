@@ -17,7 +17,7 @@ from pathlib import Path
 
 from conf.cli import run_entrypoint
 from conf.errors import DataError
-from conf.schema.data import JsonlData
+from conf.schema.data import JsonlData, list_files
 from conf.schema.learner import PretrainedModel
 from conf.schema.prompt_command import PromptCommand
 from conf.terminal import say, visible
@@ -28,7 +28,7 @@ from rewards.sql.files import engine_of, on_server
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.prompt.whole import MessageWriter
-from rollout.tasks.jsonl import read_question_records, read_tasks
+from rollout.tasks.jsonl import read_files, read_rows
 
 _WITHOUT_WEIGHTS = ["*.json", "*.jinja", "*.txt", "*.model"]
 
@@ -81,11 +81,13 @@ def _tasks(config: PromptCommand) -> Sequence[SqlTask]:
             dialect=engine_of(data.database),
         )
         return [task]
-    file = Path(data.questions)
-    source = JsonlData(train=data.questions, database=data.database, databases=data.databases)
-    loaded, _ = read_tasks(source, file, read_question_records(file, data.columns)[: config.limit], "heldout")
+    files = list_files(data.questions)
+    source = JsonlData(train=data.questions, database=data.database, databases=data.databases, columns=data.columns)
+    loaded, _ = read_rows(source, read_files(source, files)[: config.limit], "heldout", imitates=True)
     if loaded.dropped or not loaded.tasks:
-        raise DataError(loaded.dropped[0].detail if loaded.dropped else f"{file}: at least one question is expected")
+        raise DataError(
+            loaded.dropped[0].detail if loaded.dropped else f"{files[0]}: at least one question is expected"
+        )
     return loaded.tasks
 
 

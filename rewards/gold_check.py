@@ -4,7 +4,7 @@ Scoring and the check before a run use the same rule. Pure: the gold queries wer
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal
 
 from rewards.answers.equality import agrees_with_gold
@@ -42,6 +42,8 @@ class GoldCheck:
     """No gold can be used, but that is not their fault: another try may succeed."""
     faults: tuple[GoldFault | None, ...] = ()
     """One for each gold, None for usable ones. Empty when no gold could be executed."""
+    empty: bool = field(default=False, compare=False)
+    """A usable gold returns no rows on any instance that decides, so every query without rows is right."""
 
 
 def checked_task(task: SqlTask, golds: Sequence[Gold], order_dependent: OrderDependent) -> tuple[GoldCheck, list[Gold]]:
@@ -82,8 +84,9 @@ def checked(golds: Sequence[Gold], order_dependent: OrderDependent) -> tuple[Gol
             usable=False, reason=f"gold: {fault.detail}", order_dependent=shaky, order_unknown=unknown, faults=faults
         ), []
     scored = order_dependent == "score"
+    empty = any(all(not execution.rows for execution in gold.executions) for gold in counting)
     return GoldCheck(
-        usable=True, order_dependent=shaky and scored, order_unknown=unknown and scored, faults=faults
+        usable=True, order_dependent=shaky and scored, order_unknown=unknown and scored, faults=faults, empty=empty
     ), counting
 
 

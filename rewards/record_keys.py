@@ -4,8 +4,6 @@ Letter case, spaces and hyphens in a key do not count. A null and an empty cell 
 are ignored, and named once. A near miss of a known key is refused, because what it holds would be lost.
 """
 
-import json
-from ast import literal_eval
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from difflib import SequenceMatcher
@@ -15,8 +13,9 @@ from conf.errors import DataError
 from conf.notice import warn_once
 from conf.terminal import visible
 from rewards.answers.column import NO_VALUES, check_no_queries, check_number, settle_answers
+from rewards.record_layouts import CHAT_COLUMNS, load_cell, unify_layout
 from rewards.sql.pasted import mend_pasted
-from rewards.tables.records import Record, fold_key, load_json, read_records
+from rewards.tables.records import Record, fold_key, read_records
 
 NEAR = 0.82
 """Least similarity of a near miss: `order` is one of `ordered`, and `expected_sql` none of `expected`."""
@@ -26,6 +25,8 @@ _FLAGS = frozenset(("ordered", "thinking", "thinking_opened"))
 _TRUTH = dict.fromkeys(("true", "yes", "y", "1", "1.0"), True) | dict.fromkeys(("false", "no", "n", "0", "0.0"), False)
 _NESTED = frozenset(("sql", "gold_sqls", "database", "databases", "expected", "trace", "candidates", "logprobs"))
 """Keys whose cell may hold a JSON list or object."""
+_OF_QUESTIONS = frozenset(("question", "sql", "database"))
+"""A caller that knows these keys reads questions, which may be in the layout of another trainer."""
 _NUMBERED = frozenset(("id", "dialog", "turn", "difficulty"))
 _WORDS = frozenset(("answered", "answerer", "questioner", "sources", "schemas"))
 """Usual names of other columns, which are no slips."""
@@ -51,7 +52,9 @@ class Keys:
 
     def note_values(self, records: Sequence[Record]) -> None:
         """Notes the names under which something else than true or false stands: 1, 2, 3 under `Order` is no flag."""
-        self._no_flags |= {name for one in records for name, value in one.fields.items() if not _may_be_flag(value)}
+        for record in records:
+            undecided = record.fields.keys() - self._no_flags
+            self._no_flags.update(name for name in undecided if not _may_be_flag(record.fields[name]))
 
     def rename(self, record: Record) -> Record:
         """The record with only its known keys, under their usual names. Raises DataError."""
@@ -112,12 +115,21 @@ def read_keyed(
     needed: Sequence[Sequence[str]] = (),
     setting: str = "data.columns.{}=NAME",
     with_messages: Collection[str] = (),
+    database_keys: Sequence[str] = (),
 ) -> list[Record]:
     """The records of a file with their known keys; `parse_cells` gives them their types. Of each group in `needed`,
     the file must have one key. `setting` is how the user names the column of a key. A file with the key `messages`
-    also has the keys `with_messages`, if the caller reads any, and needs no other. Raises DataError.
+    also has the keys `with_messages`, if the caller reads any, and needs no other. `unify_layout` explains
+    `database_keys`. Raises DataError.
     """
     written = read_records(file, gaps=True)
+    named = {key: name for key, name in (columns or {}).items() if fold_key(name) != key}
+    names = {fold_key(name) for record in written for name in record.fields}
+    if _OF_QUESTIONS.issubset(known):
+        written = [
+            unify_layout(_keep_columns(one), named, chats=bool(with_messages), database_keys=database_keys)
+            for one in written
+        ]
     has_messages = "messages" in map(fold_key, {name for record in written for name in record.fields})
     if with_messages and has_messages:
         known, needed = {*known, *with_messages}, ()
@@ -125,8 +137,9 @@ def read_keyed(
     keys.note_values(written)
     records = settle_answers([keys.rename(record) for record in written])
     found = {key for record in records for key in record.fields}
-    named = [(key,) for key, name in (columns or {}).items() if fold_key(name) != key]
-    for group in (*needed, *named) if records else ():
+    if with_messages and has_messages and "question" in named and fold_key(named["question"]) in names:
+        found.add("question")  # that column has become the messages
+    for group in (*needed, *((key,) for key in named)) if records else ():
         if has_messages and group == ("question",) and found.isdisjoint(group) and not with_messages:
             raise DataError(
                 f"{written[0].where}: 'messages' is a whole prompt, and here a prompt is made from a 'question': add "
@@ -144,6 +157,10 @@ def read_keyed(
         check_no_queries(records, setting.format("sql").replace("NAME", (columns or {}).get("answer", name)))
     keys.name_ignored(file)
     return records
+
+
+def _keep_columns(record: Record) -> Record:
+    return replace(record, columns={name: value for name, value in record.fields.items() if name not in CHAT_COLUMNS})
 
 
 def parse_cells(record: Record) -> Record:
@@ -175,16 +192,8 @@ def _parse_cell(key: str, text: str, where: str) -> object:
     if not ((key == "answer" and text[0] == "[") or (key in _NESTED and text[0] in "[{")):
         return text  # also a number: as a text it keeps its last zeros, and it is compared as a number
     try:
-        return _load_list(text)
-    except (ValueError, SyntaxError, TypeError, RecursionError, MemoryError) as error:
+        return load_cell(text)
+    except ValueError as error:
         raise DataError(
             f"{where}: '{key}' begins with {text[0]} and is no JSON: write a list as [\"a\", 2], in double quotes"
         ) from error
-
-
-def _load_list(text: str) -> object:
-    """JSON, or a list as Python prints it, which is how pandas writes one into a cell: [('a', 2)]."""
-    try:
-        return load_json(text.encode())
-    except ValueError:
-        return load_json(json.dumps(literal_eval(text)).encode())

@@ -4,6 +4,7 @@ questions become a stream.
 """
 
 import logging
+import weakref
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby
@@ -13,6 +14,7 @@ from typing import TypeVar
 from conf.schema.reward import RewardConfig
 from conf.schema.root import TrainConfig
 from conf.schema.stages import EvaluationConfig
+from conf.terminal import visible
 from records.checkpoint import Checkpoint, damaged
 from records.identity import Identity
 from records.statistics.floors import Floors, floors
@@ -29,13 +31,14 @@ from rollout.prompt.schema import SchemaReader
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks import DataError, Dropped, Stream, StreamDamaged, TaskSet, build_stream, mix_weights
 from rollout.tasks.carriers import Trace, WorkedEpisode
-from rollout.tasks.check import Checked, check_databases, check_golds, check_prompts
+from rollout.tasks.check import Checked, check_databases, check_golds, check_prompts, describe_empty
 from rollout.tasks.records import evenly_spaced
 from trainer.checks.allowed_responses import check_responses
+from trainer.deferred import DeferredPrompts, defer_checks
 from trainer.earlier_readers import TRAINING_FACTS, adapt_stream
 from trainer.evaluation.evaluate import evaluation_reward
-from trainer.sft.arms import taught
-from trainer.sft.corpus import build_corpus
+from trainer.sft.arms import taught, teach_answer
+from trainer.sft.corpus import build_corpus, trace_of
 from trainer.sft.episodes import worked_episodes
 from trainer.sft.plain import plain, unify_style
 
@@ -63,6 +66,8 @@ class PreparedData:
     """With algo.unsolved=gold: the tokens of the answer to imitate, by task id."""
     unanswerable: tuple[Prompt, ...] = ()
     """Questions for the fit of the confidence that the database cannot answer."""
+    deferred: DeferredPrompts | None = None
+    """Makes the prompts of the stream's tasks that are not in `prompts`."""
 
     def cut_sentences(self, limit: int, file: Path) -> Iterator[str]:
         """One sentence for each split about the columns that prompt.max_tokens=`limit` leaves out. `file` lists them
@@ -74,7 +79,10 @@ class PreparedData:
 
     def prompt_at(self, position: int) -> Prompt:
         """The prompt at a position of the stream."""
-        return self.prompts[self.stream.task_at(position).id]
+        task = self.stream.task_at(position)
+        if self.deferred is None or task.id in self.prompts:
+            return self.prompts[task.id]
+        return self.deferred.find_prompt(task)
 
 
 def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
@@ -87,6 +95,7 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     tasks that need an agent in a run without one.
     """
     check_responses((*tasks.sft, *tasks.train, *tasks.heldout), config)
+    tasks = defer_checks(config, tasks)
     imitated = [task for task in tasks.sft if task.id not in tasks.traces and task.transcript is None]
     learned = {task.id: task for task in (*tasks.train, *imitated)}
     rule = evaluation_reward(config.reward, "primary")
@@ -125,7 +134,15 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
         traces=traces,
         episodes=episodes,
     )
+    _warn_of_empty((*found.train, *found.sft), train.empty | (shown.empty - first.keys()), "training questions")
+    _warn_of_empty(found.heldout, heldout.empty, "held-out questions")
     return taught(found, config)
+
+
+def _warn_of_empty(tasks: Sequence[SqlTask], empty: Collection[str], kind: str) -> None:
+    ids = dict.fromkeys(task.id for task in tasks if task.has_gold)
+    if found := [name for name in ids if name in empty]:
+        logger.warning(visible(describe_empty(len(found), len(ids), kind, found[0])))
 
 
 def _play_episodes(
@@ -140,7 +157,7 @@ def check_heldout(config: EvaluationConfig, heldout: Sequence[object]) -> None:
     """Raises DataError when evaluations are on and there is no held-out task."""
     if not heldout and (config.before or config.after or config.every):
         raise DataError(
-            "evaluation needs held-out tasks and none remains: name a held-out file, or train without with "
+            "evaluation needs validation questions and none remains: name a file of them, or train without with "
             "evaluation=none evaluation.every=0"
         )
 
@@ -159,27 +176,74 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
     trained = [prompt.task for prompt in remaining]
     if config.reads_own_answers and config.algo.credit == "episode":  # a first turn stands for its conversation
         trained = [next(turns) for _, turns in groupby(trained, key=lambda task: task.dialog)]
+    prompts = {prompt.task.id: prompt for prompt in train}
+    golds = gold_tokens(config, replace(tasks, sft=tuple(trained)), tokenizer, tokenizer.eos_token_id)
+    deferred = None
+    if tasks.unchecked:
+        # The answers that SFT imitates are in their final form already.
+        imitated = {task.id for task in tasks.sft if task.id in tasks.traces}
+        preparer = _Preparer(config, tasks, imitated, renderer, tokenizer, tokenizer.eos_token_id, golds)
+        deferred = DeferredPrompts(tasks.unchecked, preparer.prepare, prompts)
     return PreparedData(
         floors=None if all(task.needs_query or task.dialog for task in trained) else floors(trained),
         stream=build_stream(
             config.algo.sampler,
-            trained,
+            [*trained, *tasks.unchecked],
             seed=config.seed,
             group_size=config.rollout.group_size,
             weights=mix_weights(config.data),
         ),
-        prompts={prompt.task.id: prompt for prompt in train},
+        prompts=prompts,
         heldout=tuple(heldout),
         unanswerable=tuple(check_prompts(evenly_spaced(tasks.unanswerable, MOST_UNANSWERABLE), renderer.render)[0]),
         dropped=dropped,
         renderer=renderer,
         cut={"training": cut_prompts(train), "held-out": cut_prompts(heldout)},
-        golds=gold_tokens(config, replace(tasks, sft=tuple(trained)), tokenizer, tokenizer.eos_token_id),
+        golds=golds,
+        deferred=deferred,
     )
 
 
+@dataclass
+class _Preparer:
+    """Does for one training task what `checked` and `rendered` do for all. It adds to `golds`."""
+
+    config: TrainConfig
+    tasks: TaskSet
+    imitated: set[str]
+    renderer: PromptRenderer
+    tokenizer: ChatTokenizer
+    end_token: int
+    golds: dict[str, tuple[int, ...]]
+
+    def __post_init__(self) -> None:
+        self._pool = ExecutorPool(1)
+        weakref.finalize(self, self._pool.close)
+
+    def prepare(self, task: SqlTask) -> tuple[Prompt | None, Sequence[Dropped]]:
+        usable = _check([task], self.config, self.config.reward, self._pool)
+        prompts, too_long = check_prompts(usable.tasks, self.renderer.render)
+        if (
+            prompts
+            and self.config.algo.unsolved == "gold"
+            and _can_show(task, self.tasks)
+            and task.id not in self.golds
+        ):
+            self._add_gold(prompts[0].task)
+        return next(iter(prompts), None), (*usable.dropped, *too_long)
+
+    def _add_gold(self, task: SqlTask) -> None:
+        trace = trace_of(task, self.tasks)
+        if task.id not in self.tasks.traces and task.transcript is None:
+            trace = plain_answers([task], self.config, self._pool, say=False).get(task.id, trace)
+        if task.id not in self.imitated:
+            trace = teach_answer(task, trace, self.config, self._pool)
+        alone = TaskSet(sft=(task,), train=(), heldout=(), traces={task.id: trace})
+        self.golds.update(gold_tokens(self.config, alone, self.tokenizer, self.end_token, say=False))
+
+
 def gold_tokens(
-    config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer, end_token: int
+    config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer, end_token: int, *, say: bool = True
 ) -> dict[str, tuple[int, ...]]:
     """With algo.unsolved=gold: the answers to `tasks.sft` as SFT writes them, by task id. A task has none without a
     gold query, or if sampling would not let the policy write one so long.
@@ -198,7 +262,7 @@ def gold_tokens(
     each = zip((task for task in shown if task.id not in unwritten), corpus.examples, strict=True)
     answers = {task.id: example.input_ids[example.prompt_tokens :] for task, example in each}
     golds = {name: answer for name, answer in answers.items() if len(answer) <= budget}
-    if len(golds) < len(shown):
+    if say and len(golds) < len(shown):
         logger.info(
             f"GRPO will not imitate {len(shown) - len(golds)} of {len(shown)} gold queries: they are longer than "
             f"rollout.sampling.max_tokens={budget}, or the tokenizer cannot write them"
@@ -238,7 +302,7 @@ def _same_golds(first: RewardConfig, second: RewardConfig) -> bool:
 def _check(tasks: Sequence[SqlTask], config: TrainConfig, reward: RewardConfig, pool: ExecutorPool) -> Checked:
     readable = check_databases(tasks, SchemaReader(config.prompt.example_values).read)
     golds = check_golds(readable.tasks, pool=pool, reward=reward)
-    return Checked(tasks=golds.tasks, dropped=readable.dropped + golds.dropped)
+    return replace(golds, dropped=readable.dropped + golds.dropped)
 
 
 def plain_answers(

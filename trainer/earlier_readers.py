@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from conf.schema.data import BirdData, DataConfig, DialogsData, JsonlData, SpiderData
+from conf.schema.data import BirdData, DataConfig, DialogsData, JsonlData, SpiderData, list_files
 from records.digests import digest_of
 from records.files import read_rows
 from records.identity import TRACES, Facts, name_contents, name_ids
@@ -87,7 +87,7 @@ def _list_files(source: object) -> tuple[list[Path], list[Path]]:
     """The files of a source that are trained on, and those that are only held out."""
     if isinstance(source, JsonlData | DialogsData):
         trained = (source.train, source.sft if isinstance(source, JsonlData) else None)
-        return [Path(file) for file in trained if file], [Path(source.heldout)] if source.heldout else []
+        return [file for files in trained for file in list_files(files)], list_files(source.heldout)
     if isinstance(source, SpiderData | BirdData):
         return list_train_files(source), [] if source.heldout_databases else [Path(source.root, source.heldout_file)]
     return [], []

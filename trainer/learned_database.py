@@ -8,6 +8,7 @@ from records.identity import setting_facts
 from rewards.sql.dialect import dialect_of
 from rollout.short.learned import learn_database
 from rollout.tasks.jsonl import GROWN
+from rollout.tasks.own_databases import sample_readable
 from trainer.inputs import Inputs
 
 
@@ -19,7 +20,8 @@ def with_database(config: TrainConfig, inputs: Inputs) -> tuple[TrainConfig, Inp
     wanted = prompt.database is None and (prompt.language == "short" or prompt.schema_format == "none")
     if not wanted and not config.evaluation.lookup:
         return config, inputs
-    databases = {task.databases[0]: task for task in (*tasks, *inputs.tasks.heldout) if task.databases}
+    opened = sample_readable((*tasks, *inputs.tasks.heldout))
+    databases = {task.databases[0]: task for task in opened if task.databases}
     schemas = {dialect_of(task).schema(database) for database, task in databases.items()}
     if config.evaluation.lookup and len(schemas) != 1:
         raise DataError(

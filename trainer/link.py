@@ -30,6 +30,7 @@ from rollout.described import Described, DescribedColumn
 from rollout.prompt.cut import least_relevant_first
 from rollout.prompt.schema import SchemaReader, Schemas
 from rollout.tasks.builder import load_tasks
+from rollout.tasks.own_databases import sample_readable
 
 FIRST = (5, 10, 15)
 WITHOUT_QUERIES = 0.3
@@ -41,7 +42,8 @@ Ranking = Callable[[SqlTask, Described], list[DescribedColumn]]
 def link(config: LinkConfig) -> int:
     """Raises QuorumError."""
     file, tasks, schemas = new_file("output", Path(config.output)), load_tasks(config.data), SchemaReader(3)
-    train, heldout = teachable(tasks.train), [task for task in tasks.heldout if _needed(task) is not None]
+    train = teachable(tasks.train)
+    heldout = [task for task in sample_readable(tasks.heldout) if _needed(task) is not None]
     say(f"learning from {len(train):,} of {len(tasks.train):,} training questions: those with a gold query that runs")
     weights = fit_selector(train, SchemaReader(0), steps=config.steps, seed=config.seed)
     try:
@@ -56,7 +58,7 @@ def link(config: LinkConfig) -> int:
 
 def teachable(tasks: Sequence[SqlTask]) -> list[SqlTask]:
     """The tasks whose gold query compiles. Raises QuorumError if there is none."""
-    found = [task for task in tasks if _needed(task) is not None]
+    found = [task for task in sample_readable(tasks) if _needed(task) is not None]
     if not found:
         raise QuorumError("no training question has a gold query that runs, and the selector learns only from those")
     return found

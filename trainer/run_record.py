@@ -14,10 +14,10 @@ from conf.load import to_yaml
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint, step_of
-from records.files import RecordsDamaged, read_rows
+from records.files import Json, RecordsDamaged, read_rows
 from records.heldout import HeldoutHistory
 from records.identity import Identity
-from records.index.collect import best_checkpoint
+from records.index.collect import best_checkpoint, checkpoints
 from records.index.register import Registration
 from records.project_paths import find_project
 from records.questions import write_questions
@@ -25,11 +25,15 @@ from records.report.run_page import write_curve, write_report
 from records.run_folder import DROPPED, SFT_METRICS, RunFolder
 from records.summary import Status, engine_versions, summarise
 from records.weighed import read_weighed
+from rewards.carriers import SqlTask
 from rollout.prompt.cut import CUT, CutPrompt
 from rollout.tasks import Dropped, TaskSet
 from rollout.tasks.jsonl import GROWN
+from rollout.tasks.own_databases import has_own_database
 from trainer.data import PreparedData
+from trainer.deferred import DeferredPrompts
 from trainer.pace import advise_sft
+from trainer.result import describe_result, find_program, write_ask_command
 from trainer.sft.begun import BegunStage
 
 logger = logging.getLogger(__name__)
@@ -46,8 +50,12 @@ class RunRecord:
         self._resumed = resumed
         self._entry: Registration | None = None
         self._dropped: list[Dropped] = []
+        self._dropped_before: list[Dropped] = []
+        self._deferred: DeferredPrompts | None = None
         self._stage: BegunStage | None = None
         self._databases: dict[str, str] = {}
+        self._examples: tuple[SqlTask, ...] = ()
+        """Questions for the command in the last lines, the preferred ones first."""
 
     @property
     def begun(self) -> bool:
@@ -55,6 +63,8 @@ class RunRecord:
 
     def begin(self, tasks: TaskSet) -> None:
         """Writes the run to its folder and to the run index. Raises QuorumError."""
+        if self._resumed and any(map(has_own_database, tasks.train)):
+            self._dropped_before = self._folder.dropped()
         if self._config.resume == "auto":
             self._folder.rewind(self._resumed.state.step if self._resumed else None)
         self._entry = Registration(self._config, self._folder.path)
@@ -62,6 +72,7 @@ class RunRecord:
             self._stage.write(self._folder.path)
         self._folder.write_config(to_yaml(self._config))
         self._entry.add_data(tasks)
+        self._examples = (*tasks.heldout, *tasks.train, *tasks.sft)
         if self._config.data.type == "jsonl" and find_project(self._folder.path):
             own = (*tasks.sft, *tasks.train, *tasks.heldout, *tasks.unanswerable)
             write_questions(self._folder.path, (task for task in own if task.source != GROWN))
@@ -90,6 +101,13 @@ class RunRecord:
         for reason, count in Counter(entry.reason for entry in entries).items():
             report("data_left_out", reason, f"left out {count} x {reason} ({self._folder.path / DROPPED})")
 
+    def _leave_out_drawn(self) -> None:
+        """Records the tasks that were found unusable when they were drawn, also before the run was resumed."""
+        if self._deferred is not None:
+            drawn = {entry.id: entry for entry in self._dropped_before} | self._deferred.dropped
+            known = {entry.id for entry in self._dropped}
+            self.leave_out([entry for entry in drawn.values() if entry.id not in known])
+
     def say_what_is_cut(self, data: PreparedData) -> None:
         """Reports for each split how many prompts lack columns of their schema."""
         for sentence in data.cut_sentences(self._config.prompt.max_tokens, self._folder.path / CUT):
@@ -99,6 +117,7 @@ class RunRecord:
         """Writes the run's identity, and which prompts lack columns. Called when the data is ready."""
         cut: list[CutPrompt] = [one for prompts in data.cut.values() for one in prompts]
         self._databases = {prompt.task.id: prompt.task.db_id for prompt in data.heldout}
+        self._deferred = data.deferred
         self._folder.write_cut(cut)
         self._folder.write_identity(identity)
 
@@ -127,6 +146,7 @@ class RunRecord:
             sft_rows=sft_rows,
         )
         try:
+            self._leave_out_drawn()
             if status == "finished":
                 if self._config.pipeline.paced and summary.training_share is not None:
                     logger.info(f"steps of SFT and GRPO took {100 * summary.training_share:.0f} % of the run's time")
@@ -138,12 +158,30 @@ class RunRecord:
             if curve := write_curve(self._folder.path):
                 logger.info(f"learning curve: {curve}")
             self._entry.end(summary)
+            if status == "finished":
+                self._log_result(rows, sft_rows)
         except (OSError, QuorumError) as error:
             # On a full disk what ended the run is the error to raise, and a finished run stays finished.
             report("outcome_not_recorded", "summary", f"the run's outcome could not be recorded: {error}")
         if summary.conclusion:
             logger.info(summary.conclusion)
         return bool(rows)
+
+    def _log_result(self, rows: list[Json], sft_rows: list[Json]) -> None:
+        """Raises RecordsDamaged."""
+        path = self._folder.path
+        best = best_checkpoint(path)
+        stage = "SFT" if any("sft/steps" in row for row in rows) else "GRPO"
+        base_rows = [row for row in sft_rows if row["step"] == 0 and stage == "GRPO"]
+        for line in describe_result(base_rows, None, stage="SFT"):
+            logger.info(line)
+        for line in describe_result(rows, step_of(best) if best else None, stage=stage):
+            logger.info(line)
+        dropped = {entry.id for entry in self._dropped}
+        usable = (task for task in self._examples if task.databases and not task.earlier and task.id not in dropped)
+        example = next(usable, None)
+        if example is not None and checkpoints(path):
+            logger.info(f"ask the model: {write_ask_command(path, example, find_program())}")
 
     def _conclusion(self, steps: int) -> str | None:
         """What GRPO added, for the checkpoint that the run's folder stands for. With a look-up, first how many answers

@@ -17,6 +17,7 @@ from pydantic import ValidationError
 from conf.changed_presets import CHANGED_OPTION, with_earlier_values
 from conf.errors import ConfigError
 from conf.explain import explain_validation, fields_at
+from conf.hub_data import on_hub
 from conf.moved import moved
 from conf.options import FOLDER, chosen_groups, flat, groups, option_values, settings_of
 from conf.paths import kinds
@@ -34,6 +35,7 @@ WHEN_ABSENT = {
     "prompt.chat_template": "original",
     "reward.execution.budget.clock": "present",
     "reward.execution.budget.follows_size": False,
+    "reward.format.strict": True,
 }
 """For a run that is older than a setting, the value that behaves as that run did, if it is not the schema's default."""
 
@@ -159,7 +161,7 @@ def _found_paths(saved: Mapping[str, Any], today: Mapping[str, Any]) -> Iterator
     was, here = Path(before.get("run.dir", now["run.dir"])), Path(now["run.dir"])
     for name, value in before.items():
         marks = {mark for field in fields_at(TrainConfig, name.split(".")) for mark in kinds(field)}
-        if not marks & {Kind.PATH, Kind.MODEL} or str(value).startswith(SERVERS):
+        if not marks & {Kind.PATH, Kind.MODEL} or str(value).startswith(SERVERS) or on_hub(str(value)):
             continue
         if isinstance(value, list):
             yield name, [_found(one, was, here) or one for one in value]

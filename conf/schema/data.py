@@ -1,5 +1,6 @@
 """Where the questions come from. Each task source of rollout/tasks has its own variant here."""
 
+from pathlib import Path
 from typing import Annotated, Any, Literal
 
 from pydantic import (
@@ -112,8 +113,20 @@ class BirdData(Section):
     another order. bird: the same set of rows."""
 
 
+QuestionFiles = PathText | Annotated[tuple[PathText, ...], Field(min_length=1)]
+"""A file, a data set of the hub, or a list of these."""
+
+
+def list_files(files: str | tuple[str, ...] | None) -> list[Path]:
+    """The files of a setting, each once."""
+    names = [files] if isinstance(files, str) else files or ()
+    return list(dict.fromkeys(map(Path, names)))
+
+
 class QuestionColumns(Section):
-    """Names of the columns, or of the keys in JSON, if they are not the usual ones. Letter case does not count."""
+    """Names of the columns, or of the keys in JSON, if they are not the usual ones. Letter case does not count, and
+    dots lead into a nested object, as in extra_info.question.
+    """
 
     question: Word = "question"
     """The question."""
@@ -126,7 +139,7 @@ class QuestionColumns(Section):
     id: Word = "id"
     """The name of the question."""
     database: Word = "database"
-    """The path of its database."""
+    """The path of its database, or the CREATE TABLE script that makes it."""
     db_id: Word = "db_id"
     """The name of its database in data.databases."""
 
@@ -144,18 +157,18 @@ class JsonlData(Section):
     """Your own questions, as JSON lines, a JSON list, CSV, TSV, .xlsx or Parquet (docs/data.md lists the fields)."""
 
     type: Literal["jsonl"] = "jsonl"
-    train: PathText
-    """File of the training questions."""
-    heldout: Annotated[PathText | None, NO_FILE, NO_SHARE] = None
-    """File of the held-out questions, for evaluation (null: none)."""
+    train: QuestionFiles
+    """File of the training questions, hub:OWNER/NAME for a data set of the Hugging Face hub, or a list of these."""
+    heldout: Annotated[QuestionFiles | None, NO_FILE, NO_SHARE] = None
+    """File of the validation set, which is never trained on (null: none)."""
     heldout_databases: PositiveInt | None = None
     """Hold out this many databases of `train`, instead of using `heldout`. None of their questions is trained on."""
     heldout_share: Annotated[float | None, Field(gt=0.0, lt=1.0), NO_FILE] = None
     """Hold out this share of the questions of `train`, such as 0.1, instead of using `heldout` (null: none)."""
-    sft: Annotated[PathText | None, Needs("sft.enabled=true"), NO_FILE, NO_SHARE] = None
+    sft: Annotated[QuestionFiles | None, Needs("sft.enabled=true"), NO_FILE, NO_SHARE] = None
     """File of the questions for supervised fine-tuning (null: the training questions that have SQL)."""
     grown: Annotated[PathText | None, Needs("sft.enabled=true")] = None
-    """File of made questions with SQL, which supervised fine-tuning imitates besides the others. They are never
+    """File of synthetic questions with SQL, which supervised fine-tuning imitates besides the others. They are never
     sampled or held out (null: none)."""
     database: PathText | None = None
     """The database file of all lines that name none (null: each line names its own)."""

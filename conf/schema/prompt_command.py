@@ -5,15 +5,15 @@ from typing import Annotated, Self
 from pydantic import PositiveInt, PrivateAttr, model_validator
 
 from conf.schema.base import ModelText, Needs, PathText, Section, Word
-from conf.schema.data import QuestionColumns
+from conf.schema.data import QuestionColumns, QuestionFiles
 from conf.schema.rollout import PromptConfig
 
 
 class ShownQuestions(Section):
     """The questions whose prompts are printed."""
 
-    questions: PathText | None = None
-    """A file of questions (docs/data.md, jsonl); null: the one in `question`."""
+    questions: QuestionFiles | None = None
+    """A file of questions, or a list of files (docs/data.md, jsonl); null: the one in `question`."""
     database: PathText | None = None
     """The database file of `question`, or of all lines that name none (null: each line names its own)."""
     databases: Annotated[PathText | None, Needs(".questions!=null")] = None

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 from pydantic import Field, NonNegativeInt
 
 from conf.schema.base import PathBelow, PathText, Section
-from conf.schema.data import Denotation, DialogColumns, MadeDialogs, QuestionColumns, Taught
+from conf.schema.data import Denotation, DialogColumns, MadeDialogs, QuestionColumns, QuestionFiles, Taught
 
 
 class SpiderQuestions(Section):
@@ -39,11 +39,12 @@ class BirdQuestions(Section):
 
 
 class JsonlQuestions(Section):
-    """Your own questions in one file."""
+    """Your own questions."""
 
     type: Literal["jsonl"] = "jsonl"
-    questions: PathText
-    """JSON lines, a JSON list, or a CSV, TSV, .xlsx or Parquet file (docs/data.md, jsonl)."""
+    questions: QuestionFiles
+    """JSON lines, a JSON list, a CSV, TSV, .xlsx or Parquet file, hub:OWNER/NAME:SPLIT, or a list of these
+    (docs/data.md, jsonl)."""
     database: PathText | None = None
     """The database file of all lines that name none (null: each line names its own)."""
     databases: PathText | None = None

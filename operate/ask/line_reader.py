@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from conf.errors import DataError
-from conf.schema.data import JsonlData
+from conf.schema.data import JsonlData, list_files
 from rewards.carriers import SqlTask
 from rollout.tasks.jsonl import load_jsonl, read_question_records, read_tasks
 
@@ -24,8 +24,9 @@ class LineReader:
 
     def read(self) -> list[SqlTask]:
         """The tasks to learn from, in their order. Their ids may repeat. Raises OSError and QuorumError."""
-        data, file = self._data, Path(self._data.train)
-        if file.suffix == ".jsonl" and not (data.heldout_share or data.heldout_databases or data.sft):
+        data, file = self._data, list_files(self._data.train)[0]
+        is_lines = isinstance(data.train, str) and file.suffix == ".jsonl"
+        if is_lines and not (data.heldout_share or data.heldout_databases or data.sft):
             lines = [line for line in map(bytes.strip, file.read_bytes().split(b"\n")) if line]
             # What is wrong with a line is told below, with its place in the file.
             with suppress(DataError):
@@ -39,9 +40,9 @@ class LineReader:
             with tempfile.NamedTemporaryFile(suffix=".jsonl") as part:
                 part.write(b"\n".join(new))
                 part.flush()
-                folder = Path(self._data.train).parent
+                folder = list_files(self._data.train)[0].parent
                 records = read_question_records(Path(part.name), self._data.columns, folder=folder)
-            loaded, _ = read_tasks(self._data, Path(self._data.train), records, "train", imitates=True)
+            loaded, _ = read_tasks(self._data, list_files(self._data.train)[0], records, "train", imitates=True)
             if len(loaded.tasks) != len(new):
                 raise DataError("not every line is a task")
             self._tasks.update(zip(new, loaded.tasks, strict=True))

@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from conf.errors import QuorumError
-from conf.schema.data import DialogsData, JsonlData
+from conf.schema.data import DialogsData, JsonlData, list_files
 from conf.terminal import say
 from curation.single_table.schema import create_table
 from operate.ask.asker import Question, task_of
@@ -41,7 +41,7 @@ def open_log(arguments: Namespace, model: AskedModel) -> TrainingFile | None:
     if not arguments.log or arguments.table:
         return None
     file, data = arguments.log.absolute(), model.read_data()
-    if data is not None and not all(os.path.exists(one) for one in (data.train, data.heldout) if one):
+    if data is not None and not all(map(os.path.exists, list_files(data.train) + list_files(data.heldout))):
         say(f"warning: the questions of {model.name} are not here, so {arguments.log} may get one that it holds out")
         data = None
     if data is not None:

@@ -20,7 +20,7 @@ from typing import Any
 
 from conf.errors import QuorumError
 from conf.output import replace_file
-from conf.schema.data import DialogsData, JsonlData
+from conf.schema.data import DialogsData, JsonlData, list_files
 from curation.single_table.splits import find_near_copies, normalised
 from operate.ask.journal import find_journal
 from records.files import Json, RowWriter
@@ -75,15 +75,17 @@ class TrainingFile:
         """`heldout`: more files of held-out questions. `file` is extended in place of `data.train`; what `data` holds
         out stays held out.
         """
-        self._data, self.source = data, file or Path(data.train)
-        self._is_other = os.path.realpath(self.source) != os.path.realpath(data.train)
+        first, *further = list_files(data.train)
+        self._data, self.source = data, file or first
+        # A share of several files is held out of all together.
+        self._is_other = bool(further) or os.path.realpath(self.source) != os.path.realpath(first)
         own_format = self.source.suffix.lower() == SUFFIX and not _holds_other_format(self.source)
         self.target = self.source if own_format else find_copy(self.source)
         self.journal = find_journal(self.source)
         self._loaded: tuple[bytes, TaskSet] | None = None
-        folders = dict.fromkeys((self.source.parent, Path(data.train).parent))
+        folders = dict.fromkeys((self.source.parent, first.parent))
         beside = (one / (name + ending) for one in folders for name in HELD_OUT_NAMES for ending in RECORD_SUFFIXES)
-        self._heldout = [*heldout, *([Path(data.heldout)] if data.heldout else []), *filter(os.path.isfile, beside)]
+        self._heldout = [*heldout, *list_files(data.heldout), *filter(os.path.isfile, beside)]
 
     def describe(self) -> str:
         """Where right answers go, as a sentence."""

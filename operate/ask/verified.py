@@ -12,7 +12,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import QuorumError, first_line
-from conf.schema.data import DialogsData, JsonlData, JsonlSource
+from conf.schema.data import DialogsData, JsonlData, JsonlSource, list_files
 from conf.terminal import say, visible
 from operate.ask.journal import Journal, Lasting, name_asked
 from operate.ask.line_reader import LineReader
@@ -56,7 +56,7 @@ class VerifiedQuestions:
         self._lookup, self._other = lookup, _File(other, lookup) if other else None
         self._data = data if isinstance(data, JsonlData) else None
         self._files = _open_files(self._data, lookup) if self._data else []
-        self._journal = Journal(Path(self._data.train)) if self._data else None
+        self._journal = Journal(list_files(self._data.train)[0]) if self._data else None
         self.rulings, self._exported = Rulings(self._journal), Lasting()
         self._confirmed: dict[str, Lookup] = {}
         self._rejected: set[tuple[str, str]] = set()
@@ -200,7 +200,7 @@ class _File:
 
     def read(self) -> _Lines:
         """The last state that could be read. One that cannot is told once."""
-        file = Path(self._data.train)
+        file = list_files(self._data.train)[0]
         with self._reading:
             try:
                 status = file.stat() if file.is_file() else None
@@ -236,7 +236,7 @@ class _File:
 
 def _open_files(data: JsonlData, lookup: Lookup | None) -> list[_File]:
     """The training file, and the copy that a chat extends if that file is no JSON lines."""
-    source = Path(data.train)
+    source = list_files(data.train)[0]
     copy = data.model_copy(update={"train": str(source.with_name(f"{source.stem}.chat.jsonl"))})
     return [_File(data, lookup), _File(copy, lookup)]
 

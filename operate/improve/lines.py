@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from conf.errors import DataError
-from conf.schema.data import JsonlData
+from conf.schema.data import JsonlData, list_files
 from conf.terminal import say
 from curation.folders import write_lines
 from operate.ask.training_file import TrainingFile, find_copy
@@ -35,8 +35,9 @@ class Line:
 
 def read_lines(data: JsonlData) -> list[Line]:
     """Those of the training file with its accepted feedback, then those of the held-out one. Raises DataError."""
-    heldout = _read_file(data, Path(data.heldout), "heldout") if data.heldout else []
-    own = _read_file(data, Path(data.train), "train")
+    heldout = _read_file(data, list_files(data.heldout)[0], "heldout") if data.heldout else []
+    (file,) = list_files(data.train)
+    own = _read_file(data, file, "train")
     return [*own, *_read_feedback(data, own), *heldout]
 
 
@@ -44,14 +45,15 @@ def _read_feedback(data: JsonlData, own: Sequence[Line]) -> list[Line]:
     """What feedback has added to the copy of a training file that is no JSON lines. The copy's other lines may have
     been changed in the file since.
     """
-    copy = find_copy(Path(data.train))
+    (file,) = list_files(data.train)
+    copy = find_copy(file)
     if not copy.is_file():
         return []
     lines = _read_file(data, copy, "train", label=copy.name)
     added = [one for one in lines if str(one.fields.get("id")).startswith(CONFIRMED)]
     present = {name_question(one.task) for one in (*own, *added)}
     if lost := sum(name_question(one.task) not in present for one in lines):
-        say(f"{lost} lines of {copy.name} are left out: they are no feedback, and {Path(data.train).name} lacks them")
+        say(f"{lost} lines of {copy.name} are left out: they are no feedback, and {file.name} lacks them")
     if TrainingFile(data).target == copy:
         return added
     # The file has become JSON lines, and takes the later feedback itself.

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from conf.errors import DataError
-from conf.schema.data import JsonlData
+from conf.schema.data import JsonlData, list_files
 from conf.schema.root import TrainConfig
 from conf.terminal import say
 from curation.single_table.splits import normalised
@@ -46,9 +46,9 @@ class Plan:
     @property
     def sentence(self) -> str:
         counts = [sum(one.task.id in self.new for one in part) for part in (self.train, self.heldout)]
-        told = f"{len(self.train)} lines to train on and {len(self.heldout)} held out; "
+        told = f"{len(self.train)} examples to train on and {len(self.heldout)} for validation; "
         told += f"{counts[0]} and {counts[1]} of them are new" if self.new else "none is new, so it trains for longer"
-        unused = f"; {len(self.spoiled)} held-out questions are not used, because the model was trained on them"
+        unused = f"; {len(self.spoiled)} validation questions are not used, because the model was trained on them"
         return told + unused * bool(self.spoiled)
 
     def write(self, run: Path, first: frozenset[str]) -> None:
@@ -64,13 +64,13 @@ class Plan:
 def plan_round(project: Path, config: TrainConfig, current: Version) -> Plan:
     """Reads the project's questions, and settles their sides. Raises QuorumError, OSError."""
     assert isinstance(config.data, JsonlData)
-    written, journal = read_lines(config.data), Journal(Path(config.data.train)).read()
+    written, journal = read_lines(config.data), Journal(list_files(config.data.train)[0]).read()
     withdrawn = _list_withdrawn(journal)
     seen = {one.number: read_seen(one, written) for one in list_versions(project) if one.exists}
     wrong = [one for one in written if _is_called_wrong(one.task, journal.rejected, withdrawn)]
     if wrong:
         places = ", ".join(one.task.id for one in wrong[:SHOWN])
-        say(f"{len(wrong)} lines are left out, because accepted feedback calls their query wrong: {places}")
+        say(f"{len(wrong)} examples are left out, because accepted feedback calls their query wrong: {places}")
     kept = keep_latest(one for one in written if one not in wrong)
     # Only the confidence of a model with a look-up can use an unanswerable question.
     lines = [one for one in kept if config.evaluation.lookup or not one.task.is_unanswerable]
@@ -87,7 +87,7 @@ def plan_round(project: Path, config: TrainConfig, current: Version) -> Plan:
         spoiled=frozenset(spoiled),
         rejected=_list_rejected(journal, kept),
     )
-    for name, part in (("to train on", plan.train), ("held out, to compare the models on", plan.heldout)):
+    for name, part in (("to train on", plan.train), ("for validation, to compare the models on", plan.heldout)):
         if not any(one.task.needs_query for one in part):
             raise DataError(f"{project} has no question {name}")
     return plan

@@ -10,6 +10,7 @@ from pydantic import BaseModel
 
 from conf.buckets import key_of
 from conf.errors import ConfigError
+from conf.hub_data import on_hub
 from conf.load import quoted
 from conf.own_files import read_command_line
 from conf.schema.data import JsonlData
@@ -44,6 +45,8 @@ def read_settings(project: Path, typed: Sequence[str]) -> TrainConfig:
     data = config.data
     if not isinstance(data, JsonlData) or data.sft is not None or data.heldout_databases is not None:
         raise ConfigError("a round needs data=jsonl, without data.sft and data.heldout_databases")
+    if any(isinstance(files, tuple) or on_hub(files or "") for files in (data.train, data.heldout)):
+        raise ConfigError("a round needs one file on this machine in data.train, and at most one in data.heldout")
     if config.environment.type != "none":
         raise ConfigError("a round compares single answers, and an agent plays episodes: use `quorum train`")
     if key_of(Path(config.run.dir)) is not None:

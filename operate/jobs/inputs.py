@@ -12,22 +12,23 @@ from pathlib import Path
 
 from conf.buckets import key_of
 from conf.errors import ConfigError
-from conf.paths import absolute, change_paths, path_settings, split_checkpoint
+from conf.paths import absolute, change_paths, path_lists, path_settings, split_checkpoint
 from conf.schema.root import TrainConfig
 from conf.terminal import say
 from records.bucket.folders import INPUTS, upload_folder
 from records.model_folder import policy_of, whole_model
 from rewards.sql.files import on_server
 from rewards.sql.glossary import file_beside
+from rewards.sql.scripts.rows import is_row_script
 from rollout.tasks import load_tasks
 
 
-def send_inputs(config: TrainConfig, key: str) -> dict[str, str]:
+def send_inputs(config: TrainConfig, key: str) -> dict[str, str | tuple[str, ...]]:
     """Uploads what the settings name on this machine, below the bucket's folder `key`. Returns the settings with their
     new values. An absolute path that does not exist here is taken to be the cluster's. Raises QuorumError.
     """
     here = absolute(config, Path.cwd())
-    paths = dict(_inputs(path_settings(config), path_settings(here)))
+    paths = dict(_inputs(_name_paths(config), _name_paths(here)))
     if not paths:
         return {}
     files = {file for path in paths.values() for file in _files_in(path)}
@@ -46,7 +47,21 @@ def send_inputs(config: TrainConfig, key: str) -> dict[str, str]:
         upload_folder(folder, named)
     except OSError as error:
         raise ConfigError(f"{error.filename} cannot be sent: {error.strerror}") from error
-    return {name: f"s3://{folder}/{path.relative_to(root).as_posix()}" for name, path in paths.items()}
+    sent = {name: f"s3://{folder}/{path.relative_to(root).as_posix()}" for name, path in paths.items()}
+    lists = {}
+    for name, listed in path_lists(config).items():
+        moved = tuple(sent.pop(f"{name}[{place}]", one) for place, one in enumerate(listed))
+        if moved != listed:
+            lists[name] = moved
+    return {**sent, **lists}
+
+
+def _name_paths(config: TrainConfig) -> dict[str, str]:
+    """Each path by its setting. One in a list is called like data.train[0]."""
+    named = path_settings(config)
+    for name, listed in path_lists(config).items():
+        named |= {f"{name}[{place}]": one for place, one in enumerate(listed)}
+    return named
 
 
 def _inputs(written: Mapping[str, str], here: Mapping[str, str]) -> Iterator[tuple[str, Path]]:
@@ -78,7 +93,8 @@ def _files_in(path: Path) -> list[Path]:
 def _databases(config: TrainConfig) -> set[Path]:
     tasks = load_tasks(config.data, transcripts_suffice=True)
     named = {one for task in (*tasks.sft, *tasks.train, *tasks.heldout) for one in task.databases}
-    paths = {Path(os.path.abspath(one)) for one in named if not on_server(one)}
+    # The script of a row travels in its file of questions.
+    paths = {Path(os.path.abspath(one)) for one in named if not on_server(one) and not is_row_script(one)}
     return {path for path in paths if key_of(path) is None}  # the job makes the demo's databases itself
 
 

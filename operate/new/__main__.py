@@ -1,12 +1,12 @@
 """quorum new: starts a project from your database and your questions.
 
-It checks every line of the questions, holds out a part, and writes FOLDER with quorum.yaml, train.jsonl and
-heldout.jsonl. Templates make questions about what yours leave out, for grown.jsonl. It prints what it read, one whole
+It checks every example, sets a validation set aside, and writes FOLDER with quorum.yaml, train.jsonl and heldout.jsonl
+(the validation set). grown.jsonl gets synthetic questions about what yours leave out. It prints what it read, one whole
 prompt, what the training will need, and the next commands. A question has `sql`, `answer` or both (docs/data.md).
-Without questions, the made ones are trained on and held out.
+Without --questions, both training and validation use synthetic questions.
 
-It chooses the devices, the model and the recipe that suit --minutes and this machine, or the GPU of --gpu-memory, and
-says why. It reads the model's tokenizer, but not its weights. A folder with content is never changed.
+It chooses the devices, the starting model and the recipe that suit --minutes and this machine, or the GPU of
+--gpu-memory, and says why. It reads the model's tokenizer, but not its weights. A folder with content is never changed.
 
 Examples:
   quorum new shop --db shop.sqlite --questions questions.csv

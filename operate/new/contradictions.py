@@ -37,7 +37,7 @@ def review_lines(lines: Sequence[Usable], folder: Path, budget: BudgetConfig, po
         return []
     with (folder / TO_CHECK).open("a", encoding="utf-8", errors="backslashreplace") as file:
         file.writelines(f"{remark}\n" for remark in remarks)
-    told = f"{len(remarks):,} kept, but a like line gives another result: correct one ({folder / TO_CHECK} lists all):"
+    told = f"{len(remarks):,} kept, but a similar example disagrees: correct one ({folder / TO_CHECK} lists all):"
     return [told, *(f"  {visible(remark)}" for remark in remarks[:SHOWN])]
 
 

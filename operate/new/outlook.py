@@ -104,8 +104,8 @@ def describe_sureness(train: int, heldout: int, target: float) -> str:
     """Whether so many questions can support a threshold for sure answers."""
     needed, asked = count_needed(target), heldout + min(train, MOST_ASKED)
     rule = (
-        f"Sure answers: they need {needed} confident answers that are not verified, among the held-out questions and "
-        f"up to {MOST_ASKED} others that the look-up is asked in folds"
+        f"Sure answers: they need {needed} confident answers that are not verified, among the validation set and "
+        f"up to {MOST_ASKED} training questions on which retrieval is cross-validated"
     )
     if asked < needed:
         least = max(needed, math.ceil((needed - MOST_ASKED) / HELDOUT_SHARE))
@@ -124,6 +124,6 @@ def describe_precision(count: int) -> str:
     points = smallest_difference(count)
     shown = "no difference between two models" if points is None else f"a difference of about {points} points or more"
     return (
-        f"Precision: {count:,} held-out question{'s' * (count != 1)} can show {shown}. A score of 50 % means "
+        f"Precision: {count:,} validation question{'s' * (count != 1)} can show {shown}. A score of 50 % means "
         f"{100 * low:.0f} to {100 * high:.0f} %. A difference of 5 points needs {questions_needed(DISCORDANCE, 0.05)}."
     )

@@ -39,14 +39,14 @@ TEMPLATE = """\
 defaults:
   # {about}
   - experiment: {experiment}
-  # The model to start from. `quorum models list` shows others.
+  # The starting model. `quorum models list` shows others.
   - model: {kind}
 {cluster}{model}{sections}data:
   # One question a line, with "sql", "answer" or both. More questions are the surest way to a better model.
   train: {here}/{train}
-  # Never trained on. They choose the checkpoint, and measure it.
+  # The validation set, which is never trained on. It chooses the checkpoint, and measures it.
   heldout: {here}/{heldout}
-{grown}  # The database of lines that name none.
+{grown}  # The database of examples that name none.
   database: {database}
 run:
   # A second training needs another name; `quorum improve` goes on from the first. After an interruption: resume=auto.
@@ -79,7 +79,7 @@ reward:
     timeout_s: {timeout_s}
 """
 _GROWN = f"""\
-  # Made from the database, for the tables and columns that your questions leave out. Only SFT reads them.
+  # Synthetic questions about the tables and columns that your questions leave out. Only SFT reads them.
   grown: {{here}}/{GROWN}
 """
 _WITHOUT_STARTER = """\
@@ -114,12 +114,12 @@ class Recipe:
 
 ONE_DATABASE = Recipe(
     experiment="one_database",
-    about="The model learns this database: SFT, then GRPO. It answers together with a look-up of your questions.",
+    about="The model learns this database: SFT, then GRPO. Retrieval of your examples helps it to answer.",
     minutes=14,
 )
 WITH_SCHEMA = Recipe(
     experiment="one_database_large",
-    about="The model reads the schema and trains adapters: SFT until held-out accuracy levels off, then GRPO.",
+    about="The model reads the schema and trains adapters: SFT until validation accuracy levels off, then GRPO.",
     minutes=480,
     reads_schema=True,
 )

@@ -79,6 +79,8 @@ class Questions:
     problems: tuple[Problem, ...] = ()
     unanswerable: tuple[Usable, ...] = ()
     """Lines that say that the database cannot answer them. They are not among `usable`."""
+    empty: frozenset[str] = frozenset()
+    """The ids of the tasks whose gold query returns no rows."""
 
     def without(self, dropped: Sequence[Dropped]) -> "Questions":
         """Without the lines of these tasks, or of one of their gold queries."""
@@ -129,7 +131,7 @@ def make_questions(database: Path, config: TrainConfig, pool: ExecutorPool, prog
     subjects, dice.links = find_links(read_subjects(reader), reader)
     records = [
         Record(
-            where=f"made question {index}",
+            where=f"synthetic question {index}",
             index=index,
             fields={"question": one.question, "sql": one.sql, "source": one.source} | {"ordered": one.ordered or None},
         )
@@ -159,7 +161,7 @@ def cover_gaps(database: Path, train: Sequence[Usable], heldout: Sequence[Usable
             count = min(GROWN_PER_COLUMN * columns, room - len(contrasts))
             return [*cover_database(reader, golds, hidden, count), *contrasts]
         except DatabaseUnreadable as error:  # above all a database that is too large to profile
-            say(visible(f"warning: no questions are made, so the model learns only the names in yours: {error}"))
+            say(visible(f"warning: no synthetic questions, so the model learns only the names in yours: {error}"))
             return []
 
 
@@ -202,13 +204,16 @@ def _check(
             problems.append(Problem(record.index, str(error)))
     unanswerable = tuple(one for one in usable if one.task.is_unanswerable)
     usable, dropped = [one for one in usable if one.task.needs_query], list[Dropped]()
+    empty = frozenset[str]()
     for start in range(0, len(usable), TOLD_TOGETHER):
         progress.begin(f"running the gold queries: {start:,} of {len(usable):,} questions are checked")
         tasks = [one.task for one in usable[start : start + TOLD_TOGETHER]]
-        dropped += check_golds(tasks, pool=pool, reward=config.reward, remedy=RAISE_IT).dropped
+        checked = check_golds(tasks, pool=pool, reward=config.reward, remedy=RAISE_IT)
+        dropped += checked.dropped
+        empty |= checked.empty
     if lost := [one for one in dropped if one.reason == "gold unscorable"]:
         raise DataError(f"{len(lost)} gold queries could not be executed, through no fault of theirs: {lost[0].detail}")
-    found = Questions(file=file, usable=tuple(usable), problems=tuple(problems), unanswerable=unanswerable)
+    found = Questions(file=file, usable=tuple(usable), problems=tuple(problems), unanswerable=unanswerable, empty=empty)
     found = found.without(dropped)
     _check_enough(found)
     return found
@@ -235,7 +240,7 @@ def _check_enough(found: Questions) -> None:
         faults = "".join(f"\n  {one.sentence}" for one in found.problems[:10])
         raise DataError(
             f"a project needs two different questions, one to train on and one to hold out, and {different} can be "
-            f"used; without --questions some are made from the database{faults}"
+            f"used; without --questions synthetic ones are generated{faults}"
         )
 
 

@@ -10,6 +10,7 @@ from operate.new.questions import Questions
 from records.project_paths import SETTINGS
 from rewards.sql.files import engine_of
 from rewards.sql.schema import DatabaseSchema
+from rollout.tasks.check import describe_empty
 
 FEW = 100
 """Below this number of training questions, `quorum data grow` is advised."""
@@ -27,7 +28,7 @@ def describe_questions(project: Project, found: Questions, train: int, heldout: 
     """What was read, what is wrong with which line, and where the rest went."""
     usable = len(found.usable)
     if found.file is None:
-        yield f"No questions were given, so templates made {usable:,} from the database, as `quorum data grow` does."
+        yield f"No questions were given, so {usable:,} synthetic ones were generated, as `quorum data grow` does."
     else:
         kinds = Counter((one.task.has_gold, one.task.answer is not None) for one in found.usable)
         counts = ", ".join(f"{kinds[kind]:,} {name}" for kind, name in _KINDS.items() if kinds[kind])
@@ -35,24 +36,26 @@ def describe_questions(project: Project, found: Questions, train: int, heldout: 
             usable += len(found.unanswerable)
             counts += f", {len(found.unanswerable):,} unanswerable, which teach the model's confidence"
         yield f"{found.file}: {_count(usable + len(found.problems), 'question')}; {usable:,} can be used: {counts}"
+    if empty := [one.record.where for one in found.usable if one.task.id in found.empty]:
+        yield visible(f"warning: {describe_empty(len(empty), len(found.usable), 'questions', empty[0])}")
     if found.problems:
         yield f"{len(found.problems):,} left out ({project.folder / LEFT_OUT} lists all):"
         yield from (f"  {visible(one.sentence)}" for one in found.problems[:SHOWN])
     yield f"{project.folder / TRAIN}: {_count(train, 'question')} to train on"
-    yield f"{project.folder / HELDOUT}: {_count(heldout, 'question')} held out"
+    yield f"{project.folder / HELDOUT}: {_count(heldout, 'validation question')}"
     if made:
-        yield f"{project.folder / GROWN}: {_count(made, 'question')} made about what yours leave out or nearly ask"
+        yield f"{project.folder / GROWN}: {_count(made, 'synthetic question')} to fill the gaps in yours"
 
 
 def describe_next(project: Project, found: Questions, train: int, question: str) -> Iterator[str]:
     """Advice for questions that are too few or made, and the three commands."""
     folder = project.folder
     if found.file is None:
-        yield f"A score on made questions says little about real ones: put some of yours into {folder / HELDOUT}.\n"
+        yield f"A score on synthetic questions says little about real ones: put your own into {folder / HELDOUT}.\n"
     elif train < FEW:
         lack = f"{_count(train, 'question')} to train on is little"
         files = (f"questions={folder / TRAIN}", f"heldout=[{folder / HELDOUT}]", f"output={folder / 'grown'}")
-        yield f"{lack}. This makes more from the database, and trains on all:"
+        yield f"{lack}. This adds synthetic questions, and trains on all:"
         yield f"  {shlex.join(['quorum', 'data', 'grow', f'database={project.database}', *files])}"
         yield f"  {project.commands(question)[0]} {shlex.quote(f'data.train={folder}/grown/{TRAIN}')}\n"
     where = "" if project.gpu_memory is None else ", on the machine with the GPU, with this folder and the database"

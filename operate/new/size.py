@@ -86,8 +86,8 @@ class Starts:
         elif self.obstacle is not None:
             other = f"{self.large.name} knows more SQL, but {self.obstacle}."
         else:
-            other = f"{self.large.name} knows more SQL, but would make too few of them."
-        lines = [f"Start: {minutes:g} minutes give {best.describe(minutes)}. {other}"]
+            other = f"{self.large.name} knows more SQL, but would finish too few steps."
+        lines = [f"Starting model: {minutes:g} minutes give {best.describe(minutes)}. {other}"]
         if minutes < HOUR:
             lines.append(f"An hour (--minutes {HOUR}) would give {self.best_in(HOUR).describe(HOUR)}.")
         return lines
@@ -110,7 +110,7 @@ def forecast_starts(small: TrainConfig, large: TrainConfig, policy: Path, probe:
     # The search may find a query for each line that has only an answer.
     tasks = replace(tasks, sft=(*tasks.sft, *list_open_tasks(small, tasks)))
     if not tasks.sft:
-        raise QuorumError("SFT has no line to learn from")
+        raise QuorumError("SFT has no example to learn from")
     # Only SFT's tokens are needed, and each prompt takes time.
     brief = small.model_copy(update={"pipeline": small.pipeline.model_copy(update={"steps": 1})})
     tokens = count_tokens(brief, replace(tasks, heldout=()), open_tokenizer(policy))
@@ -137,7 +137,7 @@ def _forecast(name: str, config: TrainConfig, core: Core, tasks: TaskSet, tokens
     shape = shape_of(config.model)
     minutes = estimate_minutes(config, shape, core, tokens, cores=len(os.sched_getaffinity(0))).sft
     if not minutes:
-        raise QuorumError("the lines are too long for SFT")
+        raise QuorumError("the examples are too long for SFT")
     other_s = CHECKS_S + search_s + count_other_seconds(config, tasks, shape.parameters, native=True)
     return Start(name=name, sft_minutes=SLOWER * minutes, other_s=other_s)
 

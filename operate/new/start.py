@@ -64,7 +64,7 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
         progress.begin("looking for the answers in the database")
         found, remarks = review_answers(found, project.folder, config.reward.execution.budget, pool)
         if file is not None:
-            progress.begin("comparing like lines")
+            progress.begin("comparing similar examples")
             remarks += review_lines(found.usable, project.folder, config.reward.execution.budget, pool)
     probe = begin_probe(config) if project.model is None and devices.machine is None else None
     progress.begin("loading the tokenizer")
@@ -79,7 +79,7 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
     found, prompts = render_sample(found, renderer, config)
     train, heldout = split_questions(found)
     project.write_splits([*train, *found.unanswerable], heldout, found.problems)
-    progress.begin("making questions about what yours leave out")
+    progress.begin("generating synthetic questions")
     made = cover_gaps(project.database, train, heldout, config) if file and not recipe.reads_schema else []
     if made:
         project.write_grown(made)
@@ -114,6 +114,6 @@ def _choose_start(
     try:
         starts = forecast_starts(configs[0], configs[1], policy, probe)
     except QuorumError as error:
-        return project, [f"warning: the time of SFT is not known, so the project has the smaller start: {error}"]
+        return project, [f"warning: SFT's time is unknown, so the project has the smaller starting model: {error}"]
     minutes = project.minutes or recipe.minutes
     return replace(project, model=starts.best_in(minutes).name), starts.describe(minutes)

@@ -17,6 +17,7 @@ from conf.server_address import SERVERS
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.sql.scripts.packed import FileUnfit, find_compression, measure_unpacked
 from rewards.sql.scripts.recognise import find_engine, read_head
+from rewards.sql.scripts.rows import is_row_script
 
 SQLITE = (".sqlite",)
 SCRIPT_SUFFIX = ".pgsql"
@@ -50,6 +51,8 @@ def engine_of(path: str | Path) -> str:
     """
     if on_server(path):
         return str(path).partition(":")[0]
+    if is_row_script(path):
+        return "sqlite"
     name = str(path).lower()
     if name.endswith(TABLE_SUFFIXES):
         return "duckdb"
@@ -71,6 +74,8 @@ def recognise_script(path: str, stamp: Stamp) -> str | None:
     """What `find_engine` (scripts/recognise.py) says of a file; None if it is no SQL script. Raises DatabaseUnreadable,
     also for a compressed file with anything else in it.
     """
+    if is_row_script(path):
+        return "sqlite"
     try:
         if _read_mark(path) == SQLITE_MARK:
             return None

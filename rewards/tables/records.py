@@ -1,25 +1,30 @@
 """Reads a file of questions, conversations or predictions as records: JSON lines, a JSON list, CSV, TSV, .xlsx or
-Parquet. Errors name the file and the place in it. Keys stay as they are written; rewards/record_keys.py finds the
-known ones.
+Parquet, or a data set of the hub. Errors name the file and the place in it. Keys stay as they are written;
+rewards/record_keys.py finds the known ones.
 """
 
 import json
+import os
 import re
 from collections import Counter
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from functools import lru_cache
 from io import BytesIO
 from math import isfinite, isnan
 from pathlib import Path
 from typing import Any
 
 from conf.errors import DataError, first_line
+from conf.hub_data import on_hub
 from rewards.tables.cells import CELL_SUFFIXES, Cells, read_cells
+from rewards.tables.hub import read_hub_rows
 from rewards.tables.limits import FileUnreadable
 from rewards.tables.text import read_text
 
 RECORD_SUFFIXES = (".parquet", *CELL_SUFFIXES, ".jsonl", ".json")
 """The endings that name a format, in any letter case. A file with another one is read as JSON."""
 _LIST = re.compile(r"\s*\[\s*[{\]]")
+_SURROGATE = re.compile("[\ud800-\udfff]")
 _OF_A_RECORD = frozenset({"question", "messages", "sql", "completion", "candidates"})
 """An object with one of these keys is a record itself, whatever lists it holds."""
 
@@ -40,6 +45,8 @@ class Record:
     """Whether it is a row of a CSV file or a sheet, in which every value is a text."""
     separator: str = ""
     """What separates the cells of its CSV file."""
+    columns: dict[str, Any] = field(default_factory=dict, compare=False, repr=False)
+    """Where `fields` has only the known keys: the row under the file's own names, without its chat messages."""
 
     def text(self, key: str) -> str:
         """A required string that is not empty. Raises DataError."""
@@ -57,7 +64,7 @@ class Record:
             return ""
         if not isinstance(value, str):
             raise DataError(f"{self.where}: '{key}' must be a string, not {type(value).__name__}")
-        if any("\ud800" <= character <= "\udfff" for character in value):
+        if not value.isascii() and _SURROGATE.search(value):
             raise DataError(f"{self.where}: '{key}' holds half of a surrogate pair, which no UTF-8 text can")
         return value.strip()
 
@@ -81,8 +88,11 @@ def read_records(file: Path, *, gaps: bool = False) -> list[Record]:
     DataError.
     """
     suffix = file.suffix.lower()
-    if suffix == ".parquet":
-        return [_without_nan(record) if gaps else record for record in read_parquet(file)]
+    if on_hub(file) or suffix == ".parquet":
+        records = _row_records(file, read_hub_rows(file)) if on_hub(file) else read_parquet(file)
+        return [_without_nan(record) if gaps else record for record in records]
+    if not suffix and not os.path.lexists(file):
+        raise DataError(f"{file} cannot be read: No such file or directory; a data set of the hub is hub:OWNER/NAME")
     if suffix in CELL_SUFFIXES:
         try:
             return cell_records(read_cells(file, shown=True))
@@ -166,6 +176,10 @@ def read_parquet(file: Path) -> list[Record]:
         raise DataError(
             f"{file}: no Parquet file that can be read: {first_line(error, otherwise='damaged')}"
         ) from error
+    return _row_records(file, rows)
+
+
+def _row_records(file: Path, rows: list[dict[str, Any]]) -> list[Record]:
     return [
         Record(
             where=f"{file} row {index}",
@@ -208,9 +222,15 @@ def _wrapped_records(file: Path, text: str, *, gaps: bool) -> list[Record]:
     if not isinstance(whole, dict) or _OF_A_RECORD & {key.casefold() for key in whole}:
         return []
     lists = [key for key, value in whole.items() if isinstance(value, list) and value and isinstance(value[0], dict)]
+    if any(_is_message(whole[key][0]) for key in lists):  # the messages of a file's only row
+        return []
     if len(lists) > 1:
         raise DataError(f"{file} has lists under {lists[0][:40]!r} and {lists[1][:40]!r}: give one list alone, [...]")
     return [_record(f"{file} entry {index}", index, entry) for key in lists for index, entry in enumerate(whole[key])]
+
+
+def _is_message(entry: dict[str, Any]) -> bool:
+    return entry.keys() in ({"role", "content"}, {"from", "value"})
 
 
 def _list_records(file: Path, text: str, *, gaps: bool = False) -> list[Record]:
@@ -248,6 +268,7 @@ def _record(where: str, index: int, entry: object, line: int | None = None) -> R
     return Record(where=where, index=index, fields=entry, line=line)
 
 
+@lru_cache(maxsize=1024)
 def fold_key(name: str) -> str:
     """A key as it is compared.
 

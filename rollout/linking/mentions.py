@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache
+from itertools import count
 from pathlib import Path
 from shutil import rmtree
 from tempfile import mkdtemp
@@ -19,6 +20,7 @@ from tempfile import mkdtemp
 from conf.schema.reward import OFFICIAL_BUDGET
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.reader import Reader
+from rewards.sql.scripts.rows import is_row_script
 from rollout.linking.values import POSTINGS, Match, ValueIndex, build_index
 
 LIKELY = 0.6
@@ -27,6 +29,8 @@ FRESH_S = 60.0
 """Seconds between two looks at whether a database has changed."""
 BUILD_SHARE = 0.02
 """Largest share of the time that goes into indexing a database which never stops changing."""
+KEPT_ROW_INDEXES = 32
+"""Most indexes of databases that belong to single rows. Each holds a file open, and a data set has thousands."""
 
 
 @dataclass(kw_only=True, slots=True)
@@ -60,6 +64,7 @@ class Mentions:
         self._folder = Path(mkdtemp(prefix="quorum-values-"))
         self._pool = ExecutorPool(2 if rows else 1)  # the first question waits for a sample
         self._indexes: dict[str, _Built] = {}
+        self._numbers = count()
         self._lock = threading.Lock()
         self._search = lru_cache(maxsize=4096)(lambda index, question: index.search([question], postings))
         self.close = weakref.finalize(self, _release, self._pool, self._indexes, self._folder)
@@ -79,14 +84,22 @@ class Mentions:
         if known is not None and stamp == known.stamp:
             known.trusted_until = began + FRESH_S
             return known.index
-        file = self._folder / str(len(self._indexes)) if known is None else known.file
-        build_index(reader, file, self._rows, similar=self._similar)
+        file = self._folder / str(next(self._numbers)) if known is None else known.file
+        build_index(reader, file, self._rows, similar=self._similar, sync=False)
         index, ended = ValueIndex(reader, file, verify=False), self._clock()
         until = ended + max(FRESH_S, (ended - began) / BUILD_SHARE)
         self._indexes[database] = _Built(index=index, file=file, stamp=stamp, trusted_until=until)
         if known is not None:
             known.index.close()
+        if is_row_script(database):
+            self._forget_old_rows()
         return index
+
+    def _forget_old_rows(self) -> None:
+        for database in list(filter(is_row_script, self._indexes))[:-KEPT_ROW_INDEXES]:
+            built = self._indexes.pop(database)
+            built.index.close()
+            built.file.unlink()
 
 
 def _read_stamp(reader: Reader) -> object:

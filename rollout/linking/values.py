@@ -16,6 +16,7 @@ from tempfile import TemporaryDirectory
 from unicodedata import category, normalize
 
 from conf.errors import QuorumError
+from conf.output import sync_path
 from rewards.sql.examples import MAX_VALUE_CHARS
 from rewards.sql.reader import Reader
 from rewards.sql.schema import Table
@@ -33,6 +34,8 @@ DECAY = 0.8
 SAMPLED = 300_000
 """Most values in a sample. Each column has an equal share."""
 _TABLES = """
+PRAGMA journal_mode = MEMORY;
+PRAGMA synchronous = OFF;
 CREATE TABLE source (digest TEXT);
 CREATE TABLE value (of_table TEXT, of_column TEXT, text TEXT, key TEXT);
 CREATE VIRTUAL TABLE trigrams USING fts5(key, content=value, tokenize=trigram);
@@ -93,12 +96,14 @@ def common_substring(first: str, second: str) -> int:
     return longest
 
 
-def build_index(reader: Reader, file: Path, rows: int | None = None, *, similar: bool = True) -> None:
+def build_index(
+    reader: Reader, file: Path, rows: int | None = None, *, similar: bool = True, sync: bool = True
+) -> None:
     """Writes the index of a database. The file appears when it is complete. Raises QuorumError.
 
     With `rows` it is a sample, which stays valid while others write to the database: the short texts in that many rows
     of each plain table, without the columns that cannot be read. Without `similar` it has no trigrams, and finds only
-    whole values, many times faster.
+    whole values, many times faster. Without `sync` it does not wait for the disk, which suits a temporary file.
     """
     try:
         with TemporaryDirectory(prefix=".index-", dir=file.parent) as folder:
@@ -108,6 +113,8 @@ def build_index(reader: Reader, file: Path, rows: int | None = None, *, similar:
                 index.execute("INSERT INTO source VALUES (?)", (digest,))
                 index.executemany("INSERT INTO value VALUES (?, ?, ?, ?)", _stored(reader, rows))
                 index.executescript(_BY_KEY + _TRIGRAMS * similar + _FREQUENCY)
+            if sync:
+                sync_path(made)
             made.replace(file)
     except (OSError, sqlite3.Error) as error:
         raise QuorumError(f"{file} cannot be written: {error}") from error

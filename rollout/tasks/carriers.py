@@ -97,6 +97,8 @@ class TaskSet:
     """For agents: the episode to imitate, by task id."""
     unanswerable: tuple[SqlTask, ...] = ()
     """Questions that the database cannot answer, where they only fit a confidence (evaluation.lookup)."""
+    unchecked: tuple[SqlTask, ...] = ()
+    """Further training tasks, each of which a run checks when it draws it (trainer/deferred.py)."""
 
     def dropped_counts(self) -> dict[str, int]:
         """The number of dropped items by reason."""

@@ -18,6 +18,7 @@ from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
 from rollout.errors import PromptTooLong
 from rollout.tasks.carriers import DataError, Dropped, DropReason
+from rollout.tasks.own_databases import has_own_database
 
 _REASONS: dict[FaultKind, DropReason] = {
     "fails": "gold fails",
@@ -35,6 +36,8 @@ class Checked:
     """The remaining tasks in their order, with their usable golds."""
     dropped: tuple[Dropped, ...]
     """Dropped tasks, and single golds that were removed from remaining tasks (id "<task id> gold <number>")."""
+    empty: frozenset[str] = frozenset()
+    """The ids of the remaining tasks with a gold query that returns no rows."""
 
 
 def check_golds(
@@ -45,6 +48,7 @@ def check_golds(
     """
     kept: list[SqlTask] = []
     dropped: list[Dropped] = []
+    empty: set[str] = set()
     for task, check in zip(tasks, Verdicts(reward, pool, only_faults=True).check_many(tasks), strict=True):
         check = _name_limits(check, task, reward.execution.budget, remedy)
         if not check.usable:
@@ -53,7 +57,17 @@ def check_golds(
         dropped += _removed(task, check)
         counting = (sql for sql, fault in zip(task.gold_sqls, check.faults, strict=True) if fault is None)
         kept.append(replace(task, gold_sqls=tuple(counting)))
-    return Checked(tasks=tuple(kept), dropped=tuple(dropped))
+        if check.empty:
+            empty.add(task.id)
+    return Checked(tasks=tuple(kept), dropped=tuple(dropped), empty=frozenset(empty))
+
+
+def describe_empty(empty: int, total: int, kind: str, first: str) -> str:
+    """A warning that `empty` of `total` questions have a gold query without rows. `first` names one of them."""
+    return (
+        f"the gold queries of {empty:,} of {total:,} {kind} return no rows (first: {first}). Any query without rows, "
+        "such as one with WHERE 0, is right there: correct or remove these questions, or add rows to their databases"
+    )
 
 
 def check_agreement(tasks: Sequence[SqlTask], budget: BudgetConfig) -> None:
@@ -114,6 +128,10 @@ def check_prompts(tasks: Sequence[SqlTask], render: Callable[[SqlTask], Prompt])
             prompts.append(render(task))
         except PromptTooLong as error:
             dropped.append(Dropped(id=task.id, reason="prompt too long", detail=str(error)))
+        except DatabaseUnreadable as error:
+            if not has_own_database(task):  # a broken script costs only its row
+                raise
+            dropped.append(Dropped(id=task.id, reason="database unreadable", detail=str(error)))
     return prompts, dropped
 
 

@@ -1,4 +1,4 @@
-"""Finds the made lines of release 87081140, which wrote them without a `source`.
+"""Finds the made lines of release 0.4.0, which wrote them without a `source`.
 
 A user's own line may have the same keys. So such a line counts as made only if the grown.jsonl beside its file has it.
 """

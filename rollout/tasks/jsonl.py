@@ -4,21 +4,26 @@ import os
 from collections.abc import Mapping, Sequence
 from dataclasses import fields, replace
 from functools import partial
+from itertools import groupby
+from operator import itemgetter
 from pathlib import Path
 from typing import Literal
 
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
+from conf.hub_data import on_hub, parse_hub_name
 from conf.paths import plain_path
-from conf.schema.data import JsonlData, QuestionColumns
+from conf.schema.data import JsonlData, QuestionColumns, list_files
 from conf.server_address import SERVERS, server_name
 from rewards.answers.doubts import warn_of_doubts
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import Expected, KnownAnswer, SqlTask
 from rewards.outcomes import is_bare
 from rewards.record_keys import parse_cells, read_keyed
+from rewards.sql.completion import unfenced
 from rewards.sql.files import SUFFIXES, engine_of, instance_files, on_server
+from rewards.sql.scripts.rows import get_script_digest, is_script_text, store_row_script
 from rewards.words import split_words
 from rollout.tasks.carriers import NEW, DatabasesMissing, DataError, Dropped, TaskSet, Trace
 from rollout.tasks.earlier_grown import add_lost_sources
@@ -69,20 +74,20 @@ def _load_splits(config: JsonlData) -> TaskSet:
     """The splits, which still have the rows that can only be imitated."""
     read = partial(read_split, config, imitates=True)
     if config.heldout_databases is not None:
-        found, traces = read(Path(config.train), "train", None)
+        found, traces = read(list_files(config.train), "train", None)
         return hold_out(with_databases(found, _MISSING), config, traces)
     if config.heldout_share is not None:
-        found, traces = read(Path(config.train), "train", None)
+        found, traces = read(list_files(config.train), "train", None)
         return hold_out_share(with_databases(found, _MISSING), config, traces)
-    train, traces = read(Path(config.train), "train", config.train_size)
+    train, traces = read(list_files(config.train), "train", config.train_size)
     heldout = Loaded()
     if config.heldout is not None:
-        heldout, _ = read(Path(config.heldout), "heldout", config.heldout_size)
+        heldout, _ = read(list_files(config.heldout), "heldout", config.heldout_size)
     with_databases(train, _MISSING)
     with_databases(heldout, _MISSING)
     sft = train
     if config.sft is not None:
-        sft, taught = read(Path(config.sft), "sft", None)
+        sft, taught = read(list_files(config.sft), "sft", None)
         traces |= taught
     return TaskSet(
         sft=sft.tasks,
@@ -100,7 +105,7 @@ def _add_grown(found: TaskSet, config: JsonlData, file: Path) -> TaskSet:
     grown, traces = read_split(config, file, "sft", None)
     with_databases(grown, _MISSING)
     if bare := next((task for task in grown.tasks if not task.gold_sqls), None):
-        raise DataError(f"data.grown={file}: {bare.id} has no 'sql', and made questions are only imitated")
+        raise DataError(f"data.grown={file}: {bare.id} has no 'sql', and synthetic questions are only imitated")
     asked = {split_words(task.question, names=False) for task in found.heldout}
     hidden = {path for task in found.heldout for path in task.databases if config.heldout_databases is not None}
     taken = {task.id for task in (*found.sft, *found.train, *found.heldout)}
@@ -118,17 +123,56 @@ def _add_grown(found: TaskSet, config: JsonlData, file: Path) -> TaskSet:
 
 
 def read_split(
-    config: JsonlData, file: Path, split: Split, size: int | None, *, imitates: bool = False
+    config: JsonlData, file: Path | Sequence[Path], split: Split, size: int | None, *, imitates: bool = False
 ) -> tuple[Loaded, dict[str, Trace]]:
-    """The tasks of one file, and its traces by task id. `imitates`: a row of messages that ends with an answer needs
-    no gold and no database. Raises DataError.
+    """The tasks of one file or of several, and their traces by task id. `imitates`: a row of messages that ends with
+    an answer needs no gold and no database. Raises DataError.
     """
     if config.database is not None and not on_server(config.database) and not os.path.isfile(config.database):
         raise DatabasesMissing(f"data.database={config.database}: there is no such file")
-    records = evenly_spaced(read_question_records(file, config.columns), size)
-    loaded, traces = read_tasks(config, file, records, split, imitates=imitates)
-    places = {_task_id(record, split): record.where for record in records}
+    files = [file] if isinstance(file, Path) else file
+    for one in files:
+        if split == "heldout" and on_hub(one) and parse_hub_name(one).split is None:
+            raise DataError(f"{one}: name the split on which to measure, as in {one}:test")
+    rows = evenly_spaced(read_files(config, files), size)
+    loaded, traces = read_rows(config, rows, split, imitates=imitates)
+    places = {_task_id(record, split): record.where for _, record in rows}
     warn_of_doubts((task, places[task.id]) for task in loaded.tasks)
+    return loaded, traces
+
+
+def read_files(config: JsonlData, files: Sequence[Path]) -> list[tuple[Path, Record]]:
+    """The records of all files, each with its file, numbered as if the files were one. An id that an earlier file has
+    gets the number of its own file, because each may count from 0. Raises DataError.
+    """
+    rows: list[tuple[Path, Record]] = []
+    for number, file in enumerate(files, start=1):
+        first, taken = len(rows), {record.name("id") for _, record in rows}
+        for record in read_question_records(file, config.columns, database_keys=_list_database_keys(config)):
+            if first:
+                name = record.name("id")
+                renamed = {"id": f"{name}@{number}"} if name and name in taken else {}
+                record = replace(record, index=first + record.index, fields=record.fields | renamed)
+            rows.append((file, record))
+    return rows
+
+
+def _list_database_keys(config: JsonlData) -> tuple[str, ...]:
+    """The keys of which a row needs one to name its database; () if it needs none."""
+    if config.database is not None:
+        return ()
+    return ("database", "databases") if config.databases is None else ("database", "databases", "db_id")
+
+
+def read_rows(
+    config: JsonlData, rows: Sequence[tuple[Path, Record]], split: Split, *, imitates: bool = False
+) -> tuple[Loaded, dict[str, Trace]]:
+    """Like `read_split`, for some of what `read_files` gives. Raises DataError."""
+    loaded, traces = Loaded(), dict[str, Trace]()
+    for file, own in groupby(rows, key=itemgetter(0)):
+        part, taught = read_tasks(config, file, [record for _, record in own], split, imitates=imitates)
+        loaded = Loaded(tasks=loaded.tasks + part.tasks, dropped=loaded.dropped + part.dropped)
+        traces |= taught
     return loaded, traces
 
 
@@ -138,13 +182,21 @@ def read_question_records(
     also: frozenset[str] = frozenset(),
     *,
     folder: Path | None = None,
+    database_keys: Sequence[str] = (),
 ) -> list[Record]:
     """The lines of a file with the fields of docs/data.md. `also`: further keys that the caller reads. `folder`: where
-    the lines come from, if the file is a copy. Raises DataError.
+    the lines come from, if the file is a copy. `database_keys`: as for `unify_layout`. Raises DataError.
     """
     named = columns.model_dump() if columns else None
     # The turns of a conversation get their history from each other, so they have no messages of their own.
-    records = read_keyed(file, FIELDS | also, named, needed=NEEDED, with_messages=() if also else MESSAGE_FIELDS)
+    records = read_keyed(
+        file,
+        FIELDS | also,
+        named,
+        needed=NEEDED,
+        with_messages=() if also else MESSAGE_FIELDS,
+        database_keys=database_keys,
+    )
     return [parse_cells(record) for record in add_lost_sources(records, folder or file.parent)]
 
 
@@ -192,6 +244,7 @@ def read_tasks(
             expected=expected,
             messages=row.prompt if row else (),
             transcript=row.transcript if row else None,
+            columns=record.columns,
         )
         if record.fields.get("trace") is not None:
             traces[task_id] = _trace(record)
@@ -221,6 +274,8 @@ def _without_gold(record: Record, row: MessageRow, id: str, split: Split, *, imi
             "another name, write data.columns.sql=NAME"
         )
     database = record.fields.get("database")
+    if is_script_text(database):
+        database = _store_script(record)[0]
     return SqlTask(
         id=id,
         db_id=record.name("db_id") or (Path(server_name(database)).stem if isinstance(database, str) else ""),
@@ -296,22 +351,33 @@ def _databases(config: JsonlData, file: Path, record: Record) -> tuple[str, tupl
     named = [key for key in ("database", "databases") if record.fields.get(key) not in (None, "")]
     if len(named) == 2:
         raise DataError(f"{record.where}: give 'database' or 'databases', not both")
+    if is_script_text(record.fields.get("database")):
+        name, path = _store_script(record)
+        return record.name("db_id") or name, (path,)
     if named:
+        folder = Path.cwd() if on_hub(file) else file.parent
         value = record.fields[named[0]]
         places = _strings(record, named[0]) if not isinstance(value, dict) else (_path(_place(record)),)
-        paths = tuple(path if on_server(path) else str(file.parent / plain_path(path)) for path in places)
+        paths = tuple(path if on_server(path) else str(folder / plain_path(path)) for path in places)
         return record.name("db_id") or Path(server_name(paths[0])).stem, paths
     if config.database is not None and ("db_id" not in record.fields or config.databases is None):
         return record.name("db_id") or Path(server_name(config.database)).stem, (config.database,)
     if "db_id" not in record.fields:
         raise DataError(
             f"{record.where}: a question needs 'database' (a path) or 'db_id' (with data.databases set), unless "
-            "data.database names one for all"
+            "data.database names one for all; data.columns.database=NAME names a column of CREATE TABLE scripts"
         )
     db_id = record.name("db_id") or record.text("db_id")
     if config.databases is None:
         raise DataError(f"{record.where}: names db_id '{db_id}', so data.databases must name the folder of databases")
     return db_id, instance_files(Path(config.databases), db_id, SUFFIXES)
+
+
+def _store_script(record: Record) -> tuple[str, str]:
+    """A name for the database that the row's own script makes, and its path. Raises DataError."""
+    script = record.text("database").replace("\r\n", "\n")
+    path = store_row_script(unfenced(script) or script)
+    return f"script_{get_script_digest(path)[:12]}", path
 
 
 def _place(record: Record) -> Record:

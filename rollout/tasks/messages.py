@@ -34,13 +34,14 @@ _FOLLOWS = {
     "tool": ("tool", "user", "assistant"),
 }
 """The roles that may follow each role."""
-_ROLES = {"developer": "system", "human": "user", "gpt": "assistant", "model": "assistant"}
+_ROLES = {"developer": "system", "human": "user", "gpt": "assistant", "model": "assistant", "observation": "tool"}
 """Other formats' names of the roles."""
 _NO_LOSS = dict.fromkeys(("weight", "train", "training", "trainable", "loss", "loss_weight", "loss_mask"), 0) | {
     "masked": 1
 }
 """The keys by which trainers say whether a turn is learned, each with the value that says no."""
 _KEYS = {"role", "content", "tool_calls", "tool_call_id", "name", "id", *REASONING_FIELDS, *_NO_LOSS}
+_SHAREGPT = {"from": "role", "value": "content"}
 _TEXT_PARTS = ("text", "input_text", "output_text")
 _CALL = "<tool_call>"
 
@@ -58,6 +59,7 @@ def read_message_row(record: Record) -> MessageRow | None:
         return None
     listed = _objects(record.fields["messages"], f"{record.where}: 'messages'")
     listed = [{fold_key(key): value for key, value in one.items() if value is not None} for one in listed]
+    listed = [_convert_sharegpt(one, record.where) for one in listed]
     _name_ignored(listed, record)
     said = [_read_message(one, f"{record.where} message {place}") for place, one in enumerate(listed, start=1)]
     if "target" in record.fields:  # earlier answers are history, which may be wrong on purpose
@@ -81,6 +83,17 @@ def read_message_row(record: Record) -> MessageRow | None:
         prompt=tuple((one.role, one.content) for one in said[: asked[-1] + 1]),
         transcript=Transcript(said=tuple(said), tools=_tools(record)) if worked else None,
     )
+
+
+def _convert_sharegpt(message: dict[str, Any], where: str) -> dict[str, Any]:
+    """ShareGPT has `from` and `value`, and a role of its own for tool calls."""
+    if "role" in message or "from" not in message:
+        return message
+    message = {_SHAREGPT.get(key, key): value for key, value in message.items()}
+    if fold_key(str(message["role"])) != "function_call":
+        return message
+    calls = _parsed(message.pop("content", None), f"{where}: a function_call")
+    return message | {"role": "assistant", "tool_calls": calls if isinstance(calls, list) else [calls]}
 
 
 def _name_ignored(messages: list[dict[str, Any]], record: Record) -> None:

@@ -20,12 +20,12 @@ from rollout.prompt.dialog import observed, with_failure
 from rollout.semantic.decomposition import decomposition
 from rollout.semantic.language import show_query
 from rollout.semantic.request import with_semantic_model
-from rollout.tasks.carriers import TaskSet
+from rollout.tasks.carriers import TaskSet, Trace
 from rollout.tasks.notes import notes_of
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.sft.corpus import trace_of
 from trainer.sft.own_answers import wrong_histories
-from trainer.sft.plans import with_plans
+from trainer.sft.plans import add_plan, with_plans
 from trainer.sft.short import short_answers
 
 logger = logging.getLogger(__name__)
@@ -167,6 +167,15 @@ ARMS: Mapping[str, Callable[[TaskSet, TrainConfig], TaskSet]] = {
     "recovery": _recovery,
     "hints": lambda tasks, config: _told(tasks, hinted),
 }
+
+
+def teach_answer(task: SqlTask, trace: Trace, config: TrainConfig, pool: ExecutorPool) -> Trace:
+    """What `taught` makes of the answer to a single question. Raises QuorumError."""
+    if config.prompt.language == "short" and task.transcript is None:
+        trace = short_answers([(task, trace)], config, pool, say=False)[task.id]
+    elif config.prompt.language != "sql" and task.transcript is None:
+        trace = replace(trace, sql=show_query(trace.sql, task, config.prompt))
+    return add_plan(trace, task, config) if config.writes_plans else trace
 
 
 def taught(tasks: TaskSet, config: TrainConfig) -> TaskSet:

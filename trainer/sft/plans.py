@@ -33,7 +33,8 @@ def with_plans(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     imitates those of the training questions with algo.unsolved=gold. Raises QuorumError.
     """
     answers = [(task, trace_of(task, tasks)) for task in tasks.train if task.has_gold or task.id in tasks.traces]
-    traces = {task.id: _with_plan(trace, task, config) for task, trace in answers}
+    traces = {task.id: add_plan(trace, task, config) for task, trace in answers}
+    traces |= {task.id: tasks.traces[task.id] for task in tasks.unchecked if task.id in tasks.traces}
     if not config.sft.enabled:
         return replace(tasks, traces=traces)
     practice, stage = load_practice(Path(config.sft.cache)), config.for_sft()
@@ -42,11 +43,12 @@ def with_plans(tasks: TaskSet, config: TrainConfig) -> TaskSet:
     if config.prompt.language == "short":
         with ExecutorPool(config.reward.server.executors) as pool:
             shown = short_answers([(task, shown[task.id]) for task in practice], stage, pool, say=False)
-    traces |= {task.id: _with_plan(shown[task.id], task, stage) for task in practice}
+    traces |= {task.id: add_plan(shown[task.id], task, stage) for task in practice}
     return replace(tasks, sft=practice, traces=traces)
 
 
-def _with_plan(trace: Trace, task: SqlTask, config: TrainConfig) -> Trace:
+def add_plan(trace: Trace, task: SqlTask, config: TrainConfig) -> Trace:
+    """The answer with a plan of its query as its reasoning, unless it has one or cannot be parsed."""
     if trace.reasoning:
         return trace
     sql = trace.sql

@@ -1,6 +1,7 @@
 """A digest of a SQLite database's content."""
 
 from rewards.sql.files import digest
+from rewards.sql.scripts.rows import get_script_digest, is_row_script
 from rewards.sql.sqlite.snapshot import located
 
 
@@ -9,6 +10,8 @@ def content_key(path: str) -> str:
     file and of the log or journal next to it. They are only read again when their sizes, times or inodes change. Raises
     DatabaseUnreadable.
     """
+    if is_row_script(path):
+        return get_script_digest(path)
     real, (database, wal, journal) = located(path)
     key = digest(real, database)
     for suffix, stamp in (("-wal", wal), ("-journal", journal)):

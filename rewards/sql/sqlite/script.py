@@ -20,12 +20,16 @@ from rewards.sql.files import Stamp, digest, make_own_folder, recognise_script
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.sql.scripts.packed import FileUnfit
 from rewards.sql.scripts.plain import is_windows_text, match_end, open_plain, tell_note
+from rewards.sql.scripts.rows import is_row_script
+from rewards.sql.sqlite.sandbox.verdict import DENIED_FUNCTIONS
 
 READER_VERSION = 1
 """Raise it when a script is read in another way, so that scripts are run again."""
 LEAST_STEPS, STEPS_PER_BYTE = 500_000_000, 100
 LEAST_BYTES, BYTES_PER_BYTE = 2**30, 20
 MAX_VALUE_BYTES = 2**28
+ROW_DIVISOR = 64
+"""The script of a row gets this part of LEAST_STEPS, LEAST_BYTES and MAX_VALUE_BYTES: a data set has thousands."""
 PRAGMAS = frozenset(
     "foreign_keys defer_foreign_keys recursive_triggers ignore_check_constraints legacy_alter_table "
     "writable_schema".split()
@@ -35,7 +39,8 @@ _STEP_INTERVAL = 100_000
 _COMMENT = rb"--[^\n]*+|/\*.*?(?:\*/|\Z)"
 _SHOWING = rb"\.(?:bail|echo|head(?:ers?)?|mode|nullvalue|print|schema|tables|timer|width)\b[^\n]*+"
 """Commands of the program sqlite3 that only change what it prints."""
-_BETWEEN = re.compile(rb"(?:[\s;]++|%b|%b)*+" % (_COMMENT, _SHOWING), re.DOTALL)
+# Atomic, because with a possessive group Python 3.11.2 also takes the dot of .shell.
+_BETWEEN = re.compile(rb"(?>(?:[\s;]++|%b|%b)*)" % (_COMMENT, _SHOWING), re.DOTALL)
 _BODY = re.compile(rb"""(?:[^'"`\[;/-]++|'[^']*+'|"[^"]*+"|`[^`]*+`|\[[^]]*+\]|%b|[^;])*+;?""" % _COMMENT, re.DOTALL)
 _LEFT_OUT = re.compile(r"""VACUUM\b|CREATE\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?["'`\[]?sqlite_""", re.IGNORECASE)
 _ON_OWN_TABLE = re.compile(r"no such table: (?:main\.)?sqlite_(?:sequence|stat\d)$")
@@ -80,6 +85,9 @@ def load_script(path: str, stamp: Stamp) -> str | None:
 
 def _make_database(path: str, target: Path, advice: str) -> tuple[str, ...]:
     """Returns the notes for the user."""
+    if is_row_script(path):
+        _run_script(path, target, advice)
+        return ()
     with open_plain(path) as script:
         if not is_windows_text(script.path):
             _run_script(script.path, target, advice)
@@ -90,7 +98,8 @@ def _make_database(path: str, target: Path, advice: str) -> tuple[str, ...]:
 
 
 def _run_script(path: str, target: Path, advice: str) -> None:
-    with closing(_connect(target, os.path.getsize(path))) as connection:
+    divisor = ROW_DIVISOR if is_row_script(path) else 1
+    with closing(_connect(target, os.path.getsize(path), divisor)) as connection:
         for line, statement in _split_statements(path):
             try:
                 if not _LEFT_OUT.match(statement):
@@ -115,16 +124,16 @@ def _describe_error(error: Exception, advice: str) -> str:
     return f"{error}{advice}"
 
 
-def _connect(target: Path, script_bytes: int) -> sqlite3.Connection:
+def _connect(target: Path, script_bytes: int, divisor: int) -> sqlite3.Connection:
     connection = sqlite3.connect(target, isolation_level=None)
     [(page_bytes,)] = connection.execute("PRAGMA page_size").fetchall()
-    pages = (LEAST_BYTES + BYTES_PER_BYTE * script_bytes) // page_bytes
+    pages = (LEAST_BYTES // divisor + BYTES_PER_BYTE * script_bytes) // page_bytes
     for setting in ("journal_mode = MEMORY", "synchronous = OFF", "locking_mode = EXCLUSIVE"):
         connection.execute(f"PRAGMA {setting}")
     for schema in ("main", "temp"):
         connection.execute(f"PRAGMA {schema}.max_page_count = {pages}")
-    connection.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, MAX_VALUE_BYTES)
-    calls, most_calls = count(), (LEAST_STEPS + STEPS_PER_BYTE * script_bytes) // _STEP_INTERVAL
+    connection.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, MAX_VALUE_BYTES // divisor)
+    calls, most_calls = count(), (LEAST_STEPS // divisor + STEPS_PER_BYTE * script_bytes) // _STEP_INTERVAL
     connection.set_progress_handler(lambda: next(calls) >= most_calls, _STEP_INTERVAL)
     connection.create_function("unistr", 1, _read_escapes, deterministic=True)
     connection.set_authorizer(_authorize)
@@ -135,6 +144,8 @@ def _authorize(action: int, name: str | None, argument: str | None, *_: str | No
     # Full-text and R*Tree tables read pragmas themselves.
     if action == sqlite3.SQLITE_PRAGMA and argument is not None and str(name).lower() not in PRAGMAS:
         return sqlite3.SQLITE_IGNORE
+    if action == sqlite3.SQLITE_FUNCTION and str(argument).lower() in DENIED_FUNCTIONS:
+        return sqlite3.SQLITE_DENY
     return sqlite3.SQLITE_DENY if action == sqlite3.SQLITE_ATTACH else sqlite3.SQLITE_OK
 
 

@@ -52,7 +52,12 @@ def test_a_project_trains_from_any_folder_and_after_a_move(new, tmp_path, monkey
         assert line in said
     assert all(
         part in said
-        for part in ("grown.jsonl: 12 questions made", "Time: ", "Memory: about ", "Precision: 3 held-out questions")
+        for part in (
+            "grown.jsonl: 12 synthetic questions",
+            "Time: ",
+            "Memory: about ",
+            "Precision: 3 validation questions",
+        )
     )
 
     commands = [shlex.split(line) for line in said.splitlines() if line.startswith("  quorum ")]
@@ -177,7 +182,7 @@ def test_a_database_that_cannot_be_profiled_gets_its_project_and_a_warning(new, 
     monkeypatch.setattr("operate.new.questions.cover_database", too_large)
     code, said = new("shop", *ASKED)
     assert (code, "grown" in Path("shop/quorum.yaml").read_text()) == (0, False)
-    assert "warning: no questions are made, so the model learns only the names in yours: out of the budget" in said
+    assert "warning: no synthetic questions, so the model learns only the names in yours: out of the budget" in said
 
 
 @pytest.mark.parametrize(
@@ -212,7 +217,7 @@ def test_without_questions_some_are_made(new):  # noqa: F811
     lines = [json.loads(line) for line in Path("shop/train.jsonl").read_text().splitlines()]
     assert len(lines) > 20
     assert all(line["source"].startswith("template: ") and line["database"] == "../dogs.sqlite" for line in lines)
-    assert "A score on made questions says little about real ones" in said
+    assert "A score on synthetic questions says little about real ones" in said
 
 
 def test_a_model_that_cannot_be_trained_here_gets_its_project_and_a_warning(new):  # noqa: F811
@@ -302,7 +307,7 @@ def test_lines_that_contradict_each_other_are_listed(new):  # noqa: F811
     ]
     Path("asked.csv").write_text("\n".join(["Question,SQL,Answer", *GOOD, *lines]))
     _, told = new("kennel", "--questions", "asked.csv")
-    assert "2 kept, but a like line gives another result" in told
+    assert "2 kept, but a similar example disagrees" in told
     listed = Path("kennel/to_check.txt").read_text()
     assert re.findall(r"than (\d+)", listed) == ["3", "3", "18", "0"]
 

@@ -58,17 +58,17 @@ def test_a_quick_machine_gets_the_larger_start_in_a_quarter_of_an_hour(new):
     assert (config.model.path, config.model.starter, config.pipeline.minutes) == (LARGE_BASE, "smollm2_360m", 14)
     assert (config.prompt.language, Path(config.data.grown).name) == ("short", "grown.jsonl")
     assert f"Chosen: {LARGER_START}," in said
-    assert f"Start: 14 minutes give all steps of SFT from {LARGER_START}, and up to" in said
+    assert f"Starting model: 14 minutes give all steps of SFT from {LARGER_START}, and up to" in said
 
 
 def test_a_slow_machine_gets_it_in_the_hour_that_it_is_told_of(new):
     config, said = new(SLOW)
     assert (config.model.path, config.model.starter) == (SMALL_BASE, "smollm2_135m_v2")
-    assert f"{LARGER_START} knows more SQL, but would make too few of them." in said
+    assert f"{LARGER_START} knows more SQL, but would finish too few steps." in said
     promised = said.partition("An hour (--minutes 60) would give ")[2].partition(".\n")[0]
     config, said = new(SLOW, "--minutes", "60", folder="hour")
     assert (config.model.path, config.pipeline.minutes) == (LARGE_BASE, 60)
-    assert f"Start: 60 minutes give {promised}. " in said
+    assert f"Starting model: 60 minutes give {promised}. " in said
     assert "An hour" not in said
 
 
@@ -88,7 +88,7 @@ def test_queries_of_ever_new_shapes_get_the_larger_start_from_fewer_steps(new):
 def test_a_named_model_stays_and_gets_the_minutes(new):
     config, said = new(QUICK, "--model", START, "--minutes", "2.5")
     assert (config.model.path, config.pipeline.minutes) == (SMALL_BASE, 2.5)
-    assert ("Time: at most 2.5 minutes" in said, "Start:" in said) == (True, False)
+    assert ("Time: at most 2.5 minutes" in said, "Starting model:" in said) == (True, False)
 
 
 def test_a_machine_with_little_memory_keeps_the_smaller_start(new, monkeypatch):
@@ -112,7 +112,7 @@ def test_a_machine_that_has_only_the_smaller_base_keeps_it(new, monkeypatch):
 def test_a_probe_that_fails_is_told_and_loses_no_project(new):
     config, said = new(None)
     assert config.model.path == SMALL_BASE
-    assert "so the project has the smaller start: the probe of this machine failed" in said
+    assert "so the project has the smaller starting model: the probe of this machine failed" in said
 
 
 def test_lines_with_only_an_answer_count_and_so_does_their_search(new):
