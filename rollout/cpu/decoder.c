@@ -147,7 +147,7 @@ int decode(const struct model *m, const struct step *s)
     const long hidden = m->hidden, width = m->heads.width, projected = count_projected(m);
     const long panels = (s->count + TILE - 1) / TILE, group = least(panels, GROUP);
     const long kept = panels * (hidden + projected + width) * TILE, passing = group * (hidden + 2 * m->intermediate) * TILE;
-    const long spare = LANES * (hidden + projected + m->intermediate + LINE);
+    const long spare = TILE * (hidden + projected + m->intermediate + LINE);
     const long floats = kept + passing + spare + m->threads * attention_scratch(m->heads, &s->rows);
     struct buffers b = {aligned_alloc(sizeof(vec), (floats / LANES + 1) * sizeof(vec))};
     if (!b.stream)

@@ -24,7 +24,7 @@ struct matrix {
 struct operand {
     float *panels;
     long stride, rows;
-    float *spare; /* [LANES, depth + LINE], for `prepare` */
+    float *spare; /* [TILE, depth + LINE], for `prepare` */
 };
 
 INLINE long least(long a, long b) { return a < b ? a : b; }

@@ -1,23 +1,25 @@
 /* Products with bfloat16 weights on a processor without instructions for them. Weights are used as they lie, and become
    float32 only in registers or in the first cache. The results are those of pairs.h, up to the order of the sums.
 
-   Rows of the batch that fill vectors are multiplied as columns of their panels, by a block of weights that is widened
-   once for all of them. The few that are left over would waste most of a vector. Each of these lone rows is laid out
-   along the vectors, and multiplied with the weights as they arrive from memory. */
+   Rows of the batch are multiplied as columns of their panels, by a block of weights that is widened once for all of
+   them. That pays only for FULL rows at a time. Each lone row that is left over is laid out along the vectors, and
+   multiplied with the weights as they arrive from memory. */
 
 const int has_instructions = 0;
 
 #ifdef __AVX512F__
 enum { TILE_FEATURES = 12, DOT_FEATURES = 4, DOT_ROWS = 6 }; /* as many sums as the registers hold */
+enum { FULL = LANES, MOST_LONE = 12 };                       /* more lone rows are cheaper if padded to FULL */
 #else
 enum { TILE_FEATURES = 6, DOT_FEATURES = 3, DOT_ROWS = 3 };
+enum { FULL = TILE, MOST_LONE = 30 };
 #endif
 enum {
-    GROUP = 8,                 /* panels that share one reading of the weights */
-    UNIT = 12,                 /* features in a block of weights */
-    SLICE = 256,               /* most inputs of a widened block */
-    RUN = 2 * LANES,           /* weights in one vector */
-    MOST_LONE = 3 * LANES / 4, /* more rows are cheaper in a vector that is not full */
+    GROUP = 8,          /* panels that share one reading of the weights */
+    UNIT = 12,          /* features in a block of weights */
+    SLICE = 256,        /* most inputs of a widened block */
+    PAIRED = 2 * LANES, /* weights in one vector */
+    RUN = 2 * LINE,     /* weights in one line of the cache */
 #ifdef __AVX512F__
     CACHED = 1 << 17, /* floats of x that stay in the second cache, with room for the weights that pass through */
 #else
@@ -25,7 +27,24 @@ enum {
 #endif
 };
 
-INLINE long count_lone(long rows) { return rows % LANES <= MOST_LONE ? rows % LANES : 0; }
+INLINE long count_lone(long rows) { return rows % FULL <= MOST_LONE ? rows % FULL : 0; }
+
+/* Lone rows are multiplied in parts of up to DOT_ROWS. A part's rows take turns, a vector each, so it is one stream. */
+INLINE long count_parts(long lone) { return (lone + DOT_ROWS - 1) / DOT_ROWS; }
+INLINE long place_in_part(long rows, long row, long input) { return (input / LANES * rows + row) * LANES + input % LANES; }
+
+/* Copies the first `lone` columns of a panel [depth, TILE] into their parts. */
+static void lay_out_parts(const float *panel, long lone, long depth, float *to)
+{
+    const long parts = count_parts(lone);
+    for (long begin = 0; begin < depth; begin += SLICE)
+        for (long part = 0; part < parts; part++) {
+            const long first = lone * part / parts, rows = lone * (part + 1) / parts - first;
+            for (long row = 0; row < rows; row++)
+                for (long d = begin; d < least(begin + SLICE, depth); d++)
+                    to[first * (depth + LINE) + place_in_part(rows, row, d)] = panel[d * TILE + first + row];
+        }
+}
 
 /* A vector of weights widens into its even and its odd elements, one instruction each. So the inputs of each whole RUN
    get that order too. Like pairs.h, this rounds them to bfloat16. */
@@ -36,16 +55,14 @@ static void prepare(struct operand x, long depth)
         for (long d = 0; d < depth; d += RUN) {
             float *inputs = x.panels + first / TILE * x.stride + d * TILE, sorted[RUN][TILE];
             const long count = least(RUN, depth - d);
-            for (long i = 0; i < count; i++)
+            for (long i = 0; i < count; i++) {
+                const long ordered = i / PAIRED * PAIRED + i % 2 * LANES + i % PAIRED / 2;
                 for (long t = 0; t < TILE; t += LANES)
-                    store(sorted[count < RUN ? i : i % 2 * LANES + i / 2] + t,
-                          (vec)round_to_upper(load(inputs + i * TILE + t)));
+                    store(sorted[count < RUN ? i : ordered] + t, (vec)round_to_upper(load(inputs + i * TILE + t)));
+            }
             memcpy(inputs, sorted, count * sizeof sorted[0]);
-            if (first_lone / TILE == first / TILE)
-                for (long row = 0; row < lone; row++)
-                    for (long i = 0; i < count; i++)
-                        x.spare[row * (depth + LINE) + d + i] = sorted[i][first_lone % TILE + row];
         }
+    lay_out_parts(x.panels + first_lone / TILE * x.stride + first_lone % TILE, lone, depth, x.spare);
 }
 
 /* to [features, SLICE + LINE] = `count` weights of each row of w [features, depth], in the order of `prepare`. */
@@ -53,7 +70,7 @@ static void widen_block(const stored *w, long features, long depth, long count, 
 {
     for (; features; features--, w += depth, to += SLICE + LINE) {
         long d = 0;
-        for (; d + RUN <= count; d += RUN) {
+        for (; d < count / RUN * RUN; d += PAIRED) {
             const uvec both = *(const loose_uvec *)(w + d);
             store(to + d, (vec)(both << 16));
             store(to + d + LANES, (vec)(both & 0xffff0000u));
@@ -118,28 +135,28 @@ static __attribute__((noinline)) void tile_products(long features, long columns,
     }
 }
 
-/* y [features, TILE] += w x^T over `count` inputs, for `rows` lone rows. Meanwhile it fetches `pace` bytes for each
+/* y [features, TILE] += w x^T over `count` inputs, for a part of `rows` rows. Meanwhile it fetches `pace` bytes for each
    RUN and feature, from `ahead` on. */
 INLINE void dot_product(const int features, const int rows, const stored *w, long depth, long count, const float *x,
                         float *y, const char *ahead, long pace)
 {
     vec sums[DOT_FEATURES][DOT_ROWS] = {0};
-    const long stride = depth + LINE, whole = count / RUN * RUN;
-    for (long d = 0; d < whole; d += RUN, ahead += pace) {
+    const long whole = count / RUN * RUN;
+    for (long d = 0; d < whole; d += RUN, x += rows * RUN, ahead += pace) {
         for (int f = 0; f < features; f++) {
             __builtin_prefetch(ahead + f * depth * sizeof(stored), 0, 2);
             __builtin_prefetch(w + f * depth + d + 4 * RUN, 0, 3); /* in a file, most vectors lie across two lines */
         }
-#pragma GCC unroll 2
-        for (int odd = 0; odd < 2; odd++) {
+#pragma GCC unroll 4
+        for (int half = 0; half < RUN / LANES; half++) {
             vec weights[DOT_FEATURES];
             for (int f = 0; f < features; f++) {
-                const uvec both = *(const loose_uvec *)(w + f * depth + d);
-                weights[f] = odd ? (vec)(both & 0xffff0000u) : (vec)(both << 16);
+                const uvec both = *(const loose_uvec *)(w + f * depth + d + half / 2 * PAIRED);
+                weights[f] = half % 2 ? (vec)(both & 0xffff0000u) : (vec)(both << 16);
             }
 #pragma GCC unroll 6
             for (int r = 0; r < rows; r++) {
-                vec inputs = load(x + r * stride + d + odd * LANES);
+                vec inputs = load(x + place_in_part(rows, r, half * LANES));
                 IN_REGISTER(inputs);
                 for (int f = 0; f < features; f++)
                     sums[f][r] += weights[f] * inputs;
@@ -155,39 +172,45 @@ INLINE void dot_product(const int features, const int rows, const stored *w, lon
     for (long d = whole; d < count; d++)
         for (int f = 0; f < features; f++)
             for (int r = 0; r < rows; r++)
-                y[f * TILE + r] += widen(w[f * depth + d]) * x[r * stride + d];
+                y[f * TILE + r] += widen(w[f * depth + d]) * x[place_in_part(rows, r, d - whole)];
 }
 
-/* The same for any number of features and rows. With `fetches`, each part of the rows fetches its share of the next
+/* The same for all parts, over the inputs from `begin` on. With `fetches`, each part fetches its share of the next
    features, so that memory is never idle. */
-static __attribute__((noinline)) void dot_products(long features, long rows, const stored *w, long depth, long count,
-                                                   const float *x, float *y, int fetches)
+INLINE void dot_parts(const int features, long lone, const stored *w, long depth, long begin, long count, const float *x,
+                      float *y, int fetches)
 {
-    const long parts = (rows + DOT_ROWS - 1) / DOT_ROWS, pace = fetches ? (BYTES + parts - 1) / parts : 0;
-    for (; features >= DOT_FEATURES; features -= DOT_FEATURES, w += DOT_FEATURES * depth, y += DOT_FEATURES * TILE)
-        for (long part = 0; part < parts; part++) {
-            const long first = rows * part / parts;
-            const char *ahead = (const char *)(w + DOT_FEATURES * depth) + part * pace * (count / RUN);
-            switch (rows * (part + 1) / parts - first) { /* each with code of its own, so that the sums stay in registers */
+    const long parts = count_parts(lone), pace = fetches ? (RUN * sizeof(stored) + parts - 1) / parts : 0;
+    for (long part = 0; part < parts; part++) {
+        const long first = lone * part / parts, rows = lone * (part + 1) / parts - first;
+        const float *inputs = x + first * (depth + LINE) + rows * begin;
+        const char *ahead = (const char *)(w + begin + features * depth) + part * pace * (count / RUN);
+        switch (rows) { /* each with code of its own, so that the sums stay in registers */
 #define TAKING(taken) \
     case taken: \
-        dot_product(DOT_FEATURES, taken <= DOT_ROWS ? taken : 0, w, depth, count, x + first * (depth + LINE), y + first, \
-                    ahead, pace); \
+        dot_product(features, taken <= DOT_ROWS ? taken : 0, w + begin, depth, count, inputs, y + first, ahead, pace); \
         break;
-                TAKING(1) TAKING(2) TAKING(3) TAKING(4) TAKING(5) TAKING(6)
-            }
+            TAKING(1) TAKING(2) TAKING(3) TAKING(4) TAKING(5) TAKING(6)
         }
+    }
+}
+
+/* The same for any number of features. */
+static __attribute__((noinline)) void dot_products(long features, long lone, const stored *w, long depth, long begin,
+                                                   long count, const float *x, float *y, int fetches)
+{
+    for (; features >= DOT_FEATURES; features -= DOT_FEATURES, w += DOT_FEATURES * depth, y += DOT_FEATURES * TILE)
+        dot_parts(DOT_FEATURES, lone, w, depth, begin, count, x, y, fetches);
     for (; features; features--, w += depth, y += TILE)
-        for (long r = 0; r < rows; r++)
-            dot_product(1, 1, w, depth, count, x + r * (depth + LINE), y + r, (const char *)w, 0);
+        dot_parts(1, lone, w, depth, begin, count, x, y, 0);
 }
 
 /* y += w x, of a prepared x and panels y [features, TILE] that are `y_stride` apart. */
 static void multiply(struct matrix matrix, long features, long depth, struct operand x, float *y, long y_stride)
 {
     const long lone = count_lone(x.rows), columns = x.rows - lone;
-    const long cached = CACHED / ((x.rows + TILE - 1) / TILE * TILE) / SLICE * SLICE;
-    const long each = columns ? cached : depth; /* inputs that all features are multiplied with before the next ones */
+    const long held = columns ? (x.rows + TILE - 1) / TILE * TILE : lone;
+    const long each = CACHED / held / SLICE * SLICE; /* inputs that all features are multiplied with before the next ones */
     float block[UNIT * (SLICE + LINE)] __attribute__((aligned(64)));
     for (long begin = 0; begin < depth; begin += each)
         for (long f = 0; f < features; f += UNIT) {
@@ -202,7 +225,7 @@ static void multiply(struct matrix matrix, long features, long depth, struct ope
                                   y + p * y_stride + f * TILE, ahead, p ? 0 : depth);
             }
             if (lone)
-                dot_products(taken, lone, w + begin, depth, end - begin, x.spare + begin,
+                dot_products(taken, lone, w, depth, begin, end - begin, x.spare,
                              y + columns / TILE * y_stride + f * TILE + columns % TILE, !columns);
         }
 }

@@ -36,11 +36,14 @@ static __m512 _mm512_dpbf16_ps(__m512 sum, __m512bh a, __m512bh b)
 def emulating(folder: Path, intrinsics: str = INTRINSICS) -> list[str]:
     """Flags that build the code for AVX512-BF16 with `intrinsics` in place of the compiler's."""
     (folder / "immintrin.h").write_text(intrinsics)
-    return ["-O0", f"-I{folder}", "-D__AVX512F__=1", "-D__AVX512BF16__=1"]
+    # With __AVX2__ the source asks for registers of 512 bits, which this processor may lack.
+    return ["-O0", f"-I{folder}", "-U__AVX2__", "-D__AVX512F__=1", "-D__AVX512BF16__=1"]
 
 
-@pytest.fixture(scope="module", params=["native", "x86-64-v3", "emulated"])
+@pytest.fixture(scope="module", params=["native", "x86-64-v3", "emulated", "wide"])
 def library(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> ctypes.CDLL:
+    if request.param == "wide":  # the code for AVX-512, whose vectors the compiler takes apart
+        return compile_kernel(machine="x86-64", flags=[BFLOAT16, "-O0", "-D__AVX512F__=1"])
     if request.param != "emulated":
         return compile_kernel(machine=request.param, flags=[BFLOAT16, "-fopenmp"])
     emulated = compile_kernel(flags=[BFLOAT16, *emulating(tmp_path_factory.mktemp("include"))])
@@ -56,6 +59,14 @@ def test_inputs_are_rounded_and_sums_are_float32(library: ctypes.CDLL, rows: int
     found = project(library, hidden, Matrix(library, weight), None)
     assert found.dtype == torch.float32
     torch.testing.assert_close(found.double(), hidden.bfloat16().double() @ weight.double().T, rtol=0, atol=2e-5)
+
+
+@pytest.mark.parametrize("rows", [7, 12, 29, 31, 46])
+def test_inputs_beyond_the_cache_are_all_added_once(library: ctypes.CDLL, rows: int) -> None:
+    """Small integers make every sum exact. The inputs end in the middle of a line of the cache."""
+    torch.manual_seed(0)
+    hidden, weight = (torch.randint(-8, 9, (count, 11_026)).float() for count in (rows, 17))
+    assert torch.equal(project(library, hidden, Matrix(library, weight.bfloat16()), None), hidden @ weight.T)
 
 
 def read_prompt(library: ctypes.CDLL, model: Model, embeddings: torch.Tensor) -> torch.Tensor:
