@@ -47,6 +47,8 @@ class TrainingSequence:
     """Not trained on, because it is unscorable, or truncated with algo.mask_truncated."""
     counted: bool = True
     """Whether it counts for the number of sequences that a loss divides by, even when masked."""
+    has_logprobs: bool = True
+    """False for a gold query whose `logprobs` only hold places: the learner takes those of its own training pass."""
 
     def __post_init__(self) -> None:
         """Raises ValueError for turns outside of the completion, with another number of tokens than `logprobs`, or with

@@ -48,6 +48,32 @@ def add_attention(
     return out
 
 
+def add_cached_attention(
+    layer: nn.Module,
+    hidden: torch.Tensor,
+    angles: tuple[torch.Tensor, torch.Tensor],
+    layout: PrefixLayout,
+    places: torch.Tensor,
+    keys_and_values: torch.Tensor,
+) -> torch.Tensor:
+    """`add_attention` without a gradient, for `hidden` [M, H] at the `places` [M] of the tree. `keys_and_values`
+    [2, N, Hkv D] has those of all other tokens, before their rotation, and gets those of these.
+    """
+    norm, attention = layer.input_layernorm, layer.self_attn
+    cos, sin = (part.contiguous() for part in attention.choose_angles(angles))
+    maps = unpack_maps(_attention_maps(attention))
+    normed, _ = kernels.normalise(hidden, norm.weight, norm.variance_epsilon)
+    query, key, value = project(normed, maps[:-PARTS])
+    keys, values = keys_and_values.unbind()
+    keys[places] = key
+    values[places] = value
+    queries = query.new_zeros(len(keys), query.shape[1])  # the kernel walks the whole tree
+    queries[places] = query
+    heads = [rows.view(1, len(keys), -1, attention.head_dim) for rows in (queries, keys, values)]
+    attended = attend(layout, attention.scaling, (*heads, cos, sin)).view(len(keys), -1)
+    return project(attended[places], maps[-PARTS:], plus=hidden)[0]
+
+
 def add_mlp(layer: nn.Module, hidden: torch.Tensor) -> torch.Tensor:
     """`hidden` [N, H] plus the layer's MLP of its norm."""
     norm = layer.post_attention_layernorm

@@ -5,6 +5,7 @@ token once for all passes. Both change results only by rounding.
 """
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from itertools import takewhile
 
 import torch
@@ -28,6 +29,11 @@ def runs_layers(model: PreTrainedModel) -> bool:
     return fused and model.config._attn_implementation == prefix.NAME
 
 
+def has_fixed_angles(model: PreTrainedModel) -> bool:
+    """Whether the rotation of a token does not depend on the other sequences of its pass."""
+    return model.base_model.rotary_emb.rope_type not in ("dynamic", "longrope")
+
+
 def count_frozen_layers(model: PreTrainedModel) -> int:
     """The number of first layers whose output for a token is always the same."""
 
@@ -35,9 +41,21 @@ def count_frozen_layers(model: PreTrainedModel) -> int:
         return not any(parameter.requires_grad for parameter in module.parameters())
 
     base = model.base_model
-    if base.rotary_emb.rope_type in ("dynamic", "longrope"):  # their angles depend on the other sequences of a pass
+    if not has_fixed_angles(model):
         return 0
     return len(list(takewhile(is_frozen, base.layers[:-1]))) if is_frozen(base.embed_tokens) else 0
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LayerOutput:
+    """What the frozen first `layers` layers make of one batch.
+
+    >>> output = LayerOutput(layers=8, hidden=torch.zeros(1, 300, 576))
+    """
+
+    layers: int
+    hidden: torch.Tensor
+    """[1, N, H]."""
 
 
 class LowerOutputs:
@@ -100,11 +118,11 @@ def _with_ancestors(chosen: list[bool], parents: Sequence[int]) -> list[int]:
     return [place for place, one in enumerate(chosen) if one]
 
 
-def predict_hidden(model: PreTrainedModel, batch: PackedBatch, lower: LowerOutputs | None) -> torch.Tensor:
+def predict_hidden(model: PreTrainedModel, batch: PackedBatch, lower: LayerOutput | None) -> torch.Tensor:
     """The last hidden states [U, H] at `batch.predict`."""
     assert batch.layout is not None
     base = model.base_model
-    hidden = base.embed_tokens(batch.input_ids) if lower is None else lower.look_up(batch)
+    hidden = base.embed_tokens(batch.input_ids) if lower is None else lower.hidden
     if model.is_gradient_checkpointing and torch.is_grad_enabled():
         hidden.requires_grad_()  # without it, a reentrant checkpoint gives its layer no gradients
     angles = base.rotary_emb(hidden, batch.position_ids)

@@ -60,6 +60,8 @@ class PackedBatch:
     """[T] int64: for each sampled token, which of the U computed tokens it uses. None: each its own."""
     engine_logp: torch.Tensor
     """[T] float32."""
+    has_engine_logp: torch.Tensor | None = None
+    """[T] bool: see `TrainingSequence.has_logprobs`. None: all have one."""
     advantage: torch.Tensor
     """[T] float32."""
     staleness: torch.Tensor
@@ -172,11 +174,12 @@ def _sampled_ids(sequences: Sequence[TrainingSequence], members: Sequence[int]) 
 
 
 def _loss_inputs(sequences: Sequence[TrainingSequence]) -> dict[str, torch.Tensor]:
-    """engine_logp, advantage, staleness and sequence for the sampled tokens of `sequences`, each [T]."""
+    """The fields of `PackedBatch` for the sampled tokens of `sequences`, each [T]."""
     lengths = torch.tensor([s.sampled_tokens for s in sequences])
     turns = torch.tensor([end - start for s in sequences for start, end in s.sampled_spans])
     return {
         "engine_logp": torch.tensor([p for s in sequences for p in s.logprobs], dtype=torch.float32),
+        "has_engine_logp": torch.tensor([s.has_logprobs for s in sequences]).repeat_interleave(lengths),
         "advantage": torch.tensor([a for s in sequences for a in s.advantages]).float().repeat_interleave(turns),
         "staleness": torch.tensor([lag for s in sequences for lag in _lags(s)], dtype=torch.float32),
         "sequence": torch.arange(len(sequences)).repeat_interleave(lengths),

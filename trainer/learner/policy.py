@@ -29,7 +29,7 @@ from conf.errors import first_line
 from conf.schema.learner import LoraConfig
 from rollout.weights.merging import add_product
 from trainer.learner.attention import flash, prefix
-from trainer.learner.layers import LowerOutputs, predict_hidden, runs_layers
+from trainer.learner.layers import LayerOutput, LowerOutputs, predict_hidden, runs_layers
 from trainer.learner.logprobs import logits_of, token_logprobs
 from trainer.learner.packing import PackedBatch
 from trainer.learner.spec import PolicyNotLoadable
@@ -66,8 +66,12 @@ class Policy(nn.Module):
         self.lower: LowerOutputs | None = None
         """Set by a caller whose sequences come again."""
 
-    def forward(self, batch: PackedBatch) -> tuple[torch.Tensor, torch.Tensor]:
-        hidden = self._compute_hidden(batch)
+    def forward(self, batch: PackedBatch, lower: LayerOutput | None = None) -> tuple[torch.Tensor, torch.Tensor]:
+        """`lower`: the output of the frozen first layers for this batch, if the caller has it."""
+        return self.score_targets(self._compute_hidden(batch, lower), batch)
+
+    def score_targets(self, hidden: torch.Tensor, batch: PackedBatch) -> tuple[torch.Tensor, torch.Tensor]:
+        """The result of `forward`, from the last hidden states [U, H]."""
         weight = self.language_model.get_output_embeddings().weight
         settings: dict[str, Any] = {"temperature": self._temperature, "chunk": self._chunk, "transform": self._logits}
         logp, entropy = token_logprobs(hidden, weight, batch.targets, **settings)
@@ -75,10 +79,12 @@ class Policy(nn.Module):
             return logp, entropy
         return logp.index_select(0, batch.source), entropy.index_select(0, batch.source)
 
-    def _compute_hidden(self, batch: PackedBatch) -> torch.Tensor:
+    def _compute_hidden(self, batch: PackedBatch, lower: LayerOutput | None) -> torch.Tensor:
         """The last hidden states [U, H] at the positions that predict."""
         if batch.layout is not None and runs_layers(self.language_model):
-            return predict_hidden(self.language_model, batch, self.lower)
+            if lower is None and self.lower is not None:
+                lower = LayerOutput(layers=self.lower.layers, hidden=self.lower.look_up(batch))
+            return predict_hidden(self.language_model, batch, lower)
         keywords: dict[str, Any] = {}
         # In a row of one sequence every architecture counts the positions itself, and some accept no others.
         if batch.layout is not None:

@@ -22,12 +22,13 @@ from trainer.batch.sequences import TrainingSequence
 from trainer.learner.adapters import gathered_adapters, publish_adapters
 from trainer.learner.agreement import check_weights
 from trainer.learner.backend import start_engine
+from trainer.learner.cached_reference import CachedReference, can_cache, count_shared_layers
 from trainer.learner.exactness import check_model
 from trainer.learner.loading import load_reference, load_trained
 from trainer.learner.packing import PackedBatch
 from trainer.learner.policy import Policy, gathered_weights, quiet_transformers
 from trainer.learner.reference import WithoutAdapters
-from trainer.learner.spec import LearnerError, LearnerSpec, Rendezvous, UpdateOutcome
+from trainer.learner.spec import REFERENCE_CACHE_BYTES, LearnerError, LearnerSpec, Rendezvous, UpdateOutcome
 from trainer.learner.state import Progress, load_state, save_state
 from trainer.learner.storage import HostCopies, widened
 from trainer.learner.update import (
@@ -78,6 +79,7 @@ class LearnerRank:
             self._reference = WithoutAdapters(self.policy)
         elif spec.algo.kl.coefficient > 0:
             self._reference = load_reference(spec).to(spec.device)
+        self._cached_reference = self._cache_reference()
         self._sender = spec.sender() if spec.sender is not None and self._rank == 0 else None
         self._progress = Progress(applied=0, skipped=0)
         self._outcomes: list[UpdateOutcome] = []
@@ -234,6 +236,7 @@ class LearnerRank:
 
         Raises CheckpointFailed on the rank that cannot write. On the others the call returns.
         """
+        self._clear_cache()
         try:
             # A GPU has no room for that, so there the copies on the host are converted.
             with widened(self.policy) if self._spec.narrows and self._device == "cpu" else nullcontext():
@@ -256,6 +259,7 @@ class LearnerRank:
 
     def load(self, folder: Path) -> None:
         """Continues from the files of `save`. Raises LearnerError when they are incomplete or of another learner."""
+        self._clear_cache()
         self._progress = load_state(folder, self._engine, self._spec, rank=self._rank, world_size=self._world)
         dist.barrier()
 
@@ -264,6 +268,18 @@ class LearnerRank:
         if self._sender is not None:
             self._sender.close()
         self._engine.destroy()
+
+    def _cache_reference(self) -> CachedReference | None:
+        with self._autocast():
+            if not isinstance(self._reference, Policy) or not can_cache(self._reference):
+                return None
+        shared_layers = count_shared_layers(self._reference, self.policy)
+        return CachedReference(self._reference, shared_layers=shared_layers, limit=REFERENCE_CACHE_BYTES)
+
+    def _clear_cache(self) -> None:
+        """At a checkpoint, so that a resumed run rounds as an uninterrupted one does."""
+        if self._cached_reference is not None:
+            self._cached_reference.clear()
 
     def _first_pass(
         self, packed: PackedUpdate, *, updates: int
@@ -312,18 +328,23 @@ class LearnerRank:
         """Adds this batch's part of the gradient, or that of its `selected` ([S] bool) sequences."""
         self._engine.train()
         self._wake()
-        reference_logp = None
+        reference_logp, lower = None, None
         with self._autocast():
             # First, because the reference may be the policy's own modules, which then wait for their backward pass.
-            if self._objective.needs_reference:
+            if self._objective.needs_reference and self._cached_reference is not None:
+                reference_logp, lower = self._cached_reference.forward(batch)
+            elif self._objective.needs_reference:
                 assert self._reference is not None
                 with torch.no_grad():
                     reference_logp = self._reference(batch)[0]
-            logp, entropy = self._engine(batch=batch)
+            logp, entropy = self._engine(batch=batch, lower=lower)
+        engine_logp = batch.engine_logp
+        if batch.has_engine_logp is not None:
+            engine_logp = torch.where(batch.has_engine_logp, engine_logp, logp.detach())
         tokens = LossTokens(
             logp=logp,
             old_logp=logp.detach() if old_logp is None else old_logp,
-            engine_logp=batch.engine_logp,
+            engine_logp=engine_logp,
             advantage=batch.advantage,
             sequence=batch.sequence,
             sequences=len(batch.members),

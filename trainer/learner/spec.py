@@ -19,6 +19,8 @@ BUCKET = 500_000_000
 """Most gradients that DeepSpeed collects before it sums them over the ranks, numbers."""
 LOWER_OUTPUT_BYTES = 2**28
 """On a CPU, most bytes in which SFT keeps the output of frozen first layers: 107,000 tokens of SmolLM2-135M."""
+REFERENCE_CACHE_BYTES = 2**27
+"""On a CPU, most bytes in which the reference policy keeps what it has read: 2,700 tokens of SmolLM2-135M."""
 SHARED_KEYS = 8192
 """On a GPU, most keys above forks that one call of attention gets, unless a single sequence has more. They are copied
 for each fork, and the backward pass widens their gradients to all heads."""

@@ -174,11 +174,14 @@ class TrainingLoop:
         sequences = training.sequences
         if any(not sequence.masked for sequence in sequences):
             with self._clock.stage("train"):
-                if training.imitated:
+                has_one_update = self._batcher.algo.updates_per_step == 1
+                if training.imitated and not has_one_update:
                     sequences = await with_gold_logprobs(sequences, training.imitated, self._policy.logprobs)
                 learner = await self._train(sequences, groups[0].group.prompt)
                 if learner.get("policy/skipped_updates"):
                     skipped = await self._policy.skipped(sequences)
+                    if training.imitated and has_one_update:  # for `quorum replay`; the weights are still the same
+                        sequences = await with_gold_logprobs(sequences, training.imitated, self._policy.logprobs)
             if kl is not None:
                 learner["policy/kl_reference"] = _mean_by_token(groups, kl)
             version += 1

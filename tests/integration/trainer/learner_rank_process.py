@@ -9,6 +9,7 @@ import json
 import os
 import random
 import sys
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
@@ -88,6 +89,11 @@ def run_case(case: dict, rank: int, world_size: int, port: int, folder: Path) ->
     # The last norm: trainer/learner/layers.py calls the layers of a fused model itself.
     learner.policy.language_model.base_model.norm.register_forward_hook(count)
     data = sequences()
+    if case["name"] == "gold_with_logprobs":
+        data[0] = replace(data[0], logprobs=tuple(learner.logprobs(data[:1])[0]))
+        forwards = 0
+    if case["name"] == "gold_without_logprobs":
+        data[0] = replace(data[0], has_logprobs=False)
     mine = divide(data, updates=algo.updates_per_step, ranks=world_size)[rank]
     shares = [[data[i] for i in update] for update in mine]
     first = learner.train(shares)

@@ -39,6 +39,8 @@ CASES = [
     case("shared", {"packing": "shared_prefix"}),
     case("checkpointing", {"packing": "shared_prefix", "gradient_checkpointing": True}),
     case("grpo", {"packing": "shared_prefix"}, GRPO),
+    case("gold_with_logprobs", {"packing": "shared_prefix"}, GRPO),
+    case("gold_without_logprobs", {"packing": "shared_prefix"}, GRPO),
     case("updates", None, {"updates_per_step": 2, "old_logprobs": "learner"}),
     case("updates_engine", None, {"updates_per_step": 2}),
     case("options", None, OPTIONS),
@@ -267,3 +269,11 @@ def test_shared_prefix_forwards_fewer_tokens(results):
     assert shared["perf/tokens_trained"] == padded["perf/tokens_trained"]
     assert shared["perf/tokens_forwarded"] < 0.6 * padded["perf/tokens_forwarded"]
     assert 0 < shared["policy/masked_share"] < 0.2
+
+
+@pytest.mark.parametrize("key", ["policy/loss", "policy/grad_norm", "mismatch/logp_abs_mean"])
+def test_a_gold_query_needs_no_pass_for_its_logprobs(results, key):
+    (one,) = results[1]
+    expected = pytest.approx(one["gold_with_logprobs"]["metrics"][0][key], rel=1e-5)
+    assert one["gold_without_logprobs"]["metrics"][0][key] == expected
+    assert one["grpo"]["metrics"][0][key] != expected

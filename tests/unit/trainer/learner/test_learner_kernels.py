@@ -16,6 +16,7 @@ from trainer.batch.tree import tree_size
 from trainer.learner import kernels, products
 from trainer.learner.attention import prefix
 from trainer.learner.attention.tree import RotaryTreeAttention
+from trainer.learner.cached_reference import CachedReference, can_cache, count_shared_layers
 from trainer.learner.frozen import freeze
 from trainer.learner.fused import _rotated, fuse
 from trainer.learner.layers import ENTRY_BYTES, LowerOutputs, count_frozen_layers
@@ -241,3 +242,43 @@ def test_without_a_compiler_torch_computes_the_same_and_it_is_said_once(monkeypa
     finally:
         kernels.load_kernels.cache_clear()
     assert caplog.text.count("slower without a C compiler that has OpenMP: cc did not compile kernels.c") == 1
+
+
+@needs_kernels
+@pytest.mark.parametrize("family", ["llama", "qwen2"])
+@pytest.mark.parametrize("frozen_layers", [0, 2])
+@pytest.mark.parametrize("limit", [0, 20_000, 2**20])
+def test_a_cached_reference_changes_neither_loss_nor_gradients(family: str, frozen_layers: int, limit: int) -> None:
+    model = make_model(family)
+    reference = make_policy(model).eval().requires_grad_(False)
+    freeze(model, ["embeddings"], frozen_layers)
+    for parameter in model.parameters():
+        if parameter.requires_grad:
+            parameter.data += 0.02 * torch.randn_like(parameter)
+    policy = make_policy(model)
+    assert can_cache(reference)
+    assert count_shared_layers(reference, policy) == frozen_layers
+    cached = CachedReference(reference, shared_layers=frozen_layers, limit=limit)
+    examples = make_examples(9)
+    # It predicts from tokens that are in the cache as part of a longer prompt.
+    short_prompt = Example(input_ids=examples[0].input_ids, prompt_tokens=3)
+    for step in (examples[:4], examples[2:7], [short_prompt, *examples[5:]], examples[:1]):
+        (batch,) = packed(step, "shared_prefix", budget=1000)
+        expected = take_gradients(policy.language_model, (policy(batch)[0] - reference(batch)[0]).square().sum())
+        computed_before = cached.computed
+        logp, lower = cached.forward(batch)
+        assert (lower.layers if lower else 0) == frozen_layers
+        found = take_gradients(policy.language_model, (policy(batch, lower)[0] - logp).square().sum())
+        assert_near(found, expected, 5e-5)
+    if limit == 2**20:
+        assert cached.computed - computed_before == len(batch.predict)
+
+
+def test_a_reference_with_other_frozen_weights_shares_no_layer() -> None:
+    model = make_model()
+    freeze(model, ["embeddings"], 2)
+    reference = make_policy(model)
+    model.model.layers[1].mlp.up_proj.weight.data[0, 0] += 1
+    assert count_shared_layers(reference, make_policy(model)) == 0
+    with torch.autocast("cpu"):
+        assert not can_cache(reference)

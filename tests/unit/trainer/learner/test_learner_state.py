@@ -72,6 +72,7 @@ def learner_of(policy: Path) -> LearnerRank:
     """A rank that can only save: of a real model, without a process group."""
     model = load_model(str(policy), packing="padded", device="cpu", dtype=torch.float32)
     rank = object.__new__(LearnerRank)
+    rank._cached_reference = None
     optimizer = SimpleNamespace(state={}, param_groups=[])
     rank._engine = SimpleNamespace(module=SimpleNamespace(language_model=model), optimizer=optimizer)
     learner = SimpleNamespace(zero_stage=0, lora=SimpleNamespace(rank=0))
