@@ -16,6 +16,10 @@ CHANGED = {
     "pipeline.probe": Change(False, True),
     "prompt.example": Change(False, True),
     "reward.format.needs_query": Change(False, True),
+    "evaluation.every": Change(200, 0),
+    "pipeline.max_staleness": Change(1, 0),
+    "pipeline.minutes": Change(15.0, 10.0),
+    "sft.epochs": Change(2.0, 1.0),
 }
 """By setting. All belong to FINER-SQL's experiments, and to the options of this name:"""
 CHANGED_OPTION = "finer"

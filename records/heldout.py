@@ -134,6 +134,10 @@ class HeldoutHistory:
             self._write([*self._rows, evaluated])
 
     @property
+    def steps(self) -> list[int]:
+        return [row.step for row in self._rows]
+
+    @property
     def best_step(self) -> int | None:
         """The step of the highest accuracy, the later one if two are equal; None without an evaluation."""
         return max((row.accuracy, row.step) for row in self._rows)[1] if self._rows else None
@@ -161,7 +165,7 @@ class HeldoutHistory:
         if list(by_step) == [0] and steps == 0:
             return "GRPO made no step, and so added nothing."
         first, last = (100 * sum(verdicts[name] for name in both) / len(both) for verdicts in (before, after))
-        start, kept = f"{first:.1f} % of {len(both)} held-out questions", f"the run's model is that of step {step}"
+        start, kept = f"{first:.1f} % of {len(both)} validation questions", f"the run's model is that of step {step}"
         if last <= first:
             kept = f"{kept}, which is as good" if step else "the run's model is that one"
             return f"GRPO added nothing: no checkpoint beats the model before it, with {start}; {kept}."

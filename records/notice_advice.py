@@ -3,6 +3,8 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from conf.functions import PREFIX
+
 Settings = Mapping[str, Any]
 """A run's settings by their dotted names."""
 KL_COEFFICIENT = 0.04
@@ -17,7 +19,9 @@ def advise_reward(component: str, settings: Settings) -> str:
         remedy = "more SFT" if settings.get("sft.enabled") else "sft.enabled=true"
         remedy += ", which teaches the form sooner"
     elif component in ("execution", "atomic") and pays_for_running:
-        remedy = "reward=dense, which has no point for a query that merely runs"
+        remedy = "reward=binary, which pays only for a right result"
+    elif component.startswith(PREFIX):
+        remedy = f"a lower weight of {component.removeprefix(PREFIX)} in reward.functions"
     elif penalty in settings:
         remedy = f"a lower {penalty}"
     else:

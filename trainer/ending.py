@@ -1,5 +1,6 @@
 """When a run ends before pipeline.steps: time is up, its groups teach nothing, or accuracy has levelled off."""
 
+import math
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -25,21 +26,24 @@ LESSON_STEPS, TEACHING_SHARE = 4, 0.15
 
 @dataclass(slots=True)
 class Ending:
-    """Each method returns why the present step is the last one, or None."""
+    """Each check returns why the present step is the last one, or None."""
 
     pipeline: PipelineConfig
     patience: int | None
     """evaluation.patience."""
     evaluation_s: float = 0.0
-    """Time of the latest evaluation, seconds."""
+    """Expected time of the run's last evaluation, seconds."""
     _lessons: list[tuple[int, int]] = field(default_factory=list)
+
+    def count_seconds_left(self, elapsed_s: float) -> float:
+        """The time until the last evaluation must begin; infinite without pipeline.minutes."""
+        return 60 * (self.pipeline.minutes or math.inf) - elapsed_s - self.evaluation_s
 
     def out_of_time(self, elapsed_s: float, step_s: float) -> str | None:
         """Whether one more step like the latest, and an evaluation after it, would not fit."""
-        minutes = self.pipeline.minutes
-        if minutes is None or elapsed_s + step_s + self.evaluation_s <= 60 * minutes:
+        if step_s <= self.count_seconds_left(elapsed_s):
             return None
-        return f"no further one fits into pipeline.minutes={minutes:g}"
+        return f"no further one fits into pipeline.minutes={self.pipeline.minutes:g}"
 
     def no_time_to_begin(self, elapsed_s: float) -> str | None:
         """With pipeline.paced: whether so few steps would fit that their evaluation costs more than they teach."""
@@ -66,7 +70,7 @@ class Ending:
         """`without_gain`: evaluations since the held-out accuracy last rose above all earlier ones."""
         if self.patience is None or without_gain < self.patience:
             return None
-        return f"held-out accuracy has levelled off (evaluation.patience={self.patience})"
+        return f"validation accuracy has levelled off (evaluation.patience={self.patience})"
 
     def advice(self, seen: int, questions: int, without_gain: int) -> str | None:
         """For a run that its time ended before it had seen each question: its result says little about GRPO."""

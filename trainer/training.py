@@ -27,6 +27,7 @@ from records.sinks.console import RunConsole
 from records.sinks.wandb_sink import WandbSink
 from records.states import shown
 from rewards.combine import Combiner
+from rewards.functions.arguments import TrainingState, list_columns
 from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
 from trainer.adapter_policy import describe_adapters, write_untrained
@@ -39,6 +40,7 @@ from trainer.ending import NO_LESSONS, Ending
 from trainer.evaluation.answering import Answering
 from trainer.evaluation.evaluate import nothing_scored
 from trainer.evaluation.evaluator import Evaluator
+from trainer.evaluation.schedule import EvaluationSchedule
 from trainer.model_folder import copy_model
 from trainer.pace import NATIVE_SHARE, QUESTION_S, advise_grpo, evaluates_natively
 from trainer.pipeline.buffer import GroupBuffer
@@ -88,6 +90,9 @@ class Training:
         self.heldout = HeldoutHistory(self.folder.path)
         self.heldout.rewind(state.step if state else None)
         self.ending = Ending(self.config.pipeline, self.config.evaluation.patience)
+        self._schedule = EvaluationSchedule(
+            self.config.evaluation, steps=self.config.pipeline.steps, evaluated=self.heldout.steps
+        )
         self._evaluator = Evaluator(
             config=self.config,
             training_prompts=list(self.data.prompts.values()),
@@ -152,6 +157,10 @@ class Training:
                     raise
 
     async def _run(self) -> None:
+        if self.config.reward.functions:
+            columns = list_columns(prompt.task for prompt in self.data.prompts.values())
+            state = TrainingState(step=self.done, steps=self.config.pipeline.steps, columns=columns)
+            self.services.rewards.begin_training(state)
         if self.done == 0 and not self._begun:
             await self._before_the_first_step()
             if self.config.pipeline.paced and await self._ends_at_once():
@@ -205,11 +214,16 @@ class Training:
         steps would teach nothing.
         """
         evaluation = self.config.evaluation
-        why = idle or self.ending.out_of_time(time.monotonic() - self.started, step_s)
+        elapsed_s = time.monotonic() - self.started
+        why = idle or self.ending.out_of_time(elapsed_s, step_s)
         last = why is not None or step == self.config.pipeline.steps
-        if last and evaluation.after or evaluation.every and step % evaluation.every == 0:
-            await self._evaluate(step)
+        is_due = self._schedule.advance(step, step_s, self.ending.count_seconds_left(elapsed_s))
+        if is_due or (last and evaluation.after):
+            metrics = await self._evaluate(step, last=last)
             why = why or self.ending.out_of_patience(self.heldout.without_gain)
+            if why is not None and metrics["eval/n"] < evaluation.n:  # it turned out to be the last, and has no vote
+                self.heldout.rewind(step - 1)
+                await self._evaluate(step, last=True)
         self._notices.close_step()
         if why is not None and step < self.config.pipeline.steps:
             logger.info(f"step {step} is the last: {why}")
@@ -230,13 +244,15 @@ class Training:
     def _open_answering(self) -> AbstractAsyncContextManager[Answering]:
         return self._evaluator.open_answering(self._start or self.services, self.checkpoints, self._executors)
 
-    async def _evaluate(self, step: int) -> dict[str, float]:
+    async def _evaluate(self, step: int, *, last: bool = False) -> dict[str, float]:
         began, count = time.monotonic(), len(self._evaluator.prompts)
-        with self.console.stage(f"evaluating {count} held-out tasks"), self.clock.stage("evaluate"):
+        candidates = self._schedule.count_candidates(last=last)
+        with self.console.stage(f"evaluating {count} validation tasks"), self.clock.stage("evaluate"):
             async with self._open_answering() as answering:
-                metrics = await self.preemption.interruptible(self._evaluator.measure(step, answering))
+                metrics = await self.preemption.interruptible(self._evaluator.measure(step, answering, candidates))
+        last_s = self._schedule.estimate_last_s(time.monotonic() - began, candidates)
         # The next one may be the best again, and then takes as long as the longest.
-        self.ending.evaluation_s = max(time.monotonic() - began, self.ending.evaluation_s if self.lookup else 0.0)
+        self.ending.evaluation_s = max(last_s, self.ending.evaluation_s if self.lookup else 0.0)
         self._emit(step, metrics)
         if (nothing := nothing_scored(metrics)) is not None:
             report("evaluation_unscored", f"evaluation of step {step}", f"step {step}: {nothing}")

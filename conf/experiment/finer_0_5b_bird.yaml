@@ -17,5 +17,6 @@ prompt: {example: true}
 reward:
   format: {needs_query: true}
 pipeline: {steps: 4000, prompts_per_step: 1, probe: true}
-evaluation: {every: 200}
+# Greedy answers every 200 steps, and the vote at the end.
+evaluation: {points: 21}
 checkpoint: {every: 100, keep: 3}

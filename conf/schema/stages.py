@@ -55,7 +55,7 @@ class SftConfig(Section):
     """The stage ends after this many minutes, and its learning rate falls to 0 by then (null: two thirds of
     pipeline.minutes, if that is set)."""
     evaluate: Annotated[bool, Needs(".every>0", off=False)] = False
-    """At every checkpoint, measure the accuracy of greedy answers to held-out questions. The best checkpoint is
+    """At every checkpoint, measure the accuracy of greedy answers on the validation set. The best checkpoint is
     kept, or the model before the stage if that is better than all."""
     patience: Annotated[PositiveInt | None, Needs(".evaluate=true")] = None
     """Stop after this many evaluations in a row without a new best one (null: never stop early)."""
@@ -124,18 +124,22 @@ MEASURED = Needs(".before=true", ".after=true", ".every>0", "sft.evaluate=true")
 
 
 class EvaluationConfig(Section):
-    """How the policy is measured on held-out questions during a run."""
+    """How the policy is measured on the validation set during a run."""
 
     before: bool = True
     """Evaluate before the first step."""
     after: bool = True
     """Evaluate after the last step."""
     every: NonNegativeInt = 0
-    """Optimizer steps between evaluations (0: only before the first step and after the last)."""
-    patience: Annotated[PositiveInt | None, Needs(".every>0")] = None
+    """Optimizer steps between evaluations (0: none between the first step and the last, unless `points` is set)."""
+    points: Annotated[Annotated[int, Field(ge=2)] | None, Needs(".every=0"), Needs(".after=true")] = None
+    """A cheaper learning curve in place of `every`: this many evaluations, including those before and after. They are
+    spread evenly over pipeline.steps or pipeline.minutes, whichever ends first. Only the last one samples `n`
+    candidates, and the others measure greedy answers (null: `every` decides, and all evaluations sample)."""
+    patience: Annotated[PositiveInt | None, Needs(".every>0", ".points!=null")] = None
     """End the run after this many evaluations in a row without a higher greedy accuracy (null: never)."""
     tasks: Annotated[PositiveInt | None, MEASURED] = None
-    """Number of held-out questions to use, evenly spaced (null: all)."""
+    """Number of validation questions to use, evenly spaced (null: all)."""
     instances: Annotated[Literal["primary", "all"] | None, MEASURED] = None
     """The databases on which an answer must be right: primary or all instances (null: as in
     reward.execution.instances)."""
@@ -146,11 +150,16 @@ class EvaluationConfig(Section):
     selection: Literal["value_aware", "majority", "first", "log_probability"] = "value_aware"
     """The voter that chooses among the candidates. `quorum ask` uses it too."""
     lookup: bool = False
-    """For one database: the model carries a look-up of the training questions, whose queries compete with its own.
-    Held-out questions decide how both are weighed, in place of `selection`. The look-up also finds queries for SFT."""
+    """For one database: retrieval adapts the queries of similar training questions, and these compete with the model's.
+    The validation set decides how both are weighted, in place of `selection`. Retrieval also finds queries for SFT."""
     sure: Annotated[float, Field(ge=0.5, lt=1), Needs(".lookup=true")] = 0.9
-    """The share of the answers called sure that should be right. The held-out questions set the threshold of confidence
-    for it, or else the look-up's folds. If both are too few to support it, nothing is called sure."""
+    """The share of the answers called sure that should be right. The validation set gives the threshold of confidence,
+    or else a cross-validation of retrieval. If both have too few questions, nothing is called sure."""
+
+    @property
+    def curve_points(self) -> int:
+        """`points` where it has an effect, otherwise 0."""
+        return self.points if self.points and self.after and not self.every else 0
 
 
 class CheckpointConfig(Section):
@@ -161,7 +170,7 @@ class CheckpointConfig(Section):
     last: bool = True
     """Save a checkpoint at the end of the run."""
     best: Annotated[bool, Needs(*(f"evaluation{one}" for one in EVALUATED.conditions), off=False)] = False
-    """Also save and keep the policy with the best greedy accuracy on held-out questions, even if that is the one from
+    """Also save and keep the policy with the best greedy accuracy on the validation set, even if that is the one from
     before the first step. The run then ends with a sentence on what GRPO added."""
     adapters_only: Annotated[bool, Needs("learner.lora.rank>0", off=False)] = False
     """Save the policy as its LoRA adapters, in PEFT's format, in place of merged weights. That is many times smaller

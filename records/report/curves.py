@@ -4,7 +4,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from records.metrics_keys import ERROR_KINDS, FLOORS, KEYS, MISTAKES, RESPONSES, SOURCES, STAGES
+from conf.functions import PREFIX
+from records.metrics_keys import ERROR_KINDS, FLOORS, KEYS, MISTAKES, RESPONSES, SOURCES, STAGES, list_functions
 from records.report.chart import Chart, Drawn, Series, draw
 from rewards.components.list import COMPONENTS
 
@@ -20,6 +21,8 @@ class MetricChart:
     """(metric key, label). All keys have the same unit."""
     note: str = ""
     kind: Literal["line", "stack"] = "line"
+    function_key: str | None = None
+    """The key of a further line for each of the user's reward functions, with {} for its component."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -81,11 +84,13 @@ _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
                 title="Reward by component",
                 note="Raw values, before weights",
                 keys=tuple((f"reward/{name}/mean", name) for name in COMPONENTS),
+                function_key="reward/{}/mean",
             ),
             MetricChart(
                 title="What wrong answers earn",
                 note="Weighted part of each component",
                 keys=tuple((f"reward/wrong/{name}", name) for name in COMPONENTS),
+                function_key="reward/wrong/{}",
             ),
             MetricChart(
                 title="Responses of an agent",
@@ -222,7 +227,10 @@ def metric_series(rows: Rows, key: str, label: str) -> Series:
 
 
 def _drawn(rows: Rows, chart: MetricChart) -> Drawn | None:
-    found = [series for key, label in chart.keys if (series := metric_series(rows, key, label)).points]
+    keys = list(chart.keys)
+    if chart.function_key is not None:
+        keys += [(chart.function_key.format(name), f"{name.removeprefix(PREFIX)}()") for name in list_functions(rows)]
+    found = [series for key, label in keys if (series := metric_series(rows, key, label)).points]
     if chart.kind == "stack":
         # Parts that are zero throughout would only lengthen the legend.
         found = [one for one in found if any(value for _, value in one.points)]

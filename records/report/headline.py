@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from statistics import fmean
 from typing import Any
 
 from records.report.accuracy import describe_gain, trend_of
@@ -13,6 +14,9 @@ from selection.confidence.weighed import Weighed
 
 Json = Mapping[str, Any]
 _MEAN = "eval/mean_at_n"
+_REWARD = "reward/total/mean"
+REWARD_STEPS = 10
+"""The reward's tile averages so many steps at each end of a run, or half of a shorter run."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -39,27 +43,42 @@ def _mean_accuracy(first: Json, kept: Json, note: str) -> Tile:
     )
 
 
-def results(summary: Json, first: Json, kept: Json) -> tuple[Tile, ...]:
+def results(summary: Json, steps: Sequence[Json], kept: Json) -> tuple[Tile, ...]:
     """Tiles for the accuracies of samples and the reward. A value that was not measured has no tile.
 
-    `first` and `kept` are the metrics of step 0 and of the step of the run's model.
+    `steps` has the metrics of each step, and `kept` those of the run's model. If that one was evaluated without
+    samples, the tiles show the last step that has some.
     """
+    first = steps[0] if steps and steps[0]["step"] == 0 else {}
+    if kept.get(_MEAN) is None:
+        kept = next((row for row in reversed(steps) if row.get(_MEAN) is not None), kept)
     n, at = summary["n"], f", step {kept.get('step')}"
     if "eval/scored" in kept and (unscored := kept.get("eval/tasks", 0) - kept["eval/scored"]) > 0:
         at += f", {unscored:.0f} of {kept['eval/tasks']:.0f} questions not scored"
     tiles = [_mean_accuracy(first, kept, f"of {n} samples{at}")] if kept.get(_MEAN) is not None else []
+    questions = f", on {kept['eval/scored']:.0f} questions" if kept.get("eval/scored") else ""
     for label, key, note in (
         ("Voting accuracy", "eval/vote_ex", f"chosen among {n} samples{at}"),
-        ("Recall", "eval/recall_at_n", f"one of {n} samples is right{at}"),
+        ("Recall", "eval/recall_at_n", f"one of {n} samples is right{questions}{at}"),
     ):
         if kept.get(key) is not None:
             tiles.append(Tile(label=label, value=number(kept[key], "share"), note=note))
-    began, last = summary["reward_first"], summary["reward_last"]
-    if began is not None and last is not None:
-        # Without a colour: two steps ask different questions, so their difference proves nothing.
-        change = {"before": f"{began:.3f}", "change": f"{last - began:+.3f}"}
-        tiles.append(Tile(label="Training reward", value=f"{last:.3f}", note="first to last step", **change))
+    if rewards := [row[_REWARD] for row in steps if row.get(_REWARD) is not None]:
+        tiles.append(_compare_rewards(rewards))
     return tuple(tiles)
+
+
+def _compare_rewards(rewards: Sequence[float]) -> Tile:
+    """Without a colour: the steps ask different questions, so their difference proves nothing."""
+    count = max(1, min(REWARD_STEPS, len(rewards) // 2))
+    began, last = fmean(rewards[:count]), fmean(rewards[-count:])
+    return Tile(
+        label="Training reward",
+        value=f"{last:.3f}",
+        before=f"{began:.3f}",
+        change=f"{last - began:+.3f}",
+        note=f"means of the first and the last {count} steps" if count > 1 else "first to last step",
+    )
 
 
 def with_lookup(weighed: Weighed | None) -> tuple[Tile, ...]:
@@ -68,8 +87,8 @@ def with_lookup(weighed: Weighed | None) -> tuple[Tile, ...]:
         return ()
     count, right = len(weighed.verdicts), weighed.right
     shown = (
-        ("Right answers", (right["both"], count), "model and look-up, as quorum ask answers"),
-        ("Floor", (right["lookup"], count), "the look-up of known questions alone"),
+        ("Right answers", (right["both"], count), "model and retrieval, as quorum ask answers"),
+        ("Baseline", (right["lookup"], count), "retrieval alone, without a model"),
         ("Model alone", (right["model"], count), "its candidates, with repair"),
         ("Known shapes", weighed.by_shape(True), "the query occurs in training with other values"),
         ("New shapes", weighed.by_shape(False), "no training query has its shape"),

@@ -187,7 +187,7 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
         answers=answers_over_time(course),
         results=(
             *with_lookup(weighed),
-            *results(reached, by_step.get(0, {}), by_step[course.grpo_kept.step] if course.grpo_kept else {}),
+            *results(reached, list(by_step.values()), by_step[course.grpo_kept.step] if course.grpo_kept else {}),
         ),
         reliability=reliability_table(figures) if figures else None,
         answered=reliability_chart(figures),

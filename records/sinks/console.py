@@ -3,6 +3,7 @@
 Both are metrics sinks. They show a few figures; everything else is in metrics.jsonl and report.html.
 """
 
+import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
@@ -22,11 +23,15 @@ Mode = Literal["auto", "rich", "plain", "off"]
 Number = int | float | None
 STARTING, TRAINING = "starting", "training"
 """The activity that the live display shows before the first stage, and between stages after that."""
+QUIET_S = 20.0
+"""After so many seconds without a line, the plain console of a run says what it is doing."""
 
 HEADLINE: tuple[tuple[str, str, Callable[[float], str]], ...] = (
     ("reward", "reward/total/mean", lambda v: f"{v:.3f}"),
     ("accuracy", "reward/accuracy", lambda v: f"{100 * v:.1f} %"),
     ("greedy EX", "eval/greedy_ex", lambda v: f"{100 * v:.1f} %"),
+    ("KL", "policy/kl_reference", lambda v: f"{v:.2g}"),
+    ("length", "length/completion_mean", lambda v: f"{v:.0f}"),
     ("entropy", "policy/entropy", lambda v: f"{v:.3f}"),
     ("mismatch", "mismatch/logp_abs_mean", lambda v: f"{v:.2g}"),
     ("completions/s", "perf/completions_per_s", lambda v: f"{v:.1f}" if v >= 1 else f"{v:.2g}"),
@@ -157,6 +162,50 @@ class PlainConsole:
         """Has nothing to close."""
 
 
+class HeartbeatConsole(PlainConsole):
+    """A plain console that is never silent for long. It has a thread, because a stage may block the caller."""
+
+    def __init__(self, console: Console, *, steps: int, minutes: float | None = None, quiet_s: float = QUIET_S) -> None:
+        super().__init__(console, steps=steps, minutes=minutes)
+        self._quiet_s = quiet_s
+        self._printed_at = time.monotonic()
+        self._activity = (STARTING, self._printed_at)
+        """What the run does, and since when."""
+        self._between_stages = STARTING
+        self._closed = threading.Event()
+        self._thread = threading.Thread(target=self._beat, name="heartbeat", daemon=True)
+        self._thread.start()
+
+    def write(self, row: Row) -> None:
+        self._between_stages = f"after step {row['step']}"
+        self._activity = (self._between_stages, time.monotonic())
+        super().write(row)
+
+    @contextmanager
+    def stage(self, name: str) -> Iterator[None]:
+        self._activity = (name, time.monotonic())
+        try:
+            with super().stage(name):
+                yield
+        finally:
+            self._activity = (self._between_stages, time.monotonic())
+
+    def note(self, text: str) -> None:
+        self._printed_at = time.monotonic()
+        super().note(text)
+
+    def close(self) -> None:
+        self._closed.set()
+        self._thread.join()
+
+    def _beat(self) -> None:
+        while not self._closed.wait(self._quiet_s / 4):
+            now = time.monotonic()
+            if now - self._printed_at >= self._quiet_s:
+                name, since = self._activity
+                self.note(f"still working ({name}, {duration(now - since)})")
+
+
 class RichConsole:
     """A live display: progress bar, current stage, headline numbers, time by stage."""
 
@@ -206,7 +255,7 @@ class RichConsole:
             self._progress.update(self._task, description=TRAINING if before == STARTING else before)
 
     def note(self, text: str) -> None:
-        self._live.console.print(Text(visible(text, lines=True)))
+        self._live.console.print(Text(visible(text, lines=True)), soft_wrap=True)  # a command can be copied
 
     def close(self) -> None:
         self._live.stop()
@@ -219,7 +268,7 @@ def open_console(mode: Mode, *, steps: int, minutes: float | None = None, consol
         mode = "rich" if target.is_terminal else "plain"
     builders: Mapping[Mode, Callable[[], RunConsole]] = {
         "rich": lambda: RichConsole(target, steps=steps, minutes=minutes),
-        "plain": lambda: PlainConsole(target, steps=steps, minutes=minutes),
+        "plain": lambda: HeartbeatConsole(target, steps=steps, minutes=minutes),
         "off": SilentConsole,
     }
     return builders[mode]()

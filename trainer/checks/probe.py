@@ -119,7 +119,7 @@ def _shows_sql(results: Sequence[RewardResult], samples: int) -> bool:
 def _advice(config: TrainConfig) -> str:
     model = f"model=pretrained model.path={quoted(config.model.path)} " if config.model.type == "pretrained" else ""
     return (
-        "Give some questions their `sql`, or make a start on Spider (docs/sft.md):\n"
+        "Give some questions their `sql`, or train a starting model on Spider (docs/sft.md):\n"
         f"  quorum sft experiment=smollm2_spider {model}data.root=SPIDER data.train_file=train_rows.json "
         "run.name=start\n"
         "and train that with model=pretrained model.path=runs/start"

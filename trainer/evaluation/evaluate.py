@@ -94,6 +94,7 @@ def evaluation_reward(config: RewardConfig, instances: Literal["primary", "all"]
             "memory": config.memory.model_copy(update={"enabled": False}),
             "remote": RemoteReward(),
             "judge": JudgeReward(),
+            "functions": (),
             "rank_correct_first": False,
         }
     )
@@ -217,7 +218,7 @@ def _check_losses(outcomes: Sequence[_Outcome], candidates: int, most: float) ->
     lost = [outcome for outcome in outcomes if outcome.causes["infrastructure"]]
     if not lost:
         return
-    what = f"{len(lost)} of {len(outcomes)} held-out tasks could not be scored by the infrastructure"
+    what = f"{len(lost)} of {len(outcomes)} validation tasks could not be scored by the infrastructure"
     why = f"the last reason: {lost[-1].reason or 'unknown'}"
     if sum(outcome.causes["infrastructure"] for outcome in lost) > most * candidates:
         raise TooManyUnscorable(f"{what} (reward.max_unscorable_share={most:g}); {why}")
@@ -234,7 +235,8 @@ def nothing_scored(metrics: Mapping[str, float]) -> str | None:
     }
     why = " and ".join(text.format(count) for text, count in causes.items() if count)
     return (
-        f"the evaluation of {metrics['eval/tasks']:.0f} held-out tasks could score none: {why or 'there are no tasks'}"
+        f"the evaluation of {metrics['eval/tasks']:.0f} validation tasks could score none: "
+        f"{why or 'there are no tasks'}"
     )
 
 

@@ -83,9 +83,12 @@ class Evaluator:
         known = self.lookup.replies if self.lookup else ()
         return await opened.enter_async_context(open_natively(self.config, policy, known, executors))
 
-    async def measure(self, step: int, answering: Answering) -> dict[str, float]:
-        """Records the answers of the policy after `step`, and returns their metrics."""
-        metrics, answers = await self._answer(self.prompts, answering, self.config.evaluation)
+    async def measure(self, step: int, answering: Answering, candidates: int) -> dict[str, float]:
+        """Records the answers of the policy after `step`, and returns their metrics. Each question gets so many
+        sampled `candidates`.
+        """
+        evaluation = self.config.evaluation.model_copy(update={"n": candidates})
+        metrics, answers = await self._answer(self.prompts, answering, evaluation)
         self.heldout.add(record_answers(step, answers))
         if self.lookup is not None and self.heldout.best_step == step:
             asked = list(zip(self.prompts, answers, strict=True))

@@ -152,7 +152,7 @@ def fit_by_folds(lookup: Lookup, questions: Questions, asker: FoldAsker, target:
                 answers.append((signs, False))
 
     if asker.losses:
-        what = f"{len(asker.losses)} questions are in no fold of the look-up"
+        what = f"{len(asker.losses)} questions are missing from retrieval's cross-validation"
         report("evaluation_unscored", "evaluation", f"{what}; the last reason: {asker.losses[-1]}")
     options = [trial.options for _, trials in tried for trial in trials]
     return rate_folds(fit_weights(options, prior, DEVIATION), asked, answers, target)
@@ -168,7 +168,7 @@ def _try_folds(folds: Iterator[Fold], lookup: Lookup, asker: FoldAsker) -> list[
         tried.append((own_lookup, trials))
         for task in fold.asked:
             if time.monotonic() > end:
-                what = f"the look-up's folds end after {sum(len(part) for _, part in tried)} questions"
+                what = f"retrieval's cross-validation ends after {sum(len(part) for _, part in tried)} questions"
                 report("evaluation_unscored", "evaluation", f"{what}, which took {MOST_S:g} seconds")
                 return tried
             trials += asker.try_proposals(own_lookup, [task])

@@ -144,7 +144,7 @@ def _check_losses(answered: Sequence[Answered], losses: Sequence[DatabaseUnreada
     if not losses:
         return
     total = len(answered) + len(losses)
-    what = f"{len(losses)} of {total} held-out tasks could not be answered with the look-up"
+    what = f"{len(losses)} of {total} validation tasks could not be answered with retrieval"
     if len(losses) > most_share * total or not any(question.task.needs_query for question in answered):
         raise TooManyUnscorable(f"{what}; the last reason: {losses[-1]}")
     report("evaluation_unscored", "evaluation", f"{what} and are in no accuracy; the last reason: {losses[-1]}")

@@ -10,6 +10,7 @@ from math import ceil
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from trainer.evaluation.evaluate import CONCURRENT_TASKS
+from trainer.evaluation.schedule import count_evaluations
 
 DISTINCT = 0.5
 """Share of a group's sampled tokens that are not also in the beginning of another completion."""
@@ -159,8 +160,8 @@ def estimate_minutes(config: TrainConfig, shape: ModelShape, core: Core, tokens:
     if sft.minutes is not None:
         sft_steps = min(sft_steps, 60 * sft.minutes / sft_step_s)
     in_sft = 1 + ceil(sft_steps / sft.every) if sft.enabled and sft.evaluate else 0
-    in_grpo = evaluation.before + evaluation.after + ((steps - 1) // evaluation.every if evaluation.every else 0)
-    evaluations = in_sft * costs.evaluation_s(tokens, 0) + in_grpo * costs.evaluation_s(tokens, evaluation.n)
+    sampled, greedy = count_evaluations(evaluation, steps)
+    evaluations = (in_sft + greedy) * costs.evaluation_s(tokens, 0) + sampled * costs.evaluation_s(tokens, evaluation.n)
     starts = 1 + 0.5 * sft.enabled + 0.5 * bool(in_sft)
     return Minutes(
         start=core.import_s * (starts * START_IMPORTS + tokens.questions * CHECK_IMPORTS) / 60,

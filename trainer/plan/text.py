@@ -6,6 +6,7 @@ from dataclasses import replace
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from rollout.weights.transport import choose_transport, sends_adapters
+from trainer.evaluation.schedule import count_evaluations
 from trainer.plan.build import Plan, checkpoint_bytes
 from trainer.plan.demands import HELDOUT_TASKS
 from trainer.plan.disk import count_most
@@ -92,22 +93,27 @@ def cost(config: TrainConfig, plan: Plan, heldout: int | None = None) -> str:
     tokens = config.plan.completion_tokens
     bound = "" if tokens else ", an upper bound: completions of full length (set plan.completion_tokens)"
     evaluation = config.evaluation
-    count = evaluation.before + evaluation.after + ((steps - 1) // evaluation.every if evaluation.every else 0)
+    sampled, greedy = count_evaluations(evaluation, steps)
+    count = sampled + greedy
     asked = (evaluation.tasks or HELDOUT_TASKS) if heldout is None else min(heldout, evaluation.tasks or heldout)
     load = replace(load_of(config), prompts=asked, group=1 + evaluation.n)
     card, device = card_of(config, plan.machine), device_of(config, plan.machine)
     each_s = generate_seconds(plan.shape, rollout_of(config), load, device, fits=plan.sequences)
+    greedy_s = generate_seconds(plan.shape, rollout_of(config), replace(load, group=1), device, fits=plan.sequences)
+    evaluations_s = sampled * each_s + greedy * greedy_s
+    others = f"; all but the last are only greedy, {greedy_s:,.0f} s" if greedy else ""
     embed = f"embed {step.embed_s:.1f} s, " if step.embed_s else ""
-    whole_s = steps * step.step_s + count * each_s
+    whole_s = steps * step.step_s + evaluations_s
     assumed = " (assumed: the data was not read)" * (heldout is None and evaluation.tasks is None)
     return (
         f"a device: {card.tflops:g} TFLOP/s and {card.memory_gb_s:g} GB/s (plan.peak_tflops, plan.memory_gb_s; by "
         f"default those of the {card.name})\n"
         f"a step: generate {step.generate_s:.1f} s, {embed}train {step.train_s:.1f} s, weights {step.sync_s:.2f} s, "
         f"together {step.step_s:.1f} s and ${step.dollars:.4f}{bound}\n"
-        f"an evaluation: {asked:,} questions{assumed} x {load.group} completions, {each_s:,.0f} s\n"
+        f"an evaluation: {asked:,} questions{assumed} x {load.group} completions, {each_s:,.0f} s{others}\n"
         f"{steps} steps and {count} evaluation{'s' * (count != 1)}: {whole_s / 3600:.1f} h and "
         f"${whole_s * step.dollars / step.step_s:,.0f}\n"
+        f"evaluations take {100 * evaluations_s / whole_s:.0f} % of that time\n"
     )
 
 

@@ -64,7 +64,7 @@ def _sentence(reports: Sequence[SftProgress], *, grpo: bool) -> str | None:
     if kept is None or before is None:
         return None
     best = kept or choose_step(scores)
-    found = f"held-out accuracy was {100 * before:.1f} % before it, and {100 * scores[best]:.1f} % at its best step"
+    found = f"validation accuracy was {100 * before:.1f} % before, and {100 * scores[best]:.1f} % at its best step"
     then = ", from which GRPO starts" if grpo else ""
     if kept:
         return f"SFT: {found}, {best}{then}"

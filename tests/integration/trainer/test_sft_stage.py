@@ -147,7 +147,7 @@ def test_a_stage_that_only_makes_the_model_worse_keeps_the_base_model_and_says_s
     cached.end(policy)
     assert rows.sentence == cached.sentence
     assert rows.sentence == (
-        "SFT made the model worse: held-out accuracy was 60.0 % before it, and 50.0 % at its best step, 3. "
+        "SFT made the model worse: validation accuracy was 60.0 % before, and 50.0 % at its best step, 3. "
         "The stage keeps the base model, from which GRPO starts"
     )
     assert read_carried(policy).prompt == BARE

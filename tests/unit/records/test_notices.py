@@ -109,7 +109,7 @@ def test_the_notice_comes_once_and_names_the_components_and_what_to_try() -> Non
     assert (notice.kind, notice.step) == ("wrong_answers_paid", 22)
     assert notice.why == (
         "the reward rose from 2.00 to 2.52, mostly because wrong answers earn more (execution +0.40, atomic +0.25); "
-        "right samples went from 20 to 20 %. Try reward=dense, which has no point for a query that merely runs; or "
+        "right samples went from 20 to 20 %. Try reward=binary, which pays only for a right result; or "
         "algo.unsolved=gold, if the questions have gold queries."
     )
 

@@ -100,7 +100,7 @@ def test_the_last_line_counts_right_answers_beside_the_floor_and_by_shape(run, c
         "Right on 3 of 4 validation questions (75.0 %). Retrieval alone gets 2 right, and the model "
         "alone 1. Right on 2 of the 2 whose query has a shape that occurs in training, and on 1 of the 2 others. GRPO "
     )
-    assert "2 of 4: the look-up of known questions alone" in (RUN / "report.html").read_text()
+    assert "2 of 4: retrieval alone, without a model" in (RUN / "report.html").read_text()
     # The look-up has found the query of the line with an answer. Made and held-out questions are not in it.
     known = {one.question: one.sql for one in read_lookup(policy_of(RUN)).known}
     assert known == {line["question"]: line["sql"] for line in map(age_of, NAMES[:3])}
@@ -307,7 +307,7 @@ def test_a_lost_question_is_in_no_score_and_many_end_the_run(run, monkeypatch, c
     monkeypatch.setattr(selection.choice, "cast_ballots", losing)
     run("pipeline.steps=1", "reward.max_unscorable_share=0.3")
     assert "Right on 3 of 3 validation" in capsys.readouterr().out
-    with pytest.raises(QuorumError, match="1 of 4 held-out tasks could not be answered .* the executor is gone"):
+    with pytest.raises(QuorumError, match="1 of 4 validation tasks could not be answered .* the executor is gone"):
         run("run.name=strict", "reward.max_unscorable_share=0.2")
 
 
@@ -316,7 +316,7 @@ def test_unanswerable_lines_count_in_the_confidence_and_in_no_accuracy(run, caps
         with open(name, "a") as file:
             file.write(json.dumps({"question": question, "expected": "unanswerable", "database": "pack.sqlite"}) + "\n")
     run("pipeline.steps=1")
-    (*_, sure, _, _, last), weighed = capsys.readouterr().out.splitlines(), read_weighed(RUN)[1]
+    (*_, sure, _, _, _, _, last), weighed = capsys.readouterr().out.splitlines(), read_weighed(RUN)[1]
     assert (last.startswith("Right on 3 of 4"), sure.startswith("Nothing is called sure: that takes 22")) == (
         True,
         True,

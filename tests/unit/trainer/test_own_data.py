@@ -97,7 +97,7 @@ def test_a_gain_is_paired_and_has_its_interval(tmp_path):
     assert (found.best_step, found.without_gain) == (30, 2)
     # 30 won and none lost, with one pseudo-observation each way: 0.294 +- 1.96 * 0.0471.
     assert HeldoutHistory(tmp_path).conclusion(30, {}) == (
-        "GRPO added 30.0 points (95 % interval 20.2 to 38.7), from 10.0 % of 100 held-out questions to 40.0 %; "
+        "GRPO added 30.0 points (95 % interval 20.2 to 38.7), from 10.0 % of 100 validation questions to 40.0 %; "
         "the run's model is that of step 30, the best of 4 evaluations."
     )
     found.rewind(15)
@@ -135,7 +135,7 @@ def test_the_stage_before_grpo_has_rows_charts_and_a_sentence(tmp_path):
     keep_history(tmp_path, [{"step": step, "eval_greedy_ex": score} for step, score in scores.items()])
     rows = StageRows(run)
     rows.end(tmp_path)
-    assert "10.0 % before it, and 50.0 % at its best step, 20," in rows.sentence
+    assert "10.0 % before, and 50.0 % at its best step, 20," in rows.sentence
     written = map(json.loads, (run / "sft_metrics.jsonl").read_text().splitlines())
     assert {row["step"]: row["eval/greedy_ex"] for row in written} == scores
     assert view(run).accuracy.readout["values"] == [["10.0 %", "50.0 %", "50.0 %", "40.0 %"]]

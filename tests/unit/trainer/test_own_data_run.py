@@ -24,8 +24,10 @@ RUN = Path("runs/own_data")
 
 
 def test_patience_ends_a_run_that_keeps_its_best_checkpoint_and_says_what_it_added(train, capsys):  # noqa: F811
-    policy = train({"sql": OLDEST})
-    *_, curve, added = capsys.readouterr().out.splitlines()
+    policy = train({"sql": OLDEST}, "algo.updates_per_step=2")
+    *_, curve, greedy, ask, added = capsys.readouterr().out.splitlines()
+    assert greedy.endswith("0.0 % before GRPO, 100.0 % after step 3 (the run's model), 0.0 % after step 5")
+    assert ask.endswith("quorum ask runs/own_data 'how many?' --db dogs.sqlite")
     assert added.startswith("GRPO added 100.0 points (95 % interval")
     assert curve.startswith("learning curve: ")
     assert "own_data: 5 steps of GRPO" in Path(curve.removeprefix("learning curve: ")).read_text()
@@ -38,6 +40,20 @@ def test_patience_ends_a_run_that_keeps_its_best_checkpoint_and_says_what_it_add
     assert (len(golds), set(golds[0])) == (5, {-0.5})
     train({"sql": OLDEST}, "resume=auto")
     assert "has ended after 5 steps" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("patience", "expected"), [("null", [(0, 0), (2, 0), (4, 0), (6, 4)]), ("1", [(0, 0), (2, 0), (4, 0), (4, 4)])]
+)
+def test_a_curve_of_points_votes_only_at_its_end(train, capsys, patience, expected):  # noqa: F811
+    curve = ("evaluation.every=0", "evaluation.points=4", "evaluation.n=4", f"evaluation.patience={patience}")
+    train({"sql": OLDEST}, "pipeline.steps=6", *curve)
+    assert [(row["step"], row["eval/n"]) for row in read_rows(RUN / "metrics.jsonl") if "eval/n" in row] == expected
+    assert [one.step for one in read_evaluations(RUN / "heldout.jsonl")] == list(dict(expected))
+    said = capsys.readouterr().out
+    assert f"recall@4 on 19 validation questions: 100.0 % after step {expected[-1][0]}\n" in said
+    assert "vote of 4 on 19 validation questions: " in said
+    assert "Voting accuracy" in (RUN / "report.html").read_text()
 
 
 def test_a_policy_that_is_copied_out_of_its_run_keeps_its_settings(train, tmp_path):  # noqa: F811

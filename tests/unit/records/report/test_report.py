@@ -320,7 +320,9 @@ def test_tiles_say_what_the_charts_end_with(tmp_path: Path, make_run) -> None:
     ):
         assert tiles[label].value == accuracy[series]
         assert ", step 40" in tiles[label].note
-    assert tiles["Training reward"].value.startswith(charts["Combined reward"]["mean"][:3])
+    rewards = [row["reward/total/mean"] for row in rows if "reward/total/mean" in row]
+    assert tiles["Training reward"].before == f"{sum(rewards[:10]) / 10:.3f}"
+    assert tiles["Training reward"].value == f"{sum(rewards[-10:]) / 10:.3f}"
     pace = [row["perf/completions_per_s"] for row in rows if "perf/completions_per_s" in row]
     said = float(tiles["Completions"].note.split()[0])
     assert min(pace) * 0.9 < said < max(pace) * 1.1

@@ -1,12 +1,13 @@
 """The console's lines and its live display, rendered into strings."""
 
 import io
-from contextlib import suppress
+import threading
+from contextlib import closing, suppress
 
 from rich.console import Console
 
 from records.metrics import Row
-from records.sinks.console import HEADLINE, Mode, RichConsole, duration, open_console
+from records.sinks.console import HEADLINE, HeartbeatConsole, Mode, RichConsole, duration, headline, open_console
 
 ROW: Row = {
     "step": 2,
@@ -30,6 +31,25 @@ def render(mode: Mode, *, terminal: bool = False) -> str:
     console.note("checkpoint [step-0002] written")
     console.close()
     return out.getvalue()
+
+
+def test_a_step_shows_its_kl_and_its_length() -> None:
+    row = {"policy/kl_reference": 0.01234, "length/completion_mean": 33.7}
+    assert headline(row) == [("KL", "0.012"), ("length", "34")]
+
+
+def test_a_stage_that_blocks_is_not_silent() -> None:
+    heard = threading.Event()
+
+    class Listener(io.StringIO):
+        def write(self, text: str) -> int:
+            if text.startswith("still working (evaluating, "):
+                heard.set()
+            return len(text)
+
+    console = HeartbeatConsole(Console(file=Listener()), steps=1, quiet_s=0.01)
+    with closing(console), console.stage("evaluating"):
+        assert heard.wait(60)
 
 
 def test_a_slow_rate_keeps_two_digits() -> None:

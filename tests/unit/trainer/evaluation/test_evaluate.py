@@ -110,7 +110,7 @@ def test_agents_have_twins_and_no_vote() -> None:
     [
         (
             (unscorable(None), RIGHT, RIGHT),
-            "held-out tasks could score none: the infrastructure lost 2 candidates",
+            "validation tasks could score none: the infrastructure lost 2 candidates",
         ),
         ((RIGHT, unscorable("data"), RIGHT), "could score none: 2 candidates are of tasks without a gold that counts"),
     ],
@@ -126,14 +126,14 @@ def test_an_evaluation_that_could_score_nothing_says_so_and_has_no_accuracy(resu
 
 
 def test_an_evaluation_of_no_task_says_so() -> None:
-    assert nothing_scored(figures()) == "the evaluation of 0 held-out tasks could score none: there are no tasks"
+    assert nothing_scored(figures()) == "the evaluation of 0 validation tasks could score none: there are no tasks"
 
 
 def test_lost_tasks_are_shown_beside_the_accuracy_and_too_many_end_the_run(caplog: pytest.LogCaptureFixture) -> None:
     right, lost = (RIGHT,) * 3, (unscorable("infrastructure"),) * 3
     found = figures(most=0.4, a=right, b=right, c=lost)
     assert headline(found) == [("greedy EX", "100.0 % (1 of 3 not scored)")]
-    assert "1 of 3 held-out tasks could not be scored" in caplog.text
-    with pytest.raises(TooManyUnscorable, match="2 of 3 held-out tasks could not be scored"):
+    assert "1 of 3 validation tasks could not be scored" in caplog.text
+    with pytest.raises(TooManyUnscorable, match="2 of 3 validation tasks could not be scored"):
         figures(most=0.4, a=right, b=lost, c=lost)
     assert figures(most=0.0, a=right, b=(unscorable("data"),) * 3)["eval/greedy_ex"] == 1

@@ -208,9 +208,16 @@ def test_the_hours_of_a_run_include_its_evaluations():
     said = cost(config, plan, 1034)
     each_s = int(re.search(r"1,034 questions x 31 completions, ([\d,]+) s", said)[1].replace(",", ""))
     hours, dollars = re.search(r"4000 steps and 21 evaluations: (\S+) h and \$(\S+)", said).groups()
+    greedy_s = int(re.search(r"only greedy, ([\d,]+) s", said)[1].replace(",", ""))
     assert each_s > 10 * plan.cost.generate_s
-    assert float(hours) == pytest.approx((4000 * plan.cost.step_s + 21 * each_s) / 3600, abs=0.06)
+    assert float(hours) == pytest.approx((4000 * plan.cost.step_s + each_s + 20 * greedy_s) / 3600, abs=0.06)
     assert float(dollars.replace(",", "")) == pytest.approx(float(hours) * 2 * 3.0, abs=1)
+
+
+def test_the_reference_job_spends_its_time_on_training():
+    config = configured(f"{SPIDER} cluster=split {TRANSFER}=shared_memory")
+    said = cost(config, build(config, shape_of(config.model), assumed(config)))
+    assert 0 < int(re.search(r"evaluations take (\d+) %", said)[1]) <= 15
 
 
 def test_only_visible_devices_count(cards, monkeypatch):

@@ -1,0 +1,62 @@
+"""The last lines of a training: what it reached, and a command that asks its model a question."""
+
+import shlex
+import shutil
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+from conf.server_address import SERVERS
+from records.report.curves import Rows, merged
+from rewards.carriers import SqlTask
+
+GREEDY, VOTE, RECALL = "eval/greedy_ex", "eval/vote_ex", "eval/recall_at_n"
+
+
+def describe_result(rows: Rows, kept_step: int | None, *, stage: str) -> Iterator[str]:
+    """One line for each accuracy in the metrics `rows` of a `stage`. `kept_step`: that of the model for which the
+    run's folder stands, if it was evaluated.
+    """
+    steps = merged(rows)
+    n = max((int(row.get("eval/n") or 0) for row in steps), default=0)
+    for key, label in ((GREEDY, "greedy accuracy"), (VOTE, f"vote of {n}"), (RECALL, f"recall@{n}")):
+        measured = {row["step"]: row for row in steps if row.get(key) is not None}
+        if not measured:
+            continue
+        last = max(measured)
+        values = []
+        for step in sorted(measured.keys() & {0, kept_step, last}):
+            when = f"after step {step}" if step else f"before {stage}"
+            kept = " (the run's model)" if step == kept_step != last else ""
+            values.append(f"{100 * measured[step][key]:.1f} % {when}{kept}")
+        count = measured[last].get("eval/scored")
+        questions = f" on {count:.0f} validation questions" if count else ""
+        yield f"{label}{questions}: {', '.join(values)}"
+
+
+def write_ask_command(run: Path, task: SqlTask, program: str = "quorum") -> str:
+    """A shell command for the working directory that asks the run's model the task's question."""
+    database = task.databases[0]
+    if not database.startswith(SERVERS):
+        database = shorten_path(Path(database))
+    words = [program, "ask", shorten_path(run)]
+    # After a space, a question that begins with a hyphen is no option.
+    question = " ".join(task.question.split())
+    words.append(f" {question}" if question.startswith("-") else question)
+    words += ["--db", database]
+    if task.evidence:
+        words.append(f"--evidence={' '.join(task.evidence.split())}")
+    return shlex.join(words)
+
+
+def find_program() -> str:
+    """How the user's shell finds this installation's `quorum`. `make` does not put it on the PATH."""
+    script = Path(sys.executable).with_name("quorum")
+    if not script.is_file() or shutil.which("quorum") == str(script):
+        return "quorum"
+    return shorten_path(script)
+
+
+def shorten_path(path: Path) -> str:
+    """Relative if it lies in the working directory."""
+    return str(path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path)
