@@ -32,7 +32,7 @@ from typing import Any
 from benchmarks.answers import floor_figures
 from benchmarks.carried import lookup_of
 from benchmarks.carriers import BenchmarkError, Prediction, Question, QuestionSet, ScoredQuestion, Table
-from benchmarks.questions import load_jsonl
+from benchmarks.questions import drop_failed_scripts, load_jsonl
 from benchmarks.rated import rated_figures
 from benchmarks.run import Benchmark, run
 from benchmarks.scoring.runner import Known, Runner, accepted, exhibit
@@ -193,7 +193,8 @@ def load(config: JsonlBenchmark) -> QuestionSet:
     """The questions; for an audit, those with a gold query. Raises BenchmarkError and DataError."""
     found = load_jsonl(config.data, config.limit, unanswerable=True, budget=config.execution.budget)
     if config.audit != "gold":
-        return found
+        # A file of predictions has a line for each row, and scoring leaves these out itself.
+        return found if config.predictions else drop_failed_scripts(found)
     audited = tuple(question for question in found.questions if question.task.has_gold)
     if not audited:
         raise BenchmarkError(f"audit=gold checks gold queries, and no question of {found.name} has 'sql'")

@@ -14,14 +14,17 @@ from typing import Any, Literal
 
 from benchmarks.carriers import BenchmarkError, Key, Question, QuestionSet
 from conf.downloads import advise_download
+from conf.notice import warn_once
 from conf.schema.data import DemoData, Denotation, JsonlData, list_files
 from conf.schema.question_sets import BirdQuestions, JsonlQuestions, SpiderQuestions
 from conf.schema.reward import BudgetConfig
+from conf.terminal import visible
 from rewards.carriers import SqlTask
 from rewards.sql.files import instance_files, is_script
 from rollout.tasks.check import check_agreement
 from rollout.tasks.demo import load_demo
 from rollout.tasks.jsonl import read_split
+from rollout.tasks.own_databases import find_script_fault
 from rollout.tasks.published import GOLD_KEYS, ambiguous_keys, read_entries
 from rollout.tasks.records import read_json_list
 
@@ -117,6 +120,19 @@ def load_jsonl(
     places = range(len(names))
     named = any(name != f"jsonl-heldout-{place}" for place, name in zip(places, names, strict=True))
     return _whole(", ".join(one.name for one in files), loaded.tasks, names if named else places, limit)
+
+
+def drop_failed_scripts(found: QuestionSet) -> QuestionSet:
+    """Without the rows whose own script fails, for which no prompt can be made. Raises BenchmarkError if all do."""
+    faults = {one.key: fault for one in found.questions if (fault := find_script_fault(one.task))}
+    if not faults:
+        return found
+    key, fault = next(iter(faults.items()))
+    told = f"the scripts of {len(faults)} of {len(found.questions)} questions fail (first: {key}: {fault})"
+    if len(faults) == len(found.questions):
+        raise BenchmarkError(told)
+    warn_once(visible(f"{told}: they are left out of every score"))
+    return replace(found, questions=tuple(one for one in found.questions if one.key not in faults))
 
 
 def read_published(

@@ -123,7 +123,7 @@ def unify_layout(record: Record, named: Mapping[str, str], *, chats: bool, datab
             row.take(key, [f"{holder}.{key}" for holder in _HOLDERS])
     if database_keys and row.has("sql", "answer", "expected") and not row.has(*database_keys):
         _take_script(row)
-    elif is_script_text(row.find(named.get("database", "database"))):
+    if is_chat or is_script_text(row.find(named.get("database", "database"))):
         _take_answer_as_gold(row)
     return row.finish()
 
@@ -215,10 +215,12 @@ def _take_script(row: _Row) -> None:
     if place := next((place for place in _SCRIPT_PLACES if is_script_text(row.find(place))), None):
         row.take("database", [place])
         _take_answer_as_gold(row)
+    # This column has no other meaning, so a row with something else in it is left out, and does not stop the file.
+    row.take("database", ["sql_context"])
 
 
 def _take_answer_as_gold(row: _Row) -> None:
-    """Beside a script, sql-create-context and its many copies call the query `answer`."""
+    """Many data sets with scripts or chats, such as sql-create-context, call the query `answer`."""
     answer = row.find("answer")
     if not row.has("sql") and "answer" not in row.named and isinstance(answer, str) and is_query(answer):
         row.put("sql", answer)

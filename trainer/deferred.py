@@ -37,7 +37,9 @@ def defer_checks(config: TrainConfig, tasks: TaskSet) -> TaskSet:
             f"{len(train):,} of {len(tasks.train):,} training questions are checked now. The others have databases of "
             "their own, and each is checked when GRPO draws it"
         )
-    sft = limit_own_databases(tasks.sft, _count_sft_rows(config))
+    # With the sampled training tasks, whose gold queries GRPO may imitate in the form that SFT gives them.
+    shown = sampled | {task.id for task in limit_own_databases(tasks.sft, _count_sft_rows(config))}
+    sft = tuple(task for task in tasks.sft if task.id in shown)
     if config.sft.enabled and len(sft) < len(tasks.sft):
         logger.info(f"SFT takes {len(sft):,} of {len(tasks.sft):,} questions, to suit its steps or its time limit")
     asked = config.evaluation.tasks

@@ -21,8 +21,8 @@ from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import Expected, KnownAnswer, SqlTask
 from rewards.outcomes import is_bare
 from rewards.record_keys import parse_cells, read_keyed
-from rewards.sql.completion import unfenced
 from rewards.sql.files import SUFFIXES, engine_of, instance_files, on_server
+from rewards.sql.pasted import mend_pasted
 from rewards.sql.scripts.rows import get_script_digest, is_script_text, store_row_script
 from rewards.words import split_words
 from rollout.tasks.carriers import NEW, DatabasesMissing, DataError, Dropped, TaskSet, Trace
@@ -376,7 +376,7 @@ def _databases(config: JsonlData, file: Path, record: Record) -> tuple[str, tupl
 def _store_script(record: Record) -> tuple[str, str]:
     """A name for the database that the row's own script makes, and its path. Raises DataError."""
     script = record.text("database").replace("\r\n", "\n")
-    path = store_row_script(unfenced(script) or script)
+    path = store_row_script(mend_pasted(script))
     return f"script_{get_script_digest(path)[:12]}", path
 
 

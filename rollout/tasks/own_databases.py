@@ -27,11 +27,14 @@ def limit_own_databases(tasks: Sequence[SqlTask], most: int | None = OPENED_AT_S
 
 def sample_readable(tasks: Sequence[SqlTask]) -> list[SqlTask]:
     """Like `limit_own_databases`, without the scripts that fail. A run's check of its data reports those later."""
-    return [task for task in limit_own_databases(tasks) if not has_own_database(task) or _can_open(task)]
+    return [task for task in limit_own_databases(tasks) if find_script_fault(task) is None]
 
 
-def _can_open(task: SqlTask) -> bool:
+def find_script_fault(task: SqlTask) -> str | None:
+    """Why the task's script makes no database; None if it does, or if the task has no script."""
     try:
-        return bool(dialect_of(task).schema(task.databases[0]).tables)
-    except DatabaseUnreadable:
-        return False
+        if has_own_database(task):
+            dialect_of(task).schema(task.databases[0]).require_tables(task.databases[0])
+    except DatabaseUnreadable as error:
+        return str(error)
+    return None

@@ -116,6 +116,14 @@ def test_a_project_for_another_gpu_has_its_cluster_and_a_form_of_the_schema_that
     assert (config.prompt.schema_format, config.prompt.template) == ("compact", "finer")
 
 
+def test_golds_without_rows_are_counted(new):  # noqa: F811
+    lines = [f"Who is older than {age}?,SELECT name FROM dog WHERE age > {age}" for age in (0, 900, 901)]
+    Path("asked.csv").write_text("\n".join(["question,sql", *lines]))
+    code, said = new("shop", *ASKED)
+    assert code == 0, said
+    assert "the gold queries of 2 of 3 questions return no rows (first: asked.csv line 3)" in said
+
+
 def test_a_described_gpu_has_a_modest_host(tmp_path):
     project = Project(folder=tmp_path, database=tmp_path / "a.sqlite", gpu_memory=24)
     devices = choice.find_devices(project)

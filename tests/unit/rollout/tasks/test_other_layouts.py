@@ -10,8 +10,10 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
+from benchmarks import jsonl
 from conf.load import load
 from conf.paths import absolute
+from conf.schema.benchmark import JsonlBenchmark
 from conf.schema.data import JsonlData
 from conf.schema.reward import RewardConfig
 from conf.schema.root import TrainConfig
@@ -45,6 +47,7 @@ LAYOUTS = {
     "flattened": (lambda q, s: {"Prompt": user(q), "reward_model.ground_truth": [s], "extra_info.db_id": "cats"}, {}),
     "dotted": (lambda q, s: {"x": {"q": q, "y": {"Gold": s}}} | CATS, {"question": "x.q", "sql": "x.y.gold"}),
     "trl": (lambda q, s: {"prompt": user(q), "sql": s} | CATS, {}),
+    "trl answer": (lambda q, s: {"prompt": user(q), "answer": s} | CATS, {}),
     "trl named": (lambda q, s: {"chat": user(q), "sql": s} | CATS, {"question": "chat"}),
     "trl texts": (lambda q, s: {"prompt": q, "completion": s} | CATS, {"sql": "completion"}),
     "trl completion": (lambda q, s: {"prompt": user(q), "completion": reply(s)} | CATS, {"sql": "completion"}),
@@ -53,7 +56,7 @@ LAYOUTS = {
         {"sql": "conversations"},
     ),
     "script": (lambda q, s: {"sql_prompt": q, "sql_context": SCRIPT, "sql": s}, {}),
-    "script named": (lambda q, s: {"question": q, "ddl": SCRIPT, "sql": s}, {"database": "ddl"}),
+    "script named": (lambda q, s: {"question": q, "ddl": SCRIPT.replace(" ", "\xa0"), "sql": s}, {"database": "ddl"}),
     "script and answer": (lambda q, s: {"question": q, "context": SCRIPT, "answer": s}, {}),
 }
 
@@ -162,6 +165,13 @@ def test_a_script_touches_only_its_own_small_database(statement, told):
         dialect_of(task).schema(task.databases[0])
     assert Path("cats/cats.sqlite").read_bytes() == before
     assert not Path("made").exists()
+
+
+def test_a_model_is_measured_without_the_rows_whose_script_fails(capsys):
+    write("b.jsonl", [{"question": "a", "sql": "SELECT 1", "context": one} for one in ("CREATE SCHEMA a;", SCRIPT)])
+    config = load(JsonlBenchmark, "benchmark_jsonl", ["data.questions=b.jsonl", "model.path=cats", "output=out"])
+    assert [question.position for question in jsonl.load(config).questions] == [1]
+    assert "the scripts of 1 of 2 questions fail" in capsys.readouterr().err
 
 
 def test_a_list_of_files_is_one_data_set(tmp_path):
