@@ -123,6 +123,8 @@ class _Session:
         self._checkpoints = checkpoints
         self._resumed = resumed
         self._before = before
+        self._tuned: Path | None = None
+        """The policy of a run that is only an SFT stage."""
         self._clock = StageClock()
         self._wandb: WandbSink | None = None
         self._preemption = Preemption(grace_s=config.checkpoint.grace_s)
@@ -164,6 +166,8 @@ class _Session:
                     start = "the stage's last checkpoint" if self._sft_alone else last_checkpoint(self._checkpoints)
                     logger.info(f"to go on from {start}: the same command with resume=auto")
                 console.close()
+        if self._tuned is not None:  # scripts read it from the last line
+            sys.stdout.write(f"{self._tuned}\n")
 
     def _prepare_and_train(self, console: RunConsole, memory: MemoryWatch) -> None:
         inputs = load_inputs(self._config, self._before)
@@ -304,7 +308,7 @@ class _Session:
     def _fine_tune(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> None:
         tuning = self._plan_tuning()
         try:
-            tuning.run_alone(tasks, inputs, record, console)
+            self._tuned = tuning.run_alone(tasks, inputs, record, console)
         finally:
             self._started = tuning.started
 

@@ -2,7 +2,6 @@
 
 import asyncio
 import logging
-import sys
 import time
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
@@ -104,8 +103,8 @@ class Tuning:
         yield
         self.preemption.phase = before
 
-    def run_alone(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> None:
-        """Runs the SFT stage, and makes a checkpoint of the run with its policy."""
+    def run_alone(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> Path:
+        """Runs the SFT stage, and makes a checkpoint of the run with its policy. Returns the policy's folder."""
         name, _ = stage_name(self.config, tasks, self.folder.path, inputs.identity.facts)
         self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         try:
@@ -124,4 +123,4 @@ class Tuning:
             keep_policy, policy, identity, carried_by_training(self.config), build_lookup(self.config, tasks)
         )
         asyncio.run(self.checkpoints.save(state, keep))
-        sys.stdout.write(f"{policy}\n")
+        return policy

@@ -2,6 +2,7 @@
 
 import contextlib
 import shutil
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -115,3 +116,18 @@ def test_a_found_query_is_imitated_where_no_sample_is_right(train, capsys):  # n
     assert oldest["sql"] == "SELECT max(dog.age) FROM dog"
     (row,) = read_rows(RUN / "ledger.jsonl")
     assert row["dropped"] == []
+
+
+def test_sft_alone_ends_with_its_result_and_then_its_folder(train, monkeypatch, capsys, tmp_path):  # noqa: F811
+    async def fine_tuned(config, tasks, record, *, name, whole):
+        for step, accuracy in ((0, 0.1), (2, 0.5)):
+            record(SftProgress(step=step, steps=2, seconds=1.0, greedy_ex=accuracy))
+        return tmp_path / "model"
+
+    monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
+    monkeypatch.setattr(trainer.run, "run", partial(trainer.run.run, sft_alone=True))
+    train({"sql": OLDEST})
+    *_, accuracy, ask, folder = capsys.readouterr().out.splitlines()
+    assert accuracy == "greedy accuracy: 10.0 % before SFT, 50.0 % after step 2"
+    assert ask.startswith("ask the model: ")
+    assert folder == str(tmp_path / "model")
