@@ -95,7 +95,7 @@ def overview(family: Verb = (), *, everything: bool = False) -> list[str]:
     verbs that begin with it.
 
     >>> overview(("data",))[2:4]
-    ['Make data', '  data build         make a data set of single-table questions']
+    ['Make data', '  data download      get Spider or BIRD, or unpack an archive of it']
     """
     start = " ".join(("quorum", *family))
     lines = [f"{start} VERB [ARGUMENTS] ({start} VERB --help explains a verb)"]

@@ -202,7 +202,7 @@ def _take_gold_from_reply(row: _Row, place: str) -> None:
     value = row.find(place)
     if not value or not (_holds_messages(value) or (isinstance(value, str) and row.has("messages"))):
         return
-    last = next(reversed(_list_messages(row, place, "assistant")), {})
+    last: dict[str, Any] = next(reversed(_list_messages(row, place, "assistant")), {})
     reply = last.get("content", last.get("value"))
     if _get_role(last) not in ("assistant", "gpt", "model") or not isinstance(reply, str):
         raise DataError(f"{row.record.where}: '{place}' does not end with a text of the assistant, so it has no gold")

@@ -113,7 +113,14 @@ class BirdData(Section):
     another order. bird: the same set of rows."""
 
 
-QuestionFiles = PathText | Annotated[tuple[PathText, ...], Field(min_length=1)]
+def _refuse_empty(value: object) -> object:
+    """Before the union, which would give one refusal for the text and one for the list."""
+    if value in ([], ()) or (isinstance(value, str) and not value.strip()):
+        raise ValueError("an empty value: write one, or leave the setting out")
+    return value
+
+
+QuestionFiles = Annotated[PathText | tuple[PathText, ...], BeforeValidator(_refuse_empty)]
 """A file, a data set of the hub, or a list of these."""
 
 

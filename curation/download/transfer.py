@@ -22,7 +22,7 @@ def download_file(url: str, target: Path, title: str) -> None:
     """`title` names the progress bar. Raises DownloadFailed, and OSError for the disk."""
     from huggingface_hub.errors import HfHubHTTPError, OfflineModeIsEnabled
     from huggingface_hub.file_download import http_get
-    from huggingface_hub.utils import httpx
+    from huggingface_hub.utils import httpx  # type: ignore[attr-defined]  # its __all__ is computed
 
     partial = target.with_suffix(".part")
     for pause_s in (*PAUSES_S, None):

@@ -14,7 +14,7 @@ from conf.errors import ConfigError
 from conf.installation import device_of, installed
 from conf.processes import ENGINE
 from conf.processor import choose_dtype
-from conf.schema.data import DialogsData, JsonlData
+from conf.schema.data import DialogsData, JsonlData, list_files
 from conf.schema.endpoint import EndpointConfig
 from conf.schema.learner import PretrainedModel
 from conf.schema.reward import BudgetConfig
@@ -117,7 +117,9 @@ class AskedModel:
         own = None if run is None or ROUND.fullmatch(run.name) else read_own_data(self.folder)
         if self.project is None or not isinstance(own, JsonlData):
             return None
-        return None if Path(own.train).resolve() == Path(read_project_data(self.project).train).resolve() else own
+        trained = [file.resolve() for file in list_files(own.train)]
+        named = [file.resolve() for file in list_files(read_project_data(self.project).train)]
+        return None if trained == named else own
 
     @property
     def is_agent(self) -> bool:

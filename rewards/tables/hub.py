@@ -13,7 +13,7 @@ def read_hub_rows(source: Path) -> list[dict[str, Any]]:
     # Imported here: they take a second, and a program that only scores may lack them.
     from datasets import load_dataset
     from datasets.exceptions import DatasetsError
-    from huggingface_hub.utils import httpx
+    from huggingface_hub.utils import httpx  # type: ignore[attr-defined]  # its __all__ is computed
 
     try:
         found = load_dataset(name.repository, name.subset, split=name.split or "train", revision=name.revision)

@@ -232,7 +232,7 @@ def test_help_imports_no_command_and_no_slow_package() -> None:
             "quorum data ",
             [
                 f"{name} "
-                for name in "build spider geoquery wtq grow twins dialogs teach pseudonymise".split()
+                for name in "download build spider geoquery wtq grow twins dialogs teach pseudonymise".split()
                 + ["rows", "semantic", "instances"]
             ],
         ),
