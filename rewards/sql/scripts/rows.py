@@ -33,7 +33,8 @@ def store_row_script(script: str) -> str:
     content = script.encode()
     name = blake2b(content, digest_size=_DIGITS // 2).hexdigest()
     folder = cache_folder("rows")
-    path = f"{folder}/{name}{SUFFIX}"
+    # In small folders, because the search for a database's glossary lists its folder.
+    path = f"{folder}/{name[:2]}/{name}{SUFFIX}"
     try:
         if not os.path.isfile(path) or os.path.getsize(path) != len(content):
             _write_script(path, content)
