@@ -26,9 +26,17 @@ pytestmark = [pytest.mark.integration, pytest.mark.timeout(1200)]
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = ("README.md", "docs/tutorial-1-database.md", "docs/tutorial-5-cluster.md")
 ELSEWHERE = re.compile(
-    r"quorum (jobs|submit|bench (spider|bird)) |quorum train .*(cluster=nodes|cluster\.address=|=finer_3b)| --help$"
+    r"quorum (jobs|submit|data download|bench (spider|bird)) "
+    r"|quorum train .*(cluster=nodes|cluster\.address=|=finer_3b)| --help$"
 )
 """Commands that need a cluster, a GPU or a published data set, and help, which tests/unit/conf/test_help.py reads."""
+AFTER_SERVING = (
+    "quorum watch mine/runs/mine",
+    "quorum chat mine",
+    "quorum improve mine",
+    "quorum export mine --to exported",
+)
+"""The verbs for README's project that it leaves to other pages."""
 
 STAGE = ("sft.epochs=null", "sft.steps=2", "sft.batch_size=4", "sft.every=0")
 SHORT = (
@@ -78,6 +86,8 @@ def documented() -> Iterator[tuple[str, str]]:
             command = (block or inline).strip()
             if not ELSEWHERE.search(command) and (block or "/" in inline):
                 yield page, command
+            if (page, command) == ("README.md", "quorum serve mine"):
+                yield from ((page, further) for further in AFTER_SERVING)
 
 
 @pytest.fixture(scope="module")
