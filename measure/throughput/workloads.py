@@ -78,9 +78,11 @@ class Workload:
 def two_cores(workload: str, variant: Variant) -> tuple[str, ...]:
     """The fastest placement on two cores: two engines and two ranks with one thread each. If generation
     runs during training and prompts are long, it uses only one core. Pretrained policies keep that of their experiment.
-    But the recipes for a small model give each stage one core, so where the stages take turns, each gets both.
+    But with a small model, stages that take turns each get both cores, and stages that overlap get one each.
     """
-    if workload in ("one_database", "finer_small"):
+    if workload == "finer_small":
+        return ("rollout.engine.threads=1", "learner.threads=1") if variant.endswith("one_step_ahead") else ()
+    if workload == "one_database":
         return () if variant.endswith("one_step_ahead") else ("rollout.workers=2", "learner.threads=2")
     if workload in ("spider", "smollm3_spider", "agent"):
         return ()
