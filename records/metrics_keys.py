@@ -418,6 +418,8 @@ _EVAL = _keys(
         ("tasks", "count", "last", "Validation tasks that were evaluated."),
         ("scored", "count", "last", "Validation tasks that could be scored. The accuracies cover only these."),
         ("n", "count", "last", "Candidates sampled for each task."),
+        ("voted", "count", "last", "Tasks behind vote, recall and mean, if a time limit gave only some candidates."),
+        ("voted_greedy_ex", "share", "last", "Greedy accuracy on those tasks."),
         (
             "unscorable",
             "count",

@@ -30,6 +30,10 @@ def describe_result(rows: Rows, kept_step: int | None, *, stage: str) -> Iterato
             kept = " (the run's model)" if step == kept_step != last else ""
             values.append(f"{100 * measured[step][key]:.1f} % {when}{kept}")
         count = measured[last].get("eval/scored")
+        if key != GREEDY:
+            count = measured[last].get("eval/voted", count)
+        if key == VOTE and (greedy := measured[last].get("eval/voted_greedy_ex")) is not None:
+            values.append(f"where greedy answers get {100 * greedy:.1f} %")
         questions = f" on {count:.0f} validation questions" if count else ""
         yield f"{label}{questions}: {', '.join(values)}"
 

@@ -91,7 +91,10 @@ class Training:
         self.heldout.rewind(state.step if state else None)
         self.ending = Ending(self.config.pipeline, self.config.evaluation.patience)
         self._schedule = EvaluationSchedule(
-            self.config.evaluation, steps=self.config.pipeline.steps, evaluated=self.heldout.steps
+            self.config.evaluation,
+            steps=self.config.pipeline.steps,
+            minutes=self.config.pipeline.minutes,
+            evaluated=self.heldout.steps,
         )
         self._evaluator = Evaluator(
             config=self.config,
@@ -249,8 +252,9 @@ class Training:
         candidates = self._schedule.count_candidates(last=last)
         with self.console.stage(f"evaluating {count} validation tasks"), self.clock.stage("evaluate"):
             async with self._open_answering() as answering:
-                metrics = await self.preemption.interruptible(self._evaluator.measure(step, answering, candidates))
-        last_s = self._schedule.estimate_last_s(time.monotonic() - began, candidates)
+                measuring = self._evaluator.measure(step, answering, candidates, self._schedule.voted_questions)
+                metrics = await self.preemption.interruptible(measuring)
+        last_s = self._schedule.plan_last(time.monotonic() - began, questions=count, candidates=candidates)
         # The next one may be the best again, and then takes as long as the longest.
         self.ending.evaluation_s = max(last_s, self.ending.evaluation_s if self.lookup else 0.0)
         self._emit(step, metrics)

@@ -82,15 +82,18 @@ def scores(run: TrainedRun) -> list[Score]:
     """The scores of the evaluation at the checkpoint's step; none when it was not evaluated."""
     found = run.evaluation()
     tasks, _ = scored_tasks(found)
+    voted = int(found.get("eval/voted", 0))
+    part = f", on {voted} of the tasks" if voted else ""
     result = []
     for key, name in SHARES.items():
         if found.get(key) is not None:
-            low, high = share_interval(found[key], tasks)[1:] if tasks else (None, None)
+            count = tasks if key == BEST else voted or tasks
+            low, high = share_interval(found[key], count)[1:] if count else (None, None)
             if key == BEST and (answers := read_answers(run.folder, run.step)) is not None:
                 _, low, high = answers.interval
-            result.append(Score(name=name, value=found[key], low=low, high=high))
+            result.append(Score(name=name if key == BEST else name + part, value=found[key], low=low, high=high))
     result += [
-        Score(name=name, value=found[key], low=None, high=None)
+        Score(name=name + part, value=found[key], low=None, high=None)
         for key, name in MEANS.items()
         if found.get(key) is not None
     ]

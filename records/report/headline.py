@@ -53,13 +53,14 @@ def results(summary: Json, steps: Sequence[Json], kept: Json) -> tuple[Tile, ...
     if kept.get(_MEAN) is None:
         kept = next((row for row in reversed(steps) if row.get(_MEAN) is not None), kept)
     n, at = summary["n"], f", step {kept.get('step')}"
+    if count := kept.get("eval/voted") or kept.get("eval/scored"):
+        at = f", on {count:.0f} questions{at}"
     if "eval/scored" in kept and (unscored := kept.get("eval/tasks", 0) - kept["eval/scored"]) > 0:
         at += f", {unscored:.0f} of {kept['eval/tasks']:.0f} questions not scored"
     tiles = [_mean_accuracy(first, kept, f"of {n} samples{at}")] if kept.get(_MEAN) is not None else []
-    questions = f", on {kept['eval/scored']:.0f} questions" if kept.get("eval/scored") else ""
     for label, key, note in (
         ("Voting accuracy", "eval/vote_ex", f"chosen among {n} samples{at}"),
-        ("Recall", "eval/recall_at_n", f"one of {n} samples is right{questions}{at}"),
+        ("Recall", "eval/recall_at_n", f"one of {n} samples is right{at}"),
     ):
         if kept.get(key) is not None:
             tiles.append(Tile(label=label, value=number(kept[key], "share"), note=note))

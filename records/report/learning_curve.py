@@ -23,8 +23,10 @@ def _label_ends(series: Series) -> Series:
 def _heldout_chart(steps: Rows, scores: Sequence[Score]) -> Chart:
     n = max(int(row.get("eval/n") or 0) for row in steps)
     greedy = greedy_series("greedy", scores, [one.step for one in scores])
-    vote = metric_series(steps, "eval/vote_ex", f"vote of {n}")
-    recall = metric_series(steps, "eval/recall_at_n", f"recall@{n}")
+    voted = steps[-1].get("eval/voted")
+    part = f" on {voted:.0f} questions" if voted else ""
+    vote = metric_series(steps, "eval/vote_ex", f"vote of {n}{part}")
+    recall = metric_series(steps, "eval/recall_at_n", f"recall@{n}{part}")
     series = [_label_ends(one) for one in (greedy, vote, recall) if one.points]
     if greedy.intervals:
         series[0] = replace(series[0], label=f"{series[0].label}, with its 95 % interval")

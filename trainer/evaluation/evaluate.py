@@ -117,21 +117,23 @@ async def evaluate(
     sampling: SamplingConfig,
     answers: list[GreedyAnswer] | None = None,
     max_unscorable_share: float = 1.0,
+    voted: int | None = None,
 ) -> dict[str, float]:
     """Metrics by registered key (eval/...). The token budget comes from `sampling`, the temperature of the candidates
     from `config`.
 
     With config.n=0 only greedy answers are sampled, and only their metrics are returned. Agents have no vote.
     `answers` gets the greedy answer to each question. Raises TooManyUnscorable when the infrastructure lost more of the
-    candidates than `max_unscorable_share`.
+    candidates than `max_unscorable_share`. With `voted`, only so many evenly spaced questions get candidates.
     """
     slots = asyncio.Semaphore(CONCURRENT_TASKS)
     greedy_sampling = sampling.model_copy(update={"temperature": 0.0, "top_p": 1.0, "top_k": 0})
     candidate_sampling = sampling.model_copy(update={"temperature": config.temperature})
+    voting = set(evenly_spaced(range(len(prompts)), voted))
 
     async def one(number: int, prompt: Prompt) -> _Outcome:
         asked = [episodes.group(prompt, id=f"greedy-{number}", n=1, sampling=greedy_sampling)]
-        if config.n:
+        if config.n and number in voting:
             asked.append(episodes.group(prompt, id=f"eval-{number}", n=config.n, sampling=candidate_sampling))
         async with slots:
             groups = [episodes.find_queries(group) for group in await asyncio.gather(*asked)]
@@ -152,7 +154,7 @@ async def evaluate(
         )
 
     outcomes = await asyncio.gather(*(one(number, prompt) for number, prompt in enumerate(prompts)))
-    _check_losses(outcomes, len(outcomes) * (config.n + 1), max_unscorable_share)
+    _check_losses(outcomes, len(outcomes) + len(voting) * config.n, max_unscorable_share)
     if answers is not None:
         answers += (
             GreedyAnswer(
@@ -280,14 +282,18 @@ def _summarise(outcomes: Sequence[_Outcome], n: int) -> dict[str, float]:
         "eval/unscorable_policy": float(causes["policy"]),
     }
     if outcomes:
-        counts["eval/tokens_mean"] = fmean(outcome.tokens for outcome in outcomes) / max(n, 1)
+        counts["eval/tokens_mean"] = fmean(outcome.tokens / (n if outcome.sampled else 1) for outcome in outcomes)
     if not scored:
         return counts
     counts["eval/greedy_ex"] = fmean(outcome.greedy for outcome in scored)
-    if not n:
+    voted = [outcome for outcome in scored if outcome.sampled is not None]
+    if not voted:
         return counts
+    if len(voted) < len(scored):
+        counts["eval/voted"] = float(len(voted))
+        counts["eval/voted_greedy_ex"] = fmean(outcome.greedy for outcome in voted)
     return counts | {
-        "eval/mean_at_n": fmean(outcome.right / n for outcome in scored),
-        "eval/recall_at_n": fmean(outcome.right > 0 for outcome in scored),
-        "eval/vote_ex": fmean(outcome.sampled is not None and outcome.sampled.voted for outcome in scored),
+        "eval/mean_at_n": fmean(outcome.right / n for outcome in voted),
+        "eval/recall_at_n": fmean(outcome.right > 0 for outcome in voted),
+        "eval/vote_ex": fmean(outcome.sampled is not None and outcome.sampled.voted for outcome in voted),
     }

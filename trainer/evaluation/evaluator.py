@@ -83,12 +83,12 @@ class Evaluator:
         known = self.lookup.replies if self.lookup else ()
         return await opened.enter_async_context(open_natively(self.config, policy, known, executors))
 
-    async def measure(self, step: int, answering: Answering, candidates: int) -> dict[str, float]:
-        """Records the answers of the policy after `step`, and returns their metrics. Each question gets so many
-        sampled `candidates`.
+    async def measure(self, step: int, answering: Answering, candidates: int, voted: int | None) -> dict[str, float]:
+        """Records the answers of the policy after `step`, and returns their metrics. `voted` questions (None: all)
+        get so many sampled `candidates`.
         """
         evaluation = self.config.evaluation.model_copy(update={"n": candidates})
-        metrics, answers = await self._answer(self.prompts, answering, evaluation)
+        metrics, answers = await self._answer(self.prompts, answering, evaluation, voted)
         self.heldout.add(record_answers(step, answers))
         if self.lookup is not None and self.heldout.best_step == step:
             asked = list(zip(self.prompts, answers, strict=True))
@@ -165,7 +165,7 @@ class Evaluator:
         write_carried(policy, carried)
 
     async def _answer(
-        self, prompts: Sequence[Prompt], answering: Answering, evaluation: EvaluationConfig
+        self, prompts: Sequence[Prompt], answering: Answering, evaluation: EvaluationConfig, voted: int | None = None
     ) -> tuple[dict[str, float], list[GreedyAnswer]]:
         answers: list[GreedyAnswer] = []
         metrics = await evaluate(
@@ -175,6 +175,7 @@ class Evaluator:
             config=evaluation,
             sampling=self.config.rollout.sampling,
             answers=answers,
+            voted=voted,
             max_unscorable_share=self.config.reward.max_unscorable_share,
         )
         return metrics, answers

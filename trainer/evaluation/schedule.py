@@ -4,9 +4,13 @@ from collections.abc import Sequence
 
 from conf.schema.stages import EvaluationConfig
 
-CANDIDATE_COST = 0.08
+CANDIDATE_COST = 0.12
 """The time of a sampled candidate, in greedy answers. Candidates share their prompt, and on a CPU most of their
 tokens. This is the figure of finer_small."""
+VOTE_SHARE = 0.05
+"""With evaluation.points, the share of pipeline.minutes that the candidates may take."""
+LEAST_VOTED = 30
+"""So many questions get candidates, however long that takes."""
 
 
 def count_evaluations(config: EvaluationConfig, steps: int) -> tuple[int, int]:
@@ -20,10 +24,15 @@ def count_evaluations(config: EvaluationConfig, steps: int) -> tuple[int, int]:
 class EvaluationSchedule:
     """The evaluations between the first and the last step of a run."""
 
-    def __init__(self, config: EvaluationConfig, *, steps: int, evaluated: Sequence[int] = ()) -> None:
-        """`steps`: pipeline.steps. `evaluated`: the steps that a resumed run has evaluated."""
+    def __init__(
+        self, config: EvaluationConfig, *, steps: int, minutes: float | None = None, evaluated: Sequence[int] = ()
+    ) -> None:
+        """`steps`, `minutes`: those of the pipeline. `evaluated`: the steps that a resumed run has evaluated."""
         self._config = config
         self._steps = steps
+        self._minutes = minutes
+        self.voted_questions: int | None = None
+        """The number of questions that get candidates; None: all."""
         self._evaluated = [step for step in evaluated if step]
         self._trained_s = 0.0
         """Seconds of the steps since the latest evaluation."""
@@ -48,6 +57,11 @@ class EvaluationSchedule:
         """The sampled candidates for each question of an evaluation."""
         return self._config.n if last or not self._config.curve_points else 0
 
-    def estimate_last_s(self, seconds: float, candidates: int) -> float:
-        """The time of the last evaluation, from that of one with so many `candidates`."""
-        return seconds * (1 + CANDIDATE_COST * (self._config.n - candidates))
+    def plan_last(self, seconds: float, *, questions: int, candidates: int) -> float:
+        """Sets `voted_questions` from an evaluation that took `seconds`. Returns the expected time of the last one."""
+        vote_s = seconds * CANDIDATE_COST * (self._config.n - candidates)
+        if self._minutes is None or not vote_s or not questions:
+            return seconds + vote_s
+        affordable = int(questions * VOTE_SHARE * 60 * self._minutes / vote_s)
+        self.voted_questions = min(questions, max(LEAST_VOTED, affordable))
+        return seconds + vote_s * self.voted_questions / questions

@@ -131,3 +131,16 @@ def test_sft_alone_ends_with_its_result_and_then_its_folder(train, monkeypatch, 
     assert accuracy == "greedy accuracy: 10.0 % before SFT, 50.0 % after step 2"
     assert ask.startswith("ask the model: ")
     assert folder == str(tmp_path / "model")
+
+
+def test_a_vote_on_some_questions_says_on_how_many(train, monkeypatch, capsys):  # noqa: F811
+    monkeypatch.setattr("trainer.evaluation.schedule.LEAST_VOTED", 5)
+    monkeypatch.setattr("trainer.evaluation.schedule.VOTE_SHARE", 0.0)
+    curve = ("evaluation.every=0", "evaluation.points=4", "evaluation.n=4")
+    train({"sql": OLDEST}, "pipeline.steps=3", "pipeline.minutes=60", *curve)
+    said = capsys.readouterr().out
+    assert "greedy accuracy on 19 validation questions: 0.0 % before GRPO, 100.0 % after step 3" in said
+    assert "where greedy answers get 100.0 %\nrecall@4 on 5 validation questions: 100.0 %" in said
+    assert "vote of 4 on 5 questions" in (RUN / "curve.svg").read_text()
+    assert "on 5 questions, step 3" in (RUN / "report.html").read_text()
+    assert len(read_evaluations(RUN / "heldout.jsonl")[-1].sampled) == 5

@@ -36,3 +36,13 @@ def test_a_time_limit_gives_all_points_on_a_slow_machine_too(step_s, between):
 def test_a_resumed_run_keeps_its_spacing():
     schedule = EvaluationSchedule(EvaluationConfig(points=5), steps=40, evaluated=[0, 10])
     assert [step for step in range(16, 40) if schedule.advance(step, 1.0, math.inf)] == [20, 30]
+
+
+@pytest.mark.parametrize(
+    ("minutes", "greedy_s", "voted", "last_s"),
+    [(None, 20, None, 92), (10, 5, 100, 23), (10, 20, 41, 49.52), (10, 50, 30, 104)],
+)
+def test_the_vote_keeps_to_its_share_of_a_time_limit(minutes, greedy_s, voted, last_s):
+    schedule = EvaluationSchedule(EvaluationConfig(points=4), steps=100, minutes=minutes)
+    assert schedule.plan_last(greedy_s, questions=100, candidates=0) == pytest.approx(last_s)
+    assert schedule.voted_questions == voted
