@@ -28,20 +28,27 @@ Prepare = Callable[[SqlTask], tuple[Prompt | None, Sequence[Dropped]]]
 
 
 def defer_checks(config: TrainConfig, tasks: TaskSet) -> TaskSet:
-    """The tasks that the start must prepare. The other training tasks are `unchecked`."""
-    train = limit_own_databases(tasks.train, OPENED_AT_START)
-    sampled = {task.id for task in train}
-    unchecked = tuple(task for task in tasks.train if task.id not in sampled)
-    if unchecked:
+    """Like `choose_prepared`, and says what is left for later."""
+    chosen = choose_prepared(config, tasks)
+    train, sft = chosen.train, chosen.sft
+    if chosen.unchecked:
         logger.info(
             f"{len(train):,} of {len(tasks.train):,} training questions are checked now. The others have databases of "
             "their own, and each is checked when GRPO draws it"
         )
+    if config.sft.enabled and len(sft) < len(tasks.sft):
+        logger.info(f"SFT takes {len(sft):,} of {len(tasks.sft):,} questions, to suit its steps or its time limit")
+    return chosen
+
+
+def choose_prepared(config: TrainConfig, tasks: TaskSet) -> TaskSet:
+    """The tasks that the start must prepare. The other training tasks are `unchecked`."""
+    train = limit_own_databases(tasks.train, OPENED_AT_START)
+    sampled = {task.id for task in train}
+    unchecked = tuple(task for task in tasks.train if task.id not in sampled)
     # With the sampled training tasks, whose gold queries GRPO may imitate in the form that SFT gives them.
     shown = sampled | {task.id for task in limit_own_databases(tasks.sft, _count_sft_rows(config))}
     sft = tuple(task for task in tasks.sft if task.id in shown)
-    if config.sft.enabled and len(sft) < len(tasks.sft):
-        logger.info(f"SFT takes {len(sft):,} of {len(tasks.sft):,} questions, to suit its steps or its time limit")
     asked = config.evaluation.tasks
     # Twice as many, because some will be left out.
     heldout = limit_own_databases(tasks.heldout, max(2 * asked, OPENED_AT_START) if asked else None)

@@ -13,6 +13,7 @@ from rollout.tasks import Stream, TaskSet, build_stream, mix_weights
 from rollout.tasks.by_database import ByDatabaseStream
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
+from trainer.deferred import choose_prepared
 from trainer.plan.minutes import Tokens
 from trainer.sft.order import portion_size, step_count
 
@@ -38,6 +39,7 @@ def tree_size(prompts: Sequence[Ids]) -> int:
 
 def count_tokens(config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer) -> Tokens:
     """Raises DataError for data without a training question."""
+    tasks = choose_prepared(config, tasks)
     renderer, sft = DialogRenderer(config.prompt.for_estimates(), tokenizer), config.sft
 
     def prompts_of(chosen: Sequence[SqlTask]) -> list[Ids]:

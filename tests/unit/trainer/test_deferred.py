@@ -8,10 +8,13 @@ import pytest
 from conf.load import load
 from conf.schema.root import TrainConfig
 from operate.jobs import inputs
+from records.identity import Identity
+from records.run_folder import RunFolder
 from rollout.linking.mentions import Mentions
 from rollout.tasks import load_tasks
 from trainer import deferred
 from trainer.data import checked, rendered
+from trainer.run_record import RunRecord
 from trainer.sft.base_model import train_tokenizer
 
 BROKEN = {"1": "database unreadable", "2": "gold fails"}
@@ -54,6 +57,22 @@ def test_a_drawn_row_is_prepared_as_the_start_would_have(language, settings, tmp
     assert len(late.golds) == 10
     assert {name: entry.reason for name, entry in late.deferred.dropped.items()} == BROKEN
     assert [resumed.prompt_at(position) for position in reversed(range(12))] == epoch[::-1]
+
+
+def test_a_run_lists_the_drawn_rows_that_it_could_not_use(settings, tmp_path, monkeypatch):
+    monkeypatch.setattr(deferred, "OPENED_AT_START", 3)
+    config = load(TrainConfig, "train", [*settings, f"run.dir={tmp_path}"])
+    tasks = load_tasks(config.data)
+    train_tokenizer([task.question for task in tasks.train], 400, 512).save_pretrained(tmp_path)
+    data = rendered(config, checked(config, tasks), tmp_path)
+    with RunFolder(tmp_path / "quickstart", resume=False) as folder:
+        record = RunRecord(config, folder, None)
+        record.begin(tasks)
+        record.write_identity(Identity(facts={}), data)
+        for position in range(12):
+            data.prompt_at(position)
+        record.end("stopped", "interrupted", wall_s=1.0, pending={})
+        assert {entry.id: entry.reason for entry in folder.dropped()} == BROKEN
 
 
 def test_golds_without_rows_are_counted(settings, caplog):
