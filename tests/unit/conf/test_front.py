@@ -58,7 +58,7 @@ def test_a_verb_alone_starts_nothing(
             None,
             {
                 ("data", name)
-                for name in ("build", "grow", "spider", "geoquery", "wtq", "twins", "dialogs", "teach", "pseudonymise")
+                for name in "download build grow spider geoquery wtq twins dialogs teach pseudonymise".split()
             },
         ),
         (["bench"], 2, BENCHMARKS),
