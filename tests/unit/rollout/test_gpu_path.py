@@ -51,7 +51,6 @@ def test_workers_of_a_cluster_need_nothing_of_the_drivers_cache(
     on_cluster, by_name, copied, snapshot, tmp_path, monkeypatch
 ):
     monkeypatch.setattr(inputs, "model_folder", lambda _: snapshot)
-    monkeypatch.setattr(inputs, "load_tasks", lambda _, **__: None)
     monkeypatch.setattr(inputs, "identity_of", lambda *_: None)
     settings = ["model=pretrained", f"model.path={'org/name' if by_name else snapshot}", f"run.dir={tmp_path}/runs"]
     job = config(*settings, *(["cluster.address=auto"] if on_cluster else []))
