@@ -10,8 +10,11 @@ defaults:
 run: {name: smollm3_spider}
 data: {heldout_databases: 10}
 prompt: {schema_format: compact, example_values: 0, thinking: false, max_tokens: 768}
-# A schema costs as much as a group's completions, so the questions of a step share one.
-algo: {sampler: {type: by_database, questions: 4}}
+algo:
+  # A schema costs as much as a group's completions, so the questions of a step share one.
+  sampler: {type: by_database, questions: 4}
+  # Training a token costs twice as much as sampling it.
+  trained_completions: 4
 reward:
   format: {thinking: false}
 # ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu. On a CPU, engine and learner take turns, each with
@@ -19,7 +22,8 @@ reward:
 rollout:
   workers: 1
   group_size: 8
-  sampling: {temperature: 1.0, max_tokens: 128}
+  # At temperature 1, some replies of the starting model ramble on to the limit, and the step waits for them.
+  sampling: {temperature: 0.8, max_tokens: 128}
   engine: {dtype: bfloat16, kv_cache_gib: 1.0, threads: "${by_device:2,1}"}
   group_timeout_s: ${by_device:1500,600}
 learner:

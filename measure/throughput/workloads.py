@@ -190,6 +190,7 @@ def _smollm3_spider(config: ThroughputConfig, folder: Path) -> Workload:
             f"data.root={quoted(config.data_root)}",
             *_training_alone(policy),
             "learner.warmup_steps=0",
+            "algo.trained_completions=null",  # TRL trains every completion
         ),
         micro_batch=config.trl.micro_batch or MICRO_BATCH["smollm3_spider"],
         variants=("synchronous", *config.variants),
