@@ -1,11 +1,9 @@
 """Rewrites what a model that learned SQLite writes, where MySQL has a form with exactly that meaning.
 
-What has none stays, and the query fails: julianday(), steps of months and years, which end on other days, and the week
-of a year. In a query that runs, only `||` between values and date('now') are changed: MySQL reads the one as OR and the
-other as NULL, without an error.
+The date functions are left to rewards/sql/repair/translation, which writes them for every engine. In a query that runs,
+only `||` between values is changed: MySQL reads it as OR, without an error.
 """
 
-import re
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
@@ -19,10 +17,6 @@ from rewards.sql.mysql.generator import PORTABLE
 from rewards.sql.mysql.parse import LANGUAGE, SPACED_CALL, FaithfulParser
 from rewards.sql.query import ParseFailure, Translation
 
-_FORMAT = re.compile(r"(?:%[YmdHMSjw]|[^%\\])*")
-_STEP = re.compile(r"\s*([+-]?\d+) +(second|minute|hour|day)s?\s*", re.IGNORECASE)
-_FORMATS = {"time": "%H:%M:%S", "datetime": "%Y-%m-%d %H:%M:%S"}
-_STARTS = {"start of day": "%Y-%m-%d", "start of month": "%Y-%m-01", "start of year": "%Y-01-01"}
 _CASTS = {"REAL": "DOUBLE", "TEXT": "CHAR", "INTEGER": "SIGNED", "INT": "SIGNED"}
 
 
@@ -46,7 +40,7 @@ def format_date(value: exp.Expr, strftime: str) -> exp.Expr:
 
 def translate(sql: str, list_tables: Callable[[], Iterable[str]], *, failed: bool) -> Translation | None:
     """See `Dialect.translate`."""
-    if not failed and "||" not in sql and "now" not in sql.lower():
+    if not failed and "||" not in sql:
         return None
     try:
         concatenates = "||" in sql and _joins_values(LANGUAGE.parse(sql))
@@ -91,40 +85,10 @@ def _has_only_texts(side: exp.Expr) -> bool:
 
 
 def _rewrite_calls(tree: exp.Expr) -> Iterator[str]:
-    for call in reversed(list(tree.find_all(exp.Anonymous))):  # the inner ones first
-        name, given = call.name.lower(), call.expressions
-        is_native = name in ("date", "time") and len(given) == 1 and not _is_now(given[0])
-        new: exp.Expr | None = None
-        if name == "iif" and len(given) == 3:
-            new = exp.Anonymous(this="IF", expressions=given)
-        elif name == "strftime" and len(given) > 1 and given[0].is_string and _FORMAT.fullmatch(given[0].name):
-            moment = _write_moment(given[1], given[2:])
-            new = moment and format_date(moment, given[0].name)
-        elif name in ("date", "time", "datetime") and given and not is_native:
-            moment = _write_moment(given[0], given[1:])
-            new = moment and (_call("DATE", moment) if name == "date" else format_date(moment, _FORMATS[name]))
-        if new is not None:
-            call.replace(new)
-            yield f"wrote SQLite's {name}() in MySQL's words"
-
-
-def _write_moment(value: exp.Expr, modifiers: list[exp.Expr]) -> exp.Expr | None:
-    """A time value of SQLite with its modifiers; None if one has no exact form."""
-    moment = _call("NOW") if _is_now(value) else value
-    for modifier in modifiers:
-        text = modifier.name.lower() if modifier.is_string else ""
-        if step := _STEP.fullmatch(text):
-            interval = exp.Interval(this=exp.Literal.number(int(step[1])), unit=exp.var(step[2].upper()))
-            moment = _call("DATE_ADD", moment, interval)
-        elif text in _STARTS:
-            moment = format_date(moment, _STARTS[text])
-        else:
-            return None
-    return moment
-
-
-def _is_now(value: exp.Expr) -> bool:
-    return value.is_string and value.name.lower() == "now"
+    for call in tree.find_all(exp.Anonymous):
+        if call.name.lower() == "iif" and len(call.expressions) == 3:
+            call.set("this", "IF")
+            yield "wrote SQLite's iif() in MySQL's words"
 
 
 def _call(name: str, *arguments: exp.Expr) -> exp.Expr:
@@ -137,7 +101,8 @@ def _rewrite_casts(tree: exp.Expr) -> Iterator[str]:
         written = cast.meta.get("type", "")
         if written not in _CASTS:
             continue
-        if _CASTS[written] == "SIGNED" and not isinstance(cast.this, exp.TimeToStr):
+        is_digits = isinstance(cast.this, exp.Anonymous) and cast.this.name.lower() == "strftime"
+        if _CASTS[written] == "SIGNED" and not is_digits:
             cast.set("this", _call("TRUNCATE", cast.this, exp.Literal.number(0)))
         yield f"wrote the type {written} as {_CASTS[written]}"
 

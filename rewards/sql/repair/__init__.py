@@ -4,8 +4,8 @@ It makes the smallest change that runs: it mends names, moves columns to the tab
 FROM lacks, and replaces broken join conditions by keys. It makes none that could answer another question: where an
 added table would repeat rows under an aggregate, a role is lost, a table does not exist, or two readings give different
 rows. A query that runs is never changed, with two exceptions: if it returns no row, its texts get the spellings that
-the database stores; and its dialect translates forms of SQLite that it would misread (`Dialect.translate`). The query
-may have been wrong apart from its fault, so show `changes` wherever a repair is used.
+the database stores; and what its engine would misread is translated, such as a sum of texts like '$5' (translation/).
+The query may have been wrong apart from its fault, so show `changes` wherever a repair is used.
 """
 
 from rewards.sql.repair.repairer import Repair, Repaired, repair_queries, repair_query

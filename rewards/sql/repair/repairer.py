@@ -14,10 +14,8 @@ from rewards.sql.repair.facts import Facts
 from rewards.sql.repair.scopes import Catalog, Unconnected, Unmendable
 from rewards.sql.repair.selects import rewrite_query, selects_of
 from rewards.sql.repair.spelling import respell
-from rewards.sql.repair.text import Draft
-
-_FAULTS = ("syntax", "runtime")
-"""The kinds of error that a repair may mend."""
+from rewards.sql.repair.text import FAULTS, Draft
+from rewards.sql.repair.translation import quote_names, translate_query
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -33,6 +31,11 @@ class Repair:
     execution: Execution
     changes: tuple[str, ...]
     """What was changed, in words for the user; at least one. They contain names and texts of the query and database."""
+    is_guess: bool = True
+    """False if it is the same query in the words of its engine (translation/)."""
+    untranslated: str | None = None
+    """For a translated query: its text before that, with all other changes. It may not run, but it shows the meaning
+    without the casts and patterns of the translation."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -50,26 +53,40 @@ class Repaired:
     """The execution of the query as it was written."""
     repairs: tuple[Repair, ...] = ()
     """At most one. Empty if the query needs no repair, if none runs, or if one could answer another question."""
+    unfinished: Repair | None = None
+    """A translation that exceeds a limit. It stands for the query all the same, whose own result would be wrong."""
 
     @property
     def sql(self) -> str:
-        return self.repairs[0].sql if self.repairs else self.original
+        return self._used.sql if self._used else self.original
 
     @property
     def execution(self) -> Execution:
-        return self.repairs[0].execution if self.repairs else self.before
+        return self._used.execution if self._used else self.before
 
     @property
     def changes(self) -> tuple[str, ...]:
-        return self.repairs[0].changes if self.repairs else ()
+        return self._used.changes if self._used else ()
+
+    @property
+    def is_guess(self) -> bool:
+        return self._used is not None and self._used.is_guess
+
+    @property
+    def untranslated(self) -> str | None:
+        return self._used.untranslated if self._used else None
+
+    @property
+    def _used(self) -> Repair | None:
+        return self.repairs[0] if self.repairs else self.unfinished
 
 
 def repair_query(
     query: Query, executors: ExecutorPool, *, execution: Execution | None = None, seen: Sequence[Key] = ()
 ) -> Repaired:
-    """Executes a query, unless its `execution` is given, and repairs it if it fails or returns no row. A query that
-    exceeds a limit or is forbidden stays as it is. Tables are also joined along the keys `seen` in gold queries.
-    Thread-safe.
+    """Executes a query, unless its `execution` is given, and repairs it if it fails, returns no row, or is misread by
+    its engine. A query that is too slow or forbidden stays as it is. Tables are also joined along the keys `seen` in
+    gold queries. Thread-safe.
 
     Raises DatabaseUnreadable if the database or an executor fails during the repair, and QuorumError for a semantic
     model beside the database that does not fit it.
@@ -78,9 +95,23 @@ def repair_query(
     ('added the table owner', 'joined on dog.owner_id = owner.id')
     """
     before = executors.run([query])[0] if execution is None else execution
+    untouched = Repaired(original=query.sql, before=before)
+    if before.status != "ok" and before.error_kind not in (*FAULTS, "too_large"):
+        return untouched
     probe = Probe(query=query, executors=executors)
-    repair = _translate(query.sql, before, probe, seen) or _repair(query.sql, before, probe, seen)
-    return Repaired(original=query.sql, before=before, repairs=() if repair is None else (repair,))
+    catalog = Catalog(schema=probe.dialect.schema(query.database), dialect=probe.dialect)
+    sql = query.sql.lstrip(LEADING_SPACE)  # as the parser does, whose positions the edits use
+
+    repair = None
+    if _fails(before) and (quoted := quote_names(sql, catalog)).changes:
+        repair = _repair(quoted, probe.run([quoted.sql])[0], catalog, probe, seen)
+    # A keyword may have been taken for a name.
+    repair = repair or _repair(Draft(sql=sql), before, catalog, probe, seen)
+    if repair is None or not repair.changes:
+        return untouched
+    if repair.execution.status == "ok":
+        return replace(untouched, repairs=(repair,))
+    return replace(untouched, unfinished=repair)
 
 
 def repair_queries(queries: Sequence[Query], executors: ExecutorPool, *, seen: Sequence[Key] = ()) -> list[Repaired]:
@@ -91,43 +122,51 @@ def repair_queries(queries: Sequence[Query], executors: ExecutorPool, *, seen: S
     ]
 
 
-def _translate(sql: str, execution: Execution, probe: Probe, seen: Sequence[Key]) -> Repair | None:
-    """The query in the words of its engine, with the repair that it then needs."""
-    failed = execution.error_kind in _FAULTS
-    if not failed and execution.status != "ok":
-        return None
-    translation = probe.dialect.translate(sql, probe.query.database, failed=failed)
+def _repair(draft: Draft, execution: Execution, catalog: Catalog, probe: Probe, seen: Sequence[Key]) -> Repair | None:
+    """None if the draft fails and nothing mends it. The changes of the draft are no guess."""
+    translated = _translate(draft, execution, catalog, probe)
+    if _fails(translated.execution):
+        return _mend(draft, catalog, probe, seen)
+    if _is_empty(translated.execution) and (respelled := _respell(draft, catalog, probe)):
+        return respelled
+    return replace(translated, is_guess=False)
+
+
+def _translate(draft: Draft, execution: Execution, catalog: Catalog, probe: Probe) -> Repair:
+    """The draft in the words of its engine, or as it is if it needs no translation or if that fails."""
+    as_it_is = Repair(sql=draft.sql, execution=execution, changes=draft.changes)
+    translation = translate_query(draft.sql, execution, catalog, probe)
     if translation is None:
-        return None
+        return as_it_is
     [translated] = probe.run([translation.sql])
-    if repair := _repair(translation.sql, translated, probe, seen):
-        return replace(repair, changes=(*translation.changes, *repair.changes))
-    if translated.status != "ok":
-        return None
-    return Repair(sql=translation.sql, execution=translated, changes=translation.changes)
+    if translated.status != "ok" and translated.error_kind not in ("too_large", "timeout"):
+        return as_it_is
+    changes = (*draft.changes, *translation.changes)
+    return Repair(sql=translation.sql, execution=translated, changes=changes, untranslated=draft.sql)
 
 
-def _repair(sql: str, execution: Execution, probe: Probe, seen: Sequence[Key]) -> Repair | None:
-    failed = execution.error_kind in _FAULTS
-    if not failed and not _is_empty(execution):
-        return None
-    catalog = Catalog(schema=probe.dialect.schema(probe.query.database), dialect=probe.dialect)
-    sql = sql.lstrip(LEADING_SPACE)  # as the parser does, whose positions the edits use
-    return _mend(sql, catalog, probe, seen) if failed else _respell(Draft(sql=sql), catalog, probe)
+def _run(draft: Draft, catalog: Catalog, probe: Probe) -> Repair:
+    [execution] = probe.run([draft.sql])
+    return _translate(draft, execution, catalog, probe)
+
+
+def _fails(execution: Execution) -> bool:
+    return execution.error_kind in FAULTS
 
 
 def _is_empty(execution: Execution) -> bool:
     return execution.status == "ok" and not execution.rows
 
 
-def _mend(sql: str, catalog: Catalog, probe: Probe, seen: Sequence[Key]) -> Repair | None:
+def _mend(broken: Draft, catalog: Catalog, probe: Probe, seen: Sequence[Key]) -> Repair | None:
     """Keys are inferred, which is slow, only if those of the schema and the user do not reach a table of the query."""
-    if not selects_of(sql, catalog):
+    if not selects_of(broken.sql, catalog):
         return None
     for infer in (None, probe):
         keys = read_keys(probe.query.database, catalog.dialect, seen=seen, infer=infer)
         try:
-            return _try(rewrite_query(sql, Facts(catalog=catalog, keys=keys, seen=seen, probe=probe)), catalog, probe)
+            drafts = rewrite_query(broken.sql, Facts(catalog=catalog, keys=keys, seen=seen, probe=probe))
+            return _try([replace(one, changes=(*broken.changes, *one.changes)) for one in drafts], catalog, probe)
         except Unconnected:
             continue
         except Unmendable:
@@ -139,13 +178,12 @@ def _try(drafts: Sequence[Draft], catalog: Catalog, probe: Probe) -> Repair | No
     """The first draft that runs. Raises Unmendable if another gives another result, or may do so beyond its limits."""
     first: tuple[Repair, object] | None = None
     for draft in drafts:
-        [execution] = probe.run([draft.sql])
-        if execution.error_kind in _FAULTS:
+        repair = _run(draft, catalog, probe)
+        if _fails(repair.execution):
             continue
-        if execution.status != "ok":
+        if repair.execution.status != "ok":
             raise Unmendable
-        repair = Repair(sql=draft.sql, execution=execution, changes=draft.changes)
-        repair = (_is_empty(execution) and _respell(draft, catalog, probe)) or repair
+        repair = (_is_empty(repair.execution) and _respell(draft, catalog, probe)) or repair
         rows = repair.execution.rows
         result = rows if len(drafts) == 1 or catalog.dialect.is_sorted(draft.sql) else Counter(rows)
         first = first or (repair, result)
@@ -159,5 +197,5 @@ def _respell(draft: Draft, catalog: Catalog, probe: Probe) -> Repair | None:
     respelled = respell(draft, catalog, probe)
     if respelled is None:
         return None
-    [execution] = probe.run([respelled.sql])
-    return Repair(sql=respelled.sql, execution=execution, changes=respelled.changes) if execution.rows else None
+    repair = _run(respelled, catalog, probe)
+    return repair if repair.execution.rows else None

@@ -138,7 +138,7 @@ def _source(node: exp.Expr, join: exp.Join | None, catalog: Catalog, text: Text)
     label = alias.this if alias is not None else None
     table, columns = None, None
     if isinstance(node, exp.Table) and isinstance(node.this, exp.Identifier):
-        if (named := _named_query(node)) is not None:
+        if (named := named_query(node)) is not None:
             columns = _results(named)
         elif (table := catalog.table(table_key(node, {fold(one.name) for one in catalog.schema.tables}))) is not None:
             columns = column_names(table)
@@ -160,7 +160,7 @@ def _is_named(node: exp.Table, table: Table) -> bool:
     return table_key(node, {fold(table.name)}) == fold(table.name)
 
 
-def _named_query(table: exp.Table) -> exp.CTE | None:
+def named_query(table: exp.Table) -> exp.CTE | None:
     """The query of a WITH clause that the name refers to."""
     node = table.parent
     while node is not None:

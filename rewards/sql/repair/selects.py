@@ -40,7 +40,7 @@ def rewrite_query(sql: str, facts: Facts) -> list[Draft]:
             new.sql: Draft(sql=new.sql, changes=(*draft.changes, *new.changes))
             for draft in drafts
             for select in selects_of(draft.sql, catalog)[index : index + 1]
-            for new in _rewrite_select(select, Text(sql=draft.sql, dialect=_name_in_sqlglot(catalog.dialect)), facts)
+            for new in _rewrite_select(select, Text(sql=draft.sql, dialect=name_in_sqlglot(catalog.dialect)), facts)
         }
         drafts = _take_all(rewritten.values())
     return [draft for draft in drafts if draft.changes]
@@ -61,7 +61,7 @@ def _take_all(alternatives: Iterable[T]) -> list[T]:
     return taken
 
 
-def _name_in_sqlglot(dialect: Dialect) -> str:
+def name_in_sqlglot(dialect: Dialect) -> str:
     """The dialect of sqlglot whose SQL this engine runs."""
     return dialect.language.sqlglot if isinstance(dialect, ParsedDialect) else dialect.name
 

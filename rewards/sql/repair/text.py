@@ -5,13 +5,15 @@ from dataclasses import dataclass
 
 from sqlglot import exp
 from sqlglot.dialects.dialect import Dialect as Grammar
-from sqlglot.tokenizer_core import TokenType
+from sqlglot.tokenizer_core import Token, TokenType
 
 from rewards.quoting import quote_text as quote_text
 
 Span = tuple[int, int]
 """Start and end of a part of the text, as in a slice."""
 Edits = Mapping[Span, str]
+FAULTS = ("syntax", "runtime")
+"""The kinds of error that a repair may mend."""
 
 _AFTER_FROM = frozenset(
     TokenType[name]
@@ -80,9 +82,12 @@ class Text:
 
         return node.transform(keep_spelling).sql(self._grammar, normalize_functions=False, comments=False)
 
+    def tokenize(self) -> list[Token]:
+        return self._grammar.tokenize(self.sql)
+
     def from_clause(self, position: int) -> Span | None:
         """The innermost FROM clause around a position, without the word FROM."""
-        tokens = self._grammar.tokenize(self.sql)
+        tokens = self.tokenize()
         opened: list[int | None] = [None]  # for each open bracket, where its FROM clause began
         for index, token in enumerate(tokens):
             kind, start = token.token_type, opened[-1]

@@ -210,6 +210,7 @@ def test_a_gold_that_leaves_its_answer_open_is_found(dogs, pool, gold, depends):
         "SELECT id FROM Dog WHERE name || '!' = 'Bo!' OR id = 1",
         "SELECT iif(age == 7, CAST(weight AS INTEGER), 0), CAST(age AS TEXT), CAST(age AS REAL) / 3 FROM Dog",
         "SELECT datetime(born, '+1 day', '-90 minutes'), strftime('%d', born, 'start of month', '-1 day') FROM Dog",
+        "SELECT julianday(born), 'on ' || date(born, '+1 month') FROM Dog",
         "SELECT count (*) FROM (SELECT d.NAME FROM DOG AS D)",
     ],
 )
@@ -280,9 +281,8 @@ def test_a_translation_sees_the_clock_and_is_repaired_further(dogs, pool):
 @pytest.mark.parametrize(
     "sql",
     [
-        "SELECT date(born, '+1 month') FROM Dog",
+        "SELECT date(born, 'weekday 1') FROM Dog",
         "SELECT strftime('%W', born) FROM Dog",
-        "SELECT julianday(born) FROM Dog",
         "SELECT name FROM Dog WHERE name = 'Bo' || name = 'Rex'",
         "SELECT CAST(weight AS SIGNED), DATE(born), now() FROM Dog",
     ],

@@ -1,0 +1,17 @@
+"""Writes a query so that its engine reads it as it is meant. Unlike the other repairs, this involves no guess.
+
+A small model writes SQLite's SQL on every engine, and takes '$2,100.00' for a number. So:
+
+* names.py quotes the names that need it;
+* dates.py writes SQLite's date functions in the words of the engine (engines.py);
+* comparisons.py compares a date with a year, a month or a text as a person would;
+* amounts.py reads texts with a currency or a percent sign as numbers (notation.py);
+* strictness.py adds the casts without which DuckDB and PostgreSQL refuse what SQLite accepts.
+
+Only the parts that need it are changed (editor.py). What a column holds is judged by its first rows (contents.py).
+"""
+
+from rewards.sql.repair.translation.names import quote_names
+from rewards.sql.repair.translation.translator import translate_query
+
+__all__ = ["quote_names", "translate_query"]
