@@ -10,6 +10,7 @@ from selection.confidence.trust import Trust
 
 FROM_LOOKUP = "the query comes from that of the known question"
 AMENDED = "the query was amended, because as it was first written"
+TODAY = "today is"
 """Each begins a note."""
 
 
@@ -50,6 +51,10 @@ class VotedAnswer:
     """What the repair changed, in words."""
     written_sql: str | None = None
     """The query as the model wrote it, if it was repaired."""
+    is_guess: bool = False
+    """The repair did more than write the query in the words of its engine."""
+    untranslated: str | None = None
+    """The query before its translation, if it has one (`Repair.untranslated`)."""
     notes: tuple[str, ...] = ()
     """Sentences for the user about the prompt, the database, and where the query comes from."""
     dialect: str = "sqlite"
@@ -62,3 +67,8 @@ class VotedAnswer:
     @property
     def repaired(self) -> bool:
         return self.written_sql is not None
+
+    @property
+    def plain_sql(self) -> str:
+        """The text by which the query is compared with the question. It may not run."""
+        return self.untranslated or self.sql

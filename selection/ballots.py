@@ -53,6 +53,15 @@ class Ballot:
     execution: Execution
     changes: tuple[str, ...]
     """What the repair changed."""
+    is_guess: bool = False
+    """The repair did more than write the query in the words of its engine."""
+    untranslated: str | None = None
+    """The query before its translation, if it has one (`Repair.untranslated`)."""
+
+    @property
+    def plain_sql(self) -> str:
+        """The text by which the query is compared with the question."""
+        return self.untranslated or self.candidate.sql
 
 
 def cast_ballots(
@@ -91,6 +100,14 @@ def cast_ballots(
         logprobs=[entries[place].logprob for place, _ in cast],
     )
     return [
-        Ballot(place=place, entry=entries[place], candidate=candidate, execution=one.execution, changes=one.changes)
+        Ballot(
+            place=place,
+            entry=entries[place],
+            candidate=candidate,
+            execution=one.execution,
+            changes=one.changes,
+            is_guess=one.is_guess,
+            untranslated=one.untranslated,
+        )
         for (place, one), candidate in zip(cast, candidates, strict=True)
     ]

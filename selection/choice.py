@@ -23,7 +23,7 @@ from selection.lookup import Proposal
 from selection.meaning.review import Review
 from selection.replies import Sampled
 from selection.voters import VOTERS, weigh_results
-from selection.weighing import SIGNALS, Option, best_place, list_options
+from selection.weighing import GUESS_MARGIN, SIGNALS, Option, best_place, list_options
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -146,10 +146,32 @@ def _vote(ballots: Sequence[Ballot], task: SqlTask, voter: str) -> Ballot | None
     rows = {ballot.candidate.index: ballot.execution.rows for ballot in ballots if not ballot.candidate.failed}
     if not rows:
         return None
-    candidates = [ballot.candidate for ballot in ballots]
-    if ballots[0].entry.distinct and voter in ("value_aware", "majority"):  # the other voters count no votes
-        return ballots[weigh_results(candidates, skip_trivial=voter == "value_aware")]
+    counts_votes = voter in ("value_aware", "majority")
+    skip_trivial = voter == "value_aware"
+    competing = _drop_weak_guesses(ballots, skip_trivial=skip_trivial) if counts_votes else ballots
+    candidates = [ballot.candidate for ballot in competing]
+    if ballots[0].entry.distinct and counts_votes:
+        return ballots[weigh_results(candidates, skip_trivial=skip_trivial)]
     return ballots[VOTERS[voter](candidates, Context(question=task.question, rows=rows))]
+
+
+def _drop_weak_guesses(ballots: Sequence[Ballot], *, skip_trivial: bool) -> list[Ballot]:
+    """Those that ran, without the results that only guessing repairs give and that do not clearly lead the others.
+    With `skip_trivial`, a guess needs no margin over an empty result, which is seldom right, but must be as likely.
+    """
+    groups: dict[str | None, list[Ballot]] = {}
+    for ballot in ballots:
+        if not ballot.candidate.failed:
+            groups.setdefault(ballot.candidate.digest, []).append(ballot)
+    votes = {digest: count_votes([ballot.entry for ballot in group]) for digest, group in groups.items()}
+    guessed = {digest for digest, group in groups.items() if all(ballot.is_guess for ballot in group)}
+
+    needed = 0.0
+    for digest in groups.keys() - guessed:
+        is_skipped = skip_trivial and groups[digest][0].candidate.trivial
+        needed = max(needed, votes[digest] * (1.0 if is_skipped else GUESS_MARGIN))
+    weak = {digest for digest in guessed if votes[digest] < needed}
+    return [ballot for digest, group in groups.items() if digest not in weak for ballot in group]
 
 
 def _explain_no_answer(task: SqlTask, sampled: Sampled, ballots: Sequence[Ballot], carried: Carried) -> NoAnswer:
@@ -193,6 +215,8 @@ def _build_answer(
         candidates=candidates,
         changes=winner.changes,
         written_sql=winner.entry.sql if winner.changes else None,
+        is_guess=winner.is_guess,
+        untranslated=winner.untranslated,
         notes=tuple(notes),
         dialect=task.dialect,
         trust=Trust(author="model" if known is None else "lookup"),

@@ -15,6 +15,7 @@ from selection.answer import NoAnswer, VotedAnswer
 from selection.change_requests import asks_for_change
 from selection.confidence.chance import SIGNS, estimate_chance
 from selection.confidence.declined import Declined
+from selection.everyday import OPERATIONS, fits_any_database
 from selection.lookup import Lookup
 from selection.lookup.vocabulary import LEAST_LETTERS, STEM
 from selection.wording import Wording, text_key
@@ -41,17 +42,6 @@ _SMALL_TALK = frozenset(
         "one well done job guten tag danke merci gracias"
     ).split()
 )
-_OPERATIONS = frozenset(
-    word[:STEM]
-    for word in text_key(
-        "not without except only both either every other same different distinct unique top bottom first last latest "
-        "earliest newest oldest recent most least more less fewer fewest highest lowest largest smallest biggest "
-        "greatest higher lower larger smaller bigger greater over under above below between before after since during "
-        "total sum average mean minimum maximum min max count number percentage percent share ratio difference per "
-        "sort sorted order ordered rank ranked ascending descending group grouped double check verify confirm"
-    ).split()
-)
-"""Words for what a query does, which fit any database."""
 _ENDINGS = ("ed", "d", "ing", "er", "r")
 _SPOKEN_TO = re.compile(r"\b(?:you|your|yourself|i|me|my|it|this|that|there|anybody|anyone)\b")
 _ASKS_FOR_DATA = re.compile(
@@ -108,6 +98,8 @@ def find_objection(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup
     if lookup is None or task.earlier or is_misspelled:
         return None
     objection = judge_words(count_words(task, answer, lookup), answer, known=len(lookup.known))
+    if not lookup.known and isinstance(answer, VotedAnswer) and fits_any_database(task.question, answer):
+        return None
     if objection == SUBJECT and _may_be_right(task.question, answer):
         return HOPELESS  # which does not call the subject a foreign one
     return objection
@@ -137,7 +129,7 @@ def count_words(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup) -
     texts = [mention.written for mention in lookup.find_values(task) if mention.kind == "text"]
     if isinstance(answer, VotedAnswer) and any(cell for row in answer.execution.rows for cell in row):
         # The look-up reads only some columns. A text with which the query finds something is stored too.
-        texts += [token.text for token in dialect_of(task).lex(answer.sql) or [] if token.kind == "string"]
+        texts += [token.text for token in dialect_of(task).lex(answer.plain_sql) or [] if token.kind == "string"]
     values = {word[:STEM] for word in text_key(" ".join(texts)).split()}
     vocabulary = lookup.vocabulary(dialect_of(task).schema(task.databases[0]))
     unknown = {text_key(word)[:STEM] for word in vocabulary.find_unknown(task.question, task.evidence, texts)}
@@ -153,8 +145,8 @@ def count_words(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup) -
     return Familiarity(
         names=len(stems & names),
         values=len(stems & values - names),
-        usual=len(others - unknown - _OPERATIONS),
-        unknown=len(others & unknown - _OPERATIONS),
+        usual=len(others - unknown - OPERATIONS),
+        unknown=len(others & unknown - OPERATIONS),
     )
 
 
@@ -180,7 +172,7 @@ def _may_be_right(question: str, answer: VotedAnswer | NoAnswer) -> bool:
     """For a question without one known word, such as "Who earns most?" about wages."""
     if _ASKS_FOR_DATA.search(question):
         return True
-    has_operation = any(word[:STEM] in _OPERATIONS for word in text_key(question).split())
+    has_operation = any(word[:STEM] in OPERATIONS for word in text_key(question).split())
     return (has_operation or bool(_ASKS_FOR_ROWS.match(question))) and _estimate_chance(answer) >= LIKELY
 
 

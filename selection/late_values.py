@@ -22,7 +22,7 @@ from selection.lookup.texts import quote_runs
 from selection.meaning.outline import Names, Outline
 from selection.wording import Wording, text_key
 
-SAMPLING_LINKERS = ("values", "names", "more_names")
+SAMPLING_LINKERS = ("values", "names", "more_names", "typed")
 """The choices of prompt.linking whose index is a sample."""
 NAMED_TABLES = 3
 MOST_FOUND = 100
@@ -47,6 +47,8 @@ def replace_invented_text(task: SqlTask, answer: VotedAnswer, probe: Probe) -> V
     [execution] = probe.run([sql])
     if execution.status != "ok":
         return answer
+    old, new = (dialect.quote_text(text) for text in (invented[0].text, stored))
+    untranslated = answer.untranslated and answer.untranslated.replace(old, new)
     change = f"{invented[0].text!r} is not stored, and became {stored!r}, which the question names"
     return replace(
         answer,
@@ -54,6 +56,8 @@ def replace_invented_text(task: SqlTask, answer: VotedAnswer, probe: Probe) -> V
         execution=execution,
         changes=(*answer.changes, change),
         written_sql=answer.written_sql or answer.sql,
+        is_guess=True,
+        untranslated=untranslated,
         signs={**answer.signs, "repaired": 1.0} if answer.signs else {},
     )
 

@@ -35,6 +35,7 @@ from selection.inquiry import Inquiry
 from selection.late_values import SAMPLING_LINKERS, describe_partial_search, replace_invented_text
 from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
 from selection.replies import Sampled, Sampler, find_candidates
+from selection.today import describe_periods
 from selection.weighing import PROPOSALS, REWORDED, count_replies
 
 Run = Callable[[Sequence[str]], list[Execution]]
@@ -148,7 +149,7 @@ class Answerer:
             agreeing=0,
             ran=0,
             candidates=0,
-            notes=inquiry.remarks,
+            notes=inquiry.remarks + describe_periods(verified.sql, inquiry.probe),
             dialect=task.dialect,
             trust=replace(rate_verified(verified), reasons=inquiry.explain_nothing(verified.sql, execution)),
         )
@@ -194,12 +195,13 @@ class Answerer:
             answer.trust = Trust(confidence=0.0 if confidence else None, basis=answer.sentence)
             return _add_notes(answer, notes)
 
-        doubts = inquiry.find_doubts(answer.sql)
+        doubts = inquiry.find_doubts(answer.plain_sql)
         notes += tuple(visible(f"{typed!r} is read as {stored!r}") for typed, stored in doubts.respelt)
+        notes += describe_periods(answer.sql, inquiry.probe)
         objection = self._recall_verdict(inquiry.task, answer.sql)
         hasty = not sampled.distinct and answer.candidates < self._count_for(inquiry, gathered.proposals)
         trust = rate_answer(answer, doubts, confidence, objection=objection, hasty=hasty)
-        trust = replace(trust, reasons=trust.reasons + inquiry.explain_nothing(answer.sql, answer.execution))
+        trust = replace(trust, reasons=trust.reasons + inquiry.explain_nothing(answer.plain_sql, answer.execution))
         if self.carried.confidence and self.lookup and not inquiry.is_measured:
             trust = replace(trust, basis="no confidence is measured for a follow-up, or for another database")
         return _add_notes(replace(answer, trust=trust, doubts=doubts), notes)

@@ -31,7 +31,8 @@ SIGNALS: Weights = {
 """The signals, with the weights of a stored model that carries none. A fit starts from `start_weights`.
 
 model, lookup: the log of the probability of all their queries with this result. empty: no row, or only NULL. zero: only
-zeros. missed_values, missed_names: how many values, and names of the schema, stand in the question and in another
+zeros. repaired: only queries whose repair is a guess give it.
+missed_values, missed_names: how many values, and names of the schema, stand in the question and in another
 option's query, but not in this one. unnamed_values: how many values of the query the question lacks. conflicts: with
 what the question says (meaning/). amended: only queries that were changed for such a conflict give it."""
 UNFITTED = ("conflicts", "amended")
@@ -59,6 +60,8 @@ TELLING = 10
 """Fewer held-out questions cannot show that a model is weak. The look-up must then expect to be right for half."""
 UNAIDED = 0.5
 """From this probability of a leading look-up's first query on, the model is not asked."""
+GUESS_MARGIN = 2.0
+"""A result that only repairs with a guess give must be so many times as likely as one of a query that needed none."""
 MOST_COUNTED = 3
 _Words = tuple[str, ...]
 
@@ -132,7 +135,7 @@ def list_options(
         ran = verified
     chances = dict(zip((one.candidate.index for one in ballots), _chances(ballots), strict=True))
     groups: dict[str | None, list[Ballot]] = {}
-    conflicts = {one.candidate.sql: count_conflicts(one.candidate.sql) for one in ran}
+    conflicts = {one.candidate.sql: count_conflicts(one.plain_sql) for one in ran}
 
     def rank(ballot: Ballot) -> tuple[int, bool, float, str]:
         sql = ballot.candidate.sql
@@ -146,7 +149,7 @@ def list_options(
         if lookup_leads or any(one.entry.known is None or one.entry.probability >= LEAST_LOOKUP for one in group)
     }
     said = split_words(f"{task.question} {task.evidence}")
-    parts = [_read_parts(group[0].candidate.sql, task) for group in groups.values()]
+    parts = [_read_parts(group[0].plain_sql, task) for group in groups.values()]
     named_values = {word for values, _ in parts for value in values if _stands_in(value, said) for word in value}
     named_names = {name for _, names in parts for name in names if _stands_in(name, said)}
     options = []
@@ -162,7 +165,7 @@ def list_options(
             "lookup": math.log(lookup + LEAST_LOOKUP),
             "empty": empty,
             "zero": first.candidate.trivial and not empty,
-            "repaired": all(one.changes for one in group),
+            "repaired": all(one.is_guess for one in group),
             "missed_values": min(MOST_COUNTED, len(named_values.difference(*values))),
             "missed_names": min(MOST_COUNTED, len(named_names - names)),
             "unnamed_values": min(MOST_COUNTED, sum(not _stands_in(value, said) for value in values)),
@@ -176,12 +179,14 @@ def list_options(
 
 def best_place(options: Sequence[Mapping[str, float]], weights: Weights) -> int:
     """The place of the signals with the largest weighted sum; the first of equal ones. A signal without a weight does
-    not count, unless it is in UNFITTED.
+    not count, unless it is in UNFITTED. Whatever a run has fitted, `repaired` costs at least GUESS_MARGIN.
 
     >>> best_place([{"model": -1.0, "empty": 1.0}, {"model": -3.0, "empty": 0.0}], SIGNALS)
     1
     """
     weights = {**{name: SIGNALS[name] for name in UNFITTED}, **weights}
+    margin = -math.log(GUESS_MARGIN) * max(0.0, weights.get("model", 0.0))
+    weights = {**weights, "repaired": min(margin, weights.get("repaired", 0.0))}
     sums = [math.fsum(weights.get(name, 0.0) * value for name, value in one.items()) for one in options]
     return sums.index(max(sums))
 

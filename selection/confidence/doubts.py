@@ -14,7 +14,8 @@ from selection.lookup import Lookup
 from selection.lookup.literals import Columns, Literal, find_literals
 from selection.lookup.texts import HELD
 from selection.meaning.review import Review, find_terms
-from selection.wording import Mention, text_key
+from selection.meaning.spans import is_in_other_unit
+from selection.wording import Mention, Wording, text_key
 
 MOST = 3
 """Of each kind, the doubts that are counted and told."""
@@ -114,7 +115,9 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
     name_words = _collect_words(token.text for token in tokens if token.kind in ("word", "quoted"))
 
     values = lookup.find_values(task)
-    missed = [value.written for value in values if _is_missed(value, literal_words | name_words)]
+    unused = [value for value in values if _is_missed(value, literal_words | name_words)]
+    wording = Wording(task.question, task.evidence)
+    missed = [value.written for value in unused if not is_in_other_unit(value, wording, literals)]
 
     vocabulary = lookup.vocabulary(schema)
     explained = literal_words | _collect_words([*(value.written for value in values), *find_terms(task)])

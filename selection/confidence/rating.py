@@ -47,7 +47,7 @@ def _describe_result(answer: VotedAnswer) -> tuple[str, ...]:
     reasons = []
     if all(cell is None for row in answer.execution.rows for cell in row):
         reasons.append("the query finds nothing")
-    if answer.repaired:
+    if answer.is_guess:
         reasons.append("the model's query had to be repaired")
     return tuple(reasons)
 

@@ -7,6 +7,7 @@ from selection.lookup.literals import Literal
 from selection.meaning.conflict import Comparison, Conflict, object_to_part
 from selection.meaning.cues import Cue
 from selection.meaning.outline import Edits, Outline
+from selection.meaning.spans import is_span_of_query
 from selection.wording import Mention, text_key
 
 NEAR = 3
@@ -35,6 +36,8 @@ def check_comparisons(pair: Comparison) -> Iterator[Conflict]:
             continue
         if pair.word(value.end + 1) == "ago":
             yield from _check_time_ago(pair, cue, value)
+            continue
+        if is_span_of_query(value, pair.wording, query.literals):  # "over the last 30 days" compares nothing with 30
             continue
         literals = [literal for literal, named in pair.named.items() if named == value.places]
         if not literals and (edits := _add_comparison(pair, cue, value)):

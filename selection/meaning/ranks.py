@@ -7,8 +7,9 @@ from selection.lookup.literals import Literal
 from selection.meaning.conflict import Comparison, Conflict, object_to_part
 from selection.meaning.cues import ORDINALS, Cue
 from selection.meaning.outline import Edits, Extreme, Outline, stem_name
+from selection.wording import MONTHS
 
-_PERIODS = frozenset("year month week day quarter hour night weekend".split())
+_PERIODS = frozenset("year month week day quarter half hour night weekend".split())
 _MAY_RANK = re.compile(
     r"\w{2,}est|top|best|worst|recent\w*|current\w*|second|third|next|previous|any|one|ago|since|max\w*|min\w*"
     r"|more|less|fewer|(?:high|low|great|larg|small|bigg|long|short|old|young|cheap|earli|lat)er|popular|common\w*"
@@ -144,7 +145,9 @@ def _is_part_of_name(pair: Comparison, cue: Cue) -> bool:
 
 
 def _is_period(pair: Comparison, cue: Cue) -> bool:
-    """As in "last year" and "the first 3 months"."""
+    """As in "last year", "last March" and "the first 3 months"."""
+    if cue.sense == "late" and pair.word(cue.end) in MONTHS:
+        return True
     return cue.sense in ("late", "early") and not _PERIODS.isdisjoint(pair.words[cue.end : cue.end + 2])
 
 

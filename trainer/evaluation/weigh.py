@@ -125,7 +125,7 @@ def _judge(answerer: Answerer, gathered: Gathered, greedy_reply: Sampled | None,
     return Answered(
         task=task,
         both=_mark_right(choice.options, right),
-        queries=tuple(zip((option.ballot.candidate.sql for option in choice.options), signs, strict=True)),
+        queries=tuple(zip((option.ballot.plain_sql for option in choice.options), signs, strict=True)),
         model=_mark_right(model_options, right),
         lookup=bool(first_proposal & right),
         verified=verified.sql in right if isinstance(verified, VotedAnswer) else None,
