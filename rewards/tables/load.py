@@ -121,6 +121,7 @@ def open_table(path: Path, settings: TableSettings) -> Cells:
         separator=settings.separator,
         sheet=settings.sheet,
         header_line=settings.header,
+        has_settings=True,
     )
     if not cells.header:
         raise FileUnreadable(f"{path} holds no table: it is empty")

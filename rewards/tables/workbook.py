@@ -8,24 +8,31 @@ from datetime import datetime, time, timedelta
 from pathlib import Path
 from xml.etree.ElementTree import ParseError
 
+import yaml
+
 from rewards.tables.header import Row
 from rewards.tables.limits import MAX_SHEET_CELLS, MAX_WORKBOOK_BYTES, FileUnreadable, check_size
+from rewards.tables.settings import advise
 from rewards.tables.shown import read_formats, show_value
 
 _ROW = re.compile(rb"""<(?:\w+:)?row [^>]*?\br=["'](\d+)""")
 _COLUMN = re.compile(rb"""<(?:\w+:)?c [^>]*?\br=["']([A-Z]+)\d+["'][^>]*(?<!/)>""")
 _UNSAVED = re.compile(rb"(?:</f>|<f [^>]*/>)(?:<v ?/>|<v></v>)?</c>")
 """A formula without a value, as programs write it that cannot calculate."""
+_NAMED_SHEETS = 10
 
 
 class Number(str):
     """A cell that the workbook stores as a number, written with a decimal point. It needs no guess."""
 
 
-def read_sheet(path: Path, sheet: str | None = None, *, shown: bool = False) -> tuple[list[Row], list[str]]:
+def read_sheet(
+    path: Path, sheet: str | None = None, *, shown: bool = False, has_settings: bool = False
+) -> tuple[list[Row], list[str]]:
     """The rows of the named sheet, or of the first visible one that has any; and notes for the user.
 
-    With `shown`, numbers and dates are `Shown`, and a sheet of questions comes before others. Raises FileUnreadable.
+    With `shown`, numbers and dates are `Shown`, and a sheet of questions comes before others. With `has_settings`,
+    a note names the setting that chooses another sheet. Raises FileUnreadable.
     """
     from python_calamine import CalamineError, CalamineWorkbook, SheetVisibleEnum
 
@@ -44,13 +51,24 @@ def read_sheet(path: Path, sheet: str | None = None, *, shown: bool = False) -> 
             for name in names:
                 if values := book.get_sheet_by_name(name).to_python(skip_empty_area=False):
                     if sheet is None and len(visible) > 1:
-                        notes.append(f"has {len(visible)} sheets, of which {name!r} was read")
+                        notes.append(_describe_sheets(path, visible, name, has_settings))
                     if shown:
                         return _show_rows(path, name, values), notes
                     return [(line, [*map(_write_cell, row)]) for line, row in enumerate(values, 1)], notes
             return [], notes
     except (OSError, CalamineError, zipfile.BadZipFile, zlib.error, NotImplementedError, RuntimeError) as error:
         raise FileUnreadable(f"{path} is no .xlsx workbook that can be read, or has a password: {error}") from error
+
+
+def _describe_sheets(path: Path, sheets: Sequence[str], read: str, has_settings: bool) -> str:
+    others = [name for name in sheets if name != read]
+    listed = ", ".join(map(repr, others[:_NAMED_SHEETS])) + (", ..." if len(others) > _NAMED_SHEETS else "")
+    note = f"has {len(sheets)} sheets, of which {read!r} was read and not {listed}"
+    if not has_settings:
+        return note
+    # YAML would take a name such as "No" or "Q1: North" for something else.
+    setting = yaml.safe_dump({"sheet": others[0]}, allow_unicode=True).strip()
+    return f"{note}: to read another, {advise(path, setting)}"
 
 
 def _has_questions(rows: Sequence[Sequence[object]]) -> bool:

@@ -249,7 +249,8 @@ def test_a_workbook_says_which_sheet_was_read_and_its_numbers_need_no_setting(tm
     sheets = {"May": [["k", "v"], [1.5, 2.125], ["a", 8]], "June": [["k", "v"], ["b", 9]]}
     table = read(file := write_workbook(tmp_path / "t.xlsx", sheets))
     assert table.rows == [("1.5", 2.125), ("a", 8.0)]
-    assert "2 sheets, of which 'May' was read" in table.said
+    assert "2 sheets, of which 'May' was read and not 'June'" in table.said
+    assert "write `sheet: June` in t.xlsx.yaml" in table.said
     key = content_key(file)
     (tmp_path / "t.xlsx.yaml").write_text("sheet: June")
     assert read(file).rows == [("b", 9)]
