@@ -1,7 +1,9 @@
-"""Lays a query out for a person. Only the white space between its tokens changes, and comments go."""
+"""Lays a query and its result out for a person. Of a query, only the white space changes, and comments go."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
+from conf.terminal import table
+from rewards.carriers import Value
 from rewards.sql.dialect import dialect_named
 from rewards.sql.query import Token
 
@@ -33,6 +35,15 @@ def tell_meaning(sql: str, dialect: str) -> str:
     from operate.ask.meaning import describe_query  # sqlglot is slow to import
 
     return describe_query(sql, dialect)
+
+
+def format_result(
+    sql: str, dialect: str, columns: Sequence[str], rows: Sequence[Sequence[Value]], *, width: int
+) -> list[str]:
+    """The lines of a query's result in a terminal, with plain headings and numbers."""
+    from operate.ask.readable import make_readable  # sqlglot is slow to import
+
+    return table(*make_readable(sql, dialect, columns, rows), width=width)
 
 
 def format_query(sql: str, dialect: str) -> str:

@@ -8,6 +8,9 @@ from typing import Any
 from sqlglot import exp
 
 from curation.grow.english import make_plural
+from operate.ask.meaning_dates import names_date, read_period, say_date
+from operate.ask.meaning_figures import find_cleaned, say_figure, split_percentage
+from operate.ask.meaning_joins import find_role, is_joined_in_where, is_plain_key, say_shared
 from operate.ask.meaning_names import (
     find_definition,
     find_ordinal,
@@ -20,13 +23,12 @@ from operate.ask.meaning_names import (
 from rewards.sql.dialect import dialect_named
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import conjuncts_of
-from rewards.sql.schema import fold
 from rewards.words import spoken
 
 MAX_CHARS = 400
 """A longer sentence says less of its subqueries, the innermost first."""
 _AGGREGATES = {"sum": "total", "total": "total", "avg": "average", "min": "lowest", "max": "highest"}
-_PERIODS = {"%Y": "year", "%m": "month", "%d": "day", "%Y-%m": "month", "%Y-%m-%d": "day", "%H": "hour"}
+_OF_DATES = {"min": "earliest", "max": "latest"}
 _PARTS: dict[type[exp.Expr], str] = {
     exp.Select: "expressions distinct from_ joins where group having qualify order limit offset with_",
     exp.SetOperation: "this expression distinct order limit offset",
@@ -71,8 +73,8 @@ def describe_query(sql: str, dialect: str) -> str:
         tree = dialect_named(dialect).parse(sql)
         if not all(map(_is_told, tree.walk())):
             return ""
-        told = (_Teller(dialect, depth).tell(tree) for depth in (4, 3, 2, 1))
-        return next((one for one in told if len(one) <= MAX_CHARS), None) or _Teller(dialect, 1).tell(tree)
+        told = (Teller(dialect, depth).tell(tree) for depth in (4, 3, 2, 1))
+        return next((one for one in told if len(one) <= MAX_CHARS), None) or Teller(dialect, 1).tell(tree)
     except (ParseFailure, RecursionError):
         return ""
 
@@ -91,11 +93,13 @@ def _list(parts: Sequence[str]) -> str:
     return " and ".join(filter(None, (", ".join(parts[:-1]), *parts[-1:])))
 
 
-class _Teller:
-    """`depth`: the levels of SELECT that are told."""
+class Teller:
+    """Puts the parts of one query into words. `depth`: the levels of SELECT that are told."""
 
-    def __init__(self, dialect: str, depth: int) -> None:
-        self._dialect, self._depth = dialect, depth
+    def __init__(self, dialect: str, depth: int = 1, *, names_tables: bool = True) -> None:
+        self._dialect, self._depth, self._names_tables = dialect, depth, names_tables
+        self.has_quoted = False
+        """Whether a part had no words, and was told as SQL."""
         self._defined: dict[int, str] = {}
         self._by_kind: dict[type[exp.Expr], Callable[[Any], str]] = {
             exp.Select: self._select,
@@ -116,6 +120,8 @@ class _Teller:
         }
 
     def tell(self, node: exp.Expr) -> str:
+        if said := say_date(node, self.tell) or say_figure(node, self.tell):
+            return said
         if type(node) in _BETWEEN:
             verb = _BETWEEN[type(node)]
             verb = verb.replace("is", "is not") if node.args.get("negate") else verb
@@ -130,6 +136,7 @@ class _Teller:
         def is_worded(part: exp.Expr) -> bool:
             return isinstance(part, exp.Column | exp.Subquery)
 
+        self.has_quoted |= not isinstance(node, exp.Literal | exp.Neg)
         copy = node.copy()
         for part, copied in list(zip(node.dfs(prune=is_worded), copy.dfs(prune=is_worded), strict=True)):
             if is_worded(part):
@@ -147,16 +154,21 @@ class _Teller:
             asks = all(isinstance(one.unalias(), exp.Predicate) for one in select.expressions)
             bare = isinstance(select.expressions[0].unalias(), exp.Literal) or outputs[0].startswith(("all ", "("))
             article = "whether the " if asks else "" if bare else article
-            said = f"{article}{_list(outputs)}" + (f"{', for' if asks else ' of'} the {rows}" if rows else "")
+            has_percentage = any(map(split_percentage, select.expressions[-1].find_all(exp.Div, exp.Mul)))
+            link = ", for" if asks else ", among" if has_percentage else " of"
+            said = f"{article}{_list(outputs)}" + (f"{link} the {rows}" if rows else "")
         if select.parent_select is not None and _depth_of(select) > self._depth:
             return f"{said} ..."
         if where := select.args.get("where"):
             first = where.this
             while isinstance(first, exp.Binary | exp.In | exp.Between | exp.Not):
                 first = first.this
-            said += f" {'whose' if isinstance(first, exp.Column) else 'where'} {self.tell(where.this)}"
+            first = find_cleaned(first) or first
+            link = "whose" if isinstance(first, exp.Column) else "where the" if read_period(first) else "where"
+            said += f" {link} {self.tell(where.this)}"
         if group := select.args.get("group"):
-            said += f", for each {_list([self._key(one, select) for one in group.expressions]) or 'group'}"
+            groups = [self.tell(_resolve_key(one, select)) for one in group.expressions]
+            said += f", for each {_list(groups) or 'group'}"
         for clause in filter(None, map(select.args.get, ("having", "qualify"))):
             said += f", if the {self.tell(clause.this)}"
         named = [f"{spoken(one.alias)} is ({self.tell(one.this)})" for one in select.ctes]
@@ -170,7 +182,7 @@ class _Teller:
         for join in select.args.get("joins") or ():
             conditions = conjuncts_of(join.args.get("on"))
             told = self._source(join.this, self._tell_join(join, conditions))
-            if conditions or join.args.get("using") or join.method or _is_joined_in_where(join.this, select):
+            if conditions or join.args.get("using") or join.method or is_joined_in_where(join.this, select):
                 joined.append(told)
             else:
                 combined.append(told)
@@ -194,11 +206,11 @@ class _Teller:
         roles, others = list[str](), list[str]()
         for condition in conditions:
             sides = split_equality(condition)
-            if sides is not None and _is_plain_key(*sides):
+            if sides is not None and is_plain_key(*sides):
                 continue
-            if sides is not None and (shared := _say_shared(*sides, join.this, len(nouns))):
+            if sides is not None and (shared := say_shared(*sides, join.this, len(nouns))):
                 same.append(shared)
-            elif sides is not None and (role := _find_role(*sides, join.this)):
+            elif sides is not None and (role := find_role(*sides, join.this)):
                 roles.append(self._column(role) if find_ordinal(find_source(role) or role) else spoken(role.name))
             else:
                 told = self.tell(condition)
@@ -217,19 +229,18 @@ class _Teller:
     def _order(self, query: exp.Expr) -> str:
         order, limit, offset = (query.args.get(name) for name in ("order", "limit", "offset"))
         count = limit and limit.expression
-        keys = [(self._key(one.this, query), one.args.get("desc")) for one in (order.expressions if order else ())]
-        ends = _list([f"the {'highest' if falling else 'lowest'} {key}" for key, falling in keys])
+        keys = [self._say_first(one, query) for one in (order.expressions if order else ())]
+        ends = _list(keys)
         skipped = f", after skipping {self.tell(offset.expression)}" if offset else ""
         if not count:
             return (f", with {ends} first" if keys else "") + skipped
         many = "one" if self.tell(count) == "1" else self.tell(count)
         return f", only the {many} with {ends}{skipped}" if keys else f", only the first {many}{skipped}"
 
-    def _key(self, key: exp.Expr, query: exp.Expr) -> str:
-        """A number in GROUP BY or ORDER BY is the place of an output."""
-        if key.is_int and isinstance(query, exp.Select) and 0 < int(key.name) <= len(query.expressions):
-            return self.tell(query.expressions[int(key.name) - 1])
-        return self.tell(key)
+    def _say_first(self, ordered: exp.Ordered, query: exp.Expr) -> str:
+        key = _resolve_key(ordered.this, query)
+        ends = _OF_DATES if names_date(key) or read_period(key) else _AGGREGATES
+        return f"the {ends['max' if ordered.args.get('desc') else 'min']} {self.tell(key)}"
 
     def _column(self, column: exp.Column) -> str:
         """With its table if that is not the only one of its SELECT, and the name does not say so already."""
@@ -239,7 +250,7 @@ class _Teller:
             name = f"({name})" if isinstance(definition, exp.Binary) and isinstance(column.parent, exp.Binary) else name
         else:
             name = "all columns" if column.is_star else spoken(column.name)
-        if select is None or source is None:
+        if select is None or source is None or not self._names_tables:
             return name
         is_outer = source.parent_select is not select
         if not is_outer and not select.args.get("joins"):
@@ -276,61 +287,29 @@ class _Teller:
         anonymous = isinstance(call, exp.Anonymous)
         name, given = (call.name, call.expressions) if anonymous else (call.key, list(call.iter_expressions()))
         name = name.lower()
+        if name == "count" and given and isinstance(given[0], exp.Distinct):
+            first, *more = given[0].expressions
+            counted = _list([self.tell(one) for one in (first, *more)])
+            is_name = isinstance(first, exp.Column) and not more
+            return f"number of different {make_plural(counted) if is_name else f'values of {counted}'}"
         if name == "count":
             counted = self.tell(given[0]) if given and not isinstance(given[0], exp.Star | exp.Literal) else ""
             return f"number of {counted} values" if counted else "number of rows"
+        if name in _OF_DATES and len(given) == 1 and names_date(given[0]):
+            return f"{_OF_DATES[name]} {self.tell(given[0])}"
         if name in _AGGREGATES and len(given) == 1:
             return f"{_AGGREGATES[name]} {self.tell(given[0])}"
-        if name == "strftime" and len(given) == 2 and given[0].name in _PERIODS:
-            return f"{_PERIODS[given[0].name]} of {self.tell(given[1])}"
+        if name in ("round", "trunc", "truncate") and given:
+            return f"rounded {self.tell(given[0])}"
+        self.has_quoted = True
         return f"{name}({', '.join(map(self.tell, given))})" if anonymous else self._quote(call)
 
 
-def _is_plain_key(left: exp.Column, right: exp.Column) -> bool:
-    """As `dog.owner_id = owner.id`: a column that is named after the other one's table refers to that table's id."""
-    for own, other in ((left, right), (right, left)):
-        child, parent = find_source(own), find_source(other)
-        if parent is None or (child is not None and say_noun(child) == say_noun(parent)):
-            continue
-        if child is not None and find_ordinal(child):  # it matters which of them refers
-            continue
-        noun = say_noun(parent)
-        if is_id_of(own.name, noun) and (fold(other.name) == "id" or is_id_of(other.name, noun)):
-            return True
-    return False
-
-
-def _say_shared(left: exp.Column, right: exp.Column, joined: exp.Expr, tables: int) -> str:
-    """The name of two columns that have the same. With three tables, also the one that `joined` is compared with."""
-    if fold(left.name) != fold(right.name):
-        return ""
-    if tables == 2:
-        return spoken(left.name)
-    others = [source for source in map(find_source, (left, right)) if source is not joined]
-    if len(others) != 1 or others[0] is None:
-        return ""
-    owner = " ".join(filter(None, (find_ordinal(others[0]), say_noun(others[0]))))
-    return f"{spoken(left.name)} as the {owner}"
-
-
-def _find_role(left: exp.Column, right: exp.Column, joined: exp.Expr) -> exp.Column | None:
-    """The column that refers to the other side's id, as `sale.buyer_id` does to `owner.id`. With three tables, that is
-    only clear for the id of the table that is `joined`.
-    """
-    for own, other in ((left, right), (right, left)):
-        parent = find_source(other)
-        if parent is None or parent.parent_select is None:
-            continue
-        is_clear = parent is joined or len(list_sources(parent.parent_select)) == 2
-        if is_clear and (fold(other.name) == "id" or is_id_of(other.name, say_noun(parent))):
-            return own
-    return None
-
-
-def _is_joined_in_where(source: exp.Expr, select: exp.Select) -> bool:
-    where = select.args.get("where")
-    equalities = filter(None, map(split_equality, conjuncts_of(where and where.this)))
-    return any(find_source(column) is source for sides in equalities for column in sides)
+def _resolve_key(key: exp.Expr, query: exp.Expr) -> exp.Expr:
+    """A number in GROUP BY or ORDER BY is the place of an output."""
+    if key.is_int and isinstance(query, exp.Select) and 0 < int(key.name) <= len(query.expressions):
+        return query.expressions[int(key.name) - 1].unalias()
+    return key
 
 
 def _depth_of(select: exp.Expr | None) -> int:
