@@ -6,10 +6,14 @@ review at /review, and /metrics. It takes a new model of `quorum improve` while 
 For any other model it is vLLM's OpenAI server, to which everything after -- is passed. --db adds POST /ask and the
 chat. On a CPU without options of vLLM, vLLM then starts only when a request needs it.
 
+With --db and without RUN, the model that comes with Quorum answers. The chat then offers questions that work on your
+database, and keeps the answers that you call right in chat.jsonl, from which `quorum new` can start a project.
+
 On the loopback address, only requests that name this machine are answered. Any other address needs a key, in
 QUORUM_VISITOR_KEY or VLLM_API_KEY, or as -- --api-key KEY. Every request for data then needs it.
 
 Examples:
+  quorum serve --db shop.sqlite
   quorum serve shop
   quorum serve shop --title "Ask the shop" --example "How many lamps are there?"
   quorum serve runs/quickstart --db shop=shop.sqlite
@@ -31,6 +35,7 @@ from conf.arguments import parser
 from conf.events import Lines, listening
 from conf.installation import check_engines, hiding_environment
 from conf.processes import module_command, new_short_folder, room_in
+from conf.shipped import is_shipped
 from conf.terminal import say, tell_errors
 from conf.web.access import Access
 from conf.web.address import authority, check_port, reserve_port
@@ -164,13 +169,14 @@ def _needs_vllm_to_answer(model: AskedModel, more: Sequence[str]) -> bool:
 def _serve_own(asked: Asked, guard: Access, arguments: Namespace, more: Sequence[str]) -> int:
     """Our server listens. Unless it serves a project or an endpoint, vLLM's is behind it. Raises QuorumError."""
     from operate.chat.offers import Welcome
+    from operate.feedback.kept import open_kept
     from operate.service.app import serve
     from operate.service.keys import find_operator_key
     from operate.service.listener import take_listener
     from operate.service.openai import VllmServer
     from operate.service.service import Service
 
-    model, key, vllm = asked.model, None, None
+    model, key, vllm, kept = asked.model, None, None, None
     listener, of_vllm = take_listener(more)
     if not model.project and not model.endpoint:
         launch = partial(_launch_behind, model, guard.port, of_vllm)
@@ -182,6 +188,11 @@ def _serve_own(asked: Asked, guard: Access, arguments: Namespace, more: Sequence
     if model.project and arguments.feedback:
         key, place = find_operator_key(model.project, guard.tokens, os.environ)
         say(f"your review of its feedback: {address}review, with the key in {place}")
+    elif is_shipped(model.name) and arguments.feedback:
+        # Without a key only this machine's user can ask, who is then the operator.
+        kept = open_kept(next(iter(asked.databases.values())), is_shared=bool(guard.tokens))
+        for line in kept.describe_training(asked.databases.values()):
+            say(line)
     engine = vllm if vllm and vllm.samples else None
     service = Service(
         *(model, asked.databases, guard),
@@ -190,6 +201,7 @@ def _serve_own(asked: Asked, guard: Access, arguments: Namespace, more: Sequence
         keep_days=arguments.keep_days,
         engine=engine,
         welcome=Welcome(title=arguments.title, examples=tuple(arguments.example)),
+        kept=kept,
     )
     return serve(service, vllm, listener)
 

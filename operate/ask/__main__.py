@@ -23,6 +23,7 @@ import os
 import sys
 from collections import Counter
 from contextlib import closing, nullcontext
+from functools import partial
 from pathlib import Path
 
 from rich.console import Console
@@ -32,17 +33,19 @@ from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.events import Lines, listening, showing_file_notes
 from conf.shipped import is_shipped
-from conf.terminal import say, table, tell_errors, terminable, visible
+from conf.terminal import say, tell_errors, terminable, visible
 from operate.ask.agent import show_episode
 from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.databases import as_df, check_database
-from operate.ask.formatting import format_query, tell_meaning
+from operate.ask.formatting import format_query, format_result, tell_meaning
 from operate.ask.log import check_log, offer, open_log
 from operate.ask.many import FORMATS, answer_json, format_lines, format_table, read_question_file
 from operate.ask.model import AskedModel, choose_source, open_named
 from operate.ask.project import find_database
+from operate.ask.trial import Trial, list_offer
 from records.files import Json, write_atomically
 from selection.answer import AMENDED, FROM_LOOKUP, NoAnswer, VotedAnswer
+from selection.confidence.trust import Trust
 
 SHOWN_ROWS = 20
 
@@ -60,7 +63,8 @@ def show(answer: VotedAnswer, console: Console) -> None:
     if meaning := tell_meaning(answer.sql, answer.dialect):
         told.append(f"It returns {meaning}:")
     lines = [*map(visible, told), visible(format_query(answer.sql, answer.dialect), lines=True), ""]
-    lines += table(execution.columns, execution.rows[:SHOWN_ROWS], width=console.width)
+    first_rows = execution.rows[:SHOWN_ROWS]
+    lines += format_result(answer.sql, answer.dialect, execution.columns, first_rows, width=console.width)
     if not execution.rows:
         lines.append("no rows")
     if len(execution.rows) > SHOWN_ROWS:
@@ -87,6 +91,16 @@ def _question(arguments: argparse.Namespace) -> Question:
     return Question(text=arguments.question, database=arguments.db, evidence=arguments.evidence)
 
 
+def _offer_questions(trust: Trust, model: AskedModel, arguments: argparse.Namespace) -> list[str]:
+    """A shipped model has no verified questions. So for "What can I ask?", some are tried."""
+    if not is_shipped(model.name) or trust.declined is None or trust.declined.kind != "greeting":
+        return trust.offer
+    with closing(_open_asker(model, arguments)) as asker, closing(Trial(model)) as trial:
+        trial.start([arguments.db], partial(asker.ask_alone, n=arguments.n, repair=arguments.repair))
+        trial.wait(arguments.db)
+        return list_offer([known.question for known in trial.list_working(arguments.db)])
+
+
 def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
     log = open_log(arguments, model)
     try:
@@ -95,11 +109,12 @@ def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
         if arguments.format is not None or error.sentence == str(error):
             raise
         declined = [error.trust.declined.sentence] if error.trust.declined else []
-        for line in (*declined, *error.trust.reasons, *error.trust.offer):
+        for line in (*declined, *error.trust.reasons, *_offer_questions(error.trust, model, arguments)):
             say(visible(line))
         raise QuorumError(f"{error.sentence}; --format json tells more") from error
     if arguments.format is None and answer.trust.declined and not arguments.log:
-        lines = (answer.trust.declined.sentence, *answer.trust.offer, "--format json has the guess.")
+        offered = _offer_questions(answer.trust, model, arguments)
+        lines = (answer.trust.declined.sentence, *offered, "--format json has the guess.")
         sys.stdout.writelines(f"{visible(line)}\n" for line in lines)
         return 0
     for note in answer.notes:

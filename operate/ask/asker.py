@@ -161,6 +161,12 @@ class Asker:
                 for task, answer in zip(own, replace(answerer, lookup=lookup).answer_each(own, n), strict=True):
                     yield self._pass_on(task, answer)
 
+    def ask_alone(
+        self, question: Question, *, n: int | None = None, repair: bool | None = None
+    ) -> VotedAnswer | NoAnswer:
+        """Without the fallback, which may cost money. Raises QuorumError if the model or the database fails."""
+        return next(self._with_repair(repair).answer_each([task_of(self._model, question)], n))
+
     def warm_up(self, database: Path) -> None:
         """Loads all that answers about a database need, by a trial question. Raises QuorumError."""
         task = task_of(self._model, Question(text="How many are there?", database=database))

@@ -4,7 +4,11 @@ Shows the query of each answer, its rows, and a chart for two or three columns. 
 one, or answer the model's clarifying question. An answer that you call right, or for which you give the right query or
 answer, extends the training file, unless its question is in the validation or test set.
 
+Without RUN, the model that comes with Quorum answers. "What can I ask?" then shows questions that work on your
+database, and `quorum new` can start a project from the answers that you call right.
+
 Examples:
+  quorum chat --db shop.sqlite --web
   quorum chat shop
   quorum chat runs/shop --db shop.sqlite --web
   quorum chat exported --db shop.sqlite --train train.jsonl --heldout heldout.jsonl
@@ -24,6 +28,8 @@ def _start(session: Session, arguments: Namespace) -> None:
     if not session.replier.model.endpoint and not arguments.server:
         say(f"starting the engine of {session.replier.model.name}")
     session.replier.start()
+    if session.is_untrained:
+        session.replier.start_trial(list(session.databases.values()))
 
 
 @tell_errors

@@ -76,6 +76,7 @@ async function openLink() {
 async function startAnew() {
   if (!(await request(`${composer.dataset.base}new`, {}, composer))) return;
   exchanges.replaceChildren();
+  showOffered();
   question.focus();
 }
 
@@ -115,8 +116,27 @@ exchanges.addEventListener("submit", (event) => {
   judge(event.target.closest(".exchange"), comment ? { verdict: "wrong", comment } : readForm(event.target));
 });
 
+// The server tries its questions after it has started, so they may come later than the page.
+async function showOffered() {
+  const db = database.value || null;
+  // No error is shown: nobody has asked for this, and the page works without it.
+  const options = { method: "POST", headers: { "Content-Type": "application/json", ...credentials }, body: JSON.stringify({ db }) };
+  const answer = await fetch(`${composer.dataset.base}offered`, options).catch(() => null);
+  const { questions = [], pending = false } = answer?.ok ? await answer.json() : {};
+  if (db !== (database.value || null)) return;
+  const place = document.getElementById("offered");
+  // Buttons that stay are not replaced, since somebody may be about to press one.
+  if (![...place.children].every((button, at) => button.textContent === questions[at])) place.replaceChildren();
+  for (const text of questions.slice(place.children.length)) place.appendChild(element("button", "", text)).dataset.do = "ask";
+  document.getElementById("trying").hidden = !pending;
+  if (pending) setTimeout(showOffered, 1000);
+}
+
+database.addEventListener("change", showOffered);
+
 function showLast() {
   exchanges.lastElementChild?.scrollIntoView({ block: "start", behavior: "instant" });
+  if (!document.getElementById("trying").hidden) showOffered();
   openLink();
 }
 

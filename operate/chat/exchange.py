@@ -37,6 +37,15 @@ class Result(ShownQuery):
         rows = execution.rows
         return cls(sql=sql, columns=execution.columns, rows=rows[:KEPT_ROWS], count=len(rows), dialect=dialect)
 
+    def make_readable(self) -> "Result":
+        """With plain headings and numbers, for a person. A result without a query is as somebody has typed it."""
+        from operate.ask.readable import make_readable  # sqlglot is slow to import
+
+        if not self.sql:
+            return self
+        columns, rows = make_readable(self.sql, self.dialect, self.columns, self.rows)
+        return replace(self, columns=columns, rows=rows)
+
     def fit_page(self) -> "Result":
         """With long values cut, and with as many rows as a page then takes."""
         width = max(1, min(CELL_CHARS, PAGE_CHARS // max(1, len(self.columns))))
@@ -161,6 +170,11 @@ class Exchange:
         """The query that the user saw last, and that a verdict is about."""
         is_replaced = self.reply.trust.accepted and self.reply.trust.declined
         return self.correction or (None if is_replaced else self.reply.result)
+
+    @property
+    def teaches(self) -> bool:
+        """Whether the user has said which query or answer is right."""
+        return self.verdict == "right" or self.answer is not None
 
     @property
     def link(self) -> str:

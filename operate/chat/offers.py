@@ -5,9 +5,11 @@ from dataclasses import dataclass
 from heapq import nlargest
 
 from operate.ask.new_lines import read_content_words
+from operate.ask.trial import OFFERED
 from selection.wording import text_key
 
-OFFERED = 5
+KNOWN_FIRST = 2
+"""Verified questions that are offered before those of a trial."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -32,6 +34,12 @@ def choose_offered(questions: Sequence[str]) -> list[str]:
         chosen.append(max(words, key=lambda question: len(words[question] - seen) / (len(words[question]) + 2)))
         seen |= words.pop(chosen[-1])
     return chosen
+
+
+def join_offered(known: Sequence[str], tried: Sequence[str]) -> list[str]:
+    """Some of the verified questions, and those that have worked in a trial."""
+    chosen = choose_offered(known)
+    return list(dict.fromkeys((*chosen[:KNOWN_FIRST], *tried, *chosen)))[:OFFERED]
 
 
 def choose_near(asked: str, questions: Sequence[str], count: int) -> list[str]:

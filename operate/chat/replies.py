@@ -1,9 +1,10 @@
 """Gets the reply to a question of a chat: by a vote of candidates, or by an episode of an agent."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
+from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.schema.data import DialogsData, JsonlData
@@ -13,6 +14,7 @@ from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.fallback import Fallback
 from operate.ask.model import AskedModel
 from operate.ask.samplers import ChatSampler, Completer, LateSampler
+from operate.ask.trial import Trial
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import MOST_EARLIER, Exchange, Reply, Result, Step
 from rewards.acts import act_of
@@ -49,6 +51,7 @@ class Replier:
         self.model, self._n, self._repair, self._server = model, n, repair, server
         self.verified = VerifiedQuestions(model.read_lookup(), data, model.read_other_data())
         self._opened, self._fallback = ExitStack(), fallback
+        self.trial = Trial(model)
 
     def start(self) -> None:
         """Starts the engine now, which otherwise starts with the first question that needs it. Raises QuorumError."""
@@ -57,7 +60,12 @@ class Replier:
         else:
             self._sampler.start()
 
+    def start_trial(self, databases: Sequence[Path]) -> None:
+        """Begins to look for questions that work. Raises QuorumError."""
+        self.trial.start(databases, partial(self.asker.ask_alone, n=self._n, repair=self._repair))
+
     def close(self) -> None:
+        self.trial.close()
         self._opened.close()
 
     def reply(self, question: Question, follows: Exchange | None) -> Reply:
@@ -65,7 +73,8 @@ class Replier:
         if self.model.is_agent:
             return self._play(self._agent_task(question, follows))
         try:
-            answer = self.asker.ask(replace(question, earlier=_history(follows)), n=self._n, repair=self._repair)
+            with self.trial.giving_way():
+                answer = self.asker.ask(replace(question, earlier=_history(follows)), n=self._n, repair=self._repair)
         except ReplyWithoutQuery as error:
             return _act(error.reply)
         except NoAnswer as error:

@@ -4,7 +4,6 @@ import os
 from argparse import Namespace
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from datetime import UTC, datetime
 from functools import partial
 from itertools import count
 from pathlib import Path
@@ -12,31 +11,30 @@ from typing import Protocol
 
 from conf.errors import QuorumError
 from conf.events import Lines, listening
-from conf.schema.data import JsonlData
 from conf.shipped import is_shipped
 from conf.terminal import say
 from operate.ask.asker import Question, task_of
 from operate.ask.databases import name_databases
-from operate.ask.journal import Said
 from operate.ask.model import AskedModel, choose_source, open_named
-from operate.ask.training_file import Judgement, TrainingFile
+from operate.ask.training_file import TrainingFile
+from operate.ask.trial import OFFERED, Trial
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply, Result, Verdict
+from operate.chat.filing import file_judgement, make_judgement
 from operate.chat.following import exchange_value, is_follow_up
 from operate.chat.names import StoredNames
-from operate.chat.offers import Welcome, choose_near, choose_offered
+from operate.chat.offers import Welcome, choose_near, join_offered
 from operate.chat.replies import Replier
 from operate.feedback.carriers import Feedback, Sender
-from operate.feedback.desk import NO_ROWS, Desk, gives_answer
+from operate.feedback.desk import Desk, gives_answer
+from operate.feedback.kept import DEFAULT_FILE, KeptAnswers, name_data, open_kept
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.dialect import dialect_named
-from rewards.sql.files import engine_of, on_server
+from rewards.sql.files import engine_of
 from rewards.sql.schema import Table
-from selection.confidence.trust import SIMILAR, Trust
+from selection.confidence.trust import SIMILAR
 from selection.lookup.lookup import fold_question
 
-DEFAULT_FILE = Path("chat.jsonl")
-"""The training file of a model that has none of its own."""
 SENDERS: dict[str, Sender] = {"chat": "operator", "mcp": "assistant", "serve": "visitor"}
 """Who speaks through each command."""
 
@@ -52,7 +50,10 @@ class Answerer(Protocol):
     def model(self) -> AskedModel: ...
     @property
     def verified(self) -> VerifiedQuestions: ...
+    @property
+    def trial(self) -> Trial: ...
     def start(self) -> None: ...
+    def start_trial(self, databases: Sequence[Path]) -> None: ...
     def close(self) -> None: ...
     def reply(self, question: Question, follows: Exchange | None) -> Reply: ...
     def execute(self, task: SqlTask, sql: str) -> Execution: ...
@@ -106,21 +107,37 @@ class Session:
         return {name: dialect_named(engine_of(at)).schema(str(at)).tables for name, at in self.databases.items()}
 
     def list_offered(self, db: str | None = None) -> list[str]:
-        """The operator's first questions, or else some known ones."""
-        return list(self._welcome.examples) or choose_offered(self._list_known(db or next(iter(self.databases))))
+        """The operator's first questions, or else some known ones, and those that have worked in the trial."""
+        db = db or next(iter(self.databases))
+        return list(self._welcome.examples) or join_offered(self._list_known(db), self._list_tried(db))
+
+    def is_trying(self, db: str | None = None) -> bool:
+        """Whether more questions may soon be offered."""
+        return self.replier.trial.is_pending(self.databases[db or next(iter(self.databases))])
+
+    def _list_tried(self, db: str) -> list[str]:
+        """Without those whose answer the user has since called wrong."""
+        database, verified, found = self.databases[db], self.replier.verified, []
+        for tried in self.replier.trial.list_working(database):
+            task = task_of(self.replier.model, Question(text=tried.question, database=database))
+            if not verified.is_withdrawn(task, tried.sql) and not verified.is_unanswerable(task):
+                found.append(tried.question)
+        return found
 
     def _list_known(self, db: str) -> list[str]:
         """The verified questions. If the user gave only answers, those for which a query was found."""
         verified = self.replier.verified
         return verified.list_questions(str(self.databases[db])) or [line.question for line in verified.list_kept()]
 
-    def _list_near(self, question: str, db: str, trust: Trust) -> list[str]:
+    def _list_near(self, question: str, db: str, reply: Reply) -> list[str]:
         """Questions to offer beside a guess. One that is declined gets the first ones if none is near."""
+        trust = reply.trust
         near = [] if trust.accepted else [line.question for line in trust.similar]
         if trust.accepted or not trust.declined:
-            return near
-        if trust.declined.kind == "greeting":
-            return self.list_offered(db)[:SIMILAR]
+            return near or (self._list_tried(db)[:SIMILAR] if reply.outcome == "no_answer" else [])
+        if trust.declined.kind == "greeting":  # such as "What can I ask?"
+            self.replier.trial.wait(self.databases[db])
+            return self.list_offered(db)[: OFFERED if self.is_untrained else SIMILAR]
         others = [known for known in self._list_known(db) if fold_question(known) != fold_question(question)]
         return near or choose_near(question, others, SIMILAR) or self.list_offered(db)[:SIMILAR]
 
@@ -128,6 +145,12 @@ class Session:
     def training(self) -> TrainingFile | None:
         """Where verdicts end; None if none are taken."""
         return self._filing.training if isinstance(self._filing, Desk) else self._filing
+
+    def write_command(self, db: str | None = None) -> str:
+        """The command that makes a project of the kept answers; '' if there is none for this user to run."""
+        if not isinstance(self._filing, KeptAnswers) or self._filing.is_shared:
+            return ""
+        return self._filing.write_command(self.databases[db or next(iter(self.databases))])
 
     def describe_feedback(self) -> str:
         """Where verdicts go, as a sentence."""
@@ -159,7 +182,7 @@ class Session:
         question = Question(text=text, database=self.databases[db])
         reply = self.replier.reply(question, before)
         made = Exchange(id=next(self._ids), db=db, question=text.strip(), reply=reply, follows=before)
-        made.remembered, made.near = reply.remembered, self._list_near(text, db, reply.trust)
+        made.remembered, made.near = reply.remembered, self._list_near(text, db, reply)
         if isinstance(self._filing, Desk):
             sql = made.shown.sql if made.shown else None  # feedback is on what was shown
             version = reply.version or self.replier.model.version
@@ -257,37 +280,13 @@ class Session:
     def _file(
         self, to: TrainingFile, task: SqlTask, old: Exchange, said: Feedback, right: Result | None, *, corrected: bool
     ) -> str:
-        shown = old.shown
-        wrong = shown.sql if shown and (right is None or right.sql != shown.sql) else None
-        if wrong and said.answer is not None and gives_answer(wrong, self.replier.execute(task, wrong), said.answer):
-            wrong = None
+        agrees = False
+        if old.shown and said.answer is not None:
+            agrees = gives_answer(old.shown.sql, self.replier.execute(task, old.shown.sql), said.answer)
         what = "corrected" if corrected or said.answer is not None else "right" if right else said.verdict
-        judgement = Judgement(
-            source=f"{self._verb}: {what}",
-            right=right.sql if right else None,
-            wrong=wrong,
-            answer=said.answer,
-            agreeing=shown.sql if shown and said.answer is not None and wrong is None else None,
-            unanswerable=said.verdict == "unanswerable",
-            retracts=shown is None and old.reply.trust.accepted is not None and not said.teaches,
-            withheld=NO_ROWS if right and not right.count else "",
-            reworded=(old.filed_as, shown.sql) if shown and old.filed_as not in ("", task.question) else None,
-        )
-        told = to.file(task, judgement)
-        self.replier.verified.judge(task, right=None if judgement.withheld else judgement.right, wrong=wrong)
-        heard = Said(
-            question=task.question,
-            database=os.path.realpath(task.databases[0]),
-            time=datetime.now(UTC).isoformat(),
-            right=judgement.right or "",
-            wrong=wrong or "",
-            answer=said.answer,
-            agreeing=judgement.agreeing or "",
-            unanswerable=judgement.unanswerable,
-            retracts=judgement.retracts,
-        )
-        self.replier.verified.rulings.hear(heard)
-        return told
+        judgement = make_judgement(task, old, said, right, source=f"{self._verb}: {what}", agrees=agrees)
+        stands_alone = old.follows is None or said.question is not None
+        return file_judgement(to, task, judgement, self.replier.verified, stands_alone=stands_alone)
 
     def _execute(self, task: SqlTask, sql: str) -> tuple[Result, str]:
         """The result of the user's query, and how a follow-up shows it."""
@@ -318,11 +317,14 @@ def open_session(arguments: Namespace, databases: Sequence[str], *, verb: str) -
     if not arguments.feedback or (model.project and arguments.train is None and not arguments.heldout):
         replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server, data=data)
         return Session(replier, named, Desk(model) if arguments.feedback else None, verb=verb)
+    first = next(iter(named.values()))
+    if is_shipped(model.name) and data is None and arguments.train is None and not arguments.heldout and verb == "chat":
+        kept = open_kept(first)
+        replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server, data=kept.data)
+        return Session(replier, named, kept, verb=verb)
     if data is not None and arguments.train is None:
         say("a run cannot be resumed once its training file has grown: if you may want to, give --train FILE")
-    if data is None:
-        first = next(iter(named.values()))
-        data = JsonlData(train=str(DEFAULT_FILE.absolute()), database=None if on_server(first) else str(first))
+    data = data or name_data(DEFAULT_FILE, first)
     training = TrainingFile(data, arguments.heldout, arguments.train and arguments.train.absolute())
     replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server, data=data)
     if arguments.train is not None:

@@ -9,6 +9,7 @@ from rich.cells import cell_len, set_cell_size
 
 from conf.errors import QuorumError
 from conf.terminal import aligned, table, tell, visible
+from operate.ask.trial import list_offer
 from operate.chat.chart import Bars, choose_bars
 from operate.chat.exchange import Exchange, Reply, Result, Verdict
 from operate.chat.session import Session
@@ -40,6 +41,8 @@ class TerminalChat:
         rule = "follows up on the one before" if session.follows_by_default else "stands alone"
         about = f"{session.replier.model.name} answers about {', '.join(session.databases)}. Each question {rule}."
         _show([about, session.describe_feedback(), HELP])
+        if session.is_untrained:
+            _show(['Type "What can I ask?" to see questions that work.'])
         with suppress(EOFError):
             while (line := _read("\n> ")) not in ("/quit", "/exit"):
                 try:
@@ -70,6 +73,8 @@ class TerminalChat:
         follows = last if line.startswith("+") or (goes_on and not self._fresh) else None
         self._last, self._fresh = self._session.ask(text, follows=follows.id if follows else None), False
         _show(reply_lines(self._last.reply, width=shutil.get_terminal_size().columns))
+        if not self._last.reply.trust.similar:  # those are part of the reply
+            _show(list_offer(self._last.near))
 
     def _judge(self, command: str, text: str) -> None:
         if self._last is None:
@@ -86,6 +91,8 @@ class TerminalChat:
         if command == "/sql" and judged.correction:
             _show([*_result_lines(judged.correction, shutil.get_terminal_size().columns), ""])
         _show([judged.filed])
+        if judged.teaches and (line := self._session.write_command(judged.db)):
+            _show([f"To train on two or more kept answers, run: {line}"])
 
 
 def reply_lines(reply: Reply, *, width: int, guess: bool = False) -> Iterator[str]:
@@ -113,7 +120,8 @@ def reply_lines(reply: Reply, *, width: int, guess: bool = False) -> Iterator[st
     yield from (*reply.notes, *map(visible, reply.trust.offer))
 
 
-def _result_lines(result: Result, width: int) -> Iterator[str]:
+def _result_lines(stored: Result, width: int) -> Iterator[str]:
+    result = stored.make_readable()
     yield from [visible(f"It returns {result.meaning}:")] * bool(result.meaning)
     yield from (result.formatted_sql, "", *table(result.columns, result.rows[:SHOWN_ROWS], width=width))
     yield f"({result.describe_size(SHOWN_ROWS)})"

@@ -79,6 +79,19 @@ class Typed(BaseModel):
         return [{"name": name, "text": text} for name, text in found]
 
 
+class Browsed(BaseModel):
+    """What the page sends for the questions on its first screen."""
+
+    db: str | None = Field(default=None, max_length=MOST_CHARS)
+
+    def offer(self, session: Session) -> dict[str, list[str] | bool]:
+        """Raises QuorumError."""
+        if self.db and self.db not in session.databases:
+            raise QuorumError(f"db: choose one of {', '.join(session.databases)}")
+        pending = session.is_trying(self.db)  # read first, so that a last question is not missed
+        return {"questions": [visible(text, lines=True) for text in session.list_offered(self.db)], "pending": pending}
+
+
 class Judged(BaseModel):
     """What the page sends for a verdict."""
 
@@ -173,6 +186,11 @@ def add_exchanges(app: FastAPI, host: Host, *, below: str) -> None:
     async def suggest(typed: Typed, request: Request) -> list[dict[str, str]]:
         session = host.find_session(request)
         return await host.run(lambda: typed.suggest(session), request)
+
+    @app.post(f"{below}/offered", include_in_schema=False)
+    async def offer(browsed: Browsed, request: Request) -> dict[str, list[str] | bool]:
+        session = host.find_session(request)
+        return await host.run(lambda: browsed.offer(session), request)
 
     @app.post(f"{below}/new", include_in_schema=False)
     async def start_anew(request: Request) -> None:

@@ -84,7 +84,7 @@ def need_desk(service: Service) -> Desk:
 
 
 def _answer(service: Service, question: Question, asked: AskRequest) -> tuple[Outcome, Json]:
-    with service.current.lease() as replier:
+    with service.current.lease() as replier, replier.trial.giving_way():
         answer = next(replier.asker.ask_each([question], n=asked.n or service.n, repair=asked.repair))
     sql, version = answer.sql if isinstance(answer, VotedAnswer) else None, replier.model.version
     id = service.desk.note(question, sql, answer.trust, version) if service.desk and not has_client_left() else None

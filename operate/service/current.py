@@ -15,6 +15,7 @@ from pathlib import Path
 
 from conf.errors import QuorumError
 from conf.passwords import without_passwords
+from conf.schema.data import JsonlData
 from conf.terminal import say, visible
 from operate.ask.agent import execute_query
 from operate.ask.asker import Question
@@ -22,6 +23,7 @@ from operate.ask.fallback import Fallback
 from operate.ask.http import hide_failure
 from operate.ask.model import AskedModel, open_version
 from operate.ask.samplers import Completer
+from operate.ask.trial import Trial
 from operate.ask.verified import VerifiedQuestions
 from operate.chat.exchange import Exchange, Reply
 from operate.chat.replies import Replier
@@ -37,10 +39,17 @@ class CurrentModel:
     """The `Answerer` of all visitors. Close it. Thread-safe."""
 
     def __init__(
-        self, model: AskedModel, databases: Sequence[Path], n: int | None, engine: Completer | None = None
+        self,
+        model: AskedModel,
+        databases: Sequence[Path],
+        n: int | None,
+        engine: Completer | None = None,
+        data: JsonlData | None = None,
     ) -> None:
-        """`engine` is a server that has the model, which is then no project's. Raises QuorumError."""
-        self._engine = engine
+        """`engine` is a server that has the model, which is then no project's. `data` names the verified questions of
+        a model that has none of its own. Raises QuorumError.
+        """
+        self._engine, self._data = engine, data
         self._databases, self._n, self._executors = databases, n, ExecutorPool(2)
         # One for all versions, so that its spending limit holds for the process.
         self._fallback = Fallback(model.fallback, self._executors) if model.fallback else None
@@ -60,6 +69,13 @@ class CurrentModel:
     @property
     def verified(self) -> VerifiedQuestions:
         return self._replier.verified
+
+    @property
+    def trial(self) -> Trial:
+        return self._replier.trial
+
+    def start_trial(self, databases: Sequence[Path]) -> None:
+        self._replier.start_trial(databases)
 
     def start(self) -> None:
         """Loads the model. Raises QuorumError."""
@@ -136,9 +152,8 @@ class CurrentModel:
 
     def _open(self, model: AskedModel) -> Replier:
         model = replace(model, replaceable=model.project is not None)
-        return Replier(
-            model, n=self._n, repair=None, server=self._engine, data=model.read_data(), fallback=self._fallback
-        )
+        data = self._data or model.read_data()
+        return Replier(model, n=self._n, repair=None, server=self._engine, data=data, fallback=self._fallback)
 
     def _try(self, replier: Replier) -> None:
         try:

@@ -29,7 +29,7 @@ class _VisitedHost:
 
         def open_session() -> Session:
             return Session(
-                *(service.current, service.databases, service.desk),
+                *(service.current, service.databases, service.desk or service.kept),
                 verb="serve",
                 first_id=choose_first_id(),
                 welcome=service.welcome,

@@ -12,6 +12,7 @@ from typing import TypeVar
 from fastapi import HTTPException, Request
 
 from conf.errors import QuorumError
+from conf.shipped import is_shipped
 from conf.terminal import say, visible
 from conf.web.access import Access
 from operate.ask.admission import BUSY, CLIENT_LEFT, Admission
@@ -21,6 +22,7 @@ from operate.ask.samplers import Completer
 from operate.chat.offers import Welcome
 from operate.feedback.carriers import Outcome
 from operate.feedback.desk import Desk
+from operate.feedback.kept import KeptAnswers
 from operate.feedback.store import StoreUnusable
 from operate.service.current import CurrentModel
 from operate.service.fitness import Fitness, check_fitness
@@ -48,19 +50,22 @@ class Service:
         keep_days: int | None = None,
         engine: Completer | None = None,
         welcome: Welcome | None = None,
+        kept: KeptAnswers | None = None,
     ) -> None:
         """With `operator_key`, the project keeps questions and takes feedback. `engine` is a server that has the
-        model. Raises QuorumError.
+        model. `kept` takes the verdicts of the page where there is no project. Raises QuorumError.
         """
         self.databases, self.n, self.metrics, self._keep_days = databases, n, Metrics(), keep_days
-        self.welcome = welcome
+        self.welcome, self.kept = welcome, kept
+        data = kept.data if kept and not kept.is_shared else None
         self._operator_key, self._ended, self._said = operator_key, threading.Event(), set[str]()
         # The operator may do what a visitor may. The pages hold no data, and must be there to ask for a key.
         keys = (*access.tokens, operator_key) if access.tokens and operator_key else access.tokens
         self.access = replace(access, tokens=keys, open_paths=(*access.open_paths, "/", "/review"))
         with ExitStack() as opened:
             self.desk = opened.enter_context(closing(Desk(model))) if operator_key else None
-            self.current = opened.enter_context(closing(CurrentModel(model, list(databases.values()), n, engine)))
+            current = CurrentModel(model, list(databases.values()), n, engine, data)
+            self.current = opened.enter_context(closing(current))
             # Apart, so that a flood of questions keeps out neither feedback nor the operator.
             self._questions, self._visitors, self._operator = (
                 Admission(opened.enter_context(ThreadPoolExecutor(count)), count)
@@ -69,8 +74,10 @@ class Service:
             self._opened = opened.pop_all()
 
     def start(self) -> None:
-        """Loads the model, and begins to follow the project. Raises QuorumError."""
+        """Loads the model, and begins to follow the project or to look for questions that work. Raises QuorumError."""
         self.current.start()
+        if is_shipped(self.current.model.name) and not (self.welcome and self.welcome.examples):
+            self.current.start_trial(list(self.databases.values()))
         thread = threading.Thread(target=self._look_after, name="project", daemon=True)
         thread.start()
         self._opened.callback(thread.join)

@@ -56,7 +56,7 @@ def test_a_question_about_the_database_is_not_declined_and_its_result_comes_firs
     asked += ("Can you double check how many vets there are?",)
     assert [question for question in asked if served.ask(question)["declined"]] == []
     assert show(served, "vets", "b")[0].startswith(
-        "vets count(*) 1 A guess: please check it It returns the number of vets."
+        "vets number of vets 1 A guess: please check it It returns the number of vets."
     )
     assert re.search(r"3 Very likely right \(\d\d %\)", show(served, "How many dogs?", "b")[0])
 
