@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import Execution, SqlTask
+from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key
 from rewards.sql.query import Query
@@ -74,14 +75,18 @@ def cast_ballots(
     seen: Sequence[Key] = (),
 ) -> list[Ballot]:
     """The ballots in the order of the entries. Only the model's queries are repaired, also along the keys `seen` in
-    gold queries. Raises DatabaseUnreadable if the database or an executor is lost.
+    gold queries, and none that finds rows and is also the look-up's. Raises DatabaseUnreadable if the database or an
+    executor is lost.
     """
     sqls = dict.fromkeys(one.sql for one in entries if one.sql)
     queries = [Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect) for sql in sqls]
     executions = dict(zip(sqls, executors.run(queries), strict=True))
     if lost := next((one for one in executions.values() if one.lost), None):
         raise DatabaseUnreadable(f"a query could not be run: {lost.error}")
-    written = [one.sql for one in entries if one.known is None]
+    # The user's queries say what is right in their project, also where a translation would read them in another way.
+    own = {_list_words(one.sql, task) for one in entries if one.known is not None and executions[one.sql].rows}
+    written = [one.sql for one in entries if one.known is None and one.sql]
+    written = [sql for sql in written if not (own and executions[sql].rows and _list_words(sql, task) in own)]
     repaired: dict[str, Repaired] = {
         query.sql: repair_query(query, executors, execution=executions[query.sql], seen=seen)
         for query in queries
@@ -111,3 +116,14 @@ def cast_ballots(
         )
         for (place, one), candidate in zip(cast, candidates, strict=True)
     ]
+
+
+def _list_words(sql: str, task: SqlTask) -> tuple[str, ...]:
+    """The tokens of a query, without the tables before its columns and without the letter case of its words."""
+    words: list[str] = []
+    for kind, text in dialect_of(task).lex(sql) or ():
+        if text == ".":
+            del words[-1:]
+        elif text != ";":
+            words.append(text.lower() if kind == "word" else text)
+    return tuple(words) or (sql,)

@@ -78,7 +78,8 @@ def _find_bounds(tree: exp.Expr) -> Iterator[tuple[str, exp.Expr]]:
 
 
 def _name_period(value: str) -> str | None:
-    """
+    """None for a value that is no year, month or day.
+
     >>> [_name_period(value) for value in ("2025", "2025-03", "2025-03-09 00:00:00", "4")]
     ['the year 2025', 'March 2025', '2025-03-09', None]
     """

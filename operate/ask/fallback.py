@@ -32,6 +32,7 @@ from rollout.prompt.whole import MessageWriter
 from selection.answer import VotedAnswer
 from selection.confidence.trust import Trust
 from selection.lookup import KnownQuestion
+from selection.today import describe_periods
 
 if TYPE_CHECKING:
     from rewards.hosted.client import OpenAIEndpoint
@@ -67,12 +68,16 @@ class Fallback:
         if not sql or act_of(sql) != "sql":
             return _add_reason(unsure, f"the fallback wrote no query: {text[:200]!r}")
         query = Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect)
-        [ran] = Probe(query=query, executors=self._executors).run([sql])
+        probe = Probe(query=query, executors=self._executors)
+        [ran] = probe.run([sql])
         if ran.status != "ok":
             return _add_reason(unsure, f"the fallback's query failed: {ran.error}")
         basis = f"the small model was unsure, so the fallback {self._config.name} wrote this query"
         trust = Trust(basis=basis, similar=unsure.similar, author="fallback", cost_usd=cost)
-        return VotedAnswer(sql=sql, execution=ran, agreeing=1, ran=1, candidates=1, dialect=task.dialect, trust=trust)
+        notes = describe_periods(sql, probe)
+        return VotedAnswer(
+            sql=sql, execution=ran, agreeing=1, ran=1, candidates=1, notes=notes, dialect=task.dialect, trust=trust
+        )
 
     def close(self) -> None:
         if self._loop.is_closed():

@@ -141,6 +141,11 @@ def test_a_verified_query_keeps_its_result(ask):
     assert ask("Last fee", COUNT, known=KNOWN, weights=SIGNALS).execution.rows == (("$95.00",),)
 
 
+def test_a_model_that_writes_a_query_of_its_project_gets_that_result(ask):
+    answer = ask("Last fee, roughly", "SELECT MAX(orders.fee) FROM orders", known=KNOWN, weights={"model": 1.0})
+    assert (answer.execution.rows, answer.agreeing) == ((("$95.00",),), 1)
+
+
 def test_a_shipped_model_answers_everyday_words_and_declines_other_subjects(ask):
     def is_declined(question):
         return ask(question, "SELECT sum(weight) FROM orders").trust.declined is not None

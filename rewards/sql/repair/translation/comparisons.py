@@ -27,6 +27,9 @@ def compare_whole_periods(node: exp.Expr, editor: Editor) -> None:
     if strftime is None or not (editor.content(node).is_date or _is_date_call(node)):
         return
     span = editor.locate(node)
+    _, test = find_user(node)
+    if isinstance(test, exp.GT) and _is_closed_by_next_year(test) and (sign := editor.locate_operator(test)):
+        editor.replace(sign, ">=", f"read the days between {others[0].name} and the next year as those of that year")
     if span is None or _compares_rightly(node, others[0], editor):
         return
     if (moment := write_moment(node, editor.read(span), editor)) is None:
@@ -37,6 +40,17 @@ def compare_whole_periods(node: exp.Expr, editor: Editor) -> None:
     for other in others:
         if other.is_number:
             editor.wrap(editor.locate(other), "'{}'", change)
+
+
+def _is_closed_by_next_year(test: exp.GT) -> bool:
+    """`day > '2024' AND day < '2025'` is a way to say "in 2024" with texts. No whole year lies between the two."""
+    conditions = test.parent
+    while isinstance(conditions, exp.And) and isinstance(conditions.parent, exp.And):
+        conditions = conditions.parent
+    if not isinstance(conditions, exp.And) or not test.right.name.isdecimal():
+        return False
+    ends = [one.right.name for one in conditions.flatten() if isinstance(one, exp.LT) and one.left == test.left]
+    return str(int(test.right.name) + 1) in ends
 
 
 def _is_period(node: exp.Expr, strftime: str) -> bool:

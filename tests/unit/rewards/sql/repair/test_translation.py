@@ -139,6 +139,8 @@ def test_a_year_or_a_month_beside_a_date_is_the_whole_period(mend, column):
         "@ <= '2024'": 4,
         "@ < '2024'": 1,
         "@ = '2024'": 3,
+        "@ > '2024' AND @ < '2025'": 3,
+        "@ > '2024' AND @ < '2026'": 2,
         "@ BETWEEN '2024' AND '2025'": 5,
         "@ IN ('2023', '2025')": 3,
         "@ > '2024-05'": 7,
