@@ -101,6 +101,8 @@ def _write_short(name: str, output: exp.Expr | None, dialect: str) -> str:
     if isinstance(output, exp.Literal):
         return "result" if name == "?column?" else name  # PostgreSQL's name for a column without one
     node, teller = strip_rounding(output), Teller(dialect, names_tables=False)
+    if isinstance(node, exp.Subquery) and len(node.selects) == 1 and not node.is_star:
+        return _write_short(node.selects[0].output_name, node.selects[0], dialect)
     if said := _name_figure(node, teller):
         return said
     said = _tell_plainly(node, teller)

@@ -158,7 +158,7 @@ def _read_day_number(node: exp.Expr) -> exp.Expr | None:
     if isinstance(node, exp.Add) and isinstance(node.this, exp.Div) and node.expression.is_number:
         # Repair writes julianday() for the other engines from a count of seconds.
         name, given = split_call(node.this.this)
-        counts_seconds = name == "to_seconds" or (name == "date_part" and given[0].name == "epoch")
+        counts_seconds = given and (name == "to_seconds" or (name == "date_part" and given[0].name == "epoch"))
         return given[-1] if counts_seconds and node.this.expression.name in ("86400", "86400e0") else None
     name, given = split_call(node)
     return given[0] if name in ("julianday", "julian", "to_days") and len(given) == 1 else None

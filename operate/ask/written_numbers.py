@@ -117,6 +117,8 @@ def _choose_places(largest: Decimal) -> int:
 def _round(number: Decimal, largest: Decimal) -> Decimal:
     """At least two of its digits are left."""
     places = max(_choose_places(largest), 1 - number.adjusted())
+    if _count_places(number) <= places:
+        return number
     with localcontext(rounding=ROUND_HALF_UP):
         rounded = Decimal(f"{number:.{places}f}")
         while rounded != number and rounded.copy_abs() in (1, 100):  # 99.999 % is not all

@@ -20,7 +20,8 @@ from contextlib import closing
 
 from conf.arguments import parser
 from conf.terminal import say, tell_errors
-from operate.chat.session import Session, open_session
+from operate.chat.opening import open_session
+from operate.chat.session import Session
 from operate.chat.terminal import TerminalChat
 
 

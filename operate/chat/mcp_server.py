@@ -29,7 +29,8 @@ from operate.ask.many import json_value, trust_json
 from operate.chat.chart import choose_bars
 from operate.chat.exchange import Exchange, Result, Verdict
 from operate.chat.main_thread import MainThread
-from operate.chat.session import Session, open_session
+from operate.chat.opening import open_session
+from operate.chat.session import Session
 from operate.chat.terminal import chart_lines
 from operate.feedback.carriers import read_typed_answer
 from records.files import Json

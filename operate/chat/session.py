@@ -1,7 +1,5 @@
 """The state of a chat, behind the terminal, the page and MCP: its exchanges, and the verdicts on them."""
 
-import os
-from argparse import Namespace
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -10,12 +8,9 @@ from pathlib import Path
 from typing import Protocol
 
 from conf.errors import QuorumError
-from conf.events import Lines, listening
 from conf.shipped import is_shipped
-from conf.terminal import say
 from operate.ask.asker import Question, task_of
-from operate.ask.databases import name_databases
-from operate.ask.model import AskedModel, choose_source, open_named
+from operate.ask.model import AskedModel
 from operate.ask.training_file import TrainingFile
 from operate.ask.trial import OFFERED, Trial
 from operate.ask.verified import VerifiedQuestions
@@ -24,10 +19,9 @@ from operate.chat.filing import file_judgement, make_judgement
 from operate.chat.following import exchange_value, is_follow_up
 from operate.chat.names import StoredNames
 from operate.chat.offers import Welcome, choose_near, join_offered
-from operate.chat.replies import Replier
 from operate.feedback.carriers import Feedback, Sender
 from operate.feedback.desk import Desk, gives_answer
-from operate.feedback.kept import DEFAULT_FILE, KeptAnswers, name_data, open_kept
+from operate.feedback.kept import KeptAnswers
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import engine_of
@@ -300,40 +294,3 @@ class Session:
         if (found := next((one for one in self.exchanges if one.id == id), None)) is None:
             raise QuorumError(f"there is no answer {id} in this chat")
         return found
-
-
-def open_session(arguments: Namespace, databases: Sequence[str], *, verb: str) -> Session:
-    """Checks the arguments of `quorum chat` or `quorum mcp`. No engine starts. Raises QuorumError."""
-    arguments.run = choose_source(arguments.run, has_database=bool(databases))
-    named = name_databases(databases, arguments.run)
-    step_in_name = "@" in arguments.run and not os.path.exists(arguments.run)
-    if arguments.server and (arguments.checkpoint is not None or step_in_name):
-        raise QuorumError("--server answers with the checkpoint that it serves: choose it for `quorum serve`")
-    with listening(Lines(say)):
-        model = open_named(arguments, served=arguments.server is not None)
-    data = model.read_data()
-    if model.project and verb == "mcp" and (arguments.train or arguments.heldout):
-        raise QuorumError("an assistant's feedback on a project waits for your review: leave out --train and --heldout")
-    if not arguments.feedback or (model.project and arguments.train is None and not arguments.heldout):
-        replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server, data=data)
-        return Session(replier, named, Desk(model) if arguments.feedback else None, verb=verb)
-    first = next(iter(named.values()))
-    if is_shipped(model.name) and data is None and arguments.train is None and not arguments.heldout and verb == "chat":
-        kept = open_kept(first)
-        replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server, data=kept.data)
-        return Session(replier, named, kept, verb=verb)
-    if data is not None and arguments.train is None:
-        say("a run cannot be resumed once its training file has grown: if you may want to, give --train FILE")
-    data = data or name_data(DEFAULT_FILE, first)
-    training = TrainingFile(data, arguments.heldout, arguments.train and arguments.train.absolute())
-    replier = Replier(model, n=arguments.n, repair=arguments.repair, server=arguments.server, data=data)
-    if arguments.train is not None:
-        replier.verified.add_file(training.source)
-    try:
-        training.check()
-    except QuorumError as error:
-        if arguments.train is not None or arguments.heldout:
-            raise
-        # A run that has moved to another machine can still be asked.
-        say(f"no question can be added to the training file, so choose another with --train: {error}")
-    return Session(replier, named, training, verb=verb)

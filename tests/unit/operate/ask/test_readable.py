@@ -132,6 +132,7 @@ def test_headings_follow_the_names_and_tell_columns_apart():
     assert headings('SELECT "Order ID", sum(Revenue) FROM t', "Order ID", "?") == ["Order ID", "Total revenue"]
     assert headings("SELECT *, a + b FROM t", "UnitPrice", "due_at", "?") == ["Unit price", "due at", "a plus b"]
     assert headings("SELECT sum(a) AS all_of_it FROM t", "all_of_it") == ["all of it"]
+    assert headings("SELECT (SELECT max(age) FROM dog)") == ["highest age"]
     assert headings("SELECT FROM WHERE", "as_given") == ["as_given"]
 
 
@@ -143,6 +144,7 @@ def test_calculated_numbers_are_rounded_and_small_ones_stay():
     assert numbers("avg(x)", Decimal("152.2500000000000000")) == ["152.25"]
     assert numbers("avg(x)", 1000 / 3, 0.000012345, -0.004) == ["333.33", "0.000012", "-0.004"]
     assert numbers("avg(x)", 1 / 3) + numbers("avg(x)", 2e-30 / 3) == ["0.3333", "6.667e-31"]
+    assert numbers("avg(x)", 1e300, 1 / 3) == ["1e+300", "0.33"]
     assert numbers("round(avg(x), 5)", 12.34567) == ["12.34567"]
     assert numbers(SHARE, 18.972085) + numbers(SHARE, 99.99912) == ["18.97%", "99.999%"]
 

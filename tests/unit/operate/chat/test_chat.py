@@ -21,8 +21,9 @@ from operate.ask.training_file import TrainingFile
 from operate.chat.__main__ import main
 from operate.chat.chart import choose_bars, choose_lines
 from operate.chat.exchange import Result
+from operate.chat.opening import open_session
 from operate.chat.replies import Replier
-from operate.chat.session import Session, open_session
+from operate.chat.session import Session
 from records.carried import Carried, read_carried
 from rollout.tools.calls import written
 from tests.support.answering.shop_chat import BY_CITY, CARRIED, COUNT, LAMPS, carrying, reply, said, write_shop

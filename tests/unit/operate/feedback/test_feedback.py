@@ -18,7 +18,7 @@ from conf.arguments import parser
 from conf.errors import QuorumError
 from measure.scripted_model import listener
 from operate.ask.project import read_project_data
-from operate.chat.session import open_session
+from operate.chat.opening import open_session
 from operate.feedback.store import FeedbackStore, StoreUnusable
 from rollout.tasks.jsonl import load_jsonl
 from tests.support.answering.served_project import (
