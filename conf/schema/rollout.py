@@ -125,8 +125,8 @@ class RolloutConfig(Section):
 SPACED = ("spaced", "qualified")
 """The schema formats in which every name is in lower case and follows a space."""
 Language = Literal["sql", "metric", "short"]
-NAMING = ("names", "more_names")
-"""The hints for a prompt without a schema."""
+NAMING = ("names", "more_names", "typed")
+"""The hints that can stand in for a schema."""
 SELECTED = ("predicted", *NAMING)
 """The values of prompt.linking that need a selector."""
 
@@ -139,11 +139,13 @@ def fill_saved_prompt(saved: Any) -> Any:
 class PromptConfig(Section):
     """How a question and its database become a prompt."""
 
-    schema_format: Literal["ddl", "columns", "compact", "spaced", "qualified", "names", "none"] = "ddl"
+    schema_format: Literal["ddl", "columns", "compact", "spaced", "qualified", "typed", "names", "none"] = "ddl"
     """How the database is described. ddl: CREATE TABLE statements with example values. columns: FINER-SQL's list of
     table.column. compact: one line a table. spaced: the same with every name in lower case and after a space, so
-    that it has the same tokens in a query. qualified: like spaced, and every column has its table's name. names: only
-    the names of the tables, for agents. none: not at all, for a model that learns the names of one database."""
+    that it has the same tokens in a query. qualified: like spaced, and every column has its table's name. typed: one
+    line a table, which marks dates and numbers and lists the values of small categories; above 120 columns, only the
+    hint of linking=typed. names: only the names of the tables, for agents. none: not at all, for a model that learns
+    the names of one database."""
     template: Literal["finer", "bare", "agent", "dialog"] = "finer"
     """The text around it. finer: our own wording of FINER-SQL's messages. bare: only schema and question, for tiny
     policies. agent: what an agent should do, and its tools. dialog: as finer, and a turn of a conversation may ask back
@@ -161,12 +163,13 @@ class PromptConfig(Section):
     rows: Annotated[NonNegativeInt, Needs(".schema_format!=names")] = 0
     """Rows of each table after the schema: those that share most words with the question (0: none). A prompt that is
     too long shows fewer."""
-    linking: Literal["none", "values", "predicted", "oracle", "names", "more_names"] = "none"
+    linking: Literal["none", "values", "predicted", "oracle", "names", "more_names", "typed"] = "none"
     """Hints after the schema. values: the stored texts that the question mentions in another spelling. predicted: the
     tables, columns, joins and stored values that `selector` expects the question to need; a prompt that is too long
     loses the columns that it expects least. oracle: those of the gold query, which gives away a part of the answer,
     and is marked. names: a few of the columns and values of `predicted`, in one short line. more_names: also
-    less likely names, misspelt values and examples, for databases that the model has not learned."""
+    less likely names, misspelt values and examples, for databases that the model has not learned. typed:
+    as more_names, for schema_format=typed; in a large database it adds the dates, amounts and categories nearby."""
     selector: Annotated[
         Word | None, BeforeValidator(read_selector), Needs(*(f".linking={linking}" for linking in SELECTED))
     ] = None
@@ -216,6 +219,15 @@ class PromptConfig(Section):
     def _check_selector(self) -> Self:
         if self.linking in (*SELECTED, "oracle") and self._hides_hints:
             raise ValueError("the hints of prompt.linking stand in the place {evidence}: add it to your own user text")
+        return self
+
+    @model_validator(mode="after")
+    def _check_typed(self) -> Self:
+        if (self.schema_format == "typed") != (self.linking == "typed"):
+            raise ValueError(
+                "prompt.schema_format=typed and prompt.linking=typed describe a database together: set both, as "
+                "prompt=typed does, or neither"
+            )
         return self
 
     @model_validator(mode="after")

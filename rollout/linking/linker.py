@@ -11,6 +11,7 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import fold
 from rollout.described import NAMES, Described, DescribedColumn, Quoted, lower_case
 from rollout.evidence import add_evidence
+from rollout.typed import in_back_quotes
 
 Order = Callable[[Sequence[DescribedColumn]], list[DescribedColumn]]
 """Puts columns into the order in which a long prompt leaves them out. Those that it omits are unrelated to the
@@ -72,6 +73,14 @@ def _more_names(config: PromptConfig) -> Linker:
     return lambda task, columns: (add_evidence(task, names.hint(task, columns, _names(config, task))), None)
 
 
+def _typed(config: PromptConfig) -> Linker:
+    weights = _weights(config)
+    from rollout.linking.typed_names import TypedNames  # it imports numpy
+
+    names = TypedNames(weights)
+    return lambda task, columns: (add_evidence(task, names.hint(task, columns, _names(config, task))), None)
+
+
 def _predicted(config: PromptConfig) -> Linker:
     weights = _weights(config)
     from rollout.linking.selector import Selector  # it imports numpy
@@ -95,6 +104,8 @@ def _values(config: PromptConfig) -> Linker:
 def _names(config: PromptConfig, task: SqlTask) -> Quoted:
     """A name in the hint has the same tokens as in the schema."""
     quoted = dialect_of(task).quoted
+    if config.schema_format == "typed":
+        return in_back_quotes(quoted)
     return lower_case(quoted) if config.schema_format in _SPACED else quoted
 
 
@@ -109,5 +120,6 @@ LINKERS: dict[str, Callable[[PromptConfig], Linker]] = {
     "oracle": _oracle,
     "names": _few_names,
     "more_names": _more_names,
+    "typed": _typed,
 }
 """By prompt.linking."""

@@ -62,16 +62,18 @@ class MoreNames:
         values = self._selector.whole_values(task, columns, found)
         values += find_near_values(task.question, matches, columns, found[:, 0], values)[: MOST_VALUES - len(values)]
         held = [*values, *find_other_holders(matches, columns, values)]
-        likely, possible = _choose_columns(_score_columns(found, columns), [place for place, _ in values])
+        scores = _score_columns(found, columns)
+        likely = _choose_likely(scores, [place for place, _ in values])
+        possible = self._choose_possible(scores, found, columns, likely)
 
         def name(place: int) -> list[Named]:
             column = columns[place]
             written = [f"{quoted(column.name)} = {text}" for holder, text in held if holder == place]
             is_compared = found.shape[1] == OUTPUTS and found[place, _WHERE] >= COMPARED
-            plain = quoted(column.name) + (_show_examples(column) if is_compared else "")
+            plain = quoted(column.name) + self._describe(column, columns, is_compared=is_compared)
             return [Named(table=column.table, column=text) for text in written or [plain]]
 
-        tables = _rank_tables(found, columns)
+        tables = rank_tables(found, columns)
         first = [named for place in likely for named in name(place)]
         first += [Named(table=table) for table, chance in tables.items() if chance >= LIKELY_TABLE]
         first = first or [Named(table=next(iter(tables)))]
@@ -84,14 +86,23 @@ class MoreNames:
         lines = {"use": first, "maybe": second}
         return "\n".join(f"{word} {_write_line(named, quoted)}" for word, named in lines.items() if named)
 
+    def _describe(self, column: DescribedColumn, columns: Described, *, is_compared: bool) -> str:
+        """What follows the name of a column of which the question names no value."""
+        return show_examples(column) if is_compared else ""
 
-def _choose_columns(scores: Numbers, holders: list[int]) -> tuple[list[int], list[int]]:
-    """The places of the columns in each line, the likeliest first. `holders` hold a value that the question names."""
-    ranked = [int(place) for place in np.argsort(-scores, kind="stable")]
-    likely = [place for place in ranked[:FEW] if scores[place] >= WORTH_NAMING]
-    likely = list(dict.fromkeys((*likely, *holders)))
-    possible = [place for place in ranked if scores[place] >= POSSIBLE and place not in likely]
-    return likely, possible[:MOST_POSSIBLE]
+    def _choose_possible(self, scores: Numbers, found: Numbers, columns: Described, likely: list[int]) -> list[int]:
+        """The places of the second line's columns, the likeliest first."""
+        return [place for place in _rank(scores) if scores[place] >= POSSIBLE and place not in likely][:MOST_POSSIBLE]
+
+
+def _choose_likely(scores: Numbers, holders: list[int]) -> list[int]:
+    """The places of the first line's columns, the likeliest first. `holders` hold a value that the question names."""
+    likely = [place for place in _rank(scores)[:FEW] if scores[place] >= WORTH_NAMING]
+    return list(dict.fromkeys((*likely, *holders)))
+
+
+def _rank(scores: Numbers) -> list[int]:
+    return [int(place) for place in np.argsort(-scores, kind="stable")]
 
 
 def _score_columns(found: Numbers, columns: Described) -> Numbers:
@@ -109,13 +120,13 @@ def _score_columns(found: Numbers, columns: Described) -> Numbers:
     return np.minimum(read, in_clause)
 
 
-def _rank_tables(found: Numbers, columns: Described) -> dict[str, float]:
+def rank_tables(found: Numbers, columns: Described) -> dict[str, float]:
     """The probability of each table, the highest first."""
     chances = {column.table: float(chance) for column, chance in zip(columns, found[:, 1], strict=True)}
     return dict(sorted(chances.items(), key=lambda item: -item[1]))
 
 
-def _show_examples(column: DescribedColumn) -> str:
+def show_examples(column: DescribedColumn) -> str:
     """They tell that "female" is 'F', and how dates are written. Numbers tell nothing."""
     texts = [example for example in column.examples if example.startswith("'")]
     while texts and len("".join(texts)) > EXAMPLE_CHARS:

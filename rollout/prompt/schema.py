@@ -26,6 +26,7 @@ from rollout.described import (
 from rollout.described import RenamedColumn as RenamedColumn
 from rollout.described import one_table as one_table
 from rollout.described import without_comments as without_comments
+from rollout.typed import in_back_quotes, is_shown_whole, write_kind
 
 MAX_COMMENT_CHARS = 200
 
@@ -235,6 +236,22 @@ def serialise_qualified(columns: Sequence[DescribedColumn], quoted: Quoted) -> s
     return "\n".join(lines) + _comment_lines(columns, written)
 
 
+def serialise_typed(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
+    """One line for each table, `# table: column kind, ...`, with the kinds of rollout/typed.py and foreign keys as
+    `column -> table`. Nothing for a large database, of which the hint shows a part.
+    """
+    if not is_shown_whole(tuple(columns)):
+        return ""
+    targets = {(a.table, a.name): b for a, b in foreign_keys(columns)}
+    written = in_back_quotes(quoted)
+
+    def entry(column: DescribedColumn) -> str:
+        other = targets.get((column.table, column.name))
+        return written(column.name) + (write_kind(column) if other is None else f" -> {written(other.table)}")
+
+    return "\n".join(f"# {written(table)}: {', '.join(map(entry, own))}" for table, own in by_table(columns).items())
+
+
 def serialise_names(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
     """The names of the tables, for agents, which look at their columns themselves."""
     return ", ".join(map(quoted, by_table(columns)))
@@ -246,6 +263,7 @@ SERIALISERS: dict[str, Callable[[Sequence[DescribedColumn], Quoted], str]] = {
     "compact": serialise_compact,
     "spaced": serialise_spaced,
     "qualified": serialise_qualified,
+    "typed": serialise_typed,
     "names": serialise_names,
     "none": lambda columns, quoted: "",
 }

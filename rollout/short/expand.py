@@ -3,6 +3,7 @@
 A reply without such a list is SQL already, and only loses its spaces.
 """
 
+import re
 from collections.abc import Iterator, Sequence
 
 from sqlglot import exp
@@ -11,16 +12,18 @@ from rewards.sql.keys import Key
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import Catalog, Source, own_columns, owners, sources_of
 from rewards.sql.repair.text import Span, Text, span_of
-from rewards.sql.schema import Table, fold
+from rewards.sql.schema import Table, fold, identifier
 from rollout.short.added import add_tables
 from rollout.short.graph import JoinGraph, equated_by
 from rollout.short.tokens import KEYWORDS, NotShort, Piece, Pieces
 
 BETWEEN_TABLES = "AND"
+_QUOTED = re.compile(r"""(?P<other>'(?:[^']|'')*'|"(?:[^"]|"")*")|`(?P<name>(?:[^`]|``)*)`""")
 
 
 def expand(reply: str, catalog: Catalog, graph: JoinGraph) -> str:
     """Raises NotShort with the reason why the reply stands for no query."""
+    reply = _requote(reply, catalog)
     pieces = Pieces(reply, catalog.dialect.name)
     lists = list(_find_lists(pieces.all))
     if lists:
@@ -44,6 +47,13 @@ def expand(reply: str, catalog: Catalog, graph: JoinGraph) -> str:
 def result_names(select: exp.Select) -> set[str]:
     """The aliases of a SELECT's results, folded."""
     return {fold(one.alias) for one in select.expressions if isinstance(one, exp.Alias)}
+
+
+def _requote(reply: str, catalog: Catalog) -> str:
+    """With the engine's own quotes in place of back quotes, which a model of prompt=typed writes on every engine."""
+    if "`" not in reply or catalog.dialect.quoted("two words").startswith("`"):
+        return reply
+    return _QUOTED.sub(lambda found: found["other"] or identifier(found["name"].replace("``", "`")), reply)
 
 
 def _find_lists(pieces: Sequence[Piece]) -> Iterator[tuple[Span, list[Piece]]]:

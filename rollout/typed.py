@@ -1,0 +1,95 @@
+"""How prompt=typed writes a column: with what a query must know of its values.
+
+    ordered_on date, total real, quantity int, status ('open', 'paid'), returned (0, 1), note
+
+The kind comes from the example values, because SQLite and files declare dates and amounts as anything. It is the same
+on every engine, and so are the quotes of names: the model learns one form.
+"""
+
+import re
+from typing import Literal
+
+from rewards.sql.schema import write_parts
+from rollout.described import Described, DescribedColumn, Quoted
+
+Kind = Literal["date", "real", "int", "category", "pattern", "other"]
+"""pattern: a text that looks like a date, but is not written as date functions read it."""
+MOST_WHOLE = 120
+"""Most columns of a database that is shown whole. Questions share the schema as a prefix, so it is computed once."""
+MOST_VALUES, VALUE_CHARS = 8, 120
+"""Of a category. With more example values than this, a column that has fewer is known to have no others."""
+
+_ISO_DATE = re.compile(r"'\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d.*)?'")
+_OTHER_DATE = re.compile(r"'(?:\d{1,4}[-/.]\d\d?[-/.]\d{1,4}(?: .*)?|\d{4}[-/ ]?(?:Q\d|[-/]\d\d))'")
+_NUMBER = re.compile(r"-?\d+(?:\.\d+)?(?:e[-+]?\d+)?", re.IGNORECASE)
+_AMOUNT = re.compile(r"'[-(]?(?:[$€£¥₹] ?-?\d[\d,. ]*|\d[\d,. ]* ?[%$€£¥₹])\)?'")
+_IDENTIFIER = re.compile(r"(?:^|[\W_])(?i:id)$|[a-z](?:Id|ID)$")
+_FLAGS = {"0", "1", "false", "true"}
+
+
+def is_shown_whole(columns: Described) -> bool:
+    return len(columns) <= MOST_WHOLE
+
+
+def find_kind(column: DescribedColumn) -> Kind:
+    """
+    >>> find_kind(DescribedColumn(table="bike", name="price", type="TEXT", examples=("'$2,100.00'", "'$95.00'")))
+    'real'
+    """
+    examples = column.examples
+    if not examples:
+        return _read_declared(column)
+    if _fits(_ISO_DATE, examples):
+        return "date"
+    if _fits(_OTHER_DATE, examples):
+        return "pattern"
+    if _fits(_AMOUNT, examples):
+        return "real"
+    if column.is_key or _IDENTIFIER.search(column.name):
+        return "other"
+    if _FLAGS.issuperset(examples):
+        return "category"
+    if _fits(_NUMBER, examples):
+        return "real" if any("." in example for example in examples) else "int"
+    is_category = len(examples) <= MOST_VALUES and len("".join(examples)) <= VALUE_CHARS
+    return "category" if is_category else "other"
+
+
+def write_kind(column: DescribedColumn) -> str:
+    """What follows the column's name, with a space before it; '' for most texts and keys."""
+    kind = find_kind(column)
+    if kind == "category":
+        values = ("0", "1") if _FLAGS.issuperset(column.examples) else column.examples
+        return f" ({', '.join(values)})"
+    if kind == "pattern":
+        return f" ({column.examples[0]})"
+    return "" if kind == "other" else f" {kind}"
+
+
+def in_back_quotes(quoted: Quoted) -> Quoted:
+    """Like `quoted`, but a name that needs quotes gets back quotes. The short form reads these on every engine.
+
+    >>> in_back_quotes(lambda name: f'"{name}"')("Order Date")
+    '`Order Date`'
+    """
+
+    def write(part: str) -> str:
+        return part if quoted(part) == part else "`" + part.replace("`", "``") + "`"
+
+    return lambda name: write_parts(name, write)
+
+
+def _fits(pattern: re.Pattern[str], examples: tuple[str, ...]) -> bool:
+    """Whether most do. A real column has a few cells such as 'n/a'."""
+    return 4 * sum(pattern.fullmatch(example) is not None for example in examples) >= 3 * len(examples)
+
+
+def _read_declared(column: DescribedColumn) -> Kind:
+    """For a column of a view or of an empty table."""
+    if column.type.startswith(("DATE", "TIMESTAMP")):
+        return "date"
+    if column.is_key or _IDENTIFIER.search(column.name):
+        return "other"
+    if column.type.startswith(("REAL", "FLOAT", "DOUBLE", "DECIMAL", "NUMERIC", "MONEY")):
+        return "real"
+    return "int" if column.type.startswith(("INT", "BIGINT", "SMALLINT")) else "other"

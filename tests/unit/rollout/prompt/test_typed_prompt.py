@@ -1,0 +1,94 @@
+"""prompt=typed, with the shipped selector."""
+
+from dataclasses import replace
+
+import pytest
+
+from conf.errors import ConfigError
+from conf.load import load
+from conf.schema.prompt_command import PromptCommand
+from conf.shipped import START
+from records.model_folder import read_shipped
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.reader import Reader
+from rollout.described import DescribedColumn
+from rollout.prompt.whole import MessageWriter
+from rollout.short.replies import compile_reply
+from rollout.typed import MOST_WHOLE, write_kind
+from tests.support.databases.kennel import write_kennel
+
+ASKED = ["question=?", "data.database=not-read"]
+TYPED = load(PromptCommand, "show_prompt", [*ASKED, "prompt=typed"]).prompt.model_copy(
+    update={"selector": read_shipped(START).prompt.selector}
+)
+VISITS = """
+CREATE TABLE visit (
+  dog_id INTEGER REFERENCES dog (dog_id), seen DATE, {quote}Fee Paid{quote} DECIMAL(8, 2), minutes INTEGER, room TEXT
+);
+INSERT INTO visit VALUES (1, '2024-03-01', 12.5, 30, 'east'), (3, '2025-01-09', 40.25, 45, 'west');
+"""
+
+
+def write_visits(folder, engine="sqlite", more=""):
+    return write_kennel(folder, engine, VISITS.format(quote="`" if engine == "mysql" else '"') + more)
+
+
+def prompt_of(task, question):
+    [message] = MessageWriter(TYPED).write(replace(task, question=question))
+    return message["content"]
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb", "postgres", "mysql"])
+def test_every_engine_shows_the_same_kinds_and_quotes_and_runs_a_reply_with_them(tmp_path, engine):
+    task = write_visits(tmp_path, engine)
+    line = "# visit: dog_id -> dog, seen date, `Fee Paid` real, minutes int, room ('east', 'west')"
+    assert line in prompt_of(task, "takings").splitlines()
+    sql = compile_reply("SELECT sum( `Fee Paid`) FROM visit AND dog WHERE name != 'a `b`'", task, None)
+    assert "'a `b`'" in sql
+    with ExecutorPool(1) as pool:
+        budget = read_shipped(START).budget
+        assert Reader(database=task.databases[0], pool=pool, budget=budget).rows(sql) == ((52.75,),)
+
+
+def test_questions_about_a_small_database_share_its_schema_as_a_prefix(tmp_path):
+    task = write_visits(tmp_path)
+    first, second = (prompt_of(task, question).split("\nuse ")[0] for question in ("takings", "Who lives in Leeds?"))
+    assert first == second
+    assert len(first.splitlines()) == 7
+
+
+def test_a_large_database_shows_the_dates_and_amounts_near_the_named_table(tmp_path):
+    columns = ", ".join(f"x{number} TEXT" for number in range(MOST_WHOLE))
+    task = write_visits(tmp_path, more=f"CREATE TABLE zz ({columns});")
+    prompt = prompt_of(task, "Which dog brought in most in 2024?")
+    assert prompt.startswith("use ")
+    assert "seen date" in prompt
+    assert "`Fee Paid` real" in prompt
+    assert prompt.count(", x") < MOST_WHOLE / 4
+
+
+@pytest.mark.parametrize(
+    ("name", "declared", "examples", "written"),
+    [
+        ("at", "TEXT", ["'2024-03-01 10:00:00'", "'2024-03-02T11:00'", "'2024-05-01'", "'n/a'"], " date"),
+        ("day", "DATE", ["'03/15/2024'", "'04/01/2024'"], " ('03/15/2024')"),
+        ("month", "TEXT", ["'2024-03'", "'2024-04'"], " ('2024-03')"),
+        ("price", "VARCHAR", ["'$2,100.00'", "'$95.00'"], " real"),
+        ("discount", "TEXT", ["'25%'", "'5%'"], " real"),
+        ("paid", "BOOLEAN", ["true"], " (0, 1)"),
+        ("units", "", ["1", "3"], " int"),
+        ("Order ID", "INTEGER", ["1", "3"], ""),
+        ("paid", "INTEGER", ["4", "30"], " int"),
+        ("town", "TEXT", [f"'{letter}'" for letter in "abcdefghi"], ""),
+        ("made", "TIMESTAMP", [], " date"),
+        ("total", "NUMERIC(8, 2)", [], " real"),
+    ],
+)
+def test_the_values_decide_the_kind_of_a_column(name, declared, examples, written):
+    assert write_kind(DescribedColumn(table="t", name=name, type=declared, examples=tuple(examples))) == written
+
+
+@pytest.mark.parametrize("setting", ["prompt.linking=none", "prompt.schema_format=compact"])
+def test_half_of_the_prompt_is_refused(setting):
+    with pytest.raises(ConfigError, match="set both, as prompt=typed does"):
+        load(PromptCommand, "show_prompt", [*ASKED, "prompt=typed", setting])
