@@ -20,9 +20,10 @@ from conf.errors import DataError
 from conf.schema.data import JsonlData, list_files
 from conf.schema.learner import PretrainedModel
 from conf.schema.prompt_command import PromptCommand
+from conf.shipped import is_shipped
 from conf.terminal import say, visible
 from records.carried import read_carried
-from records.model_folder import model_folder
+from records.model_folder import model_folder, read_shipped
 from rewards.carriers import SqlTask
 from rewards.sql.files import engine_of, on_server
 from rollout.prompt.dialog import DialogRenderer
@@ -47,7 +48,7 @@ def show(config: PromptCommand) -> int:
 
 def _show_texts(config: PromptCommand, model: str, tasks: Sequence[SqlTask]) -> None:
     folder = model_folder(PretrainedModel(path=model), _WITHOUT_WEIGHTS)
-    carried = read_carried(folder)
+    carried = read_shipped(model) if is_shipped(model) else read_carried(folder)
     renderer = DialogRenderer(config.over(carried.prompt) if carried else config.prompt, open_tokenizer(folder))
     for task in tasks:
         prompt = renderer.render(task)
@@ -74,8 +75,8 @@ def _tasks(config: PromptCommand) -> Sequence[SqlTask]:
         task = SqlTask(
             id="question",
             db_id=Path(data.database).stem,
-            question=config.question,
-            evidence=config.evidence or "",
+            question=config.question.strip(),
+            evidence=(config.evidence or "").strip(),
             gold_sqls=(),
             databases=(data.database,),
             dialect=engine_of(data.database),

@@ -10,7 +10,7 @@ from conf.options import FOLDER
 from conf.paths import split_checkpoint
 from conf.schema.learner import PretrainedModel
 from conf.shipped import is_shipped
-from records.carried import CARRIED
+from records.carried import CARRIED, Carried
 from records.checkpoint import MANIFEST, check_whole
 from records.digests import weights_digest
 from records.merged import describe_once, extract_once, merge_once
@@ -80,6 +80,15 @@ def read_choice(name: str) -> PretrainedModel:
     return PretrainedModel(
         path=str(chosen.get("path", name)), revision=chosen.get("revision"), starter=chosen.get("starter")
     )
+
+
+def read_shipped(name: str) -> Carried:
+    """What a model that comes with Quorum carries. Without weights, `model_folder` gives the published model's folder,
+    which carries nothing. Raises StarterUnfit.
+    """
+    starter = read_choice(name).starter
+    assert starter is not None, f"{name} does not come with Quorum"
+    return Carried.model_validate_json(read_about(starter).carried)
 
 
 def local_folder(path: str) -> Path | None:
