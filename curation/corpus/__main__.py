@@ -9,7 +9,6 @@ Example:
   python -m curation.corpus corpus spider spider_syn.jsonl spider/database bird_train.jsonl bird/train_databases
 """
 
-import os
 import sys
 from argparse import ArgumentParser, RawDescriptionHelpFormatter
 from collections import Counter, defaultdict
@@ -23,8 +22,9 @@ from conf.schema.reward import BudgetConfig
 from conf.terminal import say, tell_errors, visible
 from curation.corpus.shapes import RARE_SHAPES
 from curation.corpus.style import respell_query
+from curation.corpus.tasks_file import write_tasks
 from curation.corpus.typing_habits import retype_question
-from curation.folders import fill_folder, write_lines
+from curation.folders import fill_folder
 from curation.grow.checks import LITERAL, Sieve, find_mention, unquote
 from curation.grow.dice import Dice
 from curation.grow.keys import find_links
@@ -100,22 +100,6 @@ def build_corpus(tasks: Sequence[SqlTask], pool: ExecutorPool) -> list[SqlTask]:
         replace(task, evidence="") if dice.random() < WITHOUT_EVIDENCE and not needs_evidence(task) else task
         for task in corpus
     ]
-
-
-def write_tasks(file: Path, tasks: Sequence[SqlTask]) -> None:
-    """Paths start at the file's folder. Raises OSError."""
-    lines = (
-        {
-            "id": f"{file.stem}-{number}",
-            "question": task.question,
-            "evidence": task.evidence,
-            "sql": task.gold_sqls[0],
-            "database": os.path.relpath(os.path.realpath(task.databases[0]), file.parent.resolve()),
-            "source": task.source,
-        }
-        for number, task in enumerate(tasks)
-    )
-    write_lines(file, lines)
 
 
 @tell_errors

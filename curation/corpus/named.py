@@ -29,7 +29,7 @@ from rollout.tasks.jsonl import read_question_records, read_split
 EXAMPLES = 2
 """prompt.example_values of the starter."""
 _TEXT = re.compile(r"'((?:[^']|'')*)'")
-_DATE_OR_NUMBER = re.compile(r"[\d\W]*|%[YmdHMw].*")
+_DATE_OR_NUMBER = re.compile(r"[\d\W]*|%[YmdHMw].*|now|start of \w+|[-+]\d+ (?:day|month|year)s?")
 
 
 def has_names(reply: str, prompt: str, columns: Described) -> bool:

@@ -431,6 +431,44 @@ tables:
     TaxDue: real 500 70000
     Penalty: real? 20 900
     WasLate: flag
+  app_users:
+    login: code u
+    display_name: person
+    app_role: one admin | editor | viewer
+    last_login: datetime?
+    is_locked: flag
+    failed_logins: int 0 5
+    locale: one en | de | fr
+  audit_log:
+    logged_at: datetime
+    entity: text
+    entity_ref: code E-
+    audit_action: one insert | update | delete
+    source_host: code host
+    duration_ms: int 1 900
+    remark: text?
+  import_jobs:
+    file_name: code batch
+    started_at: datetime
+    finished_on: later started_at
+    rows_read: int 10 9000
+    rows_rejected: int 0 40
+    size_mb: real 0 80
+    job_state: one done | failed
+    error_text: text?
+  mail_queue:
+    recipient: email
+    subject_line: text
+    queued_at: datetime
+    delivered_at: later? queued_at
+    attempts: int 1 4
+    template_code: code T-
+    was_opened: flag
+    bounce_reason: text?
+  app_settings:
+    setting_key: code opt
+    setting_value: text
+    changed_on: date
 questions: |
   revenue by subsidiary => SELECT SubsidiaryName, sum(InvoiceTotal) FROM Subsidiary AND SalesInvoice GROUP BY SubsidiaryName
   What were our sales in 2024? => SELECT sum(InvoiceTotal) FROM SalesInvoice WHERE strftime('%Y', InvoiceDate) = '2024'

@@ -104,6 +104,44 @@ tables:
     weeks: int 1 16
     hire_charge: real 300 24000
     with_operator: flag
+  app_users:
+    login: code u
+    display_name: person
+    app_role: one admin | editor | viewer
+    last_login: datetime?
+    is_locked: flag
+    failed_logins: int 0 5
+    locale: one en | de | fr
+  audit_log:
+    logged_at: datetime
+    entity: text
+    entity_ref: code E-
+    audit_action: one insert | update | delete
+    source_host: code host
+    duration_ms: int 1 900
+    remark: text?
+  import_jobs:
+    file_name: code batch
+    started_at: datetime
+    finished_on: later started_at
+    rows_read: int 10 9000
+    rows_rejected: int 0 40
+    size_mb: real 0 80
+    job_state: one done | failed
+    error_text: text?
+  mail_queue:
+    recipient: email
+    subject_line: text
+    queued_at: datetime
+    delivered_at: later? queued_at
+    attempts: int 1 4
+    template_code: code T-
+    was_opened: flag
+    bounce_reason: text?
+  app_settings:
+    setting_key: code opt
+    setting_value: text
+    changed_on: date
 questions: |
   hours worked per project => SELECT title, sum(hours) FROM project AND timesheet GROUP BY title
   How much did we bill in 2023? => SELECT sum(net_amount) FROM invoice WHERE strftime('%Y', invoice_date) = '2023'
