@@ -1,0 +1,63 @@
+"""Judges an answer to a question of the test set, and the prompt that the model got for it."""
+
+import json
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import permutations
+from pathlib import Path
+
+from rewards.answers.equality import is_answer
+from rewards.carriers import KnownAnswer, Value
+
+MOST_EXTRA = 2
+"""Further columns that the lenient verdict accepts."""
+_TABLE = re.compile(r"(?:^|\n|; )(?:# |use |maybe )?([^\n:;]+): ((?:'[^'\n]*'|[^\n;])*)")
+"""A table with its columns, in a schema or in a hint."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Case:
+    """One line of questions/NAME.jsonl."""
+
+    question: str
+    answer: KnownAnswer
+    ordered: bool
+    period: bool
+    columns: tuple[str, ...]
+
+
+def read_cases(file: Path) -> list[Case]:
+    """Raises OSError."""
+    lines = map(json.loads, file.read_text(encoding="utf-8").splitlines())
+    return [
+        Case(
+            question=line["question"],
+            answer=KnownAnswer(rows=tuple(map(tuple, line["rows"]))),
+            ordered=line["ordered"],
+            period=line["period"],
+            columns=tuple(line["columns"]),
+        )
+        for line in lines
+    ]
+
+
+def is_right(case: Case, rows: Sequence[Sequence[Value]], *, extra: int = 0) -> bool:
+    """Whether the rows are the answer, with their columns in any order, and with at most `extra` further ones."""
+    wanted = len(case.answer.rows[0])
+    if not rows or not wanted <= len(rows[0]) <= wanted + extra:
+        return False
+    return any(
+        is_answer(case.answer, [[row[place] for place in places] for row in rows], ordered=case.ordered)
+        for places in permutations(range(len(rows[0])), wanted)
+    )
+
+
+def has_columns(case: Case, prompt: str) -> bool:
+    """Whether the prompt names each needed column under its table. It reads the prompts of the shipped models."""
+    shown: dict[str, str] = {}
+    for table, columns in _TABLE.findall(prompt.replace(case.question, "").casefold()):
+        name = table.strip('`"')
+        shown[name] = f"{shown.get(name, '')}, {columns}"
+    needed = (name.casefold().split(".", 1) for name in case.columns)
+    return all(re.search(rf", [`\"]?{re.escape(column)}(?!\w)", shown.get(table, "")) for table, column in needed)
