@@ -87,8 +87,8 @@ static long attention_scratch(struct heads heads, const struct rows *rows)
 /* Of panels [features, TILE] that hold a row of the batch in each column: where this one's first feature is. */
 INLINE long place(long row, long features) { return row / TILE * TILE * features + row % TILE; }
 
-/* `attend` for the key heads from `first_head` to before `end_head`. */
-static void attend_heads(struct heads heads, long first_head, long end_head, const struct rows *b, float *panels,
+/* `attend` for every `threads`-th pair of a group and a key head, from number `thread` on. */
+static void attend_heads(struct heads heads, long thread, long threads, const struct rows *b, float *panels,
                          long features, struct cache cache, float *scratch)
 {
     const long repeats = heads.queries / heads.keys, width = heads.width;
@@ -99,7 +99,9 @@ static void attend_heads(struct heads heads, long first_head, long end_head, con
     for (long g = 0; g < b->groups; g++) {
         const long *group = b->order + b->starts[g], members = b->starts[g + 1] - b->starts[g];
         const long prefix = b->shared[g] * cache.size;
-        for (long head = first_head; head < end_head; head++) {
+        for (long head = 0; head < heads.keys; head++) {
+            if ((g * heads.keys + head) % threads != thread)
+                continue;
             struct cache of_head = cache;
             of_head.head += head * 2 * cache.size * width;
             for (long begin = 0; begin < members; begin += at_once) {
@@ -139,6 +141,5 @@ static void attend(struct heads heads, const struct rows *b, float *panels, long
 {
 #pragma omp parallel for num_threads(threads)
     for (long part = 0; part < threads; part++)
-        attend_heads(heads, heads.keys * part / threads, heads.keys * (part + 1) / threads, b, panels, features, cache,
-                     scratch + part * attention_scratch(heads, b));
+        attend_heads(heads, part, threads, b, panels, features, cache, scratch + part * attention_scratch(heads, b));
 }

@@ -72,19 +72,37 @@ static void halved_products(const uint32_t *strips, long features, long depth, l
         }
 }
 
-enum { GROUP = 1, UNIT = 96 /* a multiple of STRIP and of BLOCK */ };
+enum {
+    GROUP = BYTES / 16, /* panels that share one reading of the weights: their inputs must fit into the second cache */
+    UNIT = 96,          /* a multiple of STRIP and of BLOCK */
+    KEPT = 24,          /* rows of weights that stay in the cache for all panels: a multiple of BLOCK */
+};
 
 /* Panels in float32 are multiplied as they are. */
 static void prepare(struct operand x, long depth) {}
 
+/* `products` is faster than `halved_products` only where its vectors are nearly full. */
+INLINE int gains_from_strips(long held) { return 8 * held < 7 * ((held + WIDE * LANES - 1) / (WIDE * LANES) * WIDE * LANES); }
+
 /* y [features, TILE] += w x, of one panel. Only in the vectors of the columns that hold a row. */
-static void multiply(struct matrix w, long features, long depth, struct operand x, float *y, long y_stride)
+static __attribute__((noinline)) void panel_products(const float *w, long features, long depth, long held, const float *x,
+                                                     float *y)
 {
-    const long held = x.rows, padded = (held + WIDE * LANES - 1) / (WIDE * LANES) * WIDE * LANES;
-    if (w.strips && 8 * held < 7 * padded) /* `products` is faster only where its vectors are nearly full */
-        return halved_products(w.strips, features, depth, held, x.panels, y);
 #pragma GCC unroll 4
     for (int vecs = 1; vecs <= VECS; vecs++) /* each with code of its own */
         if (vecs == (held + LANES - 1) / LANES)
-            products(features, vecs, w.plain, depth, x.panels, TILE, depth, y, TILE, 1);
+            products(features, vecs, w, depth, x, TILE, depth, y, TILE, 1);
+}
+
+/* y += w x, of panels y [features, TILE] that are `y_stride` apart. */
+static void multiply(struct matrix w, long features, long depth, struct operand x, float *y, long y_stride)
+{
+    const long last = (x.rows - 1) / TILE, held = x.rows - last * TILE;
+    const int halved = w.strips && gains_from_strips(held);
+    for (long f = 0; f < features; f += KEPT)
+        for (long p = 0; p <= last - halved; p++)
+            panel_products(w.plain + f * depth, least(KEPT, features - f), depth, p < last ? TILE : held,
+                           x.panels + p * x.stride, y + p * y_stride + f * TILE);
+    if (halved)
+        halved_products(w.strips, features, depth, held, x.panels + last * x.stride, y + last * y_stride);
 }
