@@ -22,7 +22,6 @@ MOST_VALUES, VALUE_CHARS = 8, 120
 _ISO_DATE = re.compile(r"'\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d.*)?'")
 _OTHER_DATE = re.compile(r"'(?:\d{1,4}[-/.]\d\d?[-/.]\d{1,4}(?: .*)?|\d{4}[-/ ]?(?:Q\d|[-/]\d\d))'")
 _NUMBER = re.compile(r"-?\d+(?:\.\d+)?(?:e[-+]?\d+)?", re.IGNORECASE)
-_AMOUNT = re.compile(r"'[-(]?(?:[$€£¥₹] ?-?\d[\d,. ]*|\d[\d,. ]* ?[%$€£¥₹])\)?'")
 _IDENTIFIER = re.compile(r"(?:^|[\W_])(?i:id)$|[a-z](?:Id|ID)$")
 _FLAGS = {"0", "1", "false", "true"}
 
@@ -43,7 +42,7 @@ def find_kind(column: DescribedColumn) -> Kind:
         return "date"
     if _fits(_OTHER_DATE, examples):
         return "pattern"
-    if _fits(_AMOUNT, examples):
+    if _holds_amounts(examples):
         return "real"
     if column.is_key or _IDENTIFIER.search(column.name):
         return "other"
@@ -82,6 +81,17 @@ def in_back_quotes(quoted: Quoted) -> Quoted:
 def _fits(pattern: re.Pattern[str], examples: tuple[str, ...]) -> bool:
     """Whether most do. A real column has a few cells such as 'n/a'."""
     return 4 * sum(pattern.fullmatch(example) is not None for example in examples) >= 3 * len(examples)
+
+
+def _holds_amounts(examples: tuple[str, ...]) -> bool:
+    """Whether they are texts such as '$2,100.00', which repair reads as numbers."""
+    texts = [example[1:-1] for example in examples if example.startswith("'") and any(map(str.isdigit, example))]
+    if 2 * len(texts) < len(examples):
+        return False
+    from rewards.sql.repair.translation.notation import read_notation  # its package imports sqlglot
+
+    notation = read_notation(texts)
+    return notation is not None and not notation.is_plain
 
 
 def _read_declared(column: DescribedColumn) -> Kind:

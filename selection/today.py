@@ -46,7 +46,7 @@ def describe_periods(sql: str, probe: Probe) -> tuple[str, ...]:
     for (word, _), execution in zip(bounds, executions, strict=True):
         if execution.rows and (period := _name_period(str(execution.rows[0][0]))):
             periods.append(f"{word} {period}".strip())
-    start = f"{TODAY} {today.rows[0][0]}"
+    start = f"{TODAY} {today.rows[0][0]!s}"
     if not periods:
         return (f"{start}, and the query counts from that day",)
     # A quarter is tested as a year and a number, and the number has no name.

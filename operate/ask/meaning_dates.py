@@ -21,7 +21,7 @@ _PREFIXES = {"4": "year", "7": "month", "10": "day"}
 _FORMATTING = ("strftime", "to_char", "date_format")
 _NAMED_MONTH = re.compile('(?:%Y|YYYY)-"?(0[1-9]|1[0-2])"?')
 _ISO_DAY = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
-_ORDER = {exp.GT: "after", exp.GTE: "{} or after", exp.LT: "before", exp.LTE: "{} or before"}
+_ORDER: dict[type, str] = {exp.GT: "after", exp.GTE: "{} or after", exp.LT: "before", exp.LTE: "{} or before"}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

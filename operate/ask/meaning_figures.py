@@ -73,9 +73,9 @@ def read_total(node: exp.Expr) -> Total | None:
     has_one_test = isinstance(amount, exp.Case) and len(amount.args["ifs"]) == 1 and amount.this is None
     if has_one_test and find_cleaned(amount) is None:
         otherwise = amount.args.get("default")
-        adds_nothing = otherwise is None or isinstance(otherwise, exp.Null)
-        if not adds_nothing and (name == "count" or not is_number(otherwise, 0)):
-            return None
+        if otherwise is not None and not isinstance(otherwise, exp.Null):
+            if name == "count" or not is_number(otherwise, 0):
+                return None
         [branch] = amount.args["ifs"]
         amount, condition = branch.args["true"], branch.this
 

@@ -115,4 +115,6 @@ def name_period(unit: str, steps: list[Step]) -> str:
         return "" if moves else "today"
     if not moves:
         return f"this {unit}"
-    return {((-1, unit),): f"last {unit}", ((1, unit),): f"next {unit}"}.get(tuple(moves), "")
+    if moves == [(-1, unit)]:
+        return f"last {unit}"
+    return f"next {unit}" if moves == [(1, unit)] else ""

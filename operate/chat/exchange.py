@@ -9,6 +9,7 @@ from conf.terminal import cell
 from operate.ask.formatting import ShownQuery
 from operate.feedback.carriers import Verdict as Verdict
 from rewards.carriers import Execution, Value
+from selection.answer import TODAY
 from selection.confidence.trust import Trust
 
 MOST_EARLIER = 8
@@ -120,6 +121,11 @@ class Reply:
     def inner_reasons(self) -> list[str]:
         """Those about how the query was made, which say nothing to whoever only reads the result."""
         return [reason for reason in self.trust.reasons if _INNER.match(reason)]
+
+    @property
+    def period_notes(self) -> list[str]:
+        """The notes that say which period "last year" is. Nobody can read the result without them."""
+        return [note for note in self.notes if note.startswith(TODAY)]
 
     @property
     def accepted_rows(self) -> Result:

@@ -40,6 +40,7 @@ WRITTEN = {
     "How many sales are there in each city?": "SELECT count(*), city FROM sale GROUP BY city",
     "How many sales are there for each item?": "SELECT item FROM sale GROUP BY item",
     "What is the price of all sales?": "SELECT sum(price * 3.1) FROM sale",
+    "Sales last year?": "SELECT count(*) FROM sale WHERE item = strftime('%Y', 'now', '-1 year')",
     MARKED: COUNT,
 }
 WORKING = [
@@ -195,3 +196,11 @@ def test_the_terminal_offers_questions_and_names_the_command(endpoint, shop, tmp
     assert "Questions that work:\n" + "".join(f"  {question}\n" for question in WORKING) in shown
     assert "\nnumber of sales\n---------------\n             12\n" in shown
     assert f"run: quorum new mine --db {shop} --questions {tmp_path / 'chat.jsonl'}\n" in shown
+
+
+def test_the_year_that_a_query_means_is_in_sight(endpoint, shop):
+    with open_page(endpoint, shop) as page:
+        shown, details = ask(page, "Sales last year?").split('<details class="how">')
+    [(year, meant)] = re.findall(r"Today is (\d{4})-\d\d-\d\d, so the period meant is the year (\d{4})\.", shown)
+    assert int(meant) == int(year) - 1
+    assert "the period meant" not in details

@@ -75,6 +75,7 @@ def test_a_large_database_shows_the_dates_and_amounts_near_the_named_table(tmp_p
         ("month", "TEXT", ["'2024-03'", "'2024-04'"], " ('2024-03')"),
         ("price", "VARCHAR", ["'$2,100.00'", "'$95.00'"], " real"),
         ("discount", "TEXT", ["'25%'", "'5%'"], " real"),
+        ("net", "TEXT", ["'1.250,00 €'", "'95 €'", "'n/a'"], " real"),
         ("paid", "BOOLEAN", ["true"], " (0, 1)"),
         ("units", "", ["1", "3"], " int"),
         ("Order ID", "INTEGER", ["1", "3"], ""),
