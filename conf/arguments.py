@@ -150,6 +150,12 @@ def _models(to: ArgumentParser) -> None:
     starter.add_argument("--base", required=True, help="its starting model: a choice of model=, or a hub name")
     starter.add_argument("--credit", required=True, help="the training data and its licence, which the file keeps")
     starter.add_argument("--to", required=True, metavar="FILE", type=Path, help="the new safetensors file")
+    starter.add_argument(
+        "--questions",
+        metavar="FILE",
+        type=Path,
+        help="training questions, on which the adapters get some steps of SFT to regain what their low rank loses",
+    )
 
 
 def _runs(to: ArgumentParser) -> None:

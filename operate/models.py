@@ -99,7 +99,8 @@ def _starter(arguments: argparse.Namespace) -> str:
     from operate.starter import write_starter  # it imports torch
 
     with listening(Lines(say)):
-        told = write_starter(arguments.run, read_choice(arguments.base), arguments.to, credit=arguments.credit)
+        base = read_choice(arguments.base)
+        told = write_starter(arguments.run, base, arguments.to, credit=arguments.credit, questions=arguments.questions)
     return f"{visible(told)}\n"
 
 

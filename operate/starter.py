@@ -2,6 +2,8 @@
 that differs from the published one. Imports torch.
 """
 
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import torch
@@ -10,6 +12,7 @@ from safetensors.torch import load_file, save
 from conf.errors import QuorumError
 from conf.output import OutputRefused, new_file
 from conf.schema.learner import PretrainedModel
+from operate.starter_tuning import Factors, read_steps, tune_factors
 from records.carried import CARRIED, read_carried
 from records.digests import weights_digest
 from records.model_folder import model_folder
@@ -18,20 +21,27 @@ from rollout.models.summed import COLUMNS, DOWN, MOST_RANK, ROWS, UP
 
 MOST_BYTES = 29_500_000
 """Of all adapters together."""
-MOST_ADDED_BYTES = 8_000_000
-"""The same over a model that comes with Quorum, from which a later stage differs far less."""
+MOST_ADDED_BYTES = 7_860_000
+"""The same over a model that comes with Quorum, from which a later stage differs far less. With its names and
+settings, such a file has at most 8 MB."""
 
 
-def write_starter(trained: str, base: PretrainedModel, file: Path, *, credit: str) -> str:
-    """Returns a sentence on what was written. Raises QuorumError."""
+def write_starter(
+    trained: str, base: PretrainedModel, file: Path, *, credit: str, questions: Path | None = None
+) -> str:
+    """With `questions`, the adapters are trained on some of them. Returns a sentence on what was written. Raises
+    QuorumError.
+    """
     file = new_file("--to", file)
     tuned, published = model_folder(PretrainedModel(path=trained)), model_folder(base)
     carried = read_carried(tuned)
     if carried is None:
         raise QuorumError(f"{trained} carries no {CARRIED}: name a run of Quorum")
+    steps = read_steps(questions, tuned, carried.prompt) if questions else []
     changes = _changes(_load(tuned), _load(published))
     matrices = {name: change for name, change in changes.items() if change.ndim == 2}
-    adapters, share = _make_adapters(matrices, MOST_ADDED_BYTES if base.starter else MOST_BYTES)
+    tune = partial(tune_factors, changes=matrices, base=published, steps=steps) if steps else None
+    adapters, share = _make_adapters(matrices, MOST_ADDED_BYTES if base.starter else MOST_BYTES, tune)
     about = About(
         base=base.path,
         revision=base.revision or published.name,
@@ -46,25 +56,33 @@ def write_starter(trained: str, base: PretrainedModel, file: Path, *, credit: st
     except OSError as error:
         raise OutputRefused(f"--to {file} cannot be written: {error.strerror}") from error
     ranks = [factor.shape[1] for name, factor in adapters.items() if name.endswith(UP)]
-    return (
-        f"{file}: {len(ranks)} adapters of rank {min(ranks)} to {max(ranks)}, {len(content) / 1e6:.1f} MB, with "
-        f"{100 * share:.0f} % of the squared change"
-    )
+    holds = f"after {len(steps)} steps of SFT" if steps else f"with {100 * share:.0f} % of the squared change"
+    return f"{file}: {len(ranks)} adapters of rank {min(ranks)} to {max(ranks)}, {len(content) / 1e6:.1f} MB, {holds}"
 
 
-def _make_adapters(changes: dict[str, torch.Tensor], most_bytes: int) -> tuple[dict[str, torch.Tensor], float]:
+def _make_adapters(
+    changes: dict[str, torch.Tensor], most_bytes: int, tune: Callable[[Factors], Factors] | None = None
+) -> tuple[dict[str, torch.Tensor], float]:
     """The tensors of the file, and the share of the squared change that they hold."""
-    decomposed = {name: torch.linalg.svd(change, full_matrices=False) for name, change in changes.items()}
-    ranks = _choose_ranks({name: sizes for name, (_, sizes, _) in decomposed.items()}, changes, most_bytes)
+    factors = _factorise(changes, most_bytes)
     adapters, lost = dict[str, torch.Tensor](), 0.0
-    for name, (left, sizes, right) in decomposed.items():
-        rank = ranks[name]
-        roots = sizes[:rank].sqrt()
-        up, row_scales = _quantize(left[:, :rank] * roots, dim=1)
-        down, column_scales = _quantize(roots[:, None] * right[:rank], dim=0)
+    for name, (left, right) in (tune(factors) if tune else factors).items():
+        up, row_scales = _quantize(left, dim=1)
+        down, column_scales = _quantize(right, dim=0)
         adapters |= {name + UP: up, name + DOWN: down, name + ROWS: row_scales, name + COLUMNS: column_scales}
         lost += float((changes[name] - (up * row_scales) @ (down * column_scales)).square().sum())
     return adapters, 1 - lost / sum(float(change.square().sum()) for change in changes.values())
+
+
+def _factorise(changes: dict[str, torch.Tensor], most_bytes: int) -> Factors:
+    decomposed = {name: torch.linalg.svd(change, full_matrices=False) for name, change in changes.items()}
+    ranks = _choose_ranks({name: sizes for name, (_, sizes, _) in decomposed.items()}, changes, most_bytes)
+    factors = {}
+    for name, (left, sizes, right) in decomposed.items():
+        rank = ranks[name]
+        roots = sizes[:rank].sqrt()
+        factors[name] = left[:, :rank] * roots, roots[:, None] * right[:rank]
+    return factors
 
 
 def _choose_ranks(

@@ -34,8 +34,8 @@ learner:
   schedule: linear
   warmup_steps: 2
 pipeline:
-  steps: 24
+  steps: 20
   prompts_per_step: 32
   max_staleness: 0
 evaluation: {every: 0}
-checkpoint: {every: 12, keep: 2}
+checkpoint: {every: 10, keep: 2}

@@ -132,6 +132,7 @@ def test_the_shipped_adapters_are_small_credited_and_made_for_their_recipe(name,
     [
         ("smollm2_135m", "d2c73130f40ee8175e08"),
         ("smollm2_135m_v2", "2ba798a6f77bbdd0acae"),
+        ("smollm2_135m_grpo", "c141cceb13cf310d6e98"),
         ("smollm2_360m", "1d0904f12fc8ab320455"),
     ],
 )
@@ -139,10 +140,17 @@ def test_a_starter_on_which_projects_or_other_adapters_rest_keeps_its_weights(st
     assert hashlib.sha256(starter_file(starter).read_bytes()).hexdigest().startswith(digest)
 
 
-def test_the_model_that_answers_rests_on_the_start_of_projects_and_has_its_grpo_recipe():
+def test_the_model_that_answers_is_one_small_file_over_the_start_of_its_recipe():
+    config = load(TrainConfig, "train", ["experiment=starter_business", "data.train=not-read"])
+    starter = read_choice(ANSWERING).starter
+    assert read_about(starter).over == config.model.starter == "smollm2_135m_grpo"
+    assert starter_file(starter).stat().st_size <= 8_000_000
+
+
+def test_the_model_after_grpo_rests_on_the_start_of_projects_and_has_its_recipe():
     config = load(TrainConfig, "train", ["experiment=starter_grpo", "data.train=not-read"])
     assert config.model == read_choice(START)
-    assert read_about(read_choice(ANSWERING).starter).over == config.model.starter
+    assert read_about(read_choice("smollm2_135m_sql_grpo").starter).over == config.model.starter
     assert config.pipeline.steps * config.pipeline.prompts_per_step * config.rollout.group_size == 51_200
 
 
@@ -189,9 +197,9 @@ def test_the_sum_has_the_same_bits_on_every_processor(tmp_path):
 @pytest.mark.parametrize(
     ("words", "model", "question"),
     [
-        (["--db", "shop.sqlite", "How many lamps cost 3/4?"], "smollm2_135m_sql_grpo", "How many lamps cost 3/4?"),
-        (["lamps?", "--table", "shop.csv"], "smollm2_135m_sql_grpo", "lamps?"),
-        (["--db", "shop.sqlite", "--questions", "asked.txt"], "smollm2_135m_sql_grpo", None),
+        (["--db", "shop.sqlite", "How many lamps cost 3/4?"], ANSWERING, "How many lamps cost 3/4?"),
+        (["lamps?", "--table", "shop.csv"], ANSWERING, "lamps?"),
+        (["--db", "shop.sqlite", "--questions", "asked.txt"], ANSWERING, None),
         (["mine", "--db", "shop.sqlite", "--questions", "asked.txt"], "mine", None),
         (["mine", "--db", "shop.sqlite", "lamps?"], "mine", "lamps?"),
         (["runs/typo", "--db", "shop.sqlite"], "runs/typo", None),
