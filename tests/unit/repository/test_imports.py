@@ -18,6 +18,7 @@ EDGES = (
     "operate.contest",
     "operate.served_worker",
     "operate.starter",
+    "operate.starter_tuning",
     "measure.engine",
     "measure.learner",
     "measure.sft_trial",
