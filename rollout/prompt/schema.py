@@ -249,7 +249,8 @@ def serialise_typed(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
         other = targets.get((column.table, column.name))
         return written(column.name) + (write_kind(column) if other is None else f" -> {written(other.table)}")
 
-    return "\n".join(f"# {written(table)}: {', '.join(map(entry, own))}" for table, own in by_table(columns).items())
+    lines = (f"# {written(table)}: {', '.join(map(entry, own))}" for table, own in by_table(columns).items())
+    return "\n".join(lines) + _comment_lines(columns, written)
 
 
 def serialise_names(columns: Sequence[DescribedColumn], quoted: Quoted) -> str:
