@@ -36,6 +36,8 @@ from rollout.prompt.tokenizer import open_tokenizer
 
 QUESTIONS_UNDER_WAY = 128
 """Questions that the engines answer at the same time: enough to keep them busy."""
+SMALL_MODEL_BYTES = 2**28
+"""The weights of a 135M model in bfloat16."""
 NO_COMPLETION: dict[str, Any] = {"text": "", "logprob": None, "tokens": 0}
 
 
@@ -157,10 +159,20 @@ def pool_of(
     logs = output / "logs"
     logs.mkdir(exist_ok=True)
     model, log_dir = str(folder.resolve()), str(logs.resolve())
+    if cluster.accelerator == "cpu":
+        rollout = rollout.model_copy(update={"group_timeout_s": scale_timeout(rollout.group_timeout_s, folder)})
     factories = ray_workers(
         model, rollout, cluster, max_model_len=length, seed=seed, log_dir=log_dir, structure=structure
     )
     return RolloutPool(rollout, factories, max_model_len=length)
+
+
+def scale_timeout(seconds: float, folder: Path) -> float:
+    """How long an engine on a CPU may finish no answer. It first reads the prompts of all questions under way, in a
+    time that grows with the size of its model.
+    """
+    weight_bytes = sum(file.stat().st_size for file in folder.glob("*.safetensors"))
+    return seconds * max(1.0, weight_bytes / SMALL_MODEL_BYTES)
 
 
 def _length(config: BenchmarkConfig) -> int:
