@@ -3,6 +3,8 @@
 KIND is one of:
   databases   the questions of a Spider file about the ten databases that experiment=smollm2_spider holds out
   dialogs     four training conversations about each small database; SOURCE is CoSQL's folder
+  small       the questions of a Spider file about databases of up to 15 columns, shuffled, as JSON lines
+  turns       random conversations of a CoSQL file, with 100 turns together; none is about wta_1
   triples     134 evenly spaced triples of a file of `quorum data twins`
   sample      30 random lines of a file, always the same ones
 """
@@ -20,6 +22,7 @@ from conf.terminal import tell_errors
 
 DATABASES, TRIPLES, LINES = 10, 134, 30
 DIALOGS, MOST_COLUMNS = 4, 20
+TURNS, SMALL_COLUMNS = 100, 15
 
 
 def select_databases(file: Path) -> str:
@@ -34,6 +37,32 @@ def select_dialogs(root: Path) -> str:
     small = sorted(schema["db_id"] for schema in schemas if len(schema["column_names"]) <= MOST_COLUMNS)
     about = ([dialog for dialog in dialogs if dialog["database_id"] == name] for name in small)
     return json.dumps([dialog for found in about for dialog in found[:DIALOGS]])
+
+
+def select_small(file: Path) -> str:
+    """Spider has many queries in two wordings, of which one is taken."""
+    schemas = json.loads(file.with_name("tables.json").read_bytes())
+    small = {schema["db_id"] for schema in schemas if len(schema["column_names"][1:]) <= SMALL_COLUMNS}  # without *
+    rows = {(row["db_id"], row["query"]): row for row in json.loads(file.read_bytes()) if row["db_id"] in small}
+    lines = []
+    for (name, query), row in rows.items():
+        database = file.resolve().with_name("database") / name / f"{name}.sqlite"
+        lines.append(json.dumps({"question": row["question"], "sql": query, "database": str(database)}) + "\n")
+    random.Random(0).shuffle(lines)
+    return "".join(lines)
+
+
+def select_turns(file: Path) -> str:
+    dialogs = [dialog for dialog in json.loads(file.read_bytes()) if dialog["database_id"] != "wta_1"]
+    random.Random(0).shuffle(dialogs)
+    chosen, left = [], TURNS
+    for dialog in dialogs:
+        if len(dialog["interaction"]) <= left:
+            chosen.append(dialog)
+            left -= len(dialog["interaction"])
+    if left:
+        raise QuorumError(f"{file} has too few conversations for {TURNS} turns")
+    return json.dumps(chosen)
 
 
 def select_triples(file: Path) -> str:
@@ -56,6 +85,8 @@ def _read_lines(file: Path, *, least: int) -> list[str]:
 KINDS: dict[str, Callable[[Path], str]] = {
     "databases": select_databases,
     "dialogs": select_dialogs,
+    "small": select_small,
+    "turns": select_turns,
     "triples": select_triples,
     "sample": select_sample,
 }

@@ -34,6 +34,23 @@ def test_the_first_four_dialogs_of_each_small_database_are_taken(tmp_path):
     assert json.loads(select("dialogs", root)) == [{"database_id": "narrow", "number": number} for number in range(4)]
 
 
+def test_whole_conversations_make_a_hundred_turns(tmp_path):
+    dialogs = [{"database_id": name, "interaction": [0] * size} for name in ("wta_1", "pets") for size in (1, 3, 7)]
+    (tmp_path / "dev.json").write_text(json.dumps(dialogs * 30))
+    chosen = json.loads(select("turns", tmp_path / "dev.json"))
+    assert sum(len(dialog["interaction"]) for dialog in chosen) == 100
+    assert all(dialog in dialogs[3:] for dialog in chosen)
+
+
+def test_each_query_about_a_small_database_is_taken_once(tmp_path):
+    schemas = [{"db_id": name, "column_names": ["*"] + [0] * size} for name, size in (("wide", 16), ("narrow", 15))]
+    (tmp_path / "tables.json").write_text(json.dumps(schemas))
+    rows = [{"db_id": name, "query": "SELECT 1", "question": text} for name in ("wide", "narrow") for text in "AB"]
+    (tmp_path / "train.json").write_text(json.dumps(rows))
+    line = json.loads(select("small", tmp_path / "train.json"))
+    assert line == {"question": "B", "sql": "SELECT 1", "database": str(tmp_path / "database/narrow/narrow.sqlite")}
+
+
 def test_triples_stay_whole_and_are_evenly_spaced(tmp_path):
     lines = select("triples", write_numbers(tmp_path / "twins.jsonl", 6 * 134)).split()
     assert lines == [str(number) for number in range(6 * 134) if number % 6 < 3]
