@@ -12,6 +12,7 @@ from typing import Literal
 
 from conf.errors import QuorumError
 from trainer.batch.sequences import TrainingSequence
+from trainer.batch.tree import tree_size
 from trainer.learner.packing import PACKERS, PackedBatch
 from trainer.sft.corpus import Example
 
@@ -72,15 +73,14 @@ def shared_tokens(members: Sequence[Example]) -> int:
 
 
 def check_sharing(examples: Sequence[Example], steps: Sequence[Sequence[int]]) -> None:
-    """Raises QuorumError when prompts about one database have almost no common beginning, for example because the
+    """Raises QuorumError when the prompts of a step have almost no common beginning, for example because the
     question comes before the schema.
     """
     whole = left = 0
     for step in steps[:10]:
-        for members in by_database([examples[place] for place in step]):
-            tokens = sum(len(example.input_ids) for example in members)
-            whole += tokens
-            left += tokens - shared_tokens(members) * (len(members) - 1)
+        texts = [examples[place].input_ids for place in step]
+        whole += sum(map(len, texts))
+        left += tree_size(texts)  # an agent's prompts share the descriptions of the tools, whatever their database
     if left > WORTH * whole:
         raise QuorumError(
             f"sft.packing=shared_prefix would save {1 - left / whole:.0%} of the tokens: prompts about one database "

@@ -67,6 +67,16 @@ def test_a_prompt_that_asks_before_it_shows_the_schema_shares_nothing():
         check_sharing([question(rng, 3, schema_first=False) for _ in range(8)], steps)
 
 
+def test_prompts_about_different_databases_share_their_instructions():
+    tools = tuple(range(100, 200))
+    examples = [
+        Example(input_ids=(*tools, number, 9, 9), prompt_tokens=101, database=str(number)) for number in range(4)
+    ]
+    check_sharing(examples, [[0, 1, 2, 3]])
+    [batch] = packed(examples, "shared_prefix", budget=1000)
+    assert batch.input_ids.numel() == 100 + 4 * 2
+
+
 @pytest.mark.parametrize("packing", ["padded", "shared_prefix"])
 def test_every_question_comes_once_an_epoch_and_steps_mix_databases(packing):
     rng = random.Random(3)
