@@ -32,7 +32,7 @@ from benchmarks.scoring.audit import audit_lines, with_problems
 from benchmarks.scoring.refutation import Compared, refuted_share, with_counterexamples
 from benchmarks.unscored import say_unscored, too_many_unscored
 from conf.load import to_yaml
-from conf.schema.benchmark import BenchmarkConfig, JsonlBenchmark
+from conf.schema.benchmark import BenchmarkConfig, DialogBenchmark, JsonlBenchmark
 from conf.terminal import say, visible
 from records.project_paths import make_yaml_relative
 from rewards.prose import find_query
@@ -204,7 +204,7 @@ def _generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pa
             made = ask(config, questions, output)
     except DatabaseUnreadable as error:
         raise BenchmarkError(str(error)) from error
-    if not isinstance(config, JsonlBenchmark):  # published figures take a reply as it is
+    if not isinstance(config, JsonlBenchmark | DialogBenchmark):  # Spider's and BIRD's figures take a reply as it is
         return made
     return replace(made, predictions=tuple(map(_find_queries, made.predictions)))
 

@@ -30,7 +30,7 @@ _CLAUSES = "select|from|where|group|having|order|limit|offset|union|intersect|ex
 _SENTENCE = rf"(?:[*#]++ ?)?(?!(?i:{_CLAUSES}|drop|delete|insert|update)\b)[A-Z][a-z]++(?:[ ,:!]|['’][a-z])"
 _PIECE = re.compile(
     r"""'[^']*+'?|"[^"]*+"?|--[^\n]*+|/\*(?s:.*?)(?:\*/|\Z)"""
-    rf"|(?P<end>;(?=\s*+{_SENTENCE})|\n[ \t\r]*+\n(?={_SENTENCE}))|(?P<fence>```|~~~)"
+    rf"|(?P<end>;(?=\s*+\(?{_SENTENCE})|\n[ \t\r]*+\n(?={_SENTENCE}))|(?P<fence>```|~~~)"
 )
 """Texts and comments, in which nothing ends a query, and what does end one."""
 

@@ -9,6 +9,7 @@ from benchmarks.generation.progress import Progress
 from benchmarks.scoring.runner import Known, Runner
 from conf.schema.benchmark import BenchmarkConfig
 from rewards.acts import act_of
+from rewards.prose import find_query
 from rollout.prompt.dialog import Exchange, with_outcome
 
 Asked = tuple[Question, list[Exchange]]
@@ -53,7 +54,7 @@ def _saying(question: Question, said: str) -> Question:
 def _second_tries(config: BenchmarkConfig, questions: Sequence[Question], progress: Progress) -> list[Asked]:
     """The questions whose first query failed or found nothing. Their history ends with this try."""
     once = [one for one in questions if not progress.prediction(one, thinking=config.prompt.thinking).retried]
-    tried = [progress.prediction(one, thinking=config.prompt.thinking).candidates[0] for one in once]
+    tried = [_read_own_query(config, one, progress) for one in once]
     known, again = _run(config, once, [[sql] for sql in tried]), []
     for one, sql, history in zip(once, tried, _histories(config, once, progress), strict=True):
         run = known[one.task.databases[0], sql]
@@ -105,5 +106,10 @@ def _exchanges(config: BenchmarkConfig, question: Question, progress: Progress) 
 
 def _sql(config: BenchmarkConfig, question: Question, turn: Question, progress: Progress) -> str:
     if config.reads_own_answers:
-        return progress.prediction(turn, thinking=config.prompt.thinking).candidates[0]
+        return _read_own_query(config, turn, progress)
     return (turn is question.earlier[-1] and turn.mistake) or turn.gold
+
+
+def _read_own_query(config: BenchmarkConfig, turn: Question, progress: Progress) -> str:
+    """The model's reply to a turn as it is scored: without the prose around its query."""
+    return find_query(progress.prediction(turn, thinking=config.prompt.thinking).candidates[0])

@@ -146,3 +146,8 @@ def test_a_benchmark_of_own_questions_finds_it(task, serve, tmp_path):
     settings += [f"model.api={server.url}", "model.name=big", "model.requests_per_minute=60000"]
     assert measure(load(JsonlBenchmark, "benchmark_jsonl", settings)) == 0
     assert [(row["exec"], row["sql"]) for row in read_rows(tmp_path / "out/verdicts.jsonl")] == [(1, SQL)]
+
+
+def test_a_remark_in_brackets_ends_a_query_and_a_second_statement_does_not():
+    assert find_query(f"{SQL};\n\n(Note: ages are in years.)") == f"{SQL};"
+    assert find_query(f"{SQL}; (Select 1)") == f"{SQL}; (Select 1)"

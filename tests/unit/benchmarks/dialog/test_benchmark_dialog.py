@@ -147,6 +147,19 @@ def test_each_turn_shows_the_earlier_sql(history: str, shown: list[str], tmp_pat
     assert counts == ({"gold query": 2, "planted mistake": 1} if history.startswith("seeded") else {})
 
 
+def test_a_query_in_prose_is_scored_and_stands_alone_in_the_history(tmp_path: Path, serve: Serve) -> None:
+    layout(tmp_path)
+    content = f"Here is the query:\n```sql\n{NAMES}\n```\nIt lists the dogs."
+    server = serve(lambda number, body: (200, {"choices": [{"message": {"content": content}}], "usage": {}}, {}))
+    hosted = [f"model.api={server.url}", "model.name=big", "model.requests_per_minute=60000", "retry=true"]
+    settings = [f"data.root={tmp_path}", f"output={tmp_path / 'run'}", "execution.executors=1", *hosted]
+    assert measure(load(DialogBenchmark, "benchmark_dialog", settings)) == 0
+    messages = [message for body in server.bodies for message in body["messages"]]
+    assert {message["content"] for message in messages if message["role"] == "assistant"} == {NAMES}
+    first = json.loads((tmp_path / "run" / "verdicts.jsonl").read_text().splitlines()[0])
+    assert (first["sql"], first["value"], first["retried"]) == (NAMES, 1, 0)
+
+
 def test_a_planted_mistake_writes_functions_as_its_gold_query_does(tmp_path: Path) -> None:
     layout(tmp_path, [("dogs", ["SELECT count ( * ) FROM dog WHERE age > 3"])])
     config = load(DialogBenchmark, "benchmark_dialog", [f"data.root={tmp_path}", "predictions=p", "output=o"])
