@@ -19,6 +19,7 @@ from rewards.sql.query import Query
 from rewards.sql.repair import repair_query
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseUnreadable, Table, fold, name_parts
+from rewards.words import split_words
 from rollout.described import DescribedColumn, by_table, one_table, without_comments
 from rollout.environments.protocol import EpisodeLost
 from rollout.environments.wording import USUAL, Wording
@@ -74,10 +75,14 @@ class Lookup:
         quoted = dialect_of(task).quoted
 
         def known(name: str) -> str:
-            """Prompts and descriptions show some names in quotes. A table that one schema has needs no schema."""
+            """Prompts and descriptions show some names in quotes. A table that one schema has needs no schema. A
+            policy may also spell a name as its language does, with accents or spaces.
+            """
             shown = [plain for plain, own in tables.items() if fold(quoted(own[0].table)) == name]
             bare = [plain for plain, own in tables.items() if fold(name_parts(own[0].table)[-1]) == name]
-            return shown[0] if shown else bare[0] if len(bare) == 1 else name
+            words = split_words(name)
+            alike = bare or [plain for plain in tables if words and split_words(plain) == words]
+            return shown[0] if shown else alike[0] if len(alike) == 1 else name
 
         wanted = dict.fromkeys(name if name in tables else known(name) for name in map(fold, names))
         found = [tables[name] for name in wanted if name in tables]

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from rewards.carriers import Execution, Value
+from rollout.prompt.geometries import show_geometry
 
 CELL_CHARS = 100
 """Longest cell that is shown, characters."""
@@ -32,10 +33,16 @@ def result_text(execution: Execution, *, shown: int, is_sorted: bool) -> str:
 
 def _typed(name: str, cells: Sequence[Value]) -> str:
     name = f'"{name}"' if name.partition(":")[0] == "error" else name  # only a failure begins with "error: "
-    types = sorted({type(cell).__name__.lower() for cell in cells if cell is not None})
+    types = sorted({_name_type(cell) for cell in cells if cell is not None})
     return f"{name}: {' or '.join(_TYPES.get(one, one) for one in types)}" if types else name
 
 
+def _name_type(value: Value) -> str:
+    return "geometry" if show_geometry(value) else type(value).__name__.lower()
+
+
 def _cell(value: Value) -> str:
+    if geometry := show_geometry(value):
+        return geometry
     text = "NULL" if value is None else value.hex() if isinstance(value, bytes) else str(value)
     return text if len(text) <= CELL_CHARS else f"{text[:CELL_CHARS]}..."

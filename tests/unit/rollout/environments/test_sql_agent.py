@@ -125,6 +125,20 @@ def test_a_table_shows_its_keys_to_other_tables(tmp_path: Path, pool: ExecutorPo
     assert seen.content == f"{text}\n0 rows\nturns left: 5"
 
 
+@pytest.mark.parametrize(
+    ("name", "begins"),
+    [("Regiões Sul", "regioes_sul(id)"), ("avó", "error: there is no table avó"), ("?", "error: there is no table ?")],
+)
+def test_a_table_is_found_despite_accents_and_spaces_if_only_one_fits(name, begins, tmp_path, pool) -> None:
+    file = tmp_path / "mapa.sqlite"
+    with closing(sqlite3.connect(file)) as connection:
+        for table in ("regioes_sul", "avo", "avô", "_"):
+            connection.execute(f'CREATE TABLE "{table}" (id INT)')
+    task = SqlTask(id="t", db_id="mapa", question="?", gold_sqls=(), databases=(str(file),))
+    [seen] = replies(task, pool, [written("get_table_schema", {"tables": [name]})])
+    assert seen.content.startswith(begins)
+
+
 def test_only_the_first_of_several_calls_is_made(task: SqlTask, pool: ExecutorPool) -> None:
     [seen] = replies(task, pool, [f"{QUERY}\n{QUERY}"])
     assert isinstance(seen, Observation)

@@ -10,6 +10,7 @@ from rewards.sql.dialect import dialect_named
 from rewards.sql.equality import equal
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
+from rollout.prompt.results import result_text
 from tests.support.databases.postgres import server_or_skip, write_script
 
 server_or_skip()
@@ -44,6 +45,15 @@ def places(tmp_path: Path) -> str:
 def run(database: str, *sqls: str) -> list[Execution]:
     with ExecutorPool(1) as pool:
         return pool.run([Query(database=database, sql=sql, budget=BudgetConfig(), dialect="postgres") for sql in sqls])
+
+
+def test_an_agent_reads_a_geometry_as_its_shape(places: str) -> None:
+    columns = "at, ST_MakePoint(-1.25, 2, 3) AS high, ST_Buffer(at, 1)::geography AS around, upper(md5(name)) AS code"
+    [execution] = run(places, f"SELECT {columns} FROM place WHERE id = 1")
+    assert result_text(execution, shown=1, is_sorted=False).splitlines()[:2] == [
+        "at: geometry | high: geometry | around: geometry | code: text",
+        f"POINT(2 1) | POINT(-1.25 2 3) | POLYGON(...) | {execution.rows[0][3]}",
+    ]
 
 
 def test_a_geometry_is_shown_queried_and_compared(places: str) -> None:
