@@ -2,7 +2,10 @@
 
 import re
 from collections.abc import Callable
-from functools import partial
+from functools import cache, partial
+from importlib.resources import files
+
+import yaml
 
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
@@ -13,6 +16,7 @@ from rollout.prompt.chat import Chat, ChatTokenizer
 from rollout.prompt.messages import Message, agent_messages
 from rollout.prompt.renderer import PromptRenderer
 from rollout.tools.calls import descriptions
+from rollout.tools.definitions import TOOLS
 
 Messages = Callable[[PromptConfig, SqlTask, str], list[Message]]
 _MORE = re.compile(r" and (\d+) more\Z")
@@ -20,16 +24,32 @@ _MORE = re.compile(r" and (\d+) more\Z")
 
 
 def worded(wording: Wording, make: Messages, config: PromptConfig, task: SqlTask, schema: str) -> list[Message]:
-    """The messages of `make`. Only those of prompt.template=agent are reworded: any other text is the user's choice."""
+    """The messages of `make`. Only our presets for agents are reworded: any other text is the user's choice."""
+    tables = _MORE.sub(lambda more: wording.say(" and {} more", more[1]), schema)
+    if config.model_dump(include={"system", "user"}) == _read_steps():
+        return make(config.model_copy(update=_reword_steps(wording)), task, tables)
     messages = make(config, task, schema)
     if wording == USUAL or messages != agent_messages(config, task, schema):
         return messages
     system = messages[0]["content"].replace("final_answer", wording.final_answer)
     if wording.language == "pt-BR":
         system = portuguese.SYSTEM.format(engine=dialect_of(task).title, final_answer=wording.final_answer)
-    schema = _MORE.sub(lambda more: wording.say(" and {} more", more[1]), schema)
-    parts = (f"{wording.say('Database:')}\n{schema}", task.evidence, f"{wording.say('Question:')} {task.question}")
+    parts = (f"{wording.say('Database:')}\n{tables}", task.evidence, f"{wording.say('Question:')} {task.question}")
     return [{"role": "system", "content": system}, {"role": "user", "content": "\n\n".join(filter(None, parts))}]
+
+
+@cache
+def _read_steps() -> dict[str, str]:
+    """The texts of prompt=agent_steps, by role."""
+    preset = yaml.safe_load((files("conf") / "prompt" / "agent_steps.yaml").read_bytes())
+    return {"system": preset["system"], "user": preset["user"]}
+
+
+def _reword_steps(wording: Wording) -> dict[str, str]:
+    texts = portuguese.STEPS if wording.language == "pt-BR" else _read_steps()
+    names = dict(zip(TOOLS, wording.tools, strict=True))
+    names["outcome"] = wording.tools[wording.final_answer].model_fields["outcome"].alias or "outcome"
+    return texts | {"system": re.sub("|".join(names), lambda usual: names[usual[0]], texts["system"])}
 
 
 class WordedRenderer(PromptRenderer):

@@ -10,6 +10,19 @@ SYSTEM = (
     "tabelas de que precisar e teste uma consulta se não tiver certeza. Depois chame {final_answer}: com uma consulta, "
     "com os sentidos possíveis se a pergunta tiver vários, ou com o que falta se o banco não contiver a resposta."
 )
+STEPS = {
+    "system": (
+        "Você responde a perguntas sobre um banco de dados {dialect} com ferramentas. Faça exatamente uma chamada de "
+        "ferramenta por turno e não escreva mais nada.\n"
+        "1. Chame get_table_schema com as tabelas listadas de que precisar.\n"
+        "2. Compare a pergunta com as colunas delas. Se uma coluna necessária não existir, chame final_answer com "
+        "outcome unanswerable. Se duas colunas servirem igualmente, chame final_answer com outcome clarify.\n"
+        "3. Caso contrário, chame final_answer com outcome sql e uma consulta SELECT, nunca as linhas dela. Selecione "
+        "apenas as colunas que a pergunta pede. Use execute_sql apenas se não tiver certeza."
+    ),
+    "user": "Tabelas: {schema}\n{evidence?}\nPergunta: {question}",
+}
+"""The texts of prompt=agent_steps."""
 PHRASES = {
     "error: ": "erro: ",
     "Database:": "Banco de dados:",

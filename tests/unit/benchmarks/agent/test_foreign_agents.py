@@ -90,6 +90,24 @@ def test_own_names_and_portuguese_leave_the_data_alone(serve: Serve, tmp_path: P
     assert run["parameters"]["properties"]["consulta"]["description"] == "Um SELECT."
 
 
+@pytest.mark.parametrize(
+    ("language", "step", "asked"),
+    [
+        ("en", "3. Otherwise call fim with tipo sql", "Tables: dog\nQuestion: final_answer?"),
+        ("pt-BR", "3. Caso contrário, chame fim com tipo sql", "Tabelas: dog\nPergunta: final_answer?"),
+    ],
+)
+def test_the_prompt_with_steps_has_the_language_and_the_names_of_tools(language, step, asked, serve, tmp_path) -> None:
+    (tools := tmp_path / "tools.yaml").write_text("final_answer: {name: fim, arguments: {outcome: {name: tipo}}}")
+    file = questions(tmp_path, {"question": "final_answer?", "sql": COUNT})
+    more = "prompt=agent_steps", f"language={language}", f"tools={tools}"
+    _, body = play(serve, lambda _: ("fim", {"tipo": "sql", "sql": COUNT}), file, tmp_path / "out", *more)
+    system, user = (message["content"] for message in body["messages"])
+    assert step in system
+    assert "SQLite" in system
+    assert user == asked
+
+
 def test_a_local_policy_reads_the_same_wording(tmp_path: Path) -> None:
     questions(tmp_path)
     (tmp_path / "tools.yaml").write_text("execute_sql: {name: rodar}")
