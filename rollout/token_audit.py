@@ -1,7 +1,7 @@
 """Counts the turns of finished episodes that break a guarantee of rollout/episodes.py. Every count should be 0.
 
-The audit reads the trajectories that the learner gets. It does not see the engines: rollout/collector.py checks that
-they read what they were sent.
+The audit reads the trajectories that the learner or a benchmark gets. It does not see the engines: rollout/collector.py
+checks that they read what they were sent.
 """
 
 from collections import Counter
@@ -31,6 +31,13 @@ class TokenAudit:
         """The metrics tokens/* of docs/metrics.md, for the groups of a step. A mismatch is also an event.
         `trained` has each run of tokens on which the learner computes a loss.
         """
+        found = self.count(groups, trained)
+        if wrong := [f"tokens/{name} = {count}" for name, count in found.items() if count and "mismatch" in name]:
+            report("tokens_differ", f"step {step}", f"step {step} has wrong tokens: {', '.join(wrong)}")
+        return {f"tokens/{name}": float(value) for name, value in found.items()}
+
+    def count(self, groups: Sequence[Group], trained: Iterable[tuple[int, ...]] = ()) -> dict[str, float]:
+        """The same figures by their bare names, without an event."""
         episodes = [(group.prompt.token_ids, one) for group in groups for one in group.trajectories]
         turns = [turn for _, one in episodes for turn in one.turns]
         said = [turn.completion for turn in turns]
@@ -40,7 +47,7 @@ class TokenAudit:
         redrawn = {ids for ids, other in zip(distinct, again, strict=True) if ids != tuple(other)}
         continued = [turn.completion for _, one in episodes for turn in one.turns[:-1]]
         unsampled = Counter(trained) - Counter(one.token_ids for one in said)
-        found = {
+        return {
             "turns": len(turns),
             "prompt_mismatch": sum(sum(_contexts_differ(prompt, one)) for prompt, one in episodes),
             "mask_mismatch": sum(len(one.logprobs) != len(one.token_ids) for one in said) + unsampled.total(),
@@ -49,9 +56,6 @@ class TokenAudit:
             "text_mismatch": sum(one.text != texts[one.token_ids] for one in said),
             "redraw_share": sum(one.token_ids in redrawn for one in said) / len(said),
         }
-        if wrong := [f"tokens/{name} = {count}" for name, count in found.items() if count and "mismatch" in name]:
-            report("tokens_differ", f"step {step}", f"step {step} has wrong tokens: {', '.join(wrong)}")
-        return {f"tokens/{name}": float(value) for name, value in found.items()}
 
     def _foreign_control_tokens(self, turns: Sequence[Turn]) -> int:
         """Number of observations with other control tokens than the template writes around an empty one."""

@@ -65,6 +65,7 @@ def measure(config: AgentBenchmark) -> int:
         found["episodes_per_s"] = per_second
         episodes = (one for record in records for one in (record["greedy"], *record["episodes"]) if one)
         found["cut"] = sum(one["ended"] == "length" for one in episodes)
+        found["token_audit"] = _sum_audits(records)
         found |= floor_figures(questions)[0]
         about = {"benchmark": "agent", "data": questions.name, "source": config.model.source}
         found |= {"constrained": config.constrained, "carried": carried}
@@ -78,6 +79,12 @@ def measure(config: AgentBenchmark) -> int:
     if reason := too_many_unscored(found["lost"], len(tasks)):
         say(reason)
     return 1 if reason else 0
+
+
+def _sum_audits(records: Sequence[Record]) -> dict[str, int] | None:
+    """None for a hosted model, whose tokens are unknown."""
+    audits = [record["token_audit"] for record in records if "token_audit" in record]
+    return {name: sum(audit[name] for audit in audits) for name in audits[0]} if audits else None
 
 
 def _check_settings(config: AgentBenchmark) -> None:
@@ -171,6 +178,8 @@ def _show(found: Mapping[str, Any], output: Path) -> None:
         sys.stdout.write(f"{found['without_twin']} questions lack their twin, and do not count for both twins\n")
     if found.get("cut"):
         sys.stdout.write(f"{found['cut']} episodes were cut off by sampling.max_tokens or the model's context\n")
+    if audit := found.get("token_audit"):
+        sys.stdout.write(f"audit of tokens: {audit['mismatches']} mismatches in {audit['turns']} turns\n")
     if found["lost"]:
         sys.stdout.write(f"{found['lost']} questions were lost and are left out: generations.jsonl says why\n")
     if found.get("carried"):

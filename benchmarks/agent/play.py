@@ -1,4 +1,4 @@
-"""Lets a policy play the episodes of all questions. Finished questions are kept, so an interrupted run continues."""
+"""Lets a policy play the episodes of all questions. Finished turns are kept, so an interrupted run continues."""
 
 import asyncio
 import time
@@ -11,11 +11,12 @@ from typing import Any
 from benchmarks.agent.metrics import Record
 from benchmarks.agent.prompts import WordedRenderer
 from benchmarks.agent.responses import accept_any_response
+from benchmarks.agent.saved_turns import SavedTurns
 from benchmarks.agent.verdicts import record_episode
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.generation.policy import QUESTIONS_UNDER_WAY, pool_of
 from benchmarks.generation.progress import Progress, folder_identity, template_identity
-from conf.errors import unwrap_errors
+from conf.errors import QuorumError, unwrap_errors
 from conf.events import Lines, listening
 from conf.schema.agent import AgentBenchmark
 from conf.schema.learner import PretrainedModel
@@ -31,6 +32,7 @@ from rollout.episodes import Episodes
 from rollout.errors import PromptTooLong, RolloutError
 from rollout.preflight import check_context, check_model_folder
 from rollout.prompt.tokenizer import load_tokenizer
+from rollout.token_audit import TokenAudit
 from rollout.tools.calls import call_structure, descriptions
 
 
@@ -61,8 +63,8 @@ def play(config: AgentBenchmark, questions: Sequence[Question], output: Path) ->
 
 def _choose_player(
     config: AgentBenchmark,
-) -> tuple[dict[str, Any], Callable[[Sequence[Question], Progress, Path], float]]:
-    """What identifies the model, and the function that lets it play and returns the seconds."""
+) -> tuple[dict[str, Any], Callable[[Sequence[Question], Progress, Path], float | None]]:
+    """What identifies the model, and the function that lets it play and returns the seconds, if they are known."""
     if config.model.path is None:
         from benchmarks.agent.hosted import play_hosted  # a policy needs no HTTP client
 
@@ -75,19 +77,21 @@ def _choose_player(
     return identity, partial(_play_missing, config, folder, length=length)
 
 
-def speed(played: Sequence[Record], seconds: float) -> float | None:
+def speed(played: Sequence[Record], seconds: float | None) -> float | None:
     """Episodes in a second. `played` are the questions of this process, not those of an interrupted one before it; None
-    without any.
+    without any, or if that process played some of their turns, so that the seconds are unknown.
 
     >>> speed([{"episodes": [{}, {}, {}], "greedy": {}}], 8.0)
     0.5
     """
-    return sum(len(one["episodes"]) + (one["greedy"] is not None) for one in played) / seconds if played else None
+    if not played or seconds is None:
+        return None
+    return sum(len(one["episodes"]) + (one["greedy"] is not None) for one in played) / seconds
 
 
 def _play_missing(
     config: AgentBenchmark, folder: Path, questions: Sequence[Question], progress: Progress, output: Path, length: int
-) -> float:
+) -> float | None:
     renderer = WordedRenderer(config.prompt, load_tokenizer(folder), read_wording(config.language, config.tools))
     renderer.check(config.environment.parser)
     try:
@@ -105,18 +109,21 @@ async def _sample(
     progress: Progress,
     output: Path,
     length: int,
-) -> float:
+) -> float | None:
     sampling = SamplingConfig(**config.sampling.model_dump(include={"temperature", "top_p", "top_k", "max_tokens"}))
     best = sampling.model_copy(update={"temperature": 0.0, "top_p": 1.0, "top_k": 0})
     rollout = RolloutConfig(workers=config.workers, engine=config.engine, sampling=sampling)
     wording, thinking = read_wording(config.language, config.tools), config.prompt.thinking
     structure = call_structure(wording.tools, thinking=thinking) if config.constrained else None
     pool = pool_of(rollout, config.cluster, folder, output, length=length, seed=config.seed, structure=structure)
+    policy = f"{folder_identity(folder)} {config.seed} {structure}"
+    sampler = SavedTurns(pool, output, policy=policy, on_turns=progress.count_turns)
+    audit = TokenAudit(load_tokenizer(folder), thinking=thinking)
     budget, slots = config.execution.budget, asyncio.Semaphore(QUESTIONS_UNDER_WAY)
     with open_multi_turn(config.environment, budget, folder, thinking=thinking, wording=wording) as multi_turn:
         assert multi_turn is not None
         measured = accept_any_response(multi_turn.environment, config.environment, wording)
-        episodes = Episodes(pool, replace(multi_turn, environment=measured))
+        episodes = Episodes(sampler, replace(multi_turn, environment=measured))
 
         async def one(question: Question, prompt: Prompt) -> None:
             async with slots:
@@ -124,21 +131,33 @@ async def _sample(
                 asked = [episodes.group(prompt, id=name, n=config.sampling.n, sampling=sampling)]
                 if config.sampling.greedy:
                     asked.append(episodes.group(prompt, id=f"{name}-greedy", n=1, sampling=best))
-                sampled, *greedy = map(_episodes, await asyncio.gather(*asked))
-            greedy_one = greedy[0][0] if greedy else None
-            seconds = time.perf_counter() - began
-            progress.add({"key": question.position, "episodes": sampled, "greedy": greedy_one, "seconds": seconds})
+                groups = await asyncio.gather(*asked)
+            progress.add(_record_question(question, groups, audit, seconds=time.perf_counter() - began))
 
         await pool.start()
         began = time.perf_counter()
         try:
-            with unwrap_errors(RolloutError):
+            with unwrap_errors(QuorumError):
                 async with asyncio.TaskGroup() as tasks:
                     for question, prompt in prompts:
                         tasks.create_task(one(question, prompt))
         finally:
             await pool.close()
-    return time.perf_counter() - began
+    return None if sampler.reused else time.perf_counter() - began
+
+
+def _record_question(question: Question, groups: Sequence[Group], audit: TokenAudit, *, seconds: float) -> Record:
+    """`groups`: the sampled episodes, and then the greedy one if there is any."""
+    sampled, *greedy = map(_episodes, groups)
+    counts = audit.count(groups)
+    mismatches = sum(count for name, count in counts.items() if name.endswith("_mismatch"))
+    return {
+        "key": question.position,
+        "episodes": sampled,
+        "greedy": greedy[0][0] if greedy else None,
+        "seconds": seconds,
+        "token_audit": {"turns": counts["turns"], "mismatches": mismatches},
+    }
 
 
 def _episodes(group: Group) -> list[Record]:

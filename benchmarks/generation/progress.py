@@ -83,6 +83,7 @@ class Progress:
         self._file = output / GENERATIONS
         self._total = total
         self._shown = 0.0
+        self._turns = 0
         self.done: dict[int, dict[str, Any]] = {}
         """Finished questions by their place in the question file, which is the `key` of a record."""
         content = self._file.read_bytes() if self._file.is_file() else b""
@@ -124,6 +125,11 @@ class Progress:
         self.done[record["key"]] = record
         self._show()
 
+    def count_turns(self, turns: int) -> None:
+        """Shows that an agent gets on while none of its questions has ended."""
+        self._turns += turns
+        self._show()
+
     def _show(self) -> None:
         """Shows the progress on stderr: in one line in a terminal, otherwise in a new line now and then."""
         now, terminal, done = time.monotonic(), sys.stderr.isatty(), len(self.done)
@@ -131,7 +137,8 @@ class Progress:
             self._shown = now
             returned = "\r" if terminal else ""
             end = "\n" if done == self._total or not terminal else ""
-            sys.stderr.write(f"{returned}{done} of {self._total} questions answered{end}")
+            turns = f", turns played: {self._turns}" if self._turns else ""
+            sys.stderr.write(f"{returned}{done} of {self._total} questions answered{turns}{end}")
             sys.stderr.flush()
 
     def predictions(self, questions: Sequence[Question], *, thinking: bool) -> tuple[Prediction, ...]:

@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from benchmarks.agent.saved_turns import TURNS
+from tests.support.benchmarks.agents import COUNT, questions
 from tests.support.databases.dogs import write_dogs
 from tests.support.paths import ROOT
 
@@ -130,3 +132,28 @@ def test_a_policy_continues_its_own_conversations(
         3,
         6,
     )
+
+
+def test_an_agent_continues_from_its_saved_turns_with_exact_tokens(policy, tmp_path, benchmark, monkeypatch) -> None:
+    monkeypatch.setattr("benchmarks.agent.play.local_ray", nullcontext)
+    file = questions(tmp_path, {"question": "How many?", "sql": COUNT}, {"question": "Count them.", "sql": COUNT})
+    output = tmp_path / "run"
+    settings = (
+        f"data.questions={file} model.path={policy} prompt=bare prompt.schema_format=names prompt.max_tokens=1500 "
+        f"sampling.n=2 sampling.max_tokens=64 engine.kv_cache_gib=0.5 engine.max_num_seqs=8 output={output}"
+    )
+
+    def play() -> dict:
+        benchmark("benchmarks.agent", settings)
+        played = map(json.loads, records(output / "generations.jsonl")[1:])
+        return {record["key"]: [*record["episodes"], record["greedy"]] for record in played}
+
+    first, saved = play(), records(output / TURNS)
+    turns = sum(len(episode["turns"]) for episodes in first.values() for episode in episodes)
+    assert json.loads((output / "scores.json").read_text())["token_audit"] == {"turns": turns, "mismatches": 0}
+    # As after a kill at which no question had ended.
+    (output / "scores.json").unlink()
+    (output / "generations.jsonl").write_text(records(output / "generations.jsonl")[0] + "\n")
+    assert play() == first
+    assert records(output / TURNS) == saved != []
+    assert json.loads((output / "scores.json").read_text())["episodes_per_s"] is None
