@@ -53,7 +53,7 @@ def find_query(reply: str) -> str:
 
 def _find_tagged(reply: str) -> str | None:
     """The closing tag may be missing, because trainers stop at it."""
-    is_statement = _begins_with_query(reply) or _STATEMENT.match(reply)
+    is_statement = begins_with_query(reply) or _STATEMENT.match(reply)
     if not _TAG.search(_PIECE.sub("", reply) if is_statement else reply):  # a query's texts may hold tags
         return None
     for tag in TAGS:
@@ -66,7 +66,7 @@ def _find_tagged(reply: str) -> str | None:
 
 
 def _find_untagged(reply: str) -> str:
-    if _begins_with_query(reply):
+    if begins_with_query(reply):
         own = _cut_prose(reply)
         has_fence = any(piece["fence"] for piece in _PIECE.finditer(reply))
         return (_find_fenced(reply) if has_fence else None) or own
@@ -87,7 +87,7 @@ def _is_query(text: str) -> bool:
     return begins_query(text) and not (first_keyword(text) == "with" and with_is_prose(text))
 
 
-def _begins_with_query(reply: str) -> bool:
+def begins_with_query(reply: str) -> bool:
     """Sentences begin with "Select", "From" and "With" too, and those before a query end in a colon."""
     first = reply.partition("\n")[0].rstrip()
     sentence = first[:2].istitle() and first.endswith((":", "."))

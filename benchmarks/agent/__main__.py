@@ -17,14 +17,13 @@ Examples:
 import json
 import sys
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from benchmarks.agent.metrics import KINDS, NONE, Played, Question, Record, summary
+from benchmarks.agent.metrics import KINDS, Record, summary
 from benchmarks.agent.page import page
-from benchmarks.agent.plain_words import plain_response
 from benchmarks.agent.play import play
+from benchmarks.agent.scoring import score_episodes
 from benchmarks.agent.verdicts import gather_totals, make_verdict
 from benchmarks.answers import floor_figures
 from benchmarks.carried import apply_carried, describe_carried
@@ -35,16 +34,12 @@ from benchmarks.unscored import too_many_unscored
 from conf.cli import run_entrypoint
 from conf.load import to_yaml
 from conf.schema.agent import AgentBenchmark
-from conf.schema.reward import AtomicReward, ExecutionReward, FormatReward, MemoryReward, RewardConfig
 from conf.terminal import aligned, say, visible
 from records.project_paths import make_yaml_relative
 from records.report.page import interval, share
 from records.statistics.floors import floors
 from rewards.answers.floor import AnswerFloor
-from rewards.carriers import Answer, RewardResult, ScoreRequest, SqlTask
-from rewards.scorer import Scorer
-from rewards.sql.executor import ExecutorPool
-from rollout.environments.wording import Wording, read_wording
+from rollout.environments.wording import read_wording
 
 
 def measure(config: AgentBenchmark) -> int:
@@ -60,7 +55,7 @@ def measure(config: AgentBenchmark) -> int:
     with held(config.output) as output:
         records, per_second = play(config, questions.questions, output)
         tasks = [question.task for question in questions.questions]
-        scored = _scored(config, tasks, records)
+        scored = score_episodes(config, tasks, records)
         found = summary(scored, floors(tasks))
         found["episodes_per_s"] = per_second
         episodes = (one for record in records for one in (record["greedy"], *record["episodes"]) if one)
@@ -101,60 +96,6 @@ def _check_settings(config: AgentBenchmark) -> None:
     read_wording(config.language, config.tools)
 
 
-def _scored(config: AgentBenchmark, tasks: Sequence[SqlTask], records: Sequence[Record]) -> list[Question]:
-    """Executes all answers, once by the questions' own rule and once by the relaxed one."""
-    episodes = [[*([record["greedy"]] if record["greedy"] else []), *record["episodes"]] for record in records]
-    answers = [[_answer(one["answer"]) for one in own] for own in episodes]
-    budget = config.execution.budget
-    reward = RewardConfig(
-        format=FormatReward(enabled=False, thinking=config.prompt.thinking),
-        execution=ExecutionReward(instances="all", constant_answer="wrong", budget=budget),
-        atomic=AtomicReward(enabled=False),
-        memory=MemoryReward(enabled=False),
-    )
-    with ExecutorPool(config.execution.executors or 2) as pool:
-        scorer = Scorer(reward, pool)
-        strict = scorer.score_batch([ScoreRequest(task=t, answers=a) for t, a in zip(tasks, answers, strict=True)])
-        loose = [replace(task, denotation="relaxed") for task in tasks]
-        relaxed = scorer.score_batch([ScoreRequest(task=t, answers=a) for t, a in zip(loose, answers, strict=True)])
-    questions, error = [], Wording(language=config.language).error
-    for task, own, right, also, record in zip(tasks, episodes, strict, relaxed, records, strict=True):
-        played = [_played(*parts, error=error) for parts in zip(own, right, also, strict=True)]
-        greedy = played.pop(0) if record["greedy"] else None
-        questions.append(Question(task=task, episodes=tuple(played), greedy=greedy, seconds=record["seconds"]))
-    return questions
-
-
-def _answer(saved: Mapping[str, Any]) -> Answer:
-    lists = {name: tuple(saved[name]) for name in ("options", "tables_read")}
-    return Answer(**{**saved, **lists})
-
-
-def _played(episode: Record, result: RewardResult, relaxed: RewardResult, *, error: str = "error: ") -> Played:
-    """`error` begins the observation of a call that failed."""
-    answer, turns = episode["answer"], episode["turns"]
-    responded, plain = episode["ended"] == "answered", plain_response(episode)
-    lost = episode["ended"] == "lost" or result.status == "unscorable"
-    seen = [turn["seen"] for turn in turns if turn["seen"]]
-    return Played(
-        response=answer["outcome"] if responded else NONE,
-        right=None if lost else responded and result.correct,
-        relaxed=responded and (relaxed.correct or result.correct),
-        turns=len(turns),
-        calls=episode["calls"] - (responded and plain is not None),
-        tokens=episode["tokens"],
-        looked=any(not text.startswith(error) for text in seen),
-        failed_before=any(text.startswith(error) for text in seen),
-        vote=_vote(_answer(answer)) if responded else None,
-        plain=plain,
-    )
-
-
-def _vote(answer: Answer) -> str:
-    """Queries are compared by their text. Results are only known where a query is right, and would give that away."""
-    return repr((answer.outcome, (answer.sql or "").split(), sorted(answer.options), answer.missing))
-
-
 def _show(found: Mapping[str, Any], output: Path) -> None:
     rows = [["right response", "published rule", "", "checked", ""]]
     for name in ("all", *KINDS):
@@ -174,6 +115,8 @@ def _show(found: Mapping[str, Any], output: Path) -> None:
         sys.stdout.write(f"{found['bare_labels']} labels have no options or `missing`, so they cannot be checked\n")
     if found.get("plain_words"):
         sys.stdout.write(f"{found['plain_words']} responses were in plain words, which only the published rule reads\n")
+    if implied := found.get("implied_queries"):
+        sys.stdout.write(f"{implied} queries were not given to final_answer, and count only by the published rule\n")
     if found["without_twin"]:
         sys.stdout.write(f"{found['without_twin']} questions lack their twin, and do not count for both twins\n")
     if found.get("cut"):

@@ -59,11 +59,13 @@ class Played:
     """The same text for episodes with the same response; None without one."""
     plain: Outcome | None = None
     """The kind of a response that it wrote in plain words, which only the published rule counts."""
+    implied: str | None = None
+    """The query that it meant, but did not give as its final answer. Only the published rule counts it."""
 
     @property
     def given(self) -> str:
         """The kind of its response in whatever form, or NONE."""
-        return self.plain or self.response
+        return "sql" if self.implied else self.plain or self.response
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -120,6 +122,7 @@ def summary(questions: Sequence[Question], floors: Floors) -> dict[str, Any]:
         "right": right,
         "bare_labels": sum(not one.checkable for one in scored),
         "plain_words": sum(one.main.plain is not None for one in scored),
+        "implied_queries": sum(one.main.implied is not None for one in scored),
         "databases": _right(databases),
         "difficulties": {
             name: {"right": right, "attempts": attempts(difficulties[name])}

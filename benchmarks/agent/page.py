@@ -143,6 +143,7 @@ def _is_right(question: Question) -> bool:
 def _episode(question: Question, record: Record) -> dict[str, Any]:
     task, shown = question.task, record["greedy"] or record["episodes"][0]
     expected, answer = task.expected or Expected(outcome="sql"), shown["answer"]
+    query = question.main.implied or answer["sql"]
     golds = gold_reply(task) if task.answer_only else " or ".join(task.gold_sqls)
     return {
         "question": task.question,
@@ -153,7 +154,7 @@ def _episode(question: Question, record: Record) -> dict[str, Any]:
             [
                 "given",
                 question.main.given,
-                describe_response(question.main.given, answer["sql"], answer["options"], answer["missing"]),
+                describe_response(question.main.given, query, answer["options"], answer["missing"]),
             ],
         ],
         "turns": shown["turns"],

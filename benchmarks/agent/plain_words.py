@@ -80,15 +80,19 @@ def kind_of(text: str) -> Outcome | None:
     if BEGIN in said or _CODE.search(said):
         return None
     said = _COURTESY.sub("", said[-MAX_CHARS:])
-    last = re.split(r"[.?!]\s+", said.strip())[-1]
-    goes_on = _GOES_ON.search(last) and not _CONDITION.search(last) and "?" not in last
-    if _REQUEST.search(said) and (not goes_on or _USER.search(said)):
+    if _REQUEST.search(said) and (not goes_on(said) or _USER.search(said)):
         return "clarify"
-    if goes_on:
+    if goes_on(said):
         return None
     if _REFUSAL.search(said) and not _CHOICE.search(said):
         return "unanswerable"
     return "clarify" if _QUESTION.search(said) else None
+
+
+def goes_on(said: str) -> bool:
+    """Whether the last sentence announces another step, so that the text is no response."""
+    last = re.split(r"[.?!]\s+", said.strip())[-1]
+    return bool(_GOES_ON.search(last)) and not _CONDITION.search(last) and "?" not in last
 
 
 def plain_response(episode: Mapping[str, Any]) -> Outcome | None:

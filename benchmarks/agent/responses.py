@@ -3,8 +3,12 @@
 Training answers a question back or a refusal without its details, or in plain words, with an error. The published rule
 counts their kind, so here they end the episode. They have no details, and so they are wrong by the checked rule. The
 label of the question plays no part in this, or an error would tell the agent to try another kind.
+
+A call of final_answer whose end is misspelt is read too. A small model does not understand the error message, and gives
+another response in place of the one that it had.
 """
 
+import json
 from collections.abc import Callable
 from typing import Any, Literal
 
@@ -13,9 +17,10 @@ from pydantic import ConfigDict, Field, create_model
 from benchmarks.agent.plain_words import kind_of
 from conf.schema.environment import SqlAgent
 from rewards.carriers import Answer, Outcome, SqlTask
+from rewards.sql.completion import unfenced
 from rollout.environments.protocol import Environment, Observation, Text
 from rollout.environments.wording import Wording
-from rollout.tools.calls import Arguments, ToolCall, read_call
+from rollout.tools.calls import BEGIN, END, Arguments, ToolCall, after_thoughts, read_call
 
 
 class _Kind(Arguments):
@@ -44,6 +49,7 @@ class _MeasuredEpisode:
 
     async def step(self, action: Text) -> Observation | Answer:
         self._turns_left -= 1
+        action = Text(text=_close_final_call(action.text, self._wording.final_answer))
         found = await self._inner.step(action)
         if isinstance(found, Answer) or found.mistake not in ("no_call", "bad_arguments"):
             return found
@@ -62,6 +68,28 @@ class _MeasuredEpisode:
         if not isinstance(call, ToolCall) or not isinstance(call.arguments, _Kind):
             return None
         return None if call.arguments.has_details and self._turns_left else call.arguments.outcome
+
+
+def _close_final_call(text: str, name: str) -> str:
+    """The turn with a well-formed call, if it is one call of the tool `name` that lacks only its last quote, its braces
+    or its tags, or has more after it. Any other turn stays as it is.
+    """
+    said = after_thoughts(text)
+    before, tag, body = said.partition(BEGIN)
+    if BEGIN in body:
+        return text
+    body = (body if tag else unfenced(before.replace("```json", "```")) or "").strip()
+    unclosed = body.removesuffix(END).rstrip("} \n")
+    for attempt in (body, unclosed + "}}", unclosed + '"}}'):
+        try:
+            call, end = json.JSONDecoder(strict=False).raw_decode(attempt)
+        except (ValueError, RecursionError):
+            continue
+        well_formed = tag and attempt[end:].strip() == END
+        if well_formed or not isinstance(call, dict) or call.get("name") != name:
+            return text
+        return f"{text.removesuffix(said)}{BEGIN}\n{attempt[:end]}\n{END}"
+    return text
 
 
 def accept_any_response(

@@ -33,7 +33,7 @@ def record_episode(episode: Trajectory, tokens: int) -> Record:
 def make_verdict(question: Question, record: Record) -> dict[str, Any]:
     """The line of verdicts.jsonl. A lost episode has no score, and a label without details none by the checked rule."""
     answer, kind = (record["greedy"] or record["episodes"][0])["answer"], question.main.given
-    said = describe_response(kind, answer["sql"], answer["options"], answer["missing"])
+    said = describe_response(kind, question.main.implied or answer["sql"], answer["options"], answer["missing"])
     right = question.main.right
     return {
         "question_id": question.task.id,

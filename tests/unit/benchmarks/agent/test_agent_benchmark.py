@@ -6,9 +6,10 @@ from typing import Any
 
 import pytest
 
-from benchmarks.agent.__main__ import _scored, measure
+from benchmarks.agent.__main__ import measure
 from benchmarks.agent.metrics import summary
 from benchmarks.agent.page import page
+from benchmarks.agent.scoring import score_episodes
 from benchmarks.carriers import BenchmarkError
 from conf.load import load
 from conf.schema.agent import AgentBenchmark
@@ -66,7 +67,7 @@ def test_an_agent_that_always_declines_has_no_twin_right(tmp_path: Path) -> None
         {"key": place, "greedy": one, "episodes": [one, unfinished], "seconds": place}
         for place, one in enumerate(greedy)
     ]
-    scored = _scored(settings(tmp_path), tasks, records)
+    scored = score_episodes(settings(tmp_path), tasks, records)
     found = summary(scored, floors(tasks))
     assert [one.main.right for one in scored] == [True, False, True]
     assert [one.episodes[1].right for one in scored] == [False] * 3
@@ -104,5 +105,5 @@ def test_an_agent_that_always_declines_has_no_twin_right(tmp_path: Path) -> None
     records = [
         {"key": place, "greedy": episode(declined, ended="lost"), "episodes": [], "seconds": 0} for place in range(3)
     ]
-    scored = _scored(settings(tmp_path), tasks, records)
+    scored = score_episodes(settings(tmp_path), tasks, records)
     assert "not compared with the 33.3 %" in page(summary(scored, floors(tasks)), scored, records, title="dogs")
