@@ -193,11 +193,18 @@ EXTENDED = {"reward=tidy", "data=saved", "environment=look"}
 """What the tutorial adds to the project: test_tutorial.py reads its commands."""
 
 
+def expand_variables(text):
+    """A page with the values of the shell variables that its commands set."""
+    for name, value in reversed(re.findall(r'^    ([A-Z]\w*)="([^"\\]*)"$', text, re.MULTILINE)):
+        text = re.sub(rf"\${name}\b", " ".join(value.split()), text)
+    return text
+
+
 def documented() -> Iterator[tuple[str, str, list[str]]]:
     """(page, module, settings) of each command of the documentation."""
     verbs = {" ".join(verb): module for verb, (module, _) in VERBS.items()}
     for page in (ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md"))):
-        text = re.sub(r"\\\n\s*", "", page.read_text())
+        text = re.sub(r"\\\n\s*", "", expand_variables(page.read_text()))
         for line in re.findall(r"^    (.*)|`([^`\n]+)`", text, re.MULTILINE):
             command = re.match(rf"(?:python -m ([\w.]+)|quorum ({'|'.join(verbs)}))(?= |$)(.*)", "".join(line))
             if command is not None:
