@@ -5,6 +5,8 @@ runs it and reports the rows. A person would take that query, and so does the pu
 on the gold query. Training pays for none of this.
 """
 
+import json
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -13,6 +15,11 @@ from rewards.prose import begins_with_query, find_query
 from rollout.environments.wording import Wording
 from rollout.tools.calls import BEGIN, ToolCall, after_thoughts, read_call
 from rollout.tools.definitions import ExecuteSql
+
+_SQL = re.compile(
+    r"\b(?:FROM|WHERE|(?i:select|insert into|delete from|update \S+ set|(?:drop|create|alter) (?:table|view|index)))\b"
+)
+"""Words of a statement, also of a broken one. Sentences have "from" and "where" too, but not in capitals."""
 
 
 def find_implied_query(episode: Mapping[str, Any], wording: Wording) -> str | None:
@@ -31,14 +38,20 @@ def find_implied_query(episode: Mapping[str, Any], wording: Wording) -> str | No
                 executed = None if turn["seen"].startswith(wording.error) else call.arguments.sql
         elif BEGIN in said:
             if wording.final_answer in said and executed:  # such as one with the argument "result"
-                implied = executed
+                implied = _read_reported(said, executed)
         elif said and not goes_on(said):
-            implied = _read_query(said) or executed or implied
+            implied = _read_query(said) or _read_reported(said, executed or implied)
     if not answered:
         return implied
     given = (answer["sql"] or "").strip()
-    meant = _read_query(given) or executed
+    meant = _read_query(given) or _read_reported(given, executed)
     return None if meant == given else meant
+
+
+def _read_reported(response: str, query: str | None) -> str | None:
+    """The earlier `query`, unless the response has other SQL: then the agent has given that query up."""
+    rest = response.replace(json.dumps(query, ensure_ascii=False), "")
+    return None if _SQL.search(rest) else query
 
 
 def _read_query(text: str) -> str | None:

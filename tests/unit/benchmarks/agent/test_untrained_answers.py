@@ -31,6 +31,11 @@ EPISODES = {
     "a query in words": ([f"Use this:\n```sql\n{COUNT}\n```"], COUNT, 1, 0),
     "a proper answer after words": ([RUN, "There are 2 dogs.", final(sql=QUOTED)], QUOTED, 1, 1),
     "a wrong query after a right one": ([RUN, final(sql="SELECT name FROM dog")], "SELECT name FROM dog", 0, 0),
+    "a misspelt query after a right one": ([RUN, final(sql="SELEC name FROM dog")], "SELEC name FROM dog", 0, 0),
+    "a write after a right query": ([RUN, final(sql="drop table dog")], "drop table dog", 0, 0),
+    "another query in a bad call": ([RUN, final(query="SELECT name FROM dog")], "-- no response", 0, 0),
+    "the same query in a bad call": ([RUN, final(query=COUNT)], COUNT, 1, 0),
+    "a longer query in a bad call": ([RUN, final(query=f"{COUNT} WHERE 0")], "-- no response", 0, 0),
     "rows without a query": ([final(sql="2")], "2", 0, 0),
     "rows after a failure": ([RUN, FAIL, final(sql="2")], "2", 0, 0),
     "only exploring": ([RUN], "-- no response", 0, 0),
@@ -49,5 +54,5 @@ def test_each_form_of_an_answer_gets_its_query_and_its_scores(serve, tmp_path):
     verdicts = map(json.loads, (tmp_path / "out" / "verdicts.jsonl").read_text().splitlines())
     found = {verdict["question"]: (verdict["sql"], verdict["overall"], verdict["right"]) for verdict in verdicts}
     assert found == {name: episode[1:] for name, episode in EPISODES.items()}
-    assert scores["implied_queries"] == 5
-    assert scores["decisions"]["no_response"] == pytest.approx(2 / len(EPISODES))
+    assert scores["implied_queries"] == 6
+    assert scores["decisions"]["no_response"] == pytest.approx(4 / len(EPISODES))
