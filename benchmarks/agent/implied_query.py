@@ -50,7 +50,9 @@ def find_implied_query(episode: Mapping[str, Any], wording: Wording) -> str | No
 
 def _read_reported(response: str, query: str | None) -> str | None:
     """The earlier `query`, unless the response has other SQL: then the agent has given that query up."""
-    rest = response.replace(json.dumps(query, ensure_ascii=False), "")
+    argument = json.dumps(query, ensure_ascii=False)
+    nested = json.dumps(argument, ensure_ascii=False)[1:-1]  # a hosted model's arguments are JSON inside a JSON text
+    rest = response.replace(nested, "").replace(argument, "")
     return None if _SQL.search(rest) else query
 
 
