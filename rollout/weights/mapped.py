@@ -13,6 +13,7 @@ from pathlib import Path
 import torch
 
 from rollout.weights.adapters import locate_weights
+from rollout.weights.huge_pages import cache_in_huge_pages
 
 _LENGTH_BYTES = 8
 """A safetensors file begins with the length of its header, which is JSON."""
@@ -33,6 +34,7 @@ class MappedWeights:
         """Raises WeightUpdateFailed and OSError."""
         self._places: dict[str, _Place] = {}
         for path in set(locate_weights(folder).values()):
+            cache_in_huge_pages(path)
             with path.open("rb") as opened:
                 file = mmap.mmap(opened.fileno(), 0, access=mmap.ACCESS_COPY)
             data = _LENGTH_BYTES + int.from_bytes(file[:_LENGTH_BYTES], "little")
