@@ -2,6 +2,8 @@
 
 KIND is one of:
   databases   the questions of a Spider file about the ten databases that experiment=smollm2_spider holds out
+  dev         480 random questions of a Spider file, in the file's order; none is about wta_1
+  dev_vote    60 of these 480, also at random
   dialogs     four training conversations about each small database; SOURCE is CoSQL's folder
   small       the questions of a Spider file about databases of up to 15 columns, shuffled, as JSON lines
   turns       random conversations of a CoSQL file, with 100 turns together; none is about wta_1
@@ -13,6 +15,7 @@ import json
 import random
 import sys
 from collections.abc import Callable, Sequence
+from functools import partial
 from hashlib import sha256
 from pathlib import Path
 
@@ -23,12 +26,25 @@ from conf.terminal import tell_errors
 DATABASES, TRIPLES, LINES = 10, 134, 30
 DIALOGS, MOST_COLUMNS = 4, 20
 TURNS, SMALL_COLUMNS = 100, 15
+DEV_QUESTIONS, VOTE_QUESTIONS = 480, 60
 
 
 def select_databases(file: Path) -> str:
     rows = json.loads(file.read_bytes())
     apart = sorted({row["db_id"] for row in rows}, key=lambda name: sha256(name.encode()).digest())[:DATABASES]
     return json.dumps([row for row in rows if row["db_id"] in apart])
+
+
+def select_questions(file: Path, *, count: int) -> str:
+    """A smaller count gives a part of a larger one. Questions about one database stay together, and so share the
+    cache of their schema.
+    """
+    rows = [row for row in json.loads(file.read_bytes()) if row["db_id"] != "wta_1"]
+    if len(rows) < count:
+        raise QuorumError(f"{file} has {len(rows)} questions, and this subset needs {count}")
+    places = list(range(len(rows)))
+    random.Random(0).shuffle(places)
+    return json.dumps([rows[place] for place in sorted(places[:count])])
 
 
 def select_dialogs(root: Path) -> str:
@@ -84,6 +100,8 @@ def _read_lines(file: Path, *, least: int) -> list[str]:
 
 KINDS: dict[str, Callable[[Path], str]] = {
     "databases": select_databases,
+    "dev": partial(select_questions, count=DEV_QUESTIONS),
+    "dev_vote": partial(select_questions, count=VOTE_QUESTIONS),
     "dialogs": select_dialogs,
     "small": select_small,
     "turns": select_turns,

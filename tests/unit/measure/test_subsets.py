@@ -25,6 +25,26 @@ def test_ten_databases_are_taken_with_all_their_questions(tmp_path):
     assert list(Counter(row["db_id"] for row in rows).values()) == [3] * 10
 
 
+def test_the_questions_of_the_vote_are_among_the_random_ones_of_dev(tmp_path):
+    rows = [{"db_id": "wta_1" if 400 <= number < 462 else "pets", "number": number} for number in range(1034)]
+    (tmp_path / "dev.json").write_text(json.dumps(rows))
+    chosen = json.loads(select("dev", tmp_path / "dev.json"))
+    (tmp_path / "subset").unlink()
+    voted = json.loads(select("dev_vote", tmp_path / "dev.json"))
+    numbers = [row["number"] for row in chosen]
+    assert numbers == sorted(set(numbers))
+    assert (len(chosen), len(voted)) == (480, 60)
+    assert all(row in chosen for row in voted)
+    assert {row["db_id"] for row in chosen} == {"pets"}
+    assert 200 < sum(number < 517 for number in numbers) < 280
+
+
+def test_a_file_with_too_few_questions_is_refused(tmp_path, capsys):
+    (tmp_path / "dev.json").write_text(json.dumps([{"db_id": "pets"}] * 479))
+    assert main(["dev", str(tmp_path / "dev.json"), str(tmp_path / "subset")]) != 0
+    assert "has 479 questions, and this subset needs 480" in capsys.readouterr().err
+
+
 def test_the_first_four_dialogs_of_each_small_database_are_taken(tmp_path):
     (root := tmp_path / "cosql").joinpath("sql_state_tracking").mkdir(parents=True)
     schemas = [{"db_id": name, "column_names": [0] * size} for name, size in (("wide", 21), ("narrow", 20))]
