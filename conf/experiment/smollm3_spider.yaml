@@ -21,9 +21,11 @@ reward:
 # both cores, and read one copy of the bfloat16 weights.
 rollout:
   workers: 1
-  group_size: 8
-  # At temperature 1, some replies of the starting model ramble on to the limit, and the step waits for them.
-  sampling: {temperature: 0.8, max_tokens: 128}
+  # Completions share the tokens on which they agree, and a pass of more rows is more efficient. So a large group costs
+  # less for each completion.
+  group_size: 16
+  # The model's own default. At higher temperatures, completions share fewer tokens, and some ramble on to the limit.
+  sampling: {temperature: 0.6, max_tokens: 128}
   engine: {dtype: bfloat16, kv_cache_gib: 1.0, threads: "${by_device:2,1}"}
   group_timeout_s: ${by_device:1500,600}
 learner:
@@ -36,7 +38,7 @@ learner:
   learning_rate: 5.0e-5
   warmup_steps: 2
 pipeline:
-  steps: 64
+  steps: 32
   prompts_per_step: 4
   stall_timeout_s: ${by_device:3600,900}
 evaluation: {every: 16, tasks: 120, n: 0}

@@ -224,7 +224,7 @@ def test_both_trainers_get_the_adapters_of_the_3b_experiment(tmp_path, monkeypat
     adapters = peer_adapters(train)
     assert (adapters.r, adapters.lora_alpha, adapters.target_modules) == (8, 32, "all-linear")
     options = grpo_options(train, {"micro_batch": 2, "generation": "transformers", "output": "x.jsonl", "steps": 2})
-    assert (options["num_generations"], options["gradient_accumulation_steps"]) == (8, 16)
+    assert (options["num_generations"], options["gradient_accumulation_steps"]) == (16, 32)
     assert train.algo.trained_completions is None
     assert workload.tunes_micro_batch
 
