@@ -2,6 +2,8 @@
 
 KIND is one of:
   databases   the questions of a Spider file about the ten databases that experiment=smollm2_spider holds out
+  heldout     the 120 of these on which experiment=smollm3_spider is evaluated
+  trained     the questions for which a run on Spider has sampled completions; SOURCE is the run's folder
   dev         480 random questions of a Spider file, in the file's order; none is about wta_1
   dev_vote    60 of these 480, also at random
   dialogs     four training conversations about each small database; SOURCE is CoSQL's folder
@@ -21,18 +23,36 @@ from pathlib import Path
 
 from conf.errors import QuorumError, first_line
 from conf.output import new_file, replace_text
+from conf.schema.data import SpiderData
 from conf.terminal import tell_errors
+from records.run_folder import LEDGER, read_config
+from rollout.tasks.published import list_train_files
+from rollout.tasks.records import evenly_spaced
 
 DATABASES, TRIPLES, LINES = 10, 134, 30
 DIALOGS, MOST_COLUMNS = 4, 20
 TURNS, SMALL_COLUMNS = 100, 15
-DEV_QUESTIONS, VOTE_QUESTIONS = 480, 60
+DEV_QUESTIONS, VOTE_QUESTIONS, HELDOUT_QUESTIONS = 480, 60, 120
 
 
 def select_databases(file: Path) -> str:
     rows = json.loads(file.read_bytes())
     apart = sorted({row["db_id"] for row in rows}, key=lambda name: sha256(name.encode()).digest())[:DATABASES]
     return json.dumps([row for row in rows if row["db_id"] in apart])
+
+
+def select_heldout(file: Path) -> str:
+    return json.dumps(evenly_spaced(json.loads(select_databases(file)), HELDOUT_QUESTIONS))
+
+
+def select_trained(run: Path) -> str:
+    """Questions whose group was dropped count too: a control gets all that the run got."""
+    data = SpiderData.model_validate(read_config(run)["data"])
+    rows = [row for file in list_train_files(data) for row in json.loads(file.read_bytes())]
+    rows_by_task = {f"spider-train-{place}": row for place, row in enumerate(rows)}
+    steps = [json.loads(line) for line in (run / LEDGER).read_bytes().splitlines()]
+    tasks = dict.fromkeys(task for step in steps for _, task, _ in (*step["trained"], *step["dropped"]))
+    return json.dumps([rows_by_task[task] for task in tasks])
 
 
 def select_questions(file: Path, *, count: int) -> str:
@@ -100,6 +120,8 @@ def _read_lines(file: Path, *, least: int) -> list[str]:
 
 KINDS: dict[str, Callable[[Path], str]] = {
     "databases": select_databases,
+    "heldout": select_heldout,
+    "trained": select_trained,
     "dev": partial(select_questions, count=DEV_QUESTIONS),
     "dev_vote": partial(select_questions, count=VOTE_QUESTIONS),
     "dialogs": select_dialogs,

@@ -5,7 +5,11 @@ from collections import Counter
 
 import pytest
 
+from conf.schema.data import SpiderData
 from measure.subsets import main
+from records.run_folder import LedgerRow
+from rollout.tasks.published import load_spider
+from rollout.tasks.records import evenly_spaced
 
 
 def select(kind, source):
@@ -23,6 +27,37 @@ def test_ten_databases_are_taken_with_all_their_questions(tmp_path):
     (tmp_path / "train.json").write_text(json.dumps([{"db_id": f"db{number % 25}"} for number in range(75)]))
     rows = json.loads(select("databases", tmp_path / "train.json"))
     assert list(Counter(row["db_id"] for row in rows).values()) == [3] * 10
+
+
+@pytest.fixture
+def spider(tmp_path):
+    """The data of a run on 300 questions about 20 databases."""
+    rows = [{"db_id": f"db{number % 20}", "question": f"q{number}", "query": "SELECT 1"} for number in range(300)]
+    (tmp_path / "train.json").write_text(json.dumps(rows))
+    for name in {row["db_id"] for row in rows}:
+        (folder := tmp_path / "database" / name).mkdir(parents=True)
+        (folder / f"{name}.sqlite").touch()
+    return SpiderData(root=str(tmp_path), train_file="train.json", heldout_databases=10)
+
+
+def test_the_held_out_questions_are_those_that_a_run_evaluates(tmp_path, spider):
+    rows = json.loads(select("heldout", tmp_path / "train.json"))
+    evaluated = evenly_spaced(load_spider(spider).heldout, 120)
+    assert len(rows) == 120
+    assert [row["question"] for row in rows] == [task.question for task in evaluated]
+
+
+def test_a_control_gets_each_question_of_a_run_once_even_if_its_group_was_dropped(tmp_path, spider):
+    first, second, third = load_spider(spider).train[40:43]
+    steps = (
+        LedgerRow(step=1, version=1, trained=(("0.0", third.id, 0),), dropped=(("1.0", first.id, "all_wrong"),)),
+        LedgerRow(step=2, version=2, trained=(("2.0", second.id, 1), ("3.0", third.id, 1))),
+    )
+    (run := tmp_path / "run").mkdir()
+    (run / "config.yaml").write_text(json.dumps({"data": spider.model_dump(mode="json")}))
+    (run / "ledger.jsonl").write_text("".join(f"{json.dumps(step.as_json())}\n" for step in steps))
+    rows = json.loads(select("trained", run))
+    assert [row["question"] for row in rows] == [third.question, first.question, second.question]
 
 
 def test_the_questions_of_the_vote_are_among_the_random_ones_of_dev(tmp_path):
