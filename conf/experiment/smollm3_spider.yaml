@@ -6,7 +6,7 @@ defaults:
   - override /data: spider
   - override /model: smollm3_3b
   - override /prompt: finer
-  - override /reward: binary
+  - override /reward: finer
 run: {name: smollm3_spider}
 data: {heldout_databases: 10}
 prompt: {schema_format: compact, example_values: 0, thinking: false, max_tokens: 768}
@@ -15,8 +15,11 @@ algo:
   sampler: {type: by_database, questions: 4}
   # Training a token costs twice as much as sampling it.
   trained_completions: 4
+# The published reward, but for its memory, which scores reasoning. With execution alone (reward=binary), a group
+# without a right completion teaches nothing, and the model stops writing joins.
 reward:
   format: {thinking: false}
+  memory: {enabled: false}
 # ${by_device:A,B} means A on a CPU, and B with cluster=single_gpu. On a CPU, engine and learner take turns, each with
 # both cores, and read one copy of the bfloat16 weights.
 rollout:
