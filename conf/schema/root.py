@@ -32,9 +32,9 @@ SFT_SHARE = 2 / 3
 """The most that an SFT stage takes of pipeline.minutes, unless pipeline.paced decides (trainer/pace.py)."""
 PUBLISHED_LOSES = (
     "the published reward pays a wrong query for running. With SmolLM2-135M it taught less than execution alone, "
-    "and no dense reward taught more (docs/finer.md). So use reward=binary for a small model. We have not compared "
-    "them on a larger one. To keep all four components without paying for running, we recommend "
-    "reward=dense algo.advantage.scale=batch"
+    "and no dense reward taught more (docs/finer.md). So use reward=binary for a small model. With SmolLM3-3B and "
+    "without the memory component, it taught at least as much as execution alone (docs/three_billion.md). To keep "
+    "all four components without paying for running, use reward=dense algo.advantage.scale=batch"
 )
 
 
