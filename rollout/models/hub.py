@@ -66,6 +66,11 @@ def downloaded(name: str, revision: str | None, files: Patterns = None) -> Path:
     )
 
 
+def find_cached(name: str, revision: str | None) -> Path | None:
+    """The folder of a model in the hub's cache, which may lack the weights. The hub is not asked."""
+    return _cached(name, choose_revision(name, revision), WITHOUT_WEIGHTS)
+
+
 def packaged(name: str) -> Path | None:
     """The GGUF file of an installed package with this model; None when there is none."""
     try:

@@ -22,6 +22,7 @@ from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
 from conf.terminal import say
 from records.model_folder import local_folder, model_folder
+from rollout.models.hub import find_cached
 from rollout.shape import PUBLISHED, ModelShape, shape_of
 from rollout.tasks import load_tasks
 from trainer.checks.model_check import check_policy
@@ -61,7 +62,7 @@ def _plan(config: TrainConfig) -> int:
         say(f"warning: {sentence}")
     sys.stdout.write(f"{places(plan)}{transport(config, shape)}\n{describe_disk(config, shape)}\n\n")
     if plan.cost is None:
-        sys.stdout.write(f"{describe_duration(config, shape, folder)}\n")
+        sys.stdout.write(f"{describe_duration(config, shape, folder or _find_downloaded(config))}\n")
     else:
         sys.stdout.write(cost(config, plan, None if tasks is None else len(tasks.heldout)))
         sys.stdout.write("\nthe same over devices, each number divided as does most groups a second:\n")
@@ -78,6 +79,12 @@ def _find_shape(config: TrainConfig, folder: Path | None) -> ModelShape:
     if folder is None and model.type == "pretrained" and model.path not in PUBLISHED:
         folder = model_folder(model, ["config.json"])
     return shape_of(model, folder)
+
+
+def _find_downloaded(config: TrainConfig) -> Path | None:
+    """The minutes need the tokenizer, which is not worth a download."""
+    model = config.model
+    return find_cached(model.path, model.revision) if model.type == "pretrained" else None
 
 
 def _is_for_these_devices(config: TrainConfig, settings: Sequence[str]) -> bool:

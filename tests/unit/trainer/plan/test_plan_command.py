@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import sys
 from pathlib import Path
 
@@ -42,6 +43,22 @@ def test_a_model_of_the_hub_is_sized_from_its_config_without_weights(tmp_path, m
     (snapshot / "config.json").write_text(json.dumps(config))
     assert run_plan(line, monkeypatch) == 0
     assert "1,711.4 M parameters" in capsys.readouterr().out
+
+
+def test_a_model_in_the_cache_of_the_hub_gets_its_minutes(tiny_policy, tmp_path, monkeypatch, capsys):
+    commit = "a" * 40
+    snapshot = tmp_path / "hub" / "models--owner--tiny" / "snapshots" / commit
+    snapshot.mkdir(parents=True)
+    shutil.copy(tiny_policy / "config.json", snapshot)
+    model = f"model=pretrained model.path=owner/tiny model.revision={commit}"
+    line = f"experiment=quickstart {model} data.root={tmp_path} data.sft_size=200 pipeline.minutes=null"
+    assert run_plan(line, monkeypatch) == 0
+    assert "no minutes: they need the data and the tokenizer" in capsys.readouterr().out
+
+    shutil.copytree(tiny_policy, snapshot, dirs_exist_ok=True)
+    (snapshot / "chat_template.jinja").write_text("{% for message in messages %}{{ message.content }}\n{% endfor %}")
+    assert run_plan(line, monkeypatch) == 0
+    assert re.search(r"about \d+ minutes on this machine", capsys.readouterr().out)
 
 
 @pytest.mark.parametrize(("settings", "hosts"), [(ONE_HOST, 1), (TWO_HOSTS, 2)])
