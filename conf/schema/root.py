@@ -34,7 +34,7 @@ PUBLISHED_LOSES = (
     "the published reward pays a wrong query for running. With SmolLM2-135M it taught less than execution alone, "
     "and no dense reward taught more (docs/finer.md). So use reward=binary for a small model. With SmolLM3-3B and "
     "without the memory component, it taught at least as much as execution alone (docs/three_billion.md). To keep "
-    "all four components without paying for running, use reward=dense algo.advantage.scale=batch"
+    "all four components without paying for running, we recommend reward=dense algo.advantage.scale=batch"
 )
 
 
