@@ -16,7 +16,7 @@ from typing import ClassVar
 
 import pytest
 
-from conf.schema.reward import BudgetConfig, SqliteBudget
+from conf.schema.reward import BudgetConfig, SqliteBudget, _started_ms
 from rewards.carriers import Execution
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.processes.child import Answer
@@ -331,10 +331,12 @@ def test_the_clock_stands_still_wherever_it_is_read(pool: ExecutorPool, clocks: 
 def test_the_present_is_one_time_for_all_that_a_process_executes(pool: ExecutorPool, clocks: str) -> None:
     present = BUDGET.model_copy(update={"clock": "present"})
     sql = "SELECT strftime('%s %f', 'now'), unixepoch()"
+    _started_ms.cache_clear()  # an earlier test may have fixed it, however long ago
+    began = int(time.time())
     first = run(pool, clocks, sql, present)
     time.sleep(0.01)
     assert run(pool, clocks, sql, present).rows == first.rows
-    assert abs(int(str(first.rows[0][1])) - time.time()) < 600
+    assert began <= int(str(first.rows[0][1])) <= time.time()
 
 
 def test_functions_answer_the_same_where_sqlites_layer_cannot_be_reached(clocks: str) -> None:
