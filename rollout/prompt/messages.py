@@ -36,17 +36,19 @@ _THINKING_ANSWER = (
 )
 _EXAMPLES = (
     "Answer in the form of these examples, which are about another database.\n\n"
-    "Question: How many books has each author written?\n"
-    "Answer: <think>The question asks for a count for each author. The names are in the table author, and "
-    "book.author_id refers to it. So I join both and group by the author.</think>\n"
-    "SELECT count(*), author.name FROM book JOIN author ON book.author_id = author.id GROUP BY author.id\n\n"
-    "Question: Which books have more than 300 pages?\n"
-    "Answer: <think>The question asks for the titles of books. They are in the table book, in the column title. Only "
-    "books with more than 300 pages count, so I filter on the column pages.</think>\n"
-    "SELECT title FROM book WHERE pages > 300"
+    "Question: How many comets has each observatory found?\n"
+    "Answer: <think>The question asks for a count for each observatory. The names are in the table observatory, and "
+    "comet.observatory_id refers to it. So I join both and group by the observatory.</think>\n"
+    "SELECT count(*), observatory.name FROM comet JOIN observatory ON comet.observatory_id = observatory.id "
+    "GROUP BY observatory.id\n\n"
+    "Question: Which comets have a period of more than 300 years?\n"
+    "Answer: <think>The question asks for the names of comets. They are in the table comet, in the column name. Only "
+    "comets with a period of more than 300 years count, so I filter on the column period.</think>\n"
+    "SELECT name FROM comet WHERE period > 300"
 )
 """They stand between schema and question. In the system message a small model ignores them, and after the question it
-copies them."""
+copies them. Their subject is rare, because a model takes their tables for real ones if the question has the same words.
+With line breaks inside the tags, a reasoning model falls back into its own long reasoning."""
 _BEGIN = "Begin your answer with <think>, and write the SQL after </think>."
 _AGGREGATE_RULE = "When the statement uses GROUP BY, list aggregates before the grouping columns in the SELECT clause."
 _ACTS = (
