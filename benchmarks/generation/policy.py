@@ -118,6 +118,7 @@ async def _sample(
     pool = pool_of(rollout, config.cluster, folder, output, length=_length(config), seed=config.seed)
     await pool.start()
     ready = time.perf_counter()
+    progress.show_start()
     episodes, slots = Episodes(pool), asyncio.Semaphore(QUESTIONS_UNDER_WAY)
 
     async def one(question: Question, prompt: Prompt) -> None:

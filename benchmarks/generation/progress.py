@@ -125,6 +125,10 @@ class Progress:
         self.done[record["key"]] = record
         self._show()
 
+    def show_start(self) -> None:
+        """Shows that sampling has begun: a large model's first answer can take minutes."""
+        self._show()
+
     def count_turns(self, turns: int) -> None:
         """Shows that an agent gets on while none of its questions has ended."""
         self._turns += turns

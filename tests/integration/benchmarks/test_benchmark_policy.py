@@ -75,6 +75,8 @@ def test_a_killed_run_continues_where_it_was(policy: Path, tmp_path: Path) -> No
     progress.write_text("\n".join(before) + '\n{"key": 1')  # cut in the middle of a line
     second = subprocess.run(command(tmp_path), cwd=ROOT, capture_output=True, text=True, timeout=LIMIT_S)
     assert second.returncode == 0, second.stderr
+    shown = [line for line in second.stderr.splitlines() if line.endswith("questions answered")]
+    assert shown[0] == f"{len(before) - 1} of {QUESTIONS} questions answered"  # before the first new answer
     after = records(progress)
     assert after[: len(before)] == before
     answered = [json.loads(line) for line in after[1:]]
