@@ -1,6 +1,8 @@
 """The reference preset shows an instruct model the form, pays no tags without a query, and probes for both."""
 
 import asyncio
+import json
+import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -17,8 +19,10 @@ from rollout.carriers import Completion, Prompt
 from rollout.episodes import Episodes
 from rollout.prompt.messages import finer_messages
 from tests.support.databases.dogs import write_dogs
+from tests.support.paths import ROOT
 from trainer.checks.probe import LacksFormat, probe
 
+SPIDER_QUESTIONS = ROOT.parent / "shared/data/spider_full/train_spider.json"
 GOLD = "SELECT name FROM dog"
 NO_MEMORY = "reward.memory.enabled=false"
 THOUGHT = "<think>" + "The question asks for dogs, so the dog table is read and its names are shown. " * 2 + "</think>"
@@ -47,6 +51,15 @@ def test_the_examples_earn_the_format_point_and_stand_before_the_question(task: 
     assert (schema, question.splitlines()[0]) == ("Database Schema:\nSCHEMA", "Question: Which dogs?")
     answers = [extract(example.partition("Answer: ")[2], config.reward.format) for example in examples]
     assert [format_reward(answer, config.reward.format) for answer in answers] == [1, 1]
+
+
+@pytest.mark.skipif(not SPIDER_QUESTIONS.is_file(), reason="Spider's training set is not here")
+def test_no_training_question_of_spider_names_a_table_of_the_examples(task: SqlTask) -> None:
+    user = finer_messages(reference().prompt, task, "SCHEMA")[-1]["content"]
+    tables = set(re.findall(r"(?:FROM|JOIN) (\w+)", user))
+    questions = " ".join(row["question"].lower() for row in json.loads(SPIDER_QUESTIONS.read_text(encoding="utf-8")))
+    assert tables
+    assert [table for table in tables if table in questions] == []
 
 
 def test_without_reasoning_there_is_no_example(task: SqlTask) -> None:
