@@ -6,7 +6,7 @@ the trainer's machines have neither Quorum nor the databases.
 
 The service `rewards` of docker/compose.yaml is such a server too.
 
-Give verl's workers the same token, this file as `custom_reward_function.path`, and the server as `url` in
+Give verl's workers the same token, this file as `reward.custom_reward_function.path`, and the server as `url` in
 `reward_kwargs`. Each row has its gold query as `ground_truth`, and its `db_id` in `extra_info`. As with
 `quorum.compute_score`, a failure of the infrastructure is raised, and is never a score.
 """

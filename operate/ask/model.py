@@ -44,7 +44,7 @@ PLAIN_HOSTED = PLAIN.model_copy(update={"sampling": SamplingConfig()})
 ENGINES = {"cpu": EngineConfig(dtype=choose_dtype("cpu"), kv_cache_gib=1.0, block_size=32), "gpu": EngineConfig()}
 """For a model without a run, by device."""
 NOT_LEARNED = (
-    "has not learned your database, so it is often wrong: check each query. To teach it, run "
+    "has not learned your database, so it is often wrong: check each query. To train a model on it, run "
     "`quorum new mine --db FILE --questions FILE`, and then `quorum train config=mine/quorum.yaml`"
 )
 
