@@ -5,5 +5,5 @@ defaults:
   - _self_
 data:
   questions: ???
-engine: {dtype: auto}
+engine: {dtype: auto, enforce_eager: "${by_device:true,false}"}
 output: ???

@@ -4,5 +4,5 @@ defaults:
   - prompt: finer_spider
   - cluster: local
   - _self_
-engine: {dtype: auto}
+engine: {dtype: auto, enforce_eager: "${by_device:true,false}"}
 output: ???

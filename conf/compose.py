@@ -31,6 +31,13 @@ def _by_device(cpu: object, gpu: object, *, _root_: DictConfig) -> object:
     return gpu if OmegaConf.select(_root_, "cluster.accelerator") == "gpu" else cpu
 
 
+def _by_synchronous_gpu(other: object, synchronous: object, *, _root_: DictConfig) -> object:
+    """Resolves ${by_synchronous_gpu:A,B} in a YAML file: B on a GPU with pipeline.max_staleness=0, and otherwise A."""
+    if OmegaConf.select(_root_, "pipeline.max_staleness"):
+        return other
+    return _by_device(other, synchronous, _root_=_root_)
+
+
 def _one_sequence_or(tokens: int, *, _root_: DictConfig) -> int:
     """Resolves ${one_sequence_or:N} in a YAML file: N, or the longest prompt and completion if that is more."""
     parts = [OmegaConf.select(_root_, name) for name in ("prompt.max_tokens", "rollout.sampling.max_tokens")]
@@ -41,6 +48,7 @@ def _one_sequence_or(tokens: int, *, _root_: DictConfig) -> int:
 OmegaConf.register_new_resolver("one_sequence_or", _one_sequence_or, replace=True)
 OmegaConf.register_new_resolver("by_model", _by_model, replace=True)
 OmegaConf.register_new_resolver("by_device", _by_device, replace=True)
+OmegaConf.register_new_resolver("by_synchronous_gpu", _by_synchronous_gpu, replace=True)
 
 
 @lru_cache(maxsize=4096)  # each override is looked at several times, and Hydra's parser is slow

@@ -150,6 +150,8 @@ def shown(value: Any) -> str:
         return ", pretrained: ".join(f"{float(one):g}" for one in value[len("${by_model:") : -1].split(","))
     if isinstance(value, str) and value.startswith("${by_device:"):
         return ", GPU: ".join(value[len("${by_device:") : -1].split(","))
+    if isinstance(value, str) and value.startswith("${by_synchronous_gpu:"):
+        return ", synchronous GPU: ".join(value[len("${by_synchronous_gpu:") : -1].split(","))
     return REQUIRED if value in ("???", PydanticUndefined) else str(value)
 
 

@@ -75,7 +75,8 @@ class RolloutEngine:
         self._session: int | None = None
         self._folder: Path | None = folder.resolve()
         """The folder whose weights vLLM holds unchanged."""
-        self._broken = self._asleep = False
+        self._last_update: WeightHandle | None = None
+        self._broken = self._asleep = self._weights_dropped = False
 
     @property
     def version(self) -> int:
@@ -96,6 +97,7 @@ class RolloutEngine:
         """
         check_length(request, self._spec.max_model_len)
         self._wake()
+        self._restore_weights()
         self._scheduler.add(request.id, request.prompt_ids, request.n, request.sampling)
         self._requests[request.id] = request
 
@@ -150,6 +152,7 @@ class RolloutEngine:
         except (RuntimeError, ValueError, KeyError, AttributeError, TypeError, OSError) as error:
             self._broken = True
             raise WeightUpdateFailed(f"weights of version {handle.version} could not be loaded: {error}") from error
+        self._last_update, self._weights_dropped = handle, False
         loaded = time.perf_counter()
         in_flight, tokens = self._scheduler.count_unfinished()
         again = list(self._requests.values()) if self._spec.in_flight == "abort" else []
@@ -191,12 +194,26 @@ class RolloutEngine:
         set_adapters(self._engine, handle)
 
     def sleep(self) -> None:
-        """Moves the weights to host memory and drops the cache, until the next group or update. An engine with groups
-        stays awake, because vLLM would abort them.
+        """Frees the GPU memory of weights and cache, until the next group or update. An engine with groups stays awake,
+        because vLLM would abort them.
         """
         if not self._asleep and not self.pending:
-            self._engine.sleep(level=1)  # level 2 would lose the frozen weights, which no update brings
-            self._asleep = True
+            # Level 1 saves the weights in host memory. Level 2 saves only buffers, such as the rotary tables.
+            self._engine.sleep(level=2 if self._spec.drops_weights else 1)
+            self._asleep, self._weights_dropped = True, self._spec.drops_weights
+
+    def _restore_weights(self) -> None:
+        """Loads dropped weights again, if a group comes before the next update. Raises WeightUpdateFailed."""
+        if not self._weights_dropped:
+            return
+        if self._last_update is not None:
+            self.update_weights(self._last_update)
+            return
+        try:
+            self._call("reload_weights")
+        except (RuntimeError, ValueError, OSError) as error:
+            raise WeightUpdateFailed(f"the weights of {self._spec.model} could not be loaded again: {error}") from error
+        self._weights_dropped = False
 
     def _wake(self) -> None:
         """Raises GenerationFailed, above all if the learner has not freed the memory."""

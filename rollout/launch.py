@@ -16,7 +16,7 @@ from rollout.placement import on_reserved_device
 from rollout.port import EngineSpec, PortFactory
 from rollout.processor import cpu_environment
 from rollout.vllm_backend import environment
-from rollout.weights.transport import transfer_backend
+from rollout.weights.transport import nccl_environment, transfer_backend
 from rollout.worker import RayWorkerPort
 
 
@@ -27,7 +27,7 @@ def worker_options(engine: EngineConfig, cluster: ClusterConfig) -> dict[str, An
     threads, and learner and reward actors share the few cores. On a cluster it reserves as many cores as it has
     threads, so that Ray distributes the workers. On GPUs, tensor parallelism needs whole devices.
     """
-    variables = environment(engine, cluster.accelerator)
+    variables = environment(engine, cluster.accelerator) | nccl_environment(cluster)
     if cluster.accelerator == "cpu":
         # An engine without the kernel needs no compiler, and then keeps MKL's own choice.
         variables |= cpu_environment(local=cluster.address is None and shutil.which("cc") is not None)
@@ -52,6 +52,7 @@ def ray_workers(
     version: int = 0,
     log_dir: str | None = None,
     structure: str | None = None,
+    drops_weights: bool = False,
 ) -> list[PortFactory]:
     """One factory for each worker.
 
@@ -61,6 +62,7 @@ def ray_workers(
         seed: seed of the run; see `engine_seed`.
         log_dir: folder for the vLLM log of each worker.
         structure: see `EngineSpec`.
+        drops_weights: see `EngineSpec`.
     """
     spec = EngineSpec(
         model=model,
@@ -71,6 +73,7 @@ def ray_workers(
         weight_transfer=transfer_backend(config, cluster),
         in_flight=config.in_flight,
         sleeps=config.sleep and cluster.accelerator == "gpu" and cluster.colocate,
+        drops_weights=drops_weights,
         version=version,
         log_file=None,
         structure=structure,

@@ -40,6 +40,8 @@ class EngineSpec:
     """The setting rollout.in_flight."""
     sleeps: bool = False
     """Whether it can give up its GPU memory."""
+    drops_weights: bool = False
+    """Whether it sleeps without saving its weights. Each update must then have all weights, and be replayable."""
     answers: bool = False
     """Whether it answers a user's questions, so that its steps have few rows."""
     version: int = 0

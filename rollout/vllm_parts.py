@@ -44,7 +44,13 @@ PARSER_PARTS = {
 LISTENER_PARTS = {"SSLCertRefresher": "vllm.entrypoints.launchers.utils.ssl"}
 """What --enable-ssl-refresh imports."""
 ENGINE_MEMBERS = ("output_processor", "add_request", "abort_request", "step", "reset_prefix_cache", "collective_rpc")
-WORKER_METHODS = ("init_weight_transfer_engine", "start_weight_update", "update_weights", "finish_weight_update")
+WORKER_METHODS = (
+    "reload_weights",
+    "init_weight_transfer_engine",
+    "start_weight_update",
+    "update_weights",
+    "finish_weight_update",
+)
 """Called by name in an update of the weights."""
 
 

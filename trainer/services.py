@@ -25,7 +25,7 @@ from rollout.pool import RolloutPool
 from rollout.port import PortFactory
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.token_audit import TokenAudit
-from rollout.weights.transport import choose_transport, sends_adapters, transfer_backend
+from rollout.weights.transport import choose_transport, drops_weights, sends_adapters, sends_in_place, transfer_backend
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.kept import find_kept
 from trainer.learner.actor import import_deepspeed
@@ -155,8 +155,8 @@ async def open_measured(config: TrainConfig, policy: Path) -> AsyncIterator[Meas
 
 
 def hold_shared_device(config: TrainConfig) -> None:
-    """Must precede the start of actors that pass weights inside one device."""
-    if transfer_backend(config.rollout, config.cluster) == "ipc":
+    """Must precede the start of actors that pass weights inside one device, or take turns with its memory."""
+    if config.engines_sleep or transfer_backend(config.rollout, config.cluster) == "ipc":
         reserve_device(config.cluster, actors=config.rollout.workers + config.learner.ranks)
 
 
@@ -181,6 +181,7 @@ def _list_workers(config: TrainConfig, folder: str, version: int, *, seed_offset
         seed=config.seed + seed_offset,
         version=version,
         log_dir=str((Path(config.run.dir) / config.run.name / "logs").resolve()),
+        drops_weights=drops_weights(config),
     )
 
 
@@ -275,5 +276,6 @@ def weight_sender(config: TrainConfig) -> Callable[[], WeightSender]:
         loopback=config.cluster.address is None,
         ranks_per_engine=config.rollout.engine.tensor_parallel_size,
         timeout_s=config.rollout.group_timeout_s,
+        in_place=sends_in_place(config),
     )
     return sender_factory(choose_transport(config), config.rollout.engine.dtype, options)

@@ -162,6 +162,8 @@ def pool_of(
     model, log_dir = str(folder.resolve()), str(logs.resolve())
     if cluster.accelerator == "cpu":
         rollout = rollout.model_copy(update={"group_timeout_s": scale_timeout(rollout.group_timeout_s, folder)})
+    else:  # no weights arrive in mid-generation, so vLLM may schedule asynchronously
+        rollout = rollout.model_copy(update={"in_flight": "wait"})
     factories = ray_workers(
         model, rollout, cluster, max_model_len=length, seed=seed, log_dir=log_dir, structure=structure
     )

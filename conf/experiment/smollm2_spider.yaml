@@ -35,7 +35,7 @@ learner:
   frozen_layers: 8
   # One process with two threads is as fast as two processes, and has one copy of the weights and the optimizer.
   threads: 2
-  micro_batch_tokens: ${one_sequence_or:1536}
+  micro_batch_tokens: ${one_sequence_or:${by_device:1536,6144}}
   # With all weights trained take 4e-6: at 2e-5 the policy stops writing joins.
   learning_rate: 1.4e-5
   warmup_steps: 3

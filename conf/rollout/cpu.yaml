@@ -5,4 +5,12 @@
 workers: ${by_device:2,1}
 group_size: 16
 sampling: {temperature: 1.0, max_tokens: "${by_model:64,256}"}
-engine: {dtype: "${by_device:float32,bfloat16}", kv_cache_gib: 1.0, max_num_seqs: 256, block_size: 32, threads: 1}
+# Lets an engine on a GPU schedule its next step while one is under way.
+in_flight: ${by_synchronous_gpu:keep,wait}
+engine:
+  dtype: ${by_device:float32,bfloat16}
+  enforce_eager: ${by_device:true,false}
+  kv_cache_gib: 1.0
+  max_num_seqs: 256
+  block_size: 32
+  threads: 1

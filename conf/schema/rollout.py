@@ -49,7 +49,7 @@ class EngineConfig(Section):
     kv_cache_gib: Annotated[PositiveFloat, ON_CPU] = 2.0
     """CPU only: memory for the key-value cache, GiB."""
     gpu_memory_utilization: Annotated[float, ON_GPU] = Field(default=0.85, gt=0.0, le=1.0)
-    """Share of the GPU's memory that the engine may use."""
+    """Share of the GPU's memory that the engine may use, besides its CUDA context."""
     enforce_eager: bool = True
     """Do not compile the model or record CUDA graphs. The engine starts sooner, but its steps are slower."""
     prefix_caching: bool = True
@@ -102,14 +102,15 @@ class RolloutConfig(Section):
     sleep: Annotated[bool, Needs("cluster.colocate=true", off=False), Needs("pipeline.max_staleness=0", off=False)] = (
         False
     )
-    """On a shared GPU, an engine gives up its memory while the learner computes (vLLM's sleep mode). Its weights wait
-    in host memory."""
+    """On a shared GPU, an engine gives up its memory while the learner computes (vLLM's sleep mode). It drops its
+    weights if each update brings all of them. Otherwise they wait in host memory."""
     in_flight: Annotated[
         Literal["keep", "wait", "abort"], Needs("pipeline.max_staleness>0", "cluster.accelerator=gpu")
     ] = "keep"
     """What happens to unfinished completions when the weights are updated. keep: they continue with the new weights.
     wait: the engine finishes them first. abort: they start again with the new weights. abort favours short completions,
-    because long ones are interrupted more often (async/aborted_tokens_mean shows how many tokens are lost)."""
+    because long ones are interrupted more often (async/aborted_tokens_mean shows how many tokens are lost). Only
+    wait lets vLLM schedule asynchronously on a GPU."""
     max_logprob_difference: PositiveFloat | None = None
     """Largest accepted mean difference between the log-probabilities of engine and learner, nats. A batch above it is
     refused ("stale or wrong weights"), and the run goes back to its last checkpoint. null: 1e-3 if both compute in

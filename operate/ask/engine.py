@@ -140,7 +140,8 @@ class LocalEngine:
             from trainer.plan.devices import fit_share
 
             share = fit_share(engine.gpu_memory_utilization, engine.tensor_parallel_size)
-            engine = engine.model_copy(update={"gpu_memory_utilization": share})
+            # A training's CUDA graphs would take longer to compile than a few questions take to answer.
+            engine = engine.model_copy(update={"gpu_memory_utilization": share, "enforce_eager": True})
         self._spec = EngineSpec(
             model=str(model.policy.resolve()),
             engine=engine,

@@ -1,5 +1,7 @@
 """Which way new weights take to the engines, by a run's settings."""
 
+import os
+
 from conf.schema.rollout import RolloutConfig
 from conf.schema.root import TrainConfig
 from conf.schema.stages import ClusterConfig
@@ -7,6 +9,8 @@ from conf.schema.stages import ClusterConfig
 SHARED_BYTES = 2**30
 """From this size on, an engine on a CPU reads bfloat16 weights from the pages of their files, which processes share. A
 smaller model is a little faster in the engine's own large pages."""
+_NCCL_SWITCHES = ("NCCL_CUMEM_ENABLE", "NCCL_P2P_DISABLE", "NCCL_SHM_DISABLE", "NCCL_IB_DISABLE", "NCCL_DEBUG")
+NCCL_ADVICE = "on cards without NVLink try NCCL_P2P_DISABLE=1 NCCL_SHM_DISABLE=1; NCCL_DEBUG=INFO logs the cause"
 
 
 def transfer_backend(config: RolloutConfig, cluster: ClusterConfig) -> str:
@@ -28,3 +32,27 @@ def sends_adapters(config: TrainConfig) -> bool:
 def choose_transport(config: TrainConfig) -> str:
     """The backend by which this run's updates travel. Adapters are small enough for the host's memory and for TCP."""
     return "shared_memory" if sends_adapters(config) else transfer_backend(config.rollout, config.cluster)
+
+
+def drops_weights(config: TrainConfig) -> bool:
+    """Whether a sleeping engine need not save its weights (vLLM's level 2), because any update restores all of them.
+    Frozen weights are in no update, and a broadcast cannot be read again.
+    """
+    if not config.engines_sleep or choose_transport(config) == "nccl":
+        return False
+    sft_freezes = config.sft.enabled and config.sft.evaluate and bool(config.sft_frozen[0])
+    return sends_adapters(config) or not (config.learner.kept[0] or sft_freezes)
+
+
+def sends_in_place(config: TrainConfig) -> bool:
+    """Whether a broadcast reads the learner's own weights. Merged or gathered ones exist only for a moment."""
+    return choose_transport(config) == "nccl" and not config.learner.lora.rank and config.learner.zero_stage < 3
+
+
+def nccl_environment(cluster: ClusterConfig) -> dict[str, str]:
+    """NCCL's switches for every process on a GPU of its own. Both ends of a broadcast must agree on them, so the
+    driver's values go to all machines. The cuMem allocator is off by default, as in verl, against hangs in updates.
+    """
+    if cluster.accelerator != "gpu" or cluster.colocate:
+        return {}
+    return {"NCCL_CUMEM_ENABLE": "0"} | {name: os.environ[name] for name in _NCCL_SWITCHES if name in os.environ}

@@ -21,6 +21,8 @@ from rewards.same_code import check_same_code
 from rollout.placement import on_reserved_device
 from rollout.processor import training_environment
 from rollout.weights.handle import Incarnation
+from rollout.weights.transport import nccl_environment
+from trainer.batch.pass_limit import PassTrial
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.spec import LearnerSpec, Rendezvous, UpdateOutcome
 from trainer.weights.sender import reserve_address
@@ -44,6 +46,7 @@ def rank_options(config: LearnerConfig, cluster: ClusterConfig, *, beside_engine
     local, adapters = cluster.address is None, config.lora.rank > 0
     variables = {
         **(training_environment(local=local, adapters=adapters) if cluster.accelerator == "cpu" else {}),
+        **nccl_environment(cluster),
         "OMP_NUM_THREADS": str(config.threads),
         "TOKENIZERS_PARALLELISM": "false",
         "DS_ACCELERATOR": {"cpu": "cpu", "gpu": "cuda"}[cluster.accelerator],
@@ -59,6 +62,12 @@ def rank_options(config: LearnerConfig, cluster: ClusterConfig, *, beside_engine
     if cluster.accelerator == "gpu":
         return options | {"num_cpus": 1, "num_gpus": cluster.learner_gpus} | on_reserved_device(cluster)
     return options | {"num_cpus": 0 if cluster.address is None else config.threads}
+
+
+def allow_expandable_segments() -> None:
+    """Sets up torch's allocator, unless the user has done so. Call it before the process uses its GPU."""
+    if "PYTORCH_ALLOC_CONF" not in os.environ:
+        os.environ.setdefault("PYTORCH_CUDA_ALLOC_CONF", "expandable_segments:True")
 
 
 def import_rank() -> None:
@@ -113,6 +122,8 @@ class LearnerActor:
         check_same_code()
         if spec.device == "cpu":
             os.nice(_NICENESS)
+        if spec.expandable_segments:
+            allow_expandable_segments()
         # A rank loads a reference only for a KL term. One that is the policy stays equal to it.
         needed = spec.algo.kl.coefficient > 0 or spec.reference == spec.policy
         reference = fetch_folder(spec.reference) if spec.reference and needed else spec.reference
@@ -132,6 +143,9 @@ class LearnerActor:
 
     def train(self, updates: Sequence[Sequence[TrainingSequence]]) -> dict[str, float]:
         return self._joined.train(updates)
+
+    def try_largest_pass(self, groups: int, group_size: int) -> PassTrial:
+        return self._joined.try_largest_pass(groups=groups, group_size=group_size)
 
     def update_outcomes(self) -> list[UpdateOutcome]:
         return self._joined.update_outcomes()

@@ -37,6 +37,7 @@ from rollout.tasks import TaskSet
 from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from rollout.weights.handle import Incarnation
+from rollout.weights.transport import nccl_environment
 from trainer.evaluation.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
 from trainer.kept import find_kept
 from trainer.learner.actor import LearnerActor, import_rank
@@ -155,6 +156,7 @@ def _options(config: TrainConfig) -> dict[str, Any]:
     local, adapters = cluster.address is None, config.learner.lora.rank > 0
     variables = {
         **(training_environment(local=local, adapters=adapters) if cluster.accelerator == "cpu" else {}),
+        **nccl_environment(cluster),
         "OMP_NUM_THREADS": str(config.sft.threads),
         "TOKENIZERS_PARALLELISM": "false",
     }

@@ -1,13 +1,13 @@
 """Sends weights from the learner's GPU: by CUDA IPC to engines on the same GPU, by NCCL broadcast to engines on others.
 
-Both keep a copy of every weight on the GPU of learner rank 0, in the engines' element type. The copy needs memory for
-the whole model there, also under ZeRO-3 (`trainer/plan` counts it). With it, the optimizer can continue while engines
-read or receive. Written for vLLM 0.26 to 0.32. IPC has been run with 0.26; NCCL has not been run on GPUs.
+IPC keeps a copy of every weight on the GPU of learner rank 0, in the engines' element type (`trainer/plan` counts it).
+NCCL needs that copy only under ZeRO-3 and for merged adapters. Otherwise it packs the learner's own weights, a chunk at
+a time. Written for vLLM 0.26 to 0.32. IPC has been run with 0.26; NCCL has not been run on GPUs.
 """
 
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import torch
 from torch.multiprocessing.reductions import reduce_tensor
@@ -15,6 +15,7 @@ from torch.multiprocessing.reductions import reduce_tensor
 from rollout.errors import WeightUpdateFailed
 from rollout.vllm_parts import part
 from rollout.weights.handle import Incarnation, IpcHandle, NcclHandle, TensorSpec
+from rollout.weights.transport import NCCL_ADVICE
 from trainer.weights.sender import BUFFER_BYTES, BUFFERS, NamedTensors, NcclOptions, reserve_address
 
 
@@ -22,21 +23,22 @@ class DeviceCopies:
     """Copies of weights by name, in order of arrival."""
 
     def __init__(self, dtype: torch.dtype) -> None:
-        self._dtype = dtype
+        self.dtype = dtype
         self.tensors: dict[str, torch.Tensor] = {}
 
     def fill(self, weights: NamedTensors) -> None:
         """Copies all weights. Returns when the copies are complete."""
         for name, tensor in weights:
             if name not in self.tensors:
-                self.tensors[name] = torch.empty(tensor.shape, dtype=self._dtype, device="cuda")
+                self.tensors[name] = torch.empty(tensor.shape, dtype=self.dtype, device="cuda")
             self.tensors[name].copy_(tensor)
         torch.cuda.synchronize()
 
-    def layout(self) -> tuple[TensorSpec, ...]:
-        """The description of the copies for the engines."""
-        dtype = str(self._dtype).removeprefix("torch.")
-        return tuple(TensorSpec(name=name, dtype=dtype, shape=tuple(t.shape)) for name, t in self.tensors.items())
+
+def describe_tensors(tensors: Mapping[str, torch.Tensor], dtype: torch.dtype) -> tuple[TensorSpec, ...]:
+    """What the engines must know of tensors that travel as `dtype`."""
+    kind = str(dtype).removeprefix("torch.")
+    return tuple(TensorSpec(name=name, dtype=kind, shape=tuple(tensor.shape)) for name, tensor in tensors.items())
 
 
 class IpcSender:
@@ -58,7 +60,8 @@ class IpcSender:
         device = str(torch.cuda.get_device_properties(torch.cuda.current_device()).uuid)
         handles = tuple({device: reduce_tensor(copy)[1]} for copy in self._copies.tensors.values())
         self.seconds = time.perf_counter() - began
-        return IpcHandle(version=version, tensors=self._copies.layout(), handles=handles)
+        tensors = describe_tensors(self._copies.tensors, self._copies.dtype)
+        return IpcHandle(version=version, tensors=tensors, handles=handles)
 
     def close(self) -> None:
         """Frees the memory of the copies."""
@@ -90,7 +93,7 @@ class NcclSender:
         """Duration of the last finished broadcast, including the wait for the engines."""
 
     def publish(self, weights: NamedTensors, version: int, *, engines: Sequence[Incarnation] = ()) -> NcclHandle:
-        """Copies the weights, starts their broadcast, and returns what the engines need to join it.
+        """Starts the broadcast of the weights, and returns what the engines need to join it.
 
         `engines` is RolloutPool.engines, the participants. If they have changed, a new communicator is created.
 
@@ -101,13 +104,13 @@ class NcclSender:
         if self._engines != tuple(engines):
             self._engines = tuple(engines)
             self._renew()
-        self._copies.fill(weights)
+        tensors = self._collect(weights)
         if self._place is None:
             self._place = reserve_address(loopback=self._options.loopback)
         address, port = self._place
         handle = NcclHandle(
             version=version,
-            tensors=self._copies.layout(),
+            tensors=describe_tensors(tensors, self._copies.dtype),
             session=self._session,
             address=address,
             port=port,
@@ -117,7 +120,7 @@ class NcclSender:
             buffers=BUFFERS,
         )
         device = torch.cuda.current_device()
-        self._thread = threading.Thread(target=self._run, args=(handle, device), name="weights", daemon=True)
+        self._thread = threading.Thread(target=self._run, args=(handle, tensors, device), name="weights", daemon=True)
         self._thread.start()
         return handle
 
@@ -125,6 +128,14 @@ class NcclSender:
         """Frees the memory of the copies. A running broadcast ends with the process."""
         self._group = None
         self._copies.tensors.clear()
+
+    def _collect(self, weights: NamedTensors) -> dict[str, torch.Tensor]:
+        if not self._options.in_place:
+            self._copies.fill(weights)
+            return self._copies.tensors
+        tensors = dict(weights)
+        torch.cuda.synchronize()  # vLLM packs on streams of its own, which do not wait for the optimizer's step
+        return tensors
 
     def _renew(self) -> None:
         self._session += 1
@@ -140,9 +151,9 @@ class NcclSender:
         if stuck or error is not None:
             self._renew()
             reason = f"did not end within {self._options.timeout_s:g} s" if stuck else f"failed: {error}"
-            raise WeightUpdateFailed(f"the previous weight broadcast {reason}") from error
+            raise WeightUpdateFailed(f"the previous weight broadcast {reason} ({NCCL_ADVICE})") from error
 
-    def _run(self, handle: NcclHandle, device: int) -> None:
+    def _run(self, handle: NcclHandle, tensors: Mapping[str, torch.Tensor], device: int) -> None:
         began = time.perf_counter()
         try:
             torch.cuda.set_device(device)
@@ -151,10 +162,10 @@ class NcclSender:
                     {"master_address": handle.address, "master_port": handle.port, "world_size": handle.world_size}
                 )
             part("packed_nccl_broadcast_producer")(
-                iterator=iter(self._copies.tensors.items()),
+                iterator=iter(tensors.items()),
                 group=self._group,
                 src=0,
-                post_iter_func=lambda item: item[1],
+                post_iter_func=lambda item: item[1].to(self._copies.dtype),
                 buffer_size_bytes=handle.buffer_bytes,
                 num_buffers=handle.buffers,
             )

@@ -55,6 +55,8 @@ class NcclOptions:
     """Tensor-parallel size."""
     timeout_s: float
     """Longest wait for the previous broadcast to end, seconds."""
+    in_place: bool = False
+    """The published tensors are on the GPU and stay unchanged until the engines have them, so no copy is needed."""
 
 
 def reserve_address(*, loopback: bool) -> tuple[str, int]:

@@ -14,14 +14,17 @@ from types import SimpleNamespace
 import pytest
 import ray
 
+from benchmarks.generation import policy
 from conf import driver, installation
+from conf.compose import compose_files
 from conf.load import load
-from conf.schema.rollout import EngineConfig
+from conf.schema.rollout import EngineConfig, RolloutConfig
 from conf.schema.root import TrainConfig
+from conf.schema.stages import ClusterConfig
 from operate import serve
 from rollout import vllm_backend, vllm_parts
 from rollout.errors import EngineStartFailed, ModelFolderMissing
-from rollout.launch import worker_options
+from rollout.launch import ray_workers, worker_options
 from rollout.models.shared import shared_copy
 from rollout.port import EngineSpec
 from tests.support.paths import ROOT
@@ -228,3 +231,40 @@ def test_a_worker_process_of_vllm_appends_its_errors_to_the_engines_log(tmp_path
     assert json.loads(variables["VLLM_CONFIGURE_LOGGING"]) == 1
     assert log.read_text().startswith("the parent\n")
     assert "ERROR vllm.worker: no memory" in log.read_text()
+
+
+@pytest.mark.parametrize(
+    ("settings", "eager", "asynchronous"),
+    [
+        ("cluster=local", True, False),
+        ("cluster=single_gpu", False, True),
+        ("cluster=split pipeline.max_staleness=1", False, False),
+        ("cluster=single_gpu rollout.engine.enforce_eager=true rollout.in_flight=keep", True, False),
+    ],
+)
+def test_a_training_on_a_gpu_has_cuda_graphs_and_asynchronous_scheduling(settings, eager, asynchronous):
+    job = load(TrainConfig, "train", ["experiment=smollm3_spider", "data.root=x", *settings.split()])
+    (factory,) = ray_workers("policy", job.rollout, job.cluster, max_model_len=64, seed=0)
+    arguments = vllm_backend.engine_arguments(factory().spec)
+    assert (arguments["enforce_eager"], arguments["async_scheduling"]) == (eager, asynchronous)
+
+
+@pytest.mark.parametrize("command", ["spider", "bird", "jsonl", "dialog", "agent"])
+@pytest.mark.parametrize("cluster", ["local", "single_gpu"])
+def test_so_has_a_benchmark(command, cluster, tmp_path, monkeypatch):
+    job = compose_files(f"benchmark_{command}", [f"cluster={cluster}"])
+    rollout = RolloutConfig(engine=EngineConfig(**job.engine))
+    monkeypatch.setattr(policy, "RolloutPool", lambda _, factories, **__: factories)
+    (factory,) = policy.pool_of(rollout, ClusterConfig(**job.cluster), tmp_path, tmp_path, length=64, seed=0)
+    arguments = vllm_backend.engine_arguments(factory().spec)
+    assert (arguments["enforce_eager"], arguments["async_scheduling"]) == (cluster == "local", cluster != "local")
+
+
+@pytest.mark.parametrize("own", [{}, {"NCCL_CUMEM_ENABLE": "1", "NCCL_P2P_DISABLE": "1"}])
+def test_both_ends_of_a_broadcast_get_the_drivers_switches_of_nccl(own, monkeypatch):
+    job = config("cluster=nodes")
+    monkeypatch.setattr(os, "environ", own | {"NCCL_SOCKET_IFNAME": "of-this-machine"})
+    both = worker_options(job.rollout.engine, job.cluster), rank_options(job.learner, job.cluster, beside_engines=False)
+    for options in both:
+        found = {name: value for name, value in options["runtime_env"]["env_vars"].items() if "NCCL" in name}
+        assert found == (own or {"NCCL_CUMEM_ENABLE": "0"})
