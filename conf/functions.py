@@ -6,6 +6,7 @@ import path below the folder from which it is imported (/home/ada/my.rewards). T
 
 import math
 import os
+import re
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -16,6 +17,7 @@ from pydantic import BaseModel
 Config = TypeVar("Config", bound=BaseModel)
 PREFIX = "function/"
 """Begins the name of a function's component, so that a function may be called `length` or `format`."""
+_WHOLE_ENTRY = re.compile(r".+:[-+.\w]+|\w+(?:\.\w+)+")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -84,6 +86,22 @@ def parse_function(entry: str) -> FunctionSpec:
     if not math.isfinite(weight):
         raise ValueError(f"the weight of {entry!r} must be a finite number")
     return FunctionSpec(source=source, name=name, weight=weight)
+
+
+def split_entries(text: str) -> list[str]:
+    """The entries of a list that is written without brackets. A comma in a path separates nothing.
+
+    >>> split_entries("a,b/mine.py:short:0.5, mine.tidy")
+    ['a,b/mine.py:short:0.5', 'mine.tidy']
+    """
+    first, *pieces = text.split(",")
+    entries = [first]
+    for piece in pieces:
+        if _WHOLE_ENTRY.fullmatch(entries[-1].strip()):
+            entries.append(piece.strip())
+        else:
+            entries[-1] += f",{piece}"
+    return [entry.strip() for entry in entries if entry] or [text]
 
 
 def check_entries(entries: tuple[str, ...]) -> tuple[str, ...]:

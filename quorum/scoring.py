@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, TypeAlias
 
+from conf.database_columns import find_database_column
 from conf.errors import QuorumError
 from quorum._child import Holder
 from quorum._settings import Given, Setting, gather_settings, plain_value, working_directory
@@ -41,8 +42,8 @@ class Scorer:
             completion: a query, which may follow reasoning and stand in a code fence, in tags or in prose; or messages,
                 of which the assistant's last one counts.
             gold: the right query, or several of which any is right.
-            database: a file, postgres:NAME, mysql:NAME, or a db_id if the scorer has `databases`. A list names several
-                instances.
+            database: a file, a CREATE TABLE script, postgres:NAME, mysql:NAME, or a db_id if the scorer has
+                `databases`. A list names several instances.
             question: for the components that read it, such as a judge.
             ordered: the question asks for an order, so the order of the rows counts even if the gold does not sort.
         """
@@ -117,10 +118,13 @@ class RewardFunction:
         """
         if completions is None:
             raise QuorumError(f"{self.__name__} needs completions=[...]")
-        for field, column in self._columns.items():
+        needed = dict(self._columns)
+        if needed["database"] == "database":
+            needed["database"] = find_database_column(columns)
+        for field, column in needed.items():
             if column not in columns:
                 raise QuorumError(f"the data set has no column {column!r}: name the right one with {field}_column=")
-        named = {name: name for name in ("question", "ordered") if name in columns} | dict(self._columns)
+        named = {name: name for name in ("question", "ordered") if name in columns} | needed
         fields = {"completion": completions} | {field: columns[column] for field, column in named.items()}
         if prompts is not None and all(isinstance(prompt, str) for prompt in prompts):
             fields["prompt"] = prompts
@@ -160,8 +164,8 @@ def reward_function(
         databases: as for `open_scorer`.
         denotation: as for `open_scorer`.
         gold_column: the column of the data set with the gold query, or a list of them.
-        database_column: the column with the database. None: "database", or "db_id" with `databases`. The columns
-            "question" and "ordered" are read too, if the data set has them.
+        database_column: the column with the database. None: "database", "db_path" or "sql_context"; or "db_id" with
+            `databases`. The columns "question" and "ordered" are read too, if the data set has them.
         name: the reward's name in TRL's metrics.
     """
     columns = {"gold": gold_column, "database": database_column or ("database" if databases is None else "db_id")}

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from conf.database_columns import find_database_column
 from conf.errors import QuorumError
 from quorum._settings import Setting, gather_settings, plain_value
 from quorum.results import Score
@@ -45,8 +46,8 @@ def compute_score(
         solution_str: the completion.
         ground_truth: the gold query, or several of which any is right. Or a mapping, also as JSON, that has them
             under one of GOLD_KEYS, and may have the keys of `extra_info`.
-        extra_info: has "database", or "db_id" with `databases`. "question" and "ordered" are read too, and a text
-            "prompt" that ends by opening <think>.
+        extra_info: has "database" (a path or a script), "db_path" or "sql_context"; or "db_id" with `databases`.
+            "question" and "ordered" are read too, and a text "prompt" that ends by opening <think>.
         settings: as for `open_scorer`. This and the following come from verl's `reward_kwargs`.
         databases: as for `open_scorer`.
         denotation: as for `open_scorer`.
@@ -60,9 +61,8 @@ def compute_score(
         QuorumError: an argument is wrong, the database is missing, or the infrastructure has failed ATTEMPTS times.
     """
     gold, row = _read_truth(ground_truth)
-    example = _build_example(
-        solution_str, gold, {**(extra_info or {}), **row}, "database" if databases is None else "db_id"
-    )
+    extra = {**(extra_info or {}), **row}
+    example = _build_example(solution_str, gold, extra, find_database_column(extra) if databases is None else "db_id")
     own = {name: value for name, value in keywords.items() if name not in _OF_VERL}
     given = gather_settings([settings] if isinstance(settings, str) else list(settings), own)
     assert isinstance(given, list), "verl's settings hold no loaded configuration"
@@ -90,7 +90,8 @@ def _read_truth(truth: Any) -> tuple[Any, dict[str, Any]]:
 def _build_example(completion: str, gold: str | Iterable[str], extra: Mapping[str, Any], key: str) -> dict[str, Any]:
     if extra.get(key) is None:
         raise QuorumError(
-            f"extra_info has no {key!r}: give each row its 'database', or its 'db_id' and databases in reward_kwargs"
+            f"extra_info has no {key!r}: give each row its 'database' or 'db_path', or its 'db_id' and databases in "
+            "reward_kwargs"
         )
     example = {"completion": completion, "gold": gold, "database": extra[key]}
     example |= {name: extra.get(name) for name in ("question", "ordered")}

@@ -152,6 +152,8 @@ class SqlTask:
     columns: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
     """The task's row in the data set, by column name, for the user's reward functions. It is no part of the task's
     equality, hash or digest."""
+    written: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
+    """The same row as its file has it: with the column `prompt`, and with texts in the cells of a table."""
 
     def __deepcopy__(self, memo: object) -> "SqlTask":
         """A task is frozen, and a stream of 100,000 is copied at each start."""
@@ -294,6 +296,10 @@ class RewardResult:
     gaps: tuple[str, ...] = ()
     """Components that are on but returned no value. If the component is optional, the mean of the group is used
     instead."""
+    logged: tuple[tuple[str, float], ...] = ()
+    """The names and values that the user's functions passed to `log_metric` for this completion's group."""
+    extra: tuple[tuple[str, Any], ...] = ()
+    """The columns that they passed to `log_extra`, each with this completion's JSON value."""
 
     @property
     def level(self) -> int:

@@ -13,6 +13,7 @@ from rewards.answers.column import settle_answers
 from rewards.answers.doubts import warn_of_doubt
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import KnownAnswer, SqlTask
+from rewards.functions.columns import attach_columns
 from rewards.record_keys import Keys, parse_cells
 from rewards.sql.completion import THINK
 from rewards.sql.files import SUFFIXES, engine_of, expected_files
@@ -61,7 +62,7 @@ def read_case_file(file: Path, root: Path, *, golds_only: bool = False) -> Itera
     JSON lines in UTF-8 are read one by one. Any other file is read by this call, which raises DataError or OSError.
     """
     if file.suffix.lower() in (".parquet", *CELL_SUFFIXES):
-        records = read_records(file, gaps=True)
+        records = attach_columns(read_records(file, gaps=True))
         answers = (name for record in records[:1] for name in record.fields if fold_key(name) == "answer")
         return _cases(settle_answers(records, next(answers, "answer")), root, golds_only, str(file))
     with file.open("rb") as stream:
@@ -117,7 +118,9 @@ def _cases(records: Iterable[Record | BadLine], root: Path, golds_only: bool, na
         try:
             case = parse_case(_fields(keys.rename(record), golds_only), root)
             warn_of_doubt(case.task, f"{name} line {record.line or record.index + 1}")
-            yield replace(case, task=replace(case.task, columns=record.fields))
+            # A case has no prompt, so a column of that name does not decide the form of its completion.
+            written = {key: value for key, value in record.written.items() if fold_key(key) != "prompt"}
+            yield replace(case, task=replace(case.task, columns=record.columns or record.fields, written=written))
         except (CaseInvalid, DataError) as error:
             yield BadLine(number=record.line or record.index + 1, reason=str(error).removeprefix(f"{record.where}: "))
     keys.name_ignored(name)

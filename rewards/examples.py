@@ -9,7 +9,7 @@ import os
 from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import ExitStack, closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from hashlib import blake2b
 from pathlib import Path
 from typing import Annotated, Any, get_args
@@ -31,8 +31,12 @@ from rewards.carriers import RewardResult, ScoreRequest, SqlTask, plain_answers
 from rewards.chat_messages import is_reasoning, read_reasoning, strip_think_tags
 from rewards.combine import RemoteComponents
 from rewards.form_watch import FormWatch
+from rewards.prose import untag_query
 from rewards.sql.completion import END_THINK, THINK
 from rewards.sql.files import SUFFIXES, engine_of, expected_files, on_server
+from rewards.sql.pasted import mend_pasted
+from rewards.sql.scripts.rows import is_row_script, is_script_text, store_row_script
+from rewards.sql.sqlite.script import is_faulty_script
 
 NO_FILES = ("input=none", "output=none", "databases=none")
 """The other settings of `quorum score`, which its YAML file requires."""
@@ -176,8 +180,8 @@ class ExampleScorer:
         results = self._loop.run(self._remote.join_all(requests, self._scorer.score_batch(requests)))
         self._scorer.take_verified()  # nothing is remembered, so the traces would only pile up
         found: dict[int, RewardResult] = {}
-        for numbers, group in zip(groups.values(), results, strict=True):
-            found.update(zip(numbers, group, strict=True))
+        for (task, numbers), group in zip(groups.items(), results, strict=True):
+            found.update(zip(numbers, _blame_script(task, group), strict=True))
         ordered = [found[number] for number in range(len(read))]
         self.warning = self._forms.add([example.text for example in read], ordered)
         return ordered
@@ -192,7 +196,7 @@ class ExampleScorer:
             id=blake2b(content, digest_size=12).hexdigest(),
             db_id=Path(server_name(databases[0])).stem,
             question=example.question or "",
-            gold_sqls=tuple(example.gold),
+            gold_sqls=tuple(map(untag_query, example.gold)),
             databases=databases,
             dialect=engine,
             denotation=self._rules.denotation,
@@ -201,6 +205,8 @@ class ExampleScorer:
         )
 
     def _instances(self, name: str, folder: Path) -> tuple[str, ...]:
+        if is_script_text(name):
+            return (store_row_script(mend_pasted(name.strip().replace("\r\n", "\n"))),)
         if on_server(name):
             return (name,)
         if self._rules.databases is None:
@@ -208,6 +214,14 @@ class ExampleScorer:
         if Path(name).name != name or name in ("", "..") or "\0" in name:
             raise ExampleInvalid(f"{name!r} is no db_id: with databases=FOLDER, a database is named and has no path")
         return expected_files(self._rules.databases, name, SUFFIXES)
+
+
+def _blame_script(task: SqlTask, results: Sequence[RewardResult]) -> Sequence[RewardResult]:
+    """A row's script that does not run is a fault of the data. It costs its row, and must not end verl's training."""
+    database = task.databases[0]
+    if any(result.lost for result in results) and is_row_script(database) and is_faulty_script(database):
+        return [replace(result, cause="data") if result.lost else result for result in results]
+    return results
 
 
 def _read_example(example: object, number: int) -> Example:

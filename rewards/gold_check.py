@@ -9,6 +9,7 @@ from typing import Literal
 
 from rewards.answers.equality import agrees_with_gold
 from rewards.carriers import ErrorKind, SqlTask
+from rewards.sql.equality import is_trivial
 from rewards.sql.gold_answer import Gold
 
 FaultKind = Literal["fails", "over budget", "order-dependent", "unscorable", "disagrees"]
@@ -43,7 +44,7 @@ class GoldCheck:
     faults: tuple[GoldFault | None, ...] = ()
     """One for each gold, None for usable ones. Empty when no gold could be executed."""
     empty: bool = field(default=False, compare=False)
-    """A usable gold returns no rows on any instance that decides, so every query without rows is right."""
+    """A usable gold returns no rows, or only 0 and NULL, on every instance that decides, as many wrong queries do."""
 
 
 def checked_task(task: SqlTask, golds: Sequence[Gold], order_dependent: OrderDependent) -> tuple[GoldCheck, list[Gold]]:
@@ -84,7 +85,7 @@ def checked(golds: Sequence[Gold], order_dependent: OrderDependent) -> tuple[Gol
             usable=False, reason=f"gold: {fault.detail}", order_dependent=shaky, order_unknown=unknown, faults=faults
         ), []
     scored = order_dependent == "score"
-    empty = any(all(not execution.rows for execution in gold.executions) for gold in counting)
+    empty = any(all(map(is_trivial, gold.executions)) for gold in counting)
     return GoldCheck(
         usable=True, order_dependent=shaky and scored, order_unknown=unknown and scored, faults=faults, empty=empty
     ), counting

@@ -10,12 +10,13 @@ from dataclasses import replace
 
 from rewards.acts import act_of
 from rewards.carriers import Answer
-from rewards.sql.completion import MAX_COMPLETION_CHARS, THINK, begins_query, extract_sql, unfenced
+from rewards.sql.completion import END_THINK, MAX_COMPLETION_CHARS, THINK, begins_query, extract_sql, unfenced
 from rewards.sql.processes.heads import first_keyword, with_is_prose
 
 TAGS = ("solution", "answer", "sql")
 """The first that holds a query counts: agents explore in <sql>, and answer in one of the others."""
 _TAG = re.compile(rf"</?(?:{'|'.join(TAGS)})>", re.IGNORECASE)
+_ELEMENT = re.compile(r"<(\w{0,20}(?:sql|query|answer|code)\w{0,20})>(?P<body>.*)</\1>", re.DOTALL | re.IGNORECASE)
 _MARKS = re.compile(r"`{3,}+|~{3,}+")
 _SPAN = re.compile(r"`([^`\n]++)`")
 _FROM = re.compile(r"\bfrom\b", re.IGNORECASE)
@@ -49,6 +50,24 @@ def find_query(reply: str) -> str:
     if len(reply) > MAX_COMPLETION_CHARS or THINK in reply or act_of(reply) != "sql":
         return reply
     return _find_tagged(reply) or _find_untagged(reply)
+
+
+def untag_query(text: str) -> str:
+    """The query of a gold that is written as a reply, in tags or after reasoning. Any other text stays as it is.
+
+    >>> untag_query("<think>Count.</think><sql>SELECT 1</sql>"), untag_query("SELECT '<sql>'")
+    ('SELECT 1', "SELECT '<sql>'")
+    """
+    if not ("</" in text or _TAG.search(text)) or begins_with_query(text):
+        return text
+    _, reasoned, reply = text.rpartition(END_THINK)
+    reply = reply.strip()
+    if element := _ELEMENT.fullmatch(reply):
+        reply = element["body"].strip()
+    elif not (reasoned or _TAG.search(reply)):
+        return text
+    query = find_query(reply)
+    return query if begins_with_query(query) else text
 
 
 def _find_tagged(reply: str) -> str | None:

@@ -13,7 +13,9 @@ from conf.errors import DataError
 from conf.notice import warn_once
 from conf.terminal import visible
 from rewards.answers.column import NO_VALUES, check_no_queries, check_number, settle_answers
-from rewards.record_layouts import CHAT_COLUMNS, load_cell, unify_layout
+from rewards.functions.columns import attach_columns
+from rewards.prose import untag_query
+from rewards.record_layouts import EVIDENCE_COLUMNS, load_cell, unify_layout
 from rewards.sql.pasted import mend_pasted
 from rewards.tables.records import Record, fold_key, read_records
 
@@ -64,10 +66,25 @@ class Keys:
             self._plans[names] = self._plan(names, record.where)
         return replace(record, fields={key: record.fields[name] for key, name in self._plans[names].items()})
 
-    def name_ignored(self, file: Path | str) -> None:
-        """Writes one warning with the keys that were left out, once in a process."""
+    def name_ignored(self, file: Path | str, *, chats: bool = False) -> None:
+        """Writes one warning with the keys that were left out, once in a process. `chats`: the caller reads them."""
         if self._ignored:
-            warn_once(visible(f"{file}: ignored {list_keys([*self._ignored])}"))
+            advice = filter(None, (self._advise_use(name, chats) for name in self._ignored))
+            warn_once(visible("; ".join([f"{file}: ignored {list_keys([*self._ignored])}", *advice])))
+
+    def _advise_use(self, name: str, chats: bool) -> str | None:
+        """How to use an ignored column that seems to be meant for the prompt."""
+        found = {key for plan in self._plans.values() for key in plan}
+        folded = fold_key(name)
+        if "messages" in found or not self._setting:
+            return None
+        if chats and folded in ("prompt", "conversations", "conversation"):
+            key, purpose = "question", f"to use {name!r} in place of the question"
+        elif folded in EVIDENCE_COLUMNS and "evidence" in self._known and "evidence" not in found:
+            key, purpose = "evidence", f"to show {name!r} in the prompt"
+        else:
+            return None
+        return f"{purpose}, write {self._setting.format(key).replace('NAME', folded)}"
 
     def _plan(self, names: Sequence[str], where: str) -> dict[str, str]:
         """The written name of each known key."""
@@ -127,8 +144,8 @@ def read_keyed(
     names = {fold_key(name) for record in written for name in record.fields}
     if _OF_QUESTIONS.issubset(known):
         written = [
-            unify_layout(_keep_columns(one), named, chats=bool(with_messages), database_keys=database_keys)
-            for one in written
+            unify_layout(one, named, chats=bool(with_messages), database_keys=database_keys)
+            for one in attach_columns(written, without=("prompt", "completion"))
         ]
     has_messages = "messages" in map(fold_key, {name for record in written for name in record.fields})
     if with_messages and has_messages:
@@ -155,12 +172,8 @@ def read_keyed(
     if any("answer" in group for group in needed):
         name = next((one for record in written[:1] for one in record.fields if fold_key(one) == "answer"), "answer")
         check_no_queries(records, setting.format("sql").replace("NAME", (columns or {}).get("answer", name)))
-    keys.name_ignored(file)
+    keys.name_ignored(file, chats=bool(with_messages))
     return records
-
-
-def _keep_columns(record: Record) -> Record:
-    return replace(record, columns={name: value for name, value in record.fields.items() if name not in CHAT_COLUMNS})
 
 
 def parse_cells(record: Record) -> Record:
@@ -179,7 +192,7 @@ def parse_cells(record: Record) -> Record:
 
 
 def _mend_query(value: object) -> object:
-    return mend_pasted(value) if isinstance(value, str) else value
+    return mend_pasted(untag_query(value)) if isinstance(value, str) else value
 
 
 def _parse_cell(key: str, text: str, where: str) -> object:

@@ -8,14 +8,16 @@ import json
 import re
 from ast import literal_eval
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from conf.database_columns import PATH_COLUMNS, SCRIPT_COLUMNS
 from conf.errors import DataError
 from conf.notice import warn_once
 from conf.terminal import visible
 from rewards.answers.doubts import is_query
-from rewards.prose import find_query
+from rewards.prose import find_query, untag_query
 from rewards.sql.completion import END_THINK
 from rewards.sql.scripts.rows import is_script_text
 from rewards.tables.records import Record, fold_key, load_json
@@ -25,10 +27,15 @@ _GOLD_PLACES = (*(f"{truth}.sql" for truth in _TRUTHS), *_TRUTHS)
 _HOLDERS = ("extra_info", *_TRUTHS)
 """Objects in which verl's rows keep the keys of `_HELD`."""
 _HELD = ("question", "db_id", "database", "evidence", "ordered")
-_SCRIPT_PLACES = ("sql_context", "context", "schema", "extra_info.sql_context")
+_SCRIPT_PLACES = (*SCRIPT_COLUMNS, "extra_info.sql_context")
+_PATH_PLACES = (*PATH_COLUMNS, *(f"{holder}.{name}" for holder in _HOLDERS for name in PATH_COLUMNS))
+EVIDENCE_COLUMNS = ("external_knowledge", "knowledge", "domain_knowledge", "background", "hint", "hints")
+"""They are only pointed out: reading them would change the prompts of a model that was trained without them."""
 _CHATS = ("conversations", "conversation", "prompt")
 CHAT_COLUMNS = frozenset((*_CHATS, "completion", "messages"))
 _LISTED_MESSAGES = re.compile(r"""\s*\[\s*(?:\{\s*["']|\]\s*$)""")
+_TURN_MARK = re.compile(r"<[|｜][\w▁]{2,30}[|｜]?>|\[/?INST\]|<(?:start|end)_of_turn>")
+"""The control tokens of chat templates: ChatML, Llama, Phi, DeepSeek, Mistral and Gemma."""
 
 
 def load_cell(text: str) -> object:
@@ -102,8 +109,8 @@ def _fold_keys(values: Mapping[str, Any]) -> dict[str, Any]:
 def unify_layout(record: Record, named: Mapping[str, str], *, chats: bool, database_keys: Sequence[str]) -> Record:
     """The row with its values under our keys, or under the names that the user gave them in `named`.
 
-    `chats`: the caller reads messages. A row that has none of `database_keys` is searched for a script that makes its
-    database; if there are no such keys, no row is. Raises DataError.
+    `chats`: the caller reads messages. A row that has none of `database_keys` is searched for the script or the path of
+    its database; if there are no such keys, no row is. Raises DataError.
     """
     row = _Row(record, named)
     for place in named.values():
@@ -121,11 +128,49 @@ def unify_layout(record: Record, named: Mapping[str, str], *, chats: bool, datab
     if is_chat or (lacks_gold and row.has("sql")) or any("." in place for place in named.values()):
         for key in _HELD:
             row.take(key, [f"{holder}.{key}" for holder in _HOLDERS])
+        _point_out_evidence(row)
     if database_keys and row.has("sql", "answer", "expected") and not row.has(*database_keys):
         _take_script(row)
-    if is_chat or is_script_text(row.find(named.get("database", "database"))):
+        row.take("database", _PATH_PLACES)
+    answer = row.find("answer")
+    is_tagged = isinstance(answer, str) and untag_query(answer) != answer
+    if is_chat or is_tagged or is_script_text(row.find(named.get("database", "database"))):
         _take_answer_as_gold(row)
+    _warn_of_template(row)
     return row.finish()
+
+
+def _point_out_evidence(row: _Row) -> None:
+    """A nested key is not among the ignored columns that a warning lists."""
+    if row.has("messages", "evidence"):
+        return
+    for place in (f"extra_info.{name}" for name in EVIDENCE_COLUMNS):
+        if row.find(place):
+            _warn(row, f"ignored '{place}'; to show it in the prompt, write data.columns.evidence={place}")
+
+
+def _warn_of_template(row: _Row) -> None:
+    """A rendered prompt marks at least the user's turn and the reply's. A question may well name one such token."""
+    places = ("messages", row.named.get("question", "question"), *_CHATS)
+    place = next((one for one in places if row.find(one) is not None), "question")
+    marks = _TURN_MARK.findall(str(row.find(place)))
+    if len(marks) > 1:
+        _warn(
+            row,
+            f"'{place}' already has a chat template ({marks[0]}), and the model's template is applied to it again, so "
+            "the model reads those marks as text: save the list of messages as 'prompt', without apply_chat_template",
+        )
+
+
+def read_prompt_column(written: Mapping[str, Any]) -> str | list[dict[str, Any]] | None:
+    """The text or the messages in a row's column `prompt`; None if it has neither."""
+    value = _fold_keys(written).get("prompt")
+    if isinstance(value, str) and _holds_messages(value):
+        with suppress(ValueError):  # then it is a text, in a column that the row does not need
+            value = load_cell(value.strip())
+    if isinstance(value, str):
+        return str(value) or None
+    return value if value and _holds_messages(value) else None
 
 
 def _take_messages(row: _Row, *, texts: bool) -> bool:

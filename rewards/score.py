@@ -13,8 +13,9 @@ Each output line, in the same order, has "id", "status", "components", "total", 
 has notes. "form" is the format error, if a wrong form makes the total 0. "cause" (data, policy or infrastructure) says
 why a completion is unscorable.
 
-An invalid input line is reported on stderr with its number. The others are scored, and the exit code is 1. The memory
-store is empty unless reward.memory.store=FILE is given, and is never changed here.
+An invalid input line is reported on stderr with its number. The others are scored, and the exit code is 1. Unscorable
+lines are counted there, with the first error. The exit code is also 1 if a reward function or the infrastructure failed
+and no line was scored. The memory store is empty unless reward.memory.store=FILE is given, and is never changed here.
 
 Examples:
   quorum score input=CASES.jsonl databases=ROOT output=SCORES.jsonl
@@ -24,7 +25,6 @@ Examples:
 import asyncio
 import json
 import sys
-from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
 from itertools import islice
@@ -34,15 +34,16 @@ from typing import TextIO
 from conf.cli import run_entrypoint
 from conf.downloads import GET_DATABASES
 from conf.errors import QuorumError
+from conf.events import Lines, event_of, listening
 from conf.output import refuse_input
 from conf.schema.reward_commands import ScoreConfig
-from conf.terminal import visible
+from conf.terminal import say, visible
 from rewards.builder import check_rewards, open_scorer
 from rewards.carriers import RewardResult, ScoreRequest, plain_answers
 from rewards.cases import BadLine, Case, read_case_file
 from rewards.combine import RemoteComponents
+from rewards.score_summary import ScoreSummary
 
-ADVICE = 'where the prompt asks for no <think>, give lines "thinking": false, or set reward.format.thinking=false'
 STDOUT = ("/dev/stdout", "/dev/fd/1", "/proc/self/fd/1")
 
 
@@ -61,11 +62,13 @@ def as_record(identity: object, result: RewardResult) -> dict[str, object]:
         record["cause"] = result.cause
     if result.form is not None:
         record["form"] = result.form
+    if result.extra:
+        record["extra"] = dict(result.extra)
     return record | ({"flags": list(result.flags)} if result.flags else {})
 
 
 def run(config: ScoreConfig) -> int:
-    """Scores the file. Returns 0, or 1 when lines were left out."""
+    """Scores the file. Returns 0, or 1 when lines were left out or a failure let none be scored."""
     source, root = Path(config.input), Path(config.databases)
     if not source.is_file():
         raise QuorumError(f"input={source}: no such file")
@@ -80,18 +83,27 @@ def run(config: ScoreConfig) -> int:
             open_scorer(config.reward) as scorer,
             asyncio.Runner() as loop,
             closing(RemoteComponents(config.reward)) as remote,
+            listening(_show_notes()),
         ):
 
             def score(requests: Sequence[ScoreRequest]) -> list[tuple[RewardResult, ...]]:
                 return loop.run(remote.join_all(requests, scorer.score_batch(requests)))
 
             with open(config.output, "w", encoding="utf-8") as out:
-                bad, forms = _score(cases, score, config.batch_lines, out)
+                bad, summary = _score(cases, score, config.batch_lines, out)
     except OSError as error:
         raise QuorumError(f"{error.filename or config.output}: {error.strerror}") from error
     console = sys.stderr if config.output in STDOUT else sys.stdout
-    console.writelines(f"{line}\n" for line in _summary(forms))
-    return 1 if bad else 0
+    console.writelines(f"{line}\n" for line in summary.describe_format_errors())
+    sys.stderr.writelines(f"{line}\n" for line in summary.describe_scoring(remote.functions.forms))
+    return 1 if bad or summary.has_failed else 0
+
+
+def _show_notes() -> Lines:
+    """Shows log lines, but no events: a function that fails now and then would have two for each failure."""
+    handler = Lines(say)
+    handler.addFilter(lambda record: event_of(record) is None)
+    return handler
 
 
 def _score(
@@ -99,11 +111,9 @@ def _score(
     score: Callable[[Sequence[ScoreRequest]], list[tuple[RewardResult, ...]]],
     batch_lines: int,
     out: TextIO,
-) -> tuple[int, Counter[tuple[str, bool]]]:
-    """Scores the cases. Returns the number of lines left out, and how often each format error made a total 0,
-    separately for right and wrong answers.
-    """
-    bad, forms = 0, Counter[tuple[str, bool]]()
+) -> tuple[int, ScoreSummary]:
+    """Scores the cases. Returns the number of lines left out, and the summary of the others."""
+    bad, summary = 0, ScoreSummary()
     for batch in _batches(items, batch_lines):
         cases = [item for item in batch if isinstance(item, Case)]
         for item in batch:
@@ -113,18 +123,8 @@ def _score(
         results = score([ScoreRequest(task=case.task, answers=plain_answers([case.completion])) for case in cases])
         for case, (result,) in zip(cases, results, strict=True):
             out.write(json.dumps(as_record(case.id, result)) + "\n")
-            if result.form is not None:
-                forms[result.form, result.correct] += 1
-    return bad, forms
-
-
-def _summary(forms: Counter[tuple[str, bool]]) -> list[str]:
-    """A line for each format error, with what to do about it."""
-    lines = [
-        f"{count} completions{', right ones,' if right else ''} lost their total by their form: {fault}"
-        for (fault, right), count in forms.most_common()
-    ]
-    return [*lines, ADVICE] if lines else []
+            summary.add(case.id, result)
+    return bad, summary
 
 
 def _batches(items: Iterable[Case | BadLine], size: int) -> Iterator[list[Case | BadLine]]:

@@ -19,7 +19,7 @@ from pydantic import (
     model_validator,
 )
 
-from conf.functions import FunctionSpec, check_entries, parse_function
+from conf.functions import FunctionSpec, check_entries, parse_function, split_entries
 from conf.schema.base import Needs, PathText, Section, Word
 from conf.schema.embedders import EmbedderConfig, HashingEmbedder, read_store_embedder
 from conf.schema.endpoint import JudgeReward, http_address
@@ -381,7 +381,7 @@ def right_earns_most(config: "RewardConfig") -> "RewardConfig":
 
 
 def _as_entries(value: object) -> object:
-    return [value] if isinstance(value, str) else value
+    return split_entries(value) if isinstance(value, str) else value
 
 
 class RewardConfig(Section):

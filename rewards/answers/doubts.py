@@ -12,6 +12,7 @@ from rewards.answers.cells import tidy_text
 from rewards.answers.lists import find_readings
 from rewards.answers.moments import read_moment
 from rewards.carriers import KnownAnswer, SqlTask
+from rewards.prose import untag_query
 
 SHOWN = 10
 _SERIAL = re.compile(r"[2-5][0-9]{4}")
@@ -63,8 +64,8 @@ def warn_of_doubts(lines: Iterable[tuple[SqlTask, str]]) -> None:
 
 
 def is_query(text: str) -> bool:
-    """Whether a text begins like a query."""
-    return _QUERY.match(tidy_text(text)) is not None
+    """Whether a text begins like a query, or has one in tags."""
+    return _QUERY.match(tidy_text(untag_query(text))) is not None
 
 
 def _find_own_doubt(task: SqlTask) -> Doubt | None:

@@ -1,15 +1,23 @@
 """The keyword arguments of a reward function: those of TRL's GRPOTrainer, and what Quorum knows besides."""
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
-from types import SimpleNamespace
+import filecmp
+import math
+import os
+import shutil
+import tempfile
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 
 from rewards.carriers import Answer, RewardResult, SqlTask
+from rewards.record_layouts import read_prompt_column
+from rewards.sql.files import located
+from rewards.sql.sqlite.script import load_script
 
 ALWAYS_GIVEN = (
     "prompts", "completions", "completion_ids", "trainer_state", "log_metric", "log_extra",
-    "completion_sql", "completion_correct", "question", "evidence", "db_id", "database", "sql",
+    "completion_sql", "completion_correct", "question", "evidence", "db_id", "database", "database_file", "sql",
 )  # fmt: skip
 
 
@@ -40,6 +48,19 @@ class TrainingState:
     steps: int = 0
     columns: frozenset[str] = frozenset()
     """All columns of the data set. A row that lacks one has None there, as in `datasets`."""
+    epochs_per_step: float = 0.0
+    known: Mapping[str, Any] = field(default_factory=dict)
+    """Further fields of transformers' `TrainerState`."""
+
+    def build_trainer_state(self) -> dict[str, Any]:
+        """The fields of `TrainerState` that have a value here."""
+        return {
+            "global_step": self.step,
+            "max_steps": self.steps,
+            "epoch": self.step * self.epochs_per_step,
+            "num_train_epochs": math.ceil(round(self.steps * self.epochs_per_step, 9)),
+            **self.known,
+        }
 
 
 def list_columns(tasks: Iterable[SqlTask]) -> frozenset[str]:
@@ -52,27 +73,60 @@ def build_call(
     results: Sequence[RewardResult],
     sampled: Sampled | None,
     state: TrainingState,
-) -> tuple[dict[str, Any], list[dict[str, str]], str]:
-    """The arguments of `Caller.call` (child.py) for one group. `sampled` is None outside of a training."""
+) -> tuple[dict[str, Any], list[dict[str, Any]], str, dict[str, list[str]]]:
+    """The arguments of `Caller.call` (child.py) for one group. `sampled` is None outside of a training.
+
+    Raises DatabaseUnreadable, OSError.
+    """
     count = len(answers)
+    database = _prepare_database(task)
     row: dict[str, Any] = dict.fromkeys(state.columns) | {
         "question": task.question,
         "evidence": task.evidence,
         "db_id": task.db_id,
-        "database": task.databases[0],
+        "database": database,
+        "database_file": database,
         "sql": next(iter(task.gold_sqls), None),
         **task.columns,
     }
     arguments: dict[str, Any] = {name: [value] * count for name, value in row.items()}
     opened = sampled.opened if sampled else ""
+    text, messages, form = _find_prompt(task, sampled)
     arguments |= {
-        "prompts": [sampled.prompt if sampled else task.question] * count,
+        "prompts": [text] * count,
         "completions": [answer.text.removeprefix(opened) for answer in answers],
         "completion_ids": list(map(list, sampled.token_ids)) if sampled else [None] * count,
         "completion_sql": [result.sql for result in results],
         "completion_correct": [result.correct for result in results],
-        "trainer_state": SimpleNamespace(global_step=state.step, max_steps=state.steps),
+        "trainer_state": state.build_trainer_state(),
     }
+    typed = (name for name, value in task.columns.items() if not isinstance(value, str))
+    cell_texts = {name: [str(task.written[name])] * count for name in typed if isinstance(task.written.get(name), str)}
+    return arguments, messages, form, cell_texts
+
+
+def _find_prompt(task: SqlTask, sampled: Sampled | None) -> tuple[str, list[dict[str, Any]], str]:
+    """The prompt as a text and as messages, and the data's form. As in TRL, a column `prompt` decides that."""
+    text = sampled.prompt if sampled else task.question
     said = task.messages or (("user", task.question),)
     messages = [{"role": role, "content": content} for role, content in said]
-    return arguments, messages, "messages" if task.messages else "texts"
+    column = read_prompt_column(task.written)
+    if isinstance(column, str):
+        return column if task.messages else text, messages, "texts"
+    if column is None:
+        return text, messages, "messages" if task.messages else "texts"
+    return text, column if "role" in column[0] else messages, "messages"
+
+
+def _prepare_database(task: SqlTask) -> str:
+    """The task's database; for a script, the SQLite file that it makes. Raises DatabaseUnreadable, OSError."""
+    database = task.databases[0]
+    loaded = load_script(*located(database)) if task.dialect == "sqlite" and os.path.isfile(database) else None
+    if loaded is None:
+        return database
+    # A function may run a completion's DROP TABLE, which must not reach the file that all runs score on.
+    copy = Path(loaded).with_suffix(".copy.sqlite")
+    if not (copy.is_file() and filecmp.cmp(loaded, copy)):
+        with tempfile.TemporaryDirectory(prefix=".copying-", dir=copy.parent) as scratch:
+            os.replace(shutil.copy2(loaded, scratch), copy)
+    return str(copy)

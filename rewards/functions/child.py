@@ -9,6 +9,7 @@ import ctypes
 import importlib
 import importlib.util
 import inspect
+import json
 import math
 import os
 import re
@@ -16,6 +17,7 @@ import signal
 import sys
 import traceback
 from collections.abc import Awaitable, Callable, Iterable, Mapping
+from dataclasses import dataclass, field
 from multiprocessing.connection import Connection
 from types import ModuleType
 from typing import Any
@@ -24,13 +26,74 @@ PR_SET_PDEATHSIG = 1
 OTHER_FORM = {"texts": "messages", "messages": "texts"}
 WRONG_FORM = {
     "texts": re.compile(r"string indices must be integers|'str' object has no attribute 'get'"),
-    "messages": re.compile(r"bytes-like object, got 'list'|'list' object has no attribute"),
+    "messages": re.compile(
+        r"""bytes-like object, got 'list'|'list' object has no attribute|concatenate str \(not "list"\)"""
+        r"""|concatenate list \(not "str"\)|must be str[\w ,]*, not list|expected str instance, list found"""
+    ),
 }
 """What Python says when code that was written for the other form gets this one."""
 
 
 class Unfit(Exception):
     """The function, or what it returned, is not what TRL takes."""
+
+
+@dataclass
+class TrainerState:
+    """The fields of transformers' class of this name, whose import would cost seconds and load torch."""
+
+    epoch: float = 0
+    global_step: int = 0
+    max_steps: int = 0
+    logging_steps: int = 1
+    eval_steps: int = 0
+    save_steps: int = 0
+    train_batch_size: int | None = None
+    num_train_epochs: int = 0
+    num_input_tokens_seen: int = 0
+    total_flos: float = 0
+    log_history: list[dict[str, float]] = field(default_factory=list)
+    best_metric: float | None = None
+    best_global_step: int | None = None
+    best_model_checkpoint: str | None = None
+    is_local_process_zero: bool = True
+    is_world_process_zero: bool = True
+    is_hyper_param_search: bool = False
+    trial_name: str | None = None
+    trial_params: dict[str, Any] | None = None
+    stateful_callbacks: dict[str, Any] = field(default_factory=dict)
+
+
+class Log:
+    """What a function logs in one call. A value that cannot be recorded adds to `notes`, and costs no reward."""
+
+    def __init__(self, notes: set[str]) -> None:
+        self._notes = notes
+        self.metrics: list[tuple[str, float]] = []
+        self._columns: dict[str, list[Any]] = {}
+
+    def log_metric(self, name: str, value: float) -> None:
+        try:
+            self.metrics.append((str(name), float(value)))
+        except (TypeError, ValueError, RuntimeError):  # the last is torch's, for a tensor of several values
+            self._notes.add(f"logs {name!r:.80}, which is not recorded: give log_metric a name and one number")
+
+    def log_extra(self, column: str, values: Iterable[object]) -> None:
+        self._columns.setdefault(str(column), []).extend(map(_to_json, values) if isinstance(values, Iterable) else ())
+
+    def take_columns(self, count: int) -> dict[str, list[Any]]:
+        """The columns that have a value for each of `count` completions."""
+        whole = {name: values for name, values in self._columns.items() if len(values) == count}
+        for name in self._columns.keys() - whole.keys():
+            self._notes.add(f"logs {name!r:.80}, which is not recorded: give log_extra a value for each completion")
+        return whole
+
+
+def _to_json(value: object) -> Any:
+    try:
+        return json.loads(json.dumps(value, allow_nan=False))
+    except (TypeError, ValueError):
+        return str(value)
 
 
 def import_source(root: str, module: str, file: str) -> ModuleType:
@@ -57,45 +120,76 @@ class Caller:
         """What the user should know about the calls so far."""
         self._form: str | None = None
         """The form that the function has turned out to need; None: that of the data."""
+        self._needs_cell_texts = False
         self._loop = asyncio.Runner()
 
-    def load(self, root: str, module: str, file: str, name: str) -> list[str]:
-        """Returns the names of the arguments that have no default."""
-        source = import_source(root, module, file)
-        self._function = getattr(source, name)
-        if inspect.isclass(self._function) or not callable(self._function):
-            raise Unfit(f"{name} is a {type(self._function).__name__}: name a function, or an object with __call__")
+    def load(self, root: str, module: str, file: str, name: str) -> dict[str, bool]:
+        """Returns the names of its arguments, each with whether it is required."""
+        found = getattr(import_source(root, module, file), name)
+        self._function = _instantiate(found, name) if inspect.isclass(found) else found
+        if not callable(self._function):
+            raise Unfit(f"{name} is a {type(found).__name__}: name a function, or a class or object with __call__")
         parameters = inspect.signature(self._function).parameters.values()
         named = [one for one in parameters if one.kind not in (one.VAR_KEYWORD, one.VAR_POSITIONAL)]
         self._names = {one.name for one in named}
         self._takes_all = any(one.kind == one.VAR_KEYWORD for one in parameters)
-        return [one.name for one in named if one.default is one.empty]
+        return {one.name: one.default is one.empty for one in named}
 
-    def call(self, arguments: dict[str, Any], messages: list[dict[str, str]], form: str) -> list[float | None]:
-        """`arguments` has prompts and completions as texts, and `messages` is the prompt in the other form."""
-        count = len(arguments["completions"])
+    def call(
+        self, arguments: dict[str, Any], messages: list[dict[str, Any]], form: str, cell_texts: dict[str, list[str]]
+    ) -> dict[str, Any]:
+        """Returns the fields of `Reply` (process.py). `arguments` has prompts and completions as texts, and `messages`
+        is the prompt in the other form. `cell_texts` has the typed columns of a table as they are written.
+        """
+        if self._needs_cell_texts or not cell_texts:
+            return self._call_in_its_form(arguments | cell_texts, messages, form)
         try:
-            values = self._invoke(arguments, messages, self._form or form)
+            return self._call_in_its_form(arguments, messages, form)
+        except (TypeError, AttributeError, KeyError) as error:
+            try:
+                reply = self._call_in_its_form(arguments | cell_texts, messages, form)
+            except Exception:  # the types were not the cause, so the first error is the one to report
+                raise error from None
+            self._needs_cell_texts = True
+            self.notes.add(f"gets all cells as texts, because it fails on typed ones: {describe_error(error)}")
+            return reply
+
+    def _call_in_its_form(self, arguments: dict[str, Any], messages: list[dict[str, Any]], form: str) -> dict[str, Any]:
+        try:
+            return self._invoke(arguments, messages, self._form or form)
         except (TypeError, AttributeError) as error:
             if self._form is not None or not WRONG_FORM[form].search(str(error)):
                 raise
-            values = self._invoke(arguments, messages, OTHER_FORM[form])
-            self._form = OTHER_FORM[form]
-            self.notes.add(f"gets prompts and completions as {self._form}, because it cannot read {form}")
-        return read_values(values, count)
+        reply = self._invoke(arguments, messages, OTHER_FORM[form])
+        self._form = OTHER_FORM[form]
+        self.notes.add(f"gets prompts and completions as {self._form}, because it cannot read {form}")
+        return reply
 
-    def _invoke(self, arguments: dict[str, Any], messages: list[dict[str, str]], form: str) -> object:
-        given = arguments | {"log_metric": self._note_logging, "log_extra": self._note_logging}
+    def _invoke(self, arguments: dict[str, Any], messages: list[dict[str, Any]], form: str) -> dict[str, Any]:
+        count, log = len(arguments["completions"]), Log(self.notes)
+        state = TrainerState(**arguments["trainer_state"])
+        if library := sys.modules.get("transformers.trainer_callback"):  # the function may check the class
+            state = library.TrainerState(**vars(state))
+        given = arguments | {"trainer_state": state, "log_metric": log.log_metric, "log_extra": log.log_extra}
         if form == "messages":
             given["prompts"] = [list(messages) for _ in arguments["prompts"]]
             given["completions"] = [[{"role": "assistant", "content": text}] for text in arguments["completions"]]
         if not self._takes_all:
             given = {name: value for name, value in given.items() if name in self._names}
-        values = self._function(**given)
-        return self._loop.run(_wait(values)) if inspect.isawaitable(values) else values
+        returned = self._function(**given)
+        if inspect.isawaitable(returned):
+            returned = self._loop.run(_wait(returned))
+        values = read_values(returned, count)
+        return {"values": values, "form": form, "metrics": log.metrics, "columns": log.take_columns(count)}
 
-    def _note_logging(self, *arguments: object, **keywords: object) -> None:
-        self.notes.add("calls log_metric or log_extra, which record nothing here; a function of weight 0 is recorded")
+
+def _instantiate(kind: type, name: str) -> Any:
+    """Raises Unfit."""
+    try:
+        inspect.signature(kind).bind()
+    except TypeError as error:
+        raise Unfit(f"{name} is a class, {error}: write `reward = {name}(...)` in a file, and name reward") from error
+    return kind()
 
 
 async def _wait(values: Awaitable[object]) -> object:
@@ -104,6 +198,8 @@ async def _wait(values: Awaitable[object]) -> object:
 
 def read_values(returned: object, count: int) -> list[float | None]:
     """Plain numbers from a list, an array or a tensor. Raises Unfit."""
+    if callable(returned):
+        raise Unfit("it returned a function: call it in a file, as in `reward = make_reward()`, and name reward")
     if not isinstance(returned, Iterable) or isinstance(returned, str | bytes | Mapping | set):
         raise Unfit(f"it returned {returned!r:.80}, and not a list with a number for each completion")
     values = list(returned)

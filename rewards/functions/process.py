@@ -5,6 +5,7 @@ import signal
 import subprocess
 import sys
 from contextlib import suppress
+from dataclasses import dataclass
 from multiprocessing.connection import Pipe
 from pathlib import Path
 from typing import Any
@@ -24,6 +25,22 @@ class FunctionFailed(QuorumError):
 
 class FunctionHung(FunctionFailed):
     """A reward function did not return in time, and its process was killed."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Reply:
+    """What one call of a function gave.
+
+    >>> reply = Reply(values=[0.5, None], form="texts", metrics=[("tagged", 0.5)], columns={})
+    """
+
+    values: list[float | None]
+    form: str
+    """How it got the completions: as "texts" or as "messages"."""
+    metrics: list[tuple[str, float]]
+    """From `log_metric`."""
+    columns: dict[str, list[Any]]
+    """From `log_extra`: a JSON value for each completion."""
 
 
 class FunctionProcess:
@@ -47,19 +64,18 @@ class FunctionProcess:
     def alive(self) -> bool:
         return self._process.poll() is None
 
-    def load(self, spec: FunctionSpec, timeout_s: float) -> list[str]:
-        """Imports the function, and returns the names of the arguments that it requires. Raises FunctionFailed."""
+    def load(self, spec: FunctionSpec, timeout_s: float) -> dict[str, bool]:
+        """Imports the function, and returns whether it requires each of its arguments. Raises FunctionFailed."""
         try:
-            required: list[str] = self._ask("load", (*_find_source(spec), spec.name), "server", timeout_s)
+            required: dict[str, bool] = self._ask("load", (*_find_source(spec), spec.name), "server", timeout_s)
         except FunctionFailed:
             self.kill()
             raise
         return required
 
-    def call(self, arguments: tuple[Any, ...], timeout_s: float) -> list[float | None]:
-        """The values for the arguments of `Caller.call`. Raises FunctionFailed."""
-        values: list[float | None] = self._ask("call", arguments, "remote", timeout_s)
-        return values
+    def call(self, arguments: tuple[Any, ...], timeout_s: float) -> Reply:
+        """Calls the function with the arguments of `Caller.call`. Raises FunctionFailed."""
+        return Reply(**self._ask("call", arguments, "remote", timeout_s))
 
     def kill(self) -> None:
         """Ends the process, with those that the function has started."""

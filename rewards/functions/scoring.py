@@ -18,8 +18,10 @@ from conf.events import report
 from conf.functions import FunctionSpec
 from conf.schema.reward import LOST_LIMIT, RewardConfig
 from rewards.carriers import Answer, RewardResult, SqlTask
+from rewards.functions.advice import SIGNATURE, add_remedy, advise_verl
 from rewards.functions.arguments import ALWAYS_GIVEN, Sampled, TrainingState, build_call
-from rewards.functions.process import FunctionFailed, FunctionHung, FunctionProcess
+from rewards.functions.process import FunctionFailed, FunctionHung, FunctionProcess, Reply
+from rewards.sql.schema import DatabaseUnreadable
 
 logger = logging.getLogger(__name__)
 
@@ -32,17 +34,19 @@ def check_functions(config: RewardConfig, columns: Collection[str] | None) -> No
     for spec in config.function_specs:
         process = FunctionProcess()
         try:
-            required = process.load(spec, config.server.timeout_s)
+            parameters = process.load(spec, config.server.timeout_s)
         except FunctionFailed as error:
-            raise ConfigError(f"reward.functions: {spec} cannot be loaded: {error}") from error
+            raise ConfigError(f"reward.functions: {spec} cannot be loaded: {add_remedy(spec, str(error))}") from error
         finally:
             process.kill()
         given = dict.fromkeys([*ALWAYS_GIVEN, *sorted(columns or ())])
-        missing = [name for name in required if name not in given]
+        missing = [name for name, required in parameters.items() if required and name not in given]
+        if "solution_str" in parameters.keys() - given.keys() and "completions" not in parameters:
+            raise ConfigError(f"reward.functions: {spec} {advise_verl(spec.name, parameters, given)}")
         if missing and columns is not None:
             raise ConfigError(
                 f"reward.functions: {spec} needs the argument {missing[0]!r}, and the data has no such column; "
-                f"a function can take {', '.join(given)}"
+                f"a function can take {', '.join(given)}. The usual signature is {SIGNATURE}"
             )
 
 
@@ -51,6 +55,8 @@ class _Function:
 
     def __init__(self, spec: FunctionSpec, config: RewardConfig) -> None:
         self.spec, self._config = spec, config
+        self.form: str | None = None
+        """That of its last reply."""
         self._subject = f"reward function {spec.name}"
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="reward-function")
         self._process: FunctionProcess | None = None
@@ -60,12 +66,12 @@ class _Function:
         self._hangs: list[float] = []
         """When it hung, since it last returned."""
 
-    async def fetch(self, call: tuple[Any, ...]) -> list[float | None] | str:
+    async def fetch(self, call: tuple[Any, ...]) -> Reply | str:
         """The values of a group, or a sentence that says why there are none."""
         try:
-            values, notes = await asyncio.wrap_future(self._thread.submit(self._call, call, time.monotonic()))
+            reply, notes = await asyncio.wrap_future(self._thread.submit(self._call, call, time.monotonic()))
         except FunctionFailed as error:
-            why = f"the {self._subject} failed: {error}"
+            why = f"the {self._subject} failed: {add_remedy(self.spec, str(error))}"
             if not self._failures:
                 report("reward_component_lost", self._subject, why)
             self._failures += 1
@@ -77,7 +83,8 @@ class _Function:
         for note in sorted(notes - self._noted):
             logger.warning(f"the {self._subject} {note}")
         self._noted |= notes
-        return values
+        self.form = reply.form
+        return reply
 
     def close(self) -> None:
         self._closed = True
@@ -85,19 +92,19 @@ class _Function:
         if self._process is not None:
             self._process.kill()
 
-    def _call(self, call: tuple[Any, ...], queued_at: float) -> tuple[list[float | None], set[str]]:
+    def _call(self, call: tuple[Any, ...], queued_at: float) -> tuple[Reply, set[str]]:
         timeout_s = self._config.remote.timeout_s
         # Otherwise a function that always hangs would use up its time limit for every group of the step.
         if len(self._hangs) >= LOST_LIMIT and queued_at < self._hangs[-1]:
             raise FunctionHung(f"{len(self._hangs)} calls took longer than reward.remote.timeout_s={timeout_s:g}")
         try:
             process = self._start()
-            values = process.call(call, timeout_s)
+            reply = process.call(call, timeout_s)
         except FunctionHung:
             self._hangs.append(time.monotonic())
             raise
         self._hangs.clear()
-        return values, process.notes
+        return reply, process.notes
 
     def _start(self) -> FunctionProcess:
         if self._process is None or not self._process.alive:
@@ -114,7 +121,14 @@ class RewardFunctions:
     def __init__(self, config: RewardConfig) -> None:
         self._functions = [_Function(spec, config) for spec in config.function_specs]
         self._weights = config.function_weights
+        self._building = asyncio.Lock()
+        """Keeps the groups in their order."""
         self.state = TrainingState()
+
+    @property
+    def forms(self) -> dict[str, str]:
+        """Whether each function that has returned values got "texts" or "messages", by its name."""
+        return {function.spec.name: function.form for function in self._functions if function.form}
 
     async def join(
         self, task: SqlTask, answers: Sequence[Answer], results: tuple[RewardResult, ...], sampled: Sampled | None
@@ -122,27 +136,34 @@ class RewardFunctions:
         """The results with the functions' values among their components and in their totals."""
         if not self._functions or all(result.total is None for result in results):
             return results
-        call = build_call(task, answers, results, sampled, self.state)
+        try:
+            async with self._building:  # in a thread, since a script may have to be run
+                call = await asyncio.to_thread(build_call, task, answers, results, sampled, self.state)
+        except (DatabaseUnreadable, OSError) as error:
+            why = f"the database cannot be given to reward.functions: {error}"
+            return tuple(_make_unscorable(result, self._functions[0].spec.component, why) for result in results)
         replies = await asyncio.gather(*(function.fetch(call) for function in self._functions))
-        columns = []
+        returned = []
         for function, reply in zip(self._functions, replies, strict=True):
             if isinstance(reply, str):
                 return tuple(_make_unscorable(result, function.spec.component, reply) for result in results)
-            columns.append(reply)
-        return tuple(map(self._add_values, results, zip(*columns, strict=True)))
+            returned.append(reply)
+        return tuple(self._add_values(result, place, returned) for place, result in enumerate(results))
 
     def close(self) -> None:
         for function in self._functions:
             function.close()
 
-    def _add_values(self, result: RewardResult, values: Sequence[float | None]) -> RewardResult:
+    def _add_values(self, result: RewardResult, place: int, replies: Sequence[Reply]) -> RewardResult:
         if result.total is None:
             return result
         total, components = result.total, dict(result.components)
-        for (name, weight), value in zip(self._weights.items(), values, strict=True):
-            components[name] = value
-            total += weight * (value or 0.0)
-        return replace(result, total=total, components=components)
+        for (name, weight), reply in zip(self._weights.items(), replies, strict=True):
+            components[name] = reply.values[place]
+            total += weight * (reply.values[place] or 0.0)
+        logged = tuple(metric for reply in replies for metric in reply.metrics)
+        extra = tuple((name, values[place]) for reply in replies for name, values in reply.columns.items())
+        return replace(result, total=total, components=components, logged=logged, extra=extra)
 
 
 def _make_unscorable(result: RewardResult, component: str, why: str) -> RewardResult:

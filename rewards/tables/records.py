@@ -45,8 +45,12 @@ class Record:
     """Whether it is a row of a CSV file or a sheet, in which every value is a text."""
     separator: str = ""
     """What separates the cells of its CSV file."""
+    null_columns: tuple[str, ...] = field(default=(), compare=False, repr=False)
+    """The columns of a Parquet file or a data set that `fields` lacks, because this row has null there."""
     columns: dict[str, Any] = field(default_factory=dict, compare=False, repr=False)
-    """Where `fields` has only the known keys: the row under the file's own names, without its chat messages."""
+    """Where `fields` has only the known keys: the row under the file's own names, for reward functions."""
+    written: dict[str, Any] = field(default_factory=dict, compare=False, repr=False)
+    """The same row with its prompt, and with the texts of its cells."""
 
     def text(self, key: str) -> str:
         """A required string that is not empty. Raises DataError."""
@@ -184,6 +188,7 @@ def _row_records(file: Path, rows: list[dict[str, Any]]) -> list[Record]:
         Record(
             where=f"{file} row {index}",
             index=index,
+            null_columns=tuple(name for name, value in row.items() if value is None),
             # pandas writes the numbers of rows as a column where it has left some out.
             fields={
                 name: value

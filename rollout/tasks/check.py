@@ -37,7 +37,7 @@ class Checked:
     dropped: tuple[Dropped, ...]
     """Dropped tasks, and single golds that were removed from remaining tasks (id "<task id> gold <number>")."""
     empty: frozenset[str] = frozenset()
-    """The ids of the remaining tasks with a gold query that returns no rows."""
+    """The ids of the remaining tasks with a gold query that returns no rows, or only 0 and NULL."""
 
 
 def check_golds(
@@ -63,10 +63,11 @@ def check_golds(
 
 
 def describe_empty(empty: int, total: int, kind: str, first: str) -> str:
-    """A warning that `empty` of `total` questions have a gold query without rows. `first` names one of them."""
+    """A warning that `empty` of `total` questions have a gold query that finds nothing. `first` names one of them."""
     return (
-        f"the gold queries of {empty:,} of {total:,} {kind} return no rows (first: {first}). Any query without rows, "
-        "such as one with WHERE 0, is right there: correct or remove these questions, or add rows to their databases"
+        f"the gold queries of {empty:,} of {total:,} {kind} return no rows, or only 0 or NULL (first: {first}). A "
+        "query that finds nothing, such as one with WHERE 0, is right there: correct or remove these questions, or add "
+        "rows to their databases"
     )
 
 

@@ -245,6 +245,7 @@ def read_tasks(
             messages=row.prompt if row else (),
             transcript=row.transcript if row else None,
             columns=record.columns,
+            written=record.written,
         )
         if record.fields.get("trace") is not None:
             traces[task_id] = _trace(record)
@@ -365,7 +366,7 @@ def _databases(config: JsonlData, file: Path, record: Record) -> tuple[str, tupl
     if "db_id" not in record.fields:
         raise DataError(
             f"{record.where}: a question needs 'database' (a path) or 'db_id' (with data.databases set), unless "
-            "data.database names one for all; data.columns.database=NAME names a column of CREATE TABLE scripts"
+            "data.database names one for all; data.columns.database=NAME names a column of paths or of scripts"
         )
     db_id = record.name("db_id") or record.text("db_id")
     if config.databases is None:

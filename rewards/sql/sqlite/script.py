@@ -16,7 +16,7 @@ from contextlib import closing
 from itertools import count
 from pathlib import Path
 
-from rewards.sql.files import Stamp, digest, make_own_folder, recognise_script
+from rewards.sql.files import Stamp, digest, located, make_own_folder, recognise_script
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.sql.scripts.packed import FileUnfit
 from rewards.sql.scripts.plain import is_windows_text, match_end, open_plain, tell_note
@@ -81,6 +81,15 @@ def load_script(path: str, stamp: Stamp) -> str | None:
     except (OSError, sqlite3.Error) as error:
         raise DatabaseUnreadable(f"{path} cannot be loaded into SQLite: {error}") from error
     return str(target)
+
+
+def is_faulty_script(database: str) -> bool:
+    """Whether a script cannot be loaded because of its own statements, so that no further try would help."""
+    try:
+        load_script(*located(database))
+    except DatabaseUnreadable:
+        return any(path == database for path, _ in _refused)
+    return False
 
 
 def _make_database(path: str, target: Path, advice: str) -> tuple[str, ...]:

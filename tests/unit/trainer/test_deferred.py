@@ -78,7 +78,7 @@ def test_a_run_lists_the_drawn_rows_that_it_could_not_use(settings, tmp_path, mo
 def test_golds_without_rows_are_counted(settings, caplog):
     config = load(TrainConfig, "train", settings)
     checked(config, load_tasks(config.data))
-    assert "the gold queries of 3 of 10 training questions return no rows (first: 9)" in caplog.text
+    assert "the gold queries of 3 of 10 training questions return no rows, or only 0 or NULL (first: 9)" in caplog.text
 
 
 def test_value_indexes_of_rows_do_not_use_up_the_open_files(settings, monkeypatch):

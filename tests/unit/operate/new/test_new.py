@@ -121,7 +121,7 @@ def test_golds_without_rows_are_counted(new):  # noqa: F811
     Path("asked.csv").write_text("\n".join(["question,sql", *lines]))
     code, said = new("shop", *ASKED)
     assert code == 0, said
-    assert "the gold queries of 2 of 3 questions return no rows (first: asked.csv line 3)" in said
+    assert "the gold queries of 2 of 3 questions return no rows, or only 0 or NULL (first: asked.csv line 3)" in said
 
 
 def test_a_described_gpu_has_a_modest_host(tmp_path):
