@@ -35,7 +35,7 @@ learner:
   dtype: auto
   threads: 2
   lora: {rank: 8}
-  micro_batch_tokens: ${one_sequence_or:${by_device:1280,4096}}
+  micro_batch_tokens: ${one_sequence_or:${by_device:1280,5120}}
   logprob_chunk_tokens: 256
   # Constant, so that a run can be continued with more steps.
   learning_rate: 5.0e-5

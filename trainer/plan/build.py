@@ -23,9 +23,11 @@ from trainer.plan.demands import REWARD_GIB as REWARD_GIB
 from trainer.plan.demands import engines_of as engines_of
 from trainer.plan.embedding import embed_seconds
 from trainer.plan.estimate import (
+    ENGINE_WORK_GIB,
     GIB,
     MASTER_AND_MOMENTS,
     StepCost,
+    count_running,
     engine_weights,
     kv_bytes_per_token,
     learner_memory,
@@ -34,7 +36,8 @@ from trainer.plan.estimate import (
 )
 from trainer.plan.inputs import device_of, learner_of, load_of, rollout_of
 from trainer.plan.layout import Demand, Machine, Place, PlanImpossible, place
-from trainer.plan.transfer import count_merging, count_moved, count_pinned
+from trainer.plan.traffic import sync_seconds
+from trainer.plan.transfer import count_merging, count_pinned
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -66,26 +69,38 @@ def build(config: TrainConfig, shape: ModelShape, machine: Machine) -> Plan:
             f"set it to {widths[-1]}"
         )
     workers, others = worker_demands(config, shape, machine), other_demands(config)
-    pinned = count_pinned(config, shape) / width if config.engines_sleep else 0.0
-    engines = _sleeping(workers, lent_bytes(config, shape), pinned)
+    pinned = count_pinned(config, shape) / width
+    engines = lend_memory(workers, lent_bytes(config, shape), pinned)
     places = place([*rank_demands(config, shape), *engines, *add_answering(others, config, shape)], machine)
     sft = sft_demand(config, shape) if config.sft.enabled else None
     stages = [places]
     if sft is not None:
-        beside = _sleeping(workers, lent_to_sft(config, shape), pinned) if config.sft.evaluate else []
+        beside = lend_memory(workers, lent_to_sft(config, shape), pinned) if config.sft.evaluate else []
         stages.append(place([sft, *beside, *others], machine))
     peak = max(sum(_expected_bytes(one.demand) for one in stage) for stage in stages)
-    rollout = rollout_of(config)
     gpu = config.cluster.accelerator == "gpu"
     fits = sequences_held(config, shape, machine)
     cost = None
     if gpu:
         devices = len({(one.node, device) for one in places for device in one.devices})
-        learner, load, moved = learner_of(config), load_of(config), count_moved(config, shape)
-        speed = device_of(config, machine)
-        embed_s = embed_seconds(config, load, speed)
-        cost = step_cost(shape, learner, rollout, load, speed, fits=fits, devices=devices, moved=moved, embed_s=embed_s)
+        cost = estimate_step(config, shape, machine, devices=devices)
     return Plan(shape=shape, machine=machine, places=tuple(places), cost=cost, sequences=fits, sft=sft, peak_bytes=peak)
+
+
+def estimate_step(config: TrainConfig, shape: ModelShape, machine: Machine, *, devices: int) -> StepCost:
+    """The cost of a step on so many of the machine's GPUs."""
+    rollout, load, speed = rollout_of(config), load_of(config), device_of(config, machine)
+    return step_cost(
+        shape,
+        learner_of(config),
+        rollout,
+        load,
+        speed,
+        fits=count_running(shape, rollout, load, engine_bytes(config, shape, machine)),
+        devices=devices,
+        sync_s=sync_seconds(config, shape, speed),
+        embed_s=embed_seconds(config, load, speed),
+    )
 
 
 def lent_bytes(config: TrainConfig, shape: ModelShape) -> float:
@@ -104,9 +119,9 @@ def lent_to_sft(config: TrainConfig, shape: ModelShape) -> float:
     return in_pass + count_asleep(config, shape)
 
 
-def _sleeping(workers: list[Demand], needed: float, pinned: float) -> list[Demand]:
+def lend_memory(workers: list[Demand], needed: float, pinned: float) -> list[Demand]:
     """The engines beside a learner that needs so many bytes only while they sleep: what they lend it counts once."""
-    if not pinned:
+    if not needed and not pinned:
         return workers
     parts = dict(workers[0].gpu_parts)
     lent = ("lent to the learner", -min(parts["weights"] + parts["cache"], needed / len(workers)))
@@ -137,7 +152,7 @@ def engine_bytes(config: TrainConfig, shape: ModelShape, machine: Machine) -> fl
     """Memory that one engine may use for weights and cache."""
     engine = config.rollout.engine
     if config.cluster.accelerator == "gpu":
-        return machine.gpu_bytes * engine.gpu_memory_utilization - config.plan.device_overhead_gib * GIB
+        return machine.gpu_bytes * engine.gpu_memory_utilization - ENGINE_WORK_GIB * GIB
     return engine.kv_cache_gib * GIB + engine_weights(shape, rollout_of(config))
 
 

@@ -46,6 +46,9 @@ class Rollout:
     max_len: int
     """Longest prompt with its completion, tokens."""
     max_seqs: int
+    eager: bool = False
+    """Whether it runs without CUDA graphs."""
+    shares_prompts: bool = True
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

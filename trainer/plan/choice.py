@@ -1,7 +1,8 @@
 """Fits a run to its GPUs: chooses the settings of plan.choose, which cost time and do not change what is learned.
 
-Guarantees: a run that fits with room to spare stays as it is, and so does every run on a CPU. Otherwise the engine
-gets the share that a step's completions need, and the learner the first of its variants that fits beside it.
+Guarantees: of the layouts that fit with room to spare, the run gets the one with the shortest calculated step. If none
+is faster than its own, it stays as it is, and so does every run on a CPU. In each layout the engine has the share that
+a step's completions need, or what the learner leaves of that.
 """
 
 import dataclasses
@@ -29,7 +30,7 @@ from trainer.plan.advice import (
 from trainer.plan.build import Plan, build, lent_bytes, lent_to_sft
 from trainer.plan.demands import rank_demands, sft_demand
 from trainer.plan.embedding import count_on_device
-from trainer.plan.estimate import engine_weights, kv_bytes_per_token
+from trainer.plan.estimate import ENGINE_WORK_GIB, StepCost, engine_weights, kv_bytes_per_token
 from trainer.plan.inputs import rollout_of
 from trainer.plan.layout import GIB, Machine, PlanImpossible
 from trainer.plan.transfer import count_chunks
@@ -40,8 +41,6 @@ SLEEP, LEARNER_SLEEP = "rollout.sleep", "learner.sleep"
 EMBEDDER = "reward.memory.embedder.device"
 FILLED = 0.95
 """Share of a device that a choice may fill. The rest is for fragmentation."""
-ENGINE_WORK_GIB = 1.5
-"""What vLLM takes from its share for a step's activations, logits and CUDA graphs, before it sizes the cache."""
 
 
 def checked_plan(config: TrainConfig, shape: ModelShape, machine_of: MachineOf) -> Plan:
@@ -77,7 +76,7 @@ def find_sizes(config: TrainConfig, shape: ModelShape, machine: Machine) -> tupl
     def search(name: str, has: float, most: int) -> int | None:
         def fits(gib: int) -> bool:
             sizes: dict[str, Any] = {name: float(gib * GIB)}
-            return _find(config, variants, shape, dataclasses.replace(machine, **sizes)) is not None
+            return any(_list_fitting(config, variants, shape, dataclasses.replace(machine, **sizes)))
 
         return find_least(fits, int(has / GIB), most) if has < most * GIB else None
 
@@ -86,13 +85,14 @@ def find_sizes(config: TrainConfig, shape: ModelShape, machine: Machine) -> tupl
 
 
 def choose(config: TrainConfig, shape: ModelShape, machine: Machine) -> dict[str, Any]:
-    """The settings to change; empty if the run fits as it is, or in none of the ways that are tried."""
+    """The settings to change; empty if the run is fastest as it is, or fits in none of the ways that are tried."""
     return (config.cluster.accelerator == "gpu" and find_choice(config, shape, machine)) or {}
 
 
 def find_choice(config: TrainConfig, shape: ModelShape, machine: Machine) -> dict[str, Any] | None:
     """Like `choose`, for a run on GPUs; None if it fits in none of the ways."""
-    return _find(config, _valid_variants(config), shape, machine)
+    fitting = list(_list_fitting(config, _valid_variants(config), shape, machine))
+    return min(fitting, key=_rank_layout)[0] if fitting else None
 
 
 _Variant = tuple[dict[str, Any], TrainConfig]
@@ -107,36 +107,25 @@ def _valid_variants(config: TrainConfig) -> list[_Variant]:
     return found
 
 
-def _find(
+def _list_fitting(
     config: TrainConfig, variants: Sequence[_Variant], shape: ModelShape, machine: Machine
-) -> dict[str, Any] | None:
-    """An embedder on the CPU costs more than any other change, also than completions that wait."""
-    keeping = [(change, changed) for change, changed in variants if EMBEDDER not in change]
-    found = _find_among(config, keeping, shape, machine)
-    if found is not None or len(keeping) == len(variants):
-        return found
-    return _find_among(config, [one for one in variants if EMBEDDER in one[0]], shape, machine)
+) -> Iterator[tuple[dict[str, Any], StepCost]]:
+    """Each change that fits, with the cost of its step. The first is the empty one, if the run fits as it is."""
+    if cost := _cost_if_fitting(config, shape, machine):
+        yield {}, cost
+    for change, changed in variants:
+        if SHARE in config.plan.choose:
+            share = _share(changed, shape, machine)
+            if share != config.rollout.engine.gpu_memory_utilization:
+                change, changed = change | {SHARE: share}, _with_share(changed, share)
+        if cost := _cost_if_fitting(changed, shape, machine):
+            yield change, cost
 
 
-def _find_among(
-    config: TrainConfig, variants: Sequence[_Variant], shape: ModelShape, machine: Machine
-) -> dict[str, Any] | None:
-    group = config.rollout.group_size
-    # Completions that wait for room in the cache cost more than anything that the learner can give up.
-    for together in dict.fromkeys((group, math.ceil(group / 4), 1)):
-        least = _engine_share(config, shape, machine, together)
-        if _fits(config, shape, machine, least):
-            return {}
-        for change, changed in variants:
-            if SHARE in config.plan.choose:
-                share = _share(changed, shape, machine)
-                if share < least:
-                    continue
-                if share != config.rollout.engine.gpu_memory_utilization:
-                    change, changed = change | {SHARE: share}, _with_share(changed, share)
-            if _fits(changed, shape, machine, least):
-                return change
-    return None
+def _rank_layout(layout: tuple[dict[str, Any], StepCost]) -> tuple[bool, float]:
+    """Lower is better. An embedder whose time is not modelled goes to the CPU only if nothing else fits."""
+    change, cost = layout
+    return EMBEDDER in change and not cost.embed_s, round(cost.step_s, 3)
 
 
 def _with_share(config: TrainConfig, share: float) -> TrainConfig:
@@ -145,7 +134,7 @@ def _with_share(config: TrainConfig, share: float) -> TrainConfig:
 
 
 def _variants(config: TrainConfig) -> Iterator[dict[str, Any]]:
-    """Changes of the learner and of the embedder, from the one that costs least time."""
+    """Changes of the learner and of the embedder, from the smallest. Of two equally fast ones the first is taken."""
     learner, cluster, free = config.learner, config.cluster, config.plan.choose
     longest = max(
         config.prompt.max_tokens + config.rollout.sampling.max_tokens, config.sft.max_tokens * config.sft.enabled
@@ -175,7 +164,7 @@ def _engine_share(config: TrainConfig, shape: ModelShape, machine: Machine, comp
     prompts = math.ceil(running / config.rollout.group_size) if config.rollout.engine.prefix_caching else running
     tokens = max(rollout.max_len, prompts * config.prompt.max_tokens + running * config.rollout.sampling.max_tokens)
     cache = tokens * kv_bytes_per_token(shape, rollout.weight_bytes) / rollout.tensor_parallel
-    fixed = engine_weights(shape, rollout) + (config.plan.device_overhead_gib + ENGINE_WORK_GIB) * GIB
+    fixed = engine_weights(shape, rollout) + ENGINE_WORK_GIB * GIB
     return math.ceil(100 * (fixed + cache) / machine.gpu_bytes) / 100
 
 
@@ -183,15 +172,16 @@ def _share(config: TrainConfig, shape: ModelShape, machine: Machine) -> float:
     """The share for all of an engine's completions in a step, or what the learner leaves of it."""
     groups = math.ceil(config.pipeline.prompts_per_step / config.rollout.workers)
     wanted = _engine_share(config, shape, machine, groups * config.rollout.group_size)
+    context = config.plan.device_overhead_gib * GIB
     if not config.cluster.colocate:
         engines = max(1, int(1 / config.cluster.rollout_gpus)) if config.cluster.rollout_gpus else 1
-        beside = engines * (count_chunks(config, shape) + count_on_device(config))
+        beside = engines * (context + count_chunks(config, shape) + count_on_device(config))
         room = min(0.9, (_fillable(machine) - beside) / machine.gpu_bytes)
         return min(max(wanted, config.rollout.engine.gpu_memory_utilization), math.floor(100 * room / engines) / 100)
     taken = sum(rank.gpu_bytes for rank in rank_demands(config, shape)) - lent_bytes(config, shape)
     if config.sft.enabled and config.sft.evaluate:
         taken = max(taken, sft_demand(config, shape).gpu_bytes - lent_to_sft(config, shape))
-    left = (_fillable(machine) - taken) / machine.gpu_bytes
+    left = (_fillable(machine) - taken - config.rollout.workers * context) / machine.gpu_bytes
     return min(wanted, math.floor(100 * left / config.rollout.workers) / 100)
 
 
@@ -199,13 +189,13 @@ def _fillable(machine: Machine) -> float:
     return FILLED * machine.gpu_bytes - machine.gpu_taken
 
 
-def _fits(config: TrainConfig, shape: ModelShape, machine: Machine, least_share: float) -> bool:
-    if config.rollout.engine.gpu_memory_utilization < least_share:
-        return False
+def _cost_if_fitting(config: TrainConfig, shape: ModelShape, machine: Machine) -> StepCost | None:
+    if config.rollout.engine.gpu_memory_utilization < _engine_share(config, shape, machine, 1):
+        return None
     try:
         plan = build(config, shape, machine)
     except PlanImpossible:
-        return False
+        return None
     used: Counter[tuple[int, int]] = Counter()
     for one in plan.places:
         for device in one.devices:
@@ -213,4 +203,4 @@ def _fits(config: TrainConfig, shape: ModelShape, machine: Machine, least_share:
     sft = plan.sft.gpu_bytes if plan.sft else 0.0
     if plan.sft and config.sft.evaluate and config.engines_sleep:  # an engine keeps its context
         sft += config.rollout.workers * config.plan.device_overhead_gib * GIB
-    return max([*used.values(), sft]) <= _fillable(machine)
+    return plan.cost if max([*used.values(), sft]) <= _fillable(machine) else None

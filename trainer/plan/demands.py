@@ -12,7 +12,7 @@ from trainer.plan.embedding import EMBEDDER_WEIGHTS, count_on_device
 from trainer.plan.estimate import GIB, engine_weights, kv_bytes_per_token, learner_memory, offloaded_bytes
 from trainer.plan.inputs import learner_of, rollout_of
 from trainer.plan.layout import Demand, Machine
-from trainer.plan.transfer import count_chunks, count_sent, count_shared
+from trainer.plan.transfer import count_chunks, count_offered, count_shared
 
 MORE_HOST = "take a machine with more host memory"
 EXECUTOR_MIB = {"sqlite": 14, "duckdb": 92, "postgres": 35, "mysql": 28}
@@ -39,7 +39,7 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     process = ("process", config.plan.process_gib * GIB)
     # Rank 0 gathers the policy in host memory to write it, and where its device or shared memory offers it to engines.
     gathered = _find_second_copy(config, shape, learner, writes=not config.checkpoint.adapters_only)
-    offered = ("weights to send", count_sent(config, shape, learner.frozen))
+    offered = ("weights to send", count_offered(config, shape, learner.frozen))
     sending = (offered, ("chunks to send", count_chunks(config, shape)))
     device = (*tensors, ("context", config.plan.device_overhead_gib * GIB))
     embedders = _embedders_on_device(config)
@@ -129,7 +129,7 @@ def sft_demand(config: TrainConfig, shape: ModelShape) -> Demand:
         on_host.append(("outputs of frozen layers", LOWER_OUTPUT_BYTES))
     if config.sft.evaluate:
         by_host = choose_transport(config) == "shared_memory"
-        (on_host if by_host else on_device).append(("weights to send", count_sent(config, shape, config.sft_frozen)))
+        (on_host if by_host else on_device).append(("weights to send", count_offered(config, shape, config.sft_frozen)))
         on_device.append(("chunks to send", count_chunks(config, shape)))
         on_host.extend(_asleep(config, shape))
     return Demand(
@@ -151,8 +151,8 @@ def worker_demands(config: TrainConfig, shape: ModelShape, machine: Machine) -> 
     gpu = config.cluster.accelerator == "gpu"
     if gpu:
         context = config.plan.device_overhead_gib * GIB
-        # vLLM fills its whole share.
-        cache = machine.gpu_bytes * engine.gpu_memory_utilization - weights - context
+        # vLLM fills its whole share, which it counts from after its process has started CUDA.
+        cache = machine.gpu_bytes * engine.gpu_memory_utilization - weights
         parts: tuple[tuple[str, float], ...] = (("weights", weights), ("cache", cache), ("context", context))
         parts += (("chunks to receive", count_chunks(config, shape)),)
         if not config.cluster.colocate:  # or they are counted with the learner

@@ -11,6 +11,7 @@ learner (tests/unit/trainer/plan/test_learner_memory.py).
 
 from dataclasses import astuple, dataclass
 from math import ceil
+from statistics import harmonic_mean
 
 from rollout.shape import ModelShape
 from trainer.learner.spec import BUCKET
@@ -27,10 +28,16 @@ LOGIT_COPIES = 3
 (trainer/learner/logprobs.py): the logits, which are overwritten by the gradient, and two more when the entropy has a
 gradient too."""
 HOST_BYTES_S, COPY_BYTES_S = 40e9, 10e9
-"""Assumed for an offloaded optimizer: the bandwidth of host memory for its threads together, and that between a device
-and host memory that is not pinned."""
+"""Assumed: the bandwidth of host memory for the threads of an offloaded optimizer together, and that between a device
+and host memory."""
 HOST_TRAFFIC = 42
 """Bytes that its step moves for each parameter: 8 to scale the gradient, 28 in AdamW, and 6 to round the weight."""
+EAGER_LAYER_S = 4e-4
+"""Assumed time in which Python launches the kernels of one layer without CUDA graphs."""
+ENGINE_WORK_GIB = 1.5
+"""What vLLM takes from its share for a step's activations, logits and CUDA graphs, before it sizes the cache."""
+_MOMENTS = 16
+"""Points of a completion at which `count_running` looks at the cache."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -185,6 +192,23 @@ def sequences_that_fit(shape: ModelShape, rollout: Rollout, bytes_per_device: fl
     return max(0, min(rollout.max_seqs, int(left // one)))
 
 
+def count_running(shape: ModelShape, rollout: Rollout, load: StepLoad, bytes_per_device: float) -> float:
+    """Completions that an engine samples together, on average. vLLM keeps a group's prompt once, and takes blocks as
+    they fill. So fewer run towards their end, if the cache cannot hold them all.
+    """
+    cache = (bytes_per_device - engine_weights(shape, rollout)) * rollout.tensor_parallel
+    room = cache / kv_bytes_per_token(shape, rollout.weight_bytes)
+    most = min(rollout.max_seqs, ceil(load.prompts * load.group / rollout.workers))
+    sharing = load.group if rollout.shares_prompts else 1
+    running = []
+    for moment in range(_MOMENTS):
+        written = load.completion_tokens * (moment + 0.5) / _MOMENTS
+        groups, rest = divmod(room, load.prompt_tokens + sharing * written)
+        held = groups * sharing + max(0.0, rest - load.prompt_tokens) // written
+        running.append(max(1.0, min(most, held)))
+    return harmonic_mean(running)
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StepCost:
     """Seconds of one optimizer step by stage, and its price."""
@@ -204,33 +228,32 @@ def step_cost(
     load: StepLoad,
     device: Device,
     *,
-    fits: int,
+    fits: float,
     devices: int,
-    moved: float,
+    sync_s: float,
     embed_s: float = 0.0,
 ) -> StepCost:
-    """`fits`: sequences that fit into an engine together. `devices`: all devices that are paid for. `moved`: bytes that
-    reach an engine in an update. `embed_s`: the time of the memory reward's embedder.
+    """`fits`: sequences that an engine samples together. `devices`: all devices that are paid for. `sync_s`: the time
+    of weight update and sleep. `embed_s`: the time of the memory reward's embedder.
     """
     generate = generate_seconds(shape, rollout, load, device, fits=fits)
     train = train_seconds(shape, learner, load, device)
-    sync = moved / device.link_bytes
     stages = (generate, embed_s, train)
-    step = (max(stages) if load.overlapped else sum(stages)) + sync
+    step = (max(stages) if load.overlapped else sum(stages)) + sync_s
     return StepCost(
         generate_s=generate,
         train_s=train,
-        sync_s=sync,
+        sync_s=sync_s,
         step_s=step,
         dollars=step * devices * device.dollars_hour / 3600,
         embed_s=embed_s,
     )
 
 
-def generate_seconds(shape: ModelShape, rollout: Rollout, load: StepLoad, device: Device, *, fits: int) -> float:
+def generate_seconds(shape: ModelShape, rollout: Rollout, load: StepLoad, device: Device, *, fits: float) -> float:
     """Time to generate a step's completions. Prompts are read once for each group. A decoding step reads all weights,
     and the keys and values of every running sequence, which is at half of its completion on average. It computes 2 x
-    parameters FLOPs for each sequence.
+    parameters FLOPs for each sequence. A waiting sequence begins as soon as another has ended.
     """
     sequences = ceil(load.prompts * load.group / rollout.workers)
     running = max(1, min(sequences, fits))
@@ -241,14 +264,17 @@ def generate_seconds(shape: ModelShape, rollout: Rollout, load: StepLoad, device
     read = float(shape.parameters * rollout.weight_bytes)
     read += running * held * kv_bytes_per_token(shape, rollout.weight_bytes)
     one = max(read / (device.decode_bytes * width), 2 * shape.parameters * running / (device.prefill_flops * width))
-    return prefill + ceil(sequences / running) * load.completion_tokens * one
+    if rollout.eager:
+        one = max(one, shape.layers * EAGER_LAYER_S)
+    return prefill + sequences / running * load.completion_tokens * one
 
 
 def forwarded_tokens(learner: Learner, load: StepLoad) -> float:
-    """Tokens that the learner computes in one step. A shared prompt counts once for its group, otherwise once for every
-    completion.
+    """Tokens that the learner computes in one step. A shared prompt counts once in each pass of its group, otherwise
+    once for every completion.
     """
-    prompts = 1 if learner.shared_prefix else load.group
+    in_pass = max(1, (learner.micro_batch_tokens - load.prompt_tokens) // load.completion_tokens)
+    prompts = ceil(load.group / in_pass) if learner.shared_prefix else load.group
     return load.prompts * (prompts * load.prompt_tokens + load.group * load.completion_tokens)
 
 
@@ -269,12 +295,20 @@ def train_seconds(shape: ModelShape, learner: Learner, load: StepLoad, device: D
 
 
 def offload_seconds(shape: ModelShape, learner: Learner, load: StepLoad) -> float:
-    """Time that an optimizer in host memory adds to a step. In each backward pass the gradients go to the host, and
-    their sum comes back. The new weights follow the update. Ranks copy at the same time, but share the host's memory.
+    """Time that an optimizer in host memory adds to a step. Ranks copy together, but share the host's memory."""
+    if not learner.offload:
+        return 0.0
+    passes = ceil(forwarded_tokens(learner, load) / learner.ranks / learner.micro_batch_tokens)
+    copied = count_offload_copies(shape, learner, passes)
+    return copied / COPY_BYTES_S + HOST_TRAFFIC * learner.trained(shape) / HOST_BYTES_S
+
+
+def count_offload_copies(shape: ModelShape, learner: Learner, passes: int) -> float:
+    """Bytes between one rank's device and its offloaded optimizer in a step, as ZeRO-2 copies them. After each pass the
+    sum of the gradients goes to the host, and it comes back for the next pass or for the step. There it goes to the
+    host again in float32, and the new weights follow.
     """
     if not learner.offload:
         return 0.0
-    trained = learner.trained(shape)
-    passes = ceil(forwarded_tokens(learner, load) / learner.ranks / learner.micro_batch_tokens)
-    copied = (2 * passes + 1) * learner.weight_bytes * trained / learner.ranks
-    return copied / COPY_BYTES_S + HOST_TRAFFIC * trained / HOST_BYTES_S
+    each = (2 * passes + 1) * learner.weight_bytes + 4
+    return each * learner.trained(shape) / learner.ranks

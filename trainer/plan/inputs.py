@@ -37,6 +37,8 @@ def rollout_of(config: TrainConfig) -> Rollout:
         weight_bytes=BYTES[engine.dtype],
         max_len=engine.max_model_len or config.prompt.max_tokens + config.rollout.sampling.max_tokens,
         max_seqs=engine.max_num_seqs,
+        eager=engine.enforce_eager,
+        shares_prompts=engine.prefix_caching,
     )
 
 

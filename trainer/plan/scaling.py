@@ -6,13 +6,10 @@ from dataclasses import dataclass
 
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
-from trainer.plan.build import sequences_held
+from trainer.plan.build import estimate_step, lend_memory, lent_bytes, sequences_held
 from trainer.plan.demands import rank_demands, worker_demands
-from trainer.plan.embedding import embed_seconds
-from trainer.plan.estimate import StepCost, step_cost
-from trainer.plan.inputs import device_of, learner_of, load_of, rollout_of
+from trainer.plan.estimate import StepCost
 from trainer.plan.layout import Machine, PlanImpossible, place
-from trainer.plan.transfer import count_moved
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -72,23 +69,13 @@ def _division(
         }
     )
     # All ranks are alike, and so are all workers: one of each fits its device, or none does.
-    pair = [rank_demands(divided, shape)[0], worker_demands(divided, shape, machine)[0]]
+    engine = worker_demands(divided, shape, machine)[:1]
+    pair = [rank_demands(divided, shape)[0], *lend_memory(engine, lent_bytes(divided, shape), pinned=0.0)]
     alone = dataclasses.replace(machine, nodes=1, gpus_per_node=1 if shared else max(2, machine.gpus_per_node))
     try:
         place(pair, alone)
-        fits = sequences_held(divided, shape, machine)
+        sequences_held(divided, shape, machine)
     except PlanImpossible:
         return None
-    load, device = load_of(divided), device_of(divided, machine)
-    cost = step_cost(
-        shape,
-        learner_of(divided),
-        rollout_of(divided),
-        load,
-        device,
-        fits=fits,
-        devices=devices,
-        moved=count_moved(divided, shape),
-        embed_s=embed_seconds(divided, load, device),
-    )
+    cost = estimate_step(divided, shape, machine, devices=devices)
     return Scaled(devices=devices, ranks=ranks, workers=workers, prompts=prompts, cost=cost)

@@ -7,21 +7,23 @@ from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
 from rollout.weights.transport import choose_transport, sends_adapters
 from trainer.evaluation.schedule import count_evaluations
-from trainer.plan.build import Plan, checkpoint_bytes
+from trainer.plan.build import Plan, checkpoint_bytes, engine_bytes
+from trainer.plan.carriers import StepLoad
 from trainer.plan.demands import HELDOUT_TASKS
 from trainer.plan.disk import count_most
 from trainer.plan.embedding import count_on_device
-from trainer.plan.estimate import generate_seconds
+from trainer.plan.estimate import count_running, generate_seconds
 from trainer.plan.inputs import card_of, device_of, load_of, rollout_of
 from trainer.plan.layout import GIB, Demand, Machine
 from trainer.plan.scaling import Scaled
+from trainer.plan.traffic import TCP_BYTES_S, count_traffic
 from trainer.plan.transfer import count_read, count_sent, keeps_adapters
 
 TRANSPORTS = {"shared_memory": "shared memory", "ipc": "CUDA IPC", "nccl": "NCCL"}
 SLOW_EMBEDDING = 0.25
 MODELLED = """\
 Modelled: memory by counting tensors, seconds by dividing FLOPs and bytes by what plan.* says a device does. Left out:
-the execution of queries, SFT, sleep mode, stragglers, fragmentation. Devices, their efficiencies and prices are
+the execution of queries, SFT, stragglers, fragmentation. Devices, their efficiencies and prices are
 your settings (plan.*), not measurements.
 """
 
@@ -97,9 +99,9 @@ def cost(config: TrainConfig, plan: Plan, heldout: int | None = None) -> str:
     count = sampled + greedy
     asked = (evaluation.tasks or HELDOUT_TASKS) if heldout is None else min(heldout, evaluation.tasks or heldout)
     load = replace(load_of(config), prompts=asked, group=1 + evaluation.n)
-    card, device = card_of(config, plan.machine), device_of(config, plan.machine)
-    each_s = generate_seconds(plan.shape, rollout_of(config), load, device, fits=plan.sequences)
-    greedy_s = generate_seconds(plan.shape, rollout_of(config), replace(load, group=1), device, fits=plan.sequences)
+    card = card_of(config, plan.machine)
+    each_s = _sample_seconds(config, plan, load)
+    greedy_s = _sample_seconds(config, plan, replace(load, group=1))
     evaluations_s = sampled * each_s + greedy * greedy_s
     others = f"; all but the last are only greedy, {greedy_s:,.0f} s" if greedy else ""
     embed = f"embed {step.embed_s:.1f} s, " if step.embed_s else ""
@@ -110,10 +112,28 @@ def cost(config: TrainConfig, plan: Plan, heldout: int | None = None) -> str:
         f"default those of the {card.name})\n"
         f"a step: generate {step.generate_s:.1f} s, {embed}train {step.train_s:.1f} s, weights {step.sync_s:.2f} s, "
         f"together {step.step_s:.1f} s and ${step.dollars:.4f}{bound}\n"
+        f"{_describe_network(config, plan.shape)}"
         f"an evaluation: {asked:,} questions{assumed} x {load.group} completions, {each_s:,.0f} s{others}\n"
         f"{steps} steps and {count} evaluation{'s' * (count != 1)}: {whole_s / 3600:.1f} h and "
         f"${whole_s * step.dollars / step.step_s:,.0f}\n"
         f"evaluations take {100 * evaluations_s / whole_s:.0f} % of that time\n"
+    )
+
+
+def _sample_seconds(config: TrainConfig, plan: Plan, load: StepLoad) -> float:
+    rollout = rollout_of(config)
+    running = count_running(plan.shape, rollout, load, engine_bytes(config, plan.shape, plan.machine))
+    return generate_seconds(plan.shape, rollout, load, device_of(config, plan.machine), fits=running)
+
+
+def _describe_network(config: TrainConfig, shape: ModelShape) -> str:
+    """A line if a broadcast may cross a network that is slower than the plan assumes; otherwise ''."""
+    sent, assumed = count_traffic(config, shape).link, config.plan.link_gb_s
+    if not sent or config.cluster.address is None or assumed * 1e9 <= TCP_BYTES_S:
+        return ""
+    return (
+        f"the weights' time assumes plan.link_gb_s={assumed:g} between machines too; over Ethernet of 10 Gbit/s "
+        f"(plan.link_gb_s={TCP_BYTES_S / 1e9:g}) it is {sent / TCP_BYTES_S:.1f} s\n"
     )
 
 

@@ -3,17 +3,22 @@
 from conf.processor import bfloat16_instructions
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
-from rollout.weights.transport import SHARED_BYTES, choose_transport, sends_adapters
+from rollout.weights.transport import SHARED_BYTES, choose_transport, drops_weights, sends_adapters, sends_in_place
 from trainer.weights.sender import BUFFER_BYTES, BUFFERS
 
 BYTES = {"bfloat16": 2, "float32": 4}
 
 
 def count_sent(config: TrainConfig, shape: ModelShape, frozen: tuple[tuple[str, ...], int]) -> float:
-    """The sender's copy: the adapters in float32, or the weights without the `frozen` parts and layers."""
+    """An update: the adapters in float32, or the weights without the `frozen` parts and layers."""
     if sends_adapters(config):
         return 4.0 * shape.adapter_parameters(config.learner.lora.rank)
     return float((shape.parameters - shape.frozen_parameters(*frozen)) * BYTES[config.rollout.engine.dtype])
+
+
+def count_offered(config: TrainConfig, shape: ModelShape, frozen: tuple[tuple[str, ...], int]) -> float:
+    """The sender's copy of an update."""
+    return 0.0 if sends_in_place(config) else count_sent(config, shape, frozen)
 
 
 def keeps_adapters(config: TrainConfig, shape: ModelShape) -> bool:
@@ -46,11 +51,6 @@ def count_read(config: TrainConfig, shape: ModelShape) -> float:
     return float(shape.parameters * BYTES[config.rollout.engine.dtype])
 
 
-def count_moved(config: TrainConfig, shape: ModelShape) -> float:
-    """All that reaches an engine's device in an update of GRPO."""
-    return count_sent(config, shape, config.learner.kept) + count_read(config, shape)
-
-
 def count_chunks(config: TrainConfig, shape: ModelShape) -> float:
     """What nccl takes on the sender's device, and on an engine's outside of its share. A new chunk is made before the
     oldest is freed, and each ends with a whole tensor, which may be an embedding.
@@ -72,6 +72,8 @@ def count_merging(config: TrainConfig, shape: ModelShape) -> float:
 
 def count_pinned(config: TrainConfig, shape: ModelShape) -> float:
     """The weights of a sleeping engine. vLLM pins them matrix by matrix, and torch rounds each up to a power of two."""
+    if not config.engines_sleep or drops_weights(config):
+        return 0.0
     query, key = shape.heads * shape.head_dim, shape.kv_heads * shape.head_dim
     rows = [query + 2 * key, query, 2 * shape.intermediate, shape.intermediate] * shape.layers
     size = BYTES[config.rollout.engine.dtype] * shape.hidden

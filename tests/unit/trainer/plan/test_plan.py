@@ -112,7 +112,8 @@ def test_keys_and_values_bound_the_sequences_of_an_engine():
 
 def test_tokens_and_seconds_of_training():
     assert forwarded_tokens(LEARNER, WORK) == 2 * 4 * 15
-    assert forwarded_tokens(learner(shared_prefix=True), WORK) == 2 * (10 + 20)
+    assert forwarded_tokens(learner(shared_prefix=True, micro_batch_tokens=30), WORK) == 2 * (10 + 20)
+    assert forwarded_tokens(learner(shared_prefix=True, micro_batch_tokens=20), WORK) == 2 * (2 * 10 + 20)
     assert train_seconds(SHAPE, LEARNER, WORK, DEVICE) == pytest.approx(6 * 2024 * 120 / 1e6)
     # Two ranks: half the FLOPs each; 2 x 2 bytes x parameters x 1/2 over the link; recomputing adds 2 of 6.
     two = learner(ranks=2, gradient_checkpointing=True)
@@ -129,12 +130,11 @@ def test_seconds_of_generation_follow_the_slower_of_reading_and_computing():
 
 
 def test_a_step_adds_its_stages_or_overlaps_them_and_is_paid_for_all_devices():
-    plain = step_cost(SHAPE, LEARNER, ROLLOUT, WORK, DEVICE, fits=4, devices=2, moved=4048)
-    assert plain.sync_s == pytest.approx(4048 / 1e4)
-    assert plain.step_s == pytest.approx(plain.generate_s + plain.train_s + plain.sync_s)
+    plain = step_cost(SHAPE, LEARNER, ROLLOUT, WORK, DEVICE, fits=4, devices=2, sync_s=0.4)
+    assert plain.step_s == pytest.approx(plain.generate_s + plain.train_s + 0.4)
     assert plain.dollars == pytest.approx(plain.step_s * 2 * 0.001)
     overlapped = dataclasses.replace(WORK, overlapped=True)
-    ahead = step_cost(SHAPE, LEARNER, ROLLOUT, overlapped, DEVICE, fits=4, devices=2, moved=4048)
+    ahead = step_cost(SHAPE, LEARNER, ROLLOUT, overlapped, DEVICE, fits=4, devices=2, sync_s=0.4)
     assert ahead.step_s == pytest.approx(max(plain.generate_s, plain.train_s) + plain.sync_s)
 
 
@@ -148,7 +148,7 @@ def config(*overrides: str) -> TrainConfig:
 
 def test_two_that_share_a_device_too_small_are_refused_with_the_sum():
     settings = config("plan.gpu_memory_gib=80")
-    with pytest.raises(PlanImpossible, match=r"on a shared device learner \d+\.\d \+ rollout 40\.0 = \d+\.\d GiB"):
+    with pytest.raises(PlanImpossible, match=r"on a shared device learner \d+\.\d \+ rollout 41\.5 = \d+\.\d GiB"):
         build(settings, shape_of(settings.model), assumed(settings))
     larger = config("plan.gpu_memory_gib=140", "rollout.engine.gpu_memory_utilization=0.4")
     plan = build(larger, shape_of(larger.model), assumed(larger))
@@ -482,6 +482,6 @@ def test_too_few_devices_and_too_little_host_memory_are_mended_by_their_own_sett
 def test_host_memory_that_a_rank_lacks_is_not_blamed_on_its_device() -> None:
     said = refusal(experiment("finer_3b_bird", "plan.node_memory_gib=2"))
     assert said is not None
-    assert said.startswith("on a device of 80 GiB the run needs 24 GiB of host memory, and the machine has 2.0")
+    assert said.startswith("on a device of 80 GiB the run needs 15 GiB of host memory, and the machine has 2.0")
     assert said.endswith("none of the changes that were tried fits this machine")
     assert "micro_batch" not in said

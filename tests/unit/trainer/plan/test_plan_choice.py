@@ -22,7 +22,17 @@ from trainer.command import TrainingCommand
 from trainer.plan import machine
 from trainer.plan.advice import applied
 from trainer.plan.build import build, checkpoint_bytes, learner_of, rank_demands, worker_demands
-from trainer.plan.choice import LEARNER_SLEEP, OFFLOAD, SHARE, TOKENS, TRANSFER, checked_plan, choose, find_choice
+from trainer.plan.choice import (
+    LEARNER_SLEEP,
+    OFFLOAD,
+    SHARE,
+    SLEEP,
+    TOKENS,
+    TRANSFER,
+    checked_plan,
+    choose,
+    find_choice,
+)
 from trainer.plan.devices import fit_share, visible_devices
 from trainer.plan.estimate import score_bytes
 from trainer.plan.layout import GIB, PlanImpossible
@@ -75,8 +85,7 @@ def test_the_recipes_fit_common_devices(line, gib):
     """The sizes are what cards of 80, 48, 24 and 16 GB report."""
     config = configured(f"{line} plan.gpu_memory_gib={gib}")
     change = choice(config)
-    makes_room_for_embedder = {"rollout.sleep"} if "finer_3b" in line and LORA in line else set()
-    assert set(change) <= {SHARE, TOKENS, TRANSFER, OFFLOAD} | makes_room_for_embedder
+    assert set(change) <= {SHARE, TOKENS, TRANSFER, OFFLOAD, SLEEP}
     plan = build(applied(config, change), shape_of(config.model), assumed(config))
     assert sum(one.demand.gpu_bytes for one in plan.places if one.devices == (0,)) <= 0.95 * gib * GIB
     assert choice(applied(config, change)) == {}
@@ -95,7 +104,8 @@ def test_a_model_of_two_billion_weights_fits_24_gb_with_its_sft_stage():
 
 
 def test_what_the_user_wrote_stays():
-    assert choice(configured(SPIDER)).keys() == {OFFLOAD, SHARE}
+    assert choice(configured(SPIDER)).keys() == {SLEEP, TRANSFER, SHARE}
+    assert choice(configured(f"{SPIDER} {SLEEP}=false")).keys() == {OFFLOAD, SHARE}
     assert choice(configured(f"{SPIDER} {SHARE}=0.4")) == {OFFLOAD: True}
     assert choice(configured(f"{SPIDER} {OFFLOAD}=false rollout.sleep=false")) == {}
     assert OFFLOAD not in choice(configured(f"{SPIDER} {OFFLOAD}=false"))
@@ -118,10 +128,9 @@ def test_the_recipe_for_large_models_fits_gaming_cards_beside_a_desktop(size, gi
     change = find_choice(config, shape, card)
     plan = build(applied(config, change), shape, card)
     assert sum(one.demand.gpu_bytes for one in plan.places) + card.gpu_taken <= 0.95 * gib * GIB
-    # Only the first leaves room for two copies of the model beside the desktop.
-    assert change.get(LEARNER_SLEEP, False) is (size != "0.5")
+    assert change[LEARNER_SLEEP]
     on_host = dict(plan.places[0].demand.host_parts)
-    assert on_host.get("sleeping weights", 0) == 2 * shape.parameters * (size != "0.5")
+    assert on_host.get("sleeping weights", 0) == 2 * shape.parameters
 
 
 def test_a_refusal_names_the_host_memory_and_the_device_that_the_choices_need():
@@ -141,7 +150,7 @@ def test_an_engine_on_its_own_device_leaves_room_for_three_chunks_of_weights():
     chunks = 3 * BUFFER_BYTES + 2 * 2048 * (151936 + 2 * 11008)
     small = replace(assumed(config), gpu_bytes=12 * GIB)
     engine = worker_demands(config, shape, small)[0]
-    assert engine.gpu_bytes == pytest.approx(0.85 * 12 * GIB + chunks)
+    assert engine.gpu_bytes == pytest.approx((0.85 * 12 + config.plan.device_overhead_gib) * GIB + chunks)
     assert dict(rank_demands(config, shape)[0].gpu_parts)["chunks to send"] == chunks
     config = applied(config, {SHARE: 0.9, "plan.gpu_memory_gib": 20})
     assert choose(config, shape, assumed(config))[SHARE] * 20 * GIB + chunks <= 0.95 * 20 * GIB
@@ -238,7 +247,7 @@ def test_a_training_and_the_command_choose_the_same_for_this_machine(cards, capl
     config = with_choices(configured(f"{SPIDER} checkpoint.on_failure=continue"), None)
     assert config.learner.offloads
     said = caplog.messages[-1].removeprefix("plan: ")
-    assert said.startswith(f"chosen for 45 GiB a device: {OFFLOAD}=true")
+    assert said.startswith(f"chosen for 45 GiB a device: {SLEEP}=true {OFFLOAD}=true")
     check_plan(config, None)
     monkeypatch.setattr(trainer.plan.__main__, "local_folder", lambda path: None)
     monkeypatch.setattr(sys, "argv", ["plan", *SPIDER.split()])

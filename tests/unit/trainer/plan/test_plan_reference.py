@@ -12,13 +12,13 @@ from records.checkpoint import MANIFEST
 from rollout.shape import shape_of
 from trainer.plan.advice import applied
 from trainer.plan.build import Plan, build
-from trainer.plan.choice import EMBEDDER, choose
+from trainer.plan.choice import EMBEDDER, OFFLOAD, SHARE, TRANSFER, choose
 from trainer.plan.disk import check_disk
 from trainer.plan.estimate import offload_seconds
 from trainer.plan.inputs import device_of, learner_of, load_of
 from trainer.plan.layout import GIB, PlanImpossible
 from trainer.plan.machine import assumed
-from trainer.plan.text import describe_disk, describe_slow_embedding
+from trainer.plan.text import cost, describe_disk, describe_slow_embedding
 
 EIGHT = ("cluster=split", "pipeline.prompts_per_step=8", "learner.ranks=4", "rollout.workers=4")
 
@@ -56,9 +56,46 @@ def test_an_offloaded_optimizer_costs_its_copies_and_its_step() -> None:
     config = reference("learner.offload_optimizer=true", "learner.micro_batch_tokens=8192")
     shape, learner, work = shape_of(config.model), learner_of(config), load_of(config)
     # 11,100 tokens are two passes.
-    expected = shape.parameters * (5 * 2 / 10e9 + 42 / 40e9)
+    expected = shape.parameters * ((5 * 2 + 4) / 10e9 + 42 / 40e9)
     assert offload_seconds(shape, learner, work) == pytest.approx(expected)
     assert offload_seconds(shape, replace(learner, offload=False), work) == 0
+
+
+def choose_layout(*settings: str) -> TrainConfig:
+    config = reference(*settings)
+    return applied(config, choose(config, shape_of(config.model), assumed(config)))
+
+
+def test_on_80_gb_a_sleeping_engine_is_chosen_because_an_offloaded_optimizer_is_slower() -> None:
+    chosen = choose_layout()
+    offloading = applied(reference(), {OFFLOAD: True, SHARE: 0.14})
+    assert (chosen.engines_sleep, chosen.learner.offloads) == (True, False)
+    assert make_plan(chosen).cost.step_s <= 0.65 * make_plan(offloading).cost.step_s
+
+
+@pytest.mark.parametrize("layout", [("cluster=nodes", "plan.gpu_memory_gib=79.6"), (*EIGHT, "plan.gpu_memory_gib=40")])
+def test_separate_cards_keep_nccl(layout: tuple[str, ...]) -> None:
+    chosen = choose_layout(*layout)
+    assert (chosen.rollout.weight_transfer, chosen.learner.offloads) == ("auto", False)
+    assert dict(make_plan(chosen).places[0].demand.gpu_parts)["weights to send"] == 0
+
+
+def test_weights_between_machines_take_the_time_of_the_network() -> None:
+    config = reference("cluster=nodes")
+    by_tcp = make_plan(applied(config, {TRANSFER: "shared_memory"}))
+    assert by_tcp.cost.sync_s == pytest.approx(2 * by_tcp.shape.parameters * (2 / 10e9 + 1 / 1.25e9))
+    assert "(plan.link_gb_s=1.25) it is 4.9 s" in cost(config, make_plan(config))
+
+
+def test_sampling_slows_gradually_as_the_cache_shrinks_and_much_without_cuda_graphs() -> None:
+    def sample_seconds(share: float, *settings: str) -> float:
+        return make_plan(reference("cluster=split", f"{SHARE}={share}", *settings)).cost.generate_s
+
+    # The share 0.1 holds 6 separate sequences of full length, but 32 completions of 300 tokens with their prompt.
+    assert sample_seconds(0.1) == pytest.approx(sample_seconds(0.5))
+    long = "plan.completion_tokens=2048"
+    assert 1 < sample_seconds(0.115, long) / sample_seconds(0.5, long) < 1.05
+    assert sample_seconds(0.5, "rollout.engine.enforce_eager=true") > 3 * sample_seconds(0.5)
 
 
 def test_speeds_follow_the_card_unless_they_are_written() -> None:

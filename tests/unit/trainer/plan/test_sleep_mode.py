@@ -20,6 +20,9 @@ from trainer.plan.build import build, lent_bytes
 from trainer.plan.choice import SLEEP, choose
 from trainer.plan.layout import GIB
 from trainer.plan.machine import assumed
+from trainer.plan.traffic import count_traffic
+from trainer.plan.transfer import count_pinned
+from trainer.services import _list_workers
 from trainer.sft import task
 
 JOB = ("experiment=finer_3b_spider", "data.root=x", "learner.lora.rank=32", "pipeline.max_staleness=0")
@@ -87,6 +90,24 @@ def test_vllm_is_told(sleeps):
     assert engine_arguments(factory().spec).get("enable_sleep_mode", False) is sleeps
 
 
+@pytest.mark.parametrize(
+    ("settings", "drops", "crossings"),
+    [
+        ((), True, 1.08),
+        (("learner.lora.rank=0",), True, 0),
+        (("learner.lora.rank=0", "learner.frozen=[embeddings]"), False, 2),
+    ],
+)
+def test_an_engine_saves_its_weights_only_if_an_update_lacks_some(settings, drops, crossings):
+    """`crossings`: the bytes between card and host in a step, as a multiple of the model's."""
+    job = config("rollout.sleep=true", *settings)
+    shape = shape_of(job.model)
+    (factory,) = _list_workers(job, "policy", 0)
+    assert factory().spec.drops_weights is drops
+    assert (count_pinned(job, shape) == 0) is drops
+    assert count_traffic(job, shape).host / (2 * shape.parameters) == pytest.approx(crossings, abs=0.01)
+
+
 def test_the_plan_counts_the_larger_of_the_two_phases():
     def device(job):
         places = build(job, shape_of(job.model), assumed(job)).places
@@ -99,7 +120,7 @@ def test_the_plan_counts_the_larger_of_the_two_phases():
     assert device(asleep) == pytest.approx(device(awake) - lent)
 
 
-def test_the_plan_chooses_it_last():
+def test_the_plan_chooses_it_only_where_memory_is_short():
     def chosen(gib, *settings):
         job = config(f"plan.gpu_memory_gib={gib}", *settings)
         return choose(job, shape_of(job.model), assumed(job))

@@ -1,0 +1,64 @@
+"""The bytes that weight updates and sleep move in a step of GRPO on GPUs, and their time. Pure maths."""
+
+from dataclasses import dataclass
+
+from conf.schema.root import TrainConfig
+from rollout.shape import ModelShape
+from rollout.weights.transport import choose_transport, drops_weights, sends_adapters
+from trainer.plan.carriers import Device
+from trainer.plan.demands import count_asleep
+from trainer.plan.estimate import COPY_BYTES_S
+from trainer.plan.transfer import BYTES, count_read, count_sent
+
+TCP_BYTES_S = 1.25e9
+"""Assumed for all TCP connections of the learner's machine together: 10 Gbit/s."""
+SLEEP_S = 0.5
+"""Assumed for a sleep and a wake-up besides their copies. Each runs Python's garbage collector, and maps memory."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Traffic:
+    """Bytes of one step, by their way. What engines on separate devices do at the same time counts once."""
+
+    host: float
+    """Between a device and host memory, in both directions."""
+    device: float = 0.0
+    """Copied within one device."""
+    link: float = 0.0
+    """Broadcast to other devices."""
+    tcp: float = 0.0
+
+
+def count_traffic(config: TrainConfig, shape: ModelShape) -> Traffic:
+    """On a cluster, engines with devices of their own are taken to be on other machines than the learner."""
+    cluster, workers = config.cluster, config.rollout.workers
+    in_turn = workers if cluster.colocate else 1
+    sent, transport = count_sent(config, shape, config.learner.kept), choose_transport(config)
+    host = count_asleep(config, shape)
+    if config.engines_sleep and not drops_weights(config):
+        host += 2 * in_turn * shape.parameters * BYTES[config.rollout.engine.dtype]
+    if transport == "nccl":
+        return Traffic(host=host, link=sent)
+    if transport == "ipc":
+        # The learner merges adapters into a base that sleeps on the host.
+        return Traffic(host=host + count_asleep(config, shape), device=(1 + in_turn) * sent)
+    host += _count_downloaded(config, sent) + in_turn * (sent + count_read(config, shape))
+    remote = cluster.address is not None and not cluster.colocate
+    return Traffic(host=host, tcp=workers * sent if remote else 0.0)
+
+
+def _count_downloaded(config: TrainConfig, sent: float) -> float:
+    """Weights leave the device in the learner's format, because torch converts a blocking copy on the host."""
+    if sends_adapters(config):
+        return sent
+    stored = config.learner.dtype if config.learner.zero_stage else "float32"
+    return sent * BYTES[stored] / BYTES[config.rollout.engine.dtype]
+
+
+def sync_seconds(config: TrainConfig, shape: ModelShape, device: Device) -> float:
+    """Time of a step's weight update, with that of sleeping and waking."""
+    traffic = count_traffic(config, shape)
+    seconds = traffic.host / COPY_BYTES_S + traffic.link / device.link_bytes
+    seconds += 2 * traffic.device / device.decode_bytes  # a copy reads and writes
+    seconds += traffic.tcp / min(TCP_BYTES_S, device.link_bytes)
+    return seconds + (SLEEP_S if config.engines_sleep else 0.0)
