@@ -15,6 +15,7 @@ from conf.load import load
 from conf.paths import absolute
 from conf.schema.root import TrainConfig
 from records.events import EVENTS
+from rollout.weights.transport import NCCL_ADVICE, choose_transport
 
 SETTINGS = (
     "experiment=quickstart",
@@ -30,11 +31,20 @@ SETTINGS = (
     "evaluation.every=0",
     # The tiny model needs little, and the device may be in use.
     "rollout.engine.gpu_memory_utilization=0.2",
+    # Each job has exactly the layout that it names, and the plain one needs no compiler.
+    "plan.choose=[]",
+    "rollout.engine.enforce_eager=true",
+    "rollout.in_flight=keep",
 )
 _LARGE = (
     *("learner.zero_stage=2", "learner.gradient_checkpointing=true", "learner.packing=shared_prefix"),
     *("rollout.engine.enforce_eager=false", "rollout.in_flight=wait"),
+    "learner.micro_batch_tokens=1024",  # several passes in a step
 )
+_OFFLOAD, _SLEEP = "learner.offload_optimizer=true", "rollout.sleep=true"
+_BY_HOST, _ADAPTERS = "rollout.weight_transfer=shared_memory", "learner.lora.rank=8"
+_TRANSFER = "the weight transfer"
+_SHARED = ("single_gpu",)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -49,28 +59,25 @@ class Variant:
 PLAIN = Variant()
 VARIANTS = (
     Variant(name="ZeRO-2, checkpointing, CUDA graphs and asynchronous scheduling", settings=_LARGE),
+    Variant(name="ZeRO-2 and sleep", settings=(*_LARGE, _SLEEP, _BY_HOST), clusters=_SHARED),
+    Variant(name="ZeRO-2, offload and sleep", settings=(*_LARGE, _OFFLOAD, _SLEEP), clusters=_SHARED),
+    Variant(name="ZeRO-2 and offload", settings=(*_LARGE, _OFFLOAD, _BY_HOST)),
     Variant(
-        name="ZeRO-2, offload and sleep",
-        settings=(
-            *_LARGE,
-            "learner.offload_optimizer=true",
-            "rollout.sleep=true",
-            "rollout.weight_transfer=shared_memory",
-        ),
-        clusters=("single_gpu",),
+        name="ZeRO-2, adapters, offload and sleep", settings=(*_LARGE, _ADAPTERS, _OFFLOAD, _SLEEP), clusters=_SHARED
     ),
     Variant(
         name="adapters, checkpointing and sleep",
-        settings=(
-            "learner.lora.rank=8",
-            "learner.gradient_checkpointing=true",
-            "rollout.sleep=true",
-            "learner.sleep=true",
-        ),
-        clusters=("single_gpu",),
+        settings=(*_LARGE, "learner.zero_stage=0", _ADAPTERS, _SLEEP, "learner.sleep=true"),
+        clusters=_SHARED,
+    ),
+    Variant(
+        name="frozen parts and sleep",
+        settings=(*_LARGE, "learner.zero_stage=0", "learner.frozen=[embeddings]", _SLEEP),
+        clusters=_SHARED,
     ),
 )
-"""The main job; the same with all that the plan may choose to fit it; a large model on a small device."""
+"""The main job, and then all that the plan may choose for learner and engine. Only in the last does a sleeping engine
+save its weights."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -93,7 +100,9 @@ class Trial:
     @property
     def obstacle(self) -> str | None:
         logs = f" (logs: {self.folder})" if self.folder else ""
-        return None if self.failed is None else f"{self.failed} failed: {self.reason}{logs}"
+        advises = self.transfer == "nccl" and self.failed == _TRANSFER and NCCL_ADVICE not in str(self.reason)
+        advice = f"; {NCCL_ADVICE}" if advises else ""
+        return None if self.failed is None else f"{self.failed} failed: {self.reason}{advice}{logs}"
 
 
 def layouts(devices: int) -> list[str]:
@@ -114,7 +123,6 @@ def try_layout(cluster: str) -> list[Trial]:
 
 def trial(cluster: str, variant: Variant = PLAIN) -> Trial:
     """Runs the job in a temporary folder, which stays only if it holds the logs of a failure."""
-    from rollout.weights.transport import choose_transport
     from trainer.run import run
 
     folder = Path(tempfile.mkdtemp(prefix="quorum-doctor-"))
@@ -147,7 +155,7 @@ def _first_loss(run: Path) -> tuple[str, str] | None:
         if event["kind"] == "rolled_back":
             return "the learner", event["why"]
         if event["kind"] == "rollout_worker_lost":
-            return "the weight transfer" if "weights" in event["why"] else "the engine", event["why"]
+            return _TRANSFER if "weights" in event["why"] else "the engine", event["why"]
     return None
 
 
@@ -164,7 +172,7 @@ def failed_part(error: BaseException) -> str:
         "the start of Ray": (RayUnavailable,),
         "fine-tuning": (SftLost,),
         "the start of the engine": (EngineStartFailed, StartTimeout, WorkerNotStarted),
-        "the weight transfer": (WeightUpdateFailed, WrongWeights),
+        _TRANSFER: (WeightUpdateFailed, WrongWeights),
         "the engine": (RolloutError,),
         "the learner": (LearnerError,),
     }

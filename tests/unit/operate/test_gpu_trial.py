@@ -9,10 +9,13 @@ from types import SimpleNamespace
 import pytest
 
 from conf.load import load
+from conf.options import flat
 from conf.schema.root import TrainConfig
 from operate import doctor, gpu_trial
 from rollout.errors import EngineStartFailed, GenerationFailed, PoolExhausted, WeightUpdateFailed
+from rollout.weights.transport import NCCL_ADVICE, choose_transport, drops_weights
 from trainer.learner.spec import LearnerLost, WrongWeights
+from trainer.plan.choice import EMBEDDER, SHARE
 from trainer.sft.task import SftLost
 
 READY = doctor.Findings(installed={}, obstacles={doctor.GPU: None})
@@ -40,7 +43,7 @@ def test_each_layout_is_tried_with_its_transfer_and_only_a_failure_leaves_its_lo
     found = doctor.with_trials(READY, []).obstacles
     (kept,) = tmp_path.iterdir()
     assert found[f"{doctor.TRIAL}single_gpu, weights by ipc"] is None
-    told = f"the weight transfer failed: no broadcast (logs: {kept}/runs/quickstart)"
+    told = f"the weight transfer failed: no broadcast; {NCCL_ADVICE} (logs: {kept}/runs/quickstart)"
     assert found[f"{doctor.TRIAL}split, weights by nccl"] == told
     for job in jobs:
         assert (job.pipeline.steps, job.model.type, job.cluster.accelerator) == (2, "tiny", "gpu")
@@ -49,8 +52,8 @@ def test_each_layout_is_tried_with_its_transfer_and_only_a_failure_leaves_its_lo
 
 def test_the_variants_use_what_large_models_use(jobs, capsys):
     found = doctor.with_trials(READY, ["single_gpu"]).obstacles
-    assert f"{doctor.TRIAL}single_gpu, weights by shared_memory, ZeRO-2, offload and sleep" in found
-    plain, large, saving, adapters = jobs
+    assert f"{doctor.TRIAL}single_gpu, weights by ipc, ZeRO-2, offload and sleep" in found
+    plain, large, _, saving, _, _, adapters, _ = jobs
     main = load(TrainConfig, "train", ["experiment=finer_3b_spider", "data.root=spider"])
 
     def techniques(job):
@@ -65,6 +68,17 @@ def test_the_variants_use_what_large_models_use(jobs, capsys):
     assert (adapters.learner.lora.rank, adapters.engines_sleep) == (8, True)
     assert "no effect" not in capsys.readouterr().err
     assert gpu_trial.configuration("split", Path("/runs"), gpu_trial.VARIANTS[0]).learner.zero_stage == 2
+
+
+def test_every_choice_of_the_plan_is_tried(jobs):
+    doctor.with_trials(READY, ["single_gpu"])
+    settings = [dict(flat(job.model_dump(mode="json"))) for job in jobs]
+    for name in set(load(TrainConfig, "train", []).plan.choose) - {SHARE, EMBEDDER}:
+        assert len({values[name] for values in settings}) > 1, name
+    transports = {(way, used) for way in ("ipc", "shared_memory") for used in (False, True)}
+    assert {(choose_transport(job), job.engines_sleep) for job in jobs} == transports
+    assert {(choose_transport(job), job.learner.offloads) for job in jobs} == transports
+    assert {drops_weights(job) for job in jobs if job.engines_sleep} == {False, True}
 
 
 def test_a_job_that_ends_well_after_it_lost_an_engine_has_failed(jobs, monkeypatch):
@@ -84,7 +98,7 @@ def test_a_job_that_ends_well_after_it_lost_an_engine_has_failed(jobs, monkeypat
 def test_only_visible_devices_count(visible, count, jobs, monkeypatch):
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
     assert (doctor.with_trials(READY, []).obstacles[doctor.GPU] is None) == bool(count)
-    assert len(jobs) == 4 * count
+    assert len(jobs) == 8 * count
 
 
 def test_nothing_starts_in_an_environment_that_cannot_use_a_gpu(jobs):
