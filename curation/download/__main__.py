@@ -1,7 +1,7 @@
 """quorum data download: gets Spider or BIRD from its publisher, and unpacks it into a folder for data.root.
 
 If a download breaks off, repeat the command: it goes on from there. Existing files are never replaced. With --from, it
-unpacks archives that you already have, and does not contact the publisher.
+takes archives that you already have, also unpacked ones, and does not contact the publisher.
 
 Examples:
   quorum data download spider

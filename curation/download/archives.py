@@ -62,19 +62,26 @@ def _check_size(size: int, archive: Path, folder: Path) -> None:
     """zipfile reads no more of a member than its declared size."""
     if size > max(FREE_GROWTH_BYTES, MOST_GROWTH * archive.stat().st_size):
         raise ArchiveUnfit(f"it unpacks to {size / 2**30:.1f} GiB, over {MOST_GROWTH} times its size")
-    free = shutil.disk_usage(folder).free
-    if size > free:
+    check_room("unpacking", size, folder)
+
+
+def check_room(work: str, size: float, folder: Path) -> None:
+    """Raises QuorumError if the folder's disk lacks `size` bytes."""
+    disk = shutil.disk_usage(folder)
+    if disk.total and size > disk.free:  # a mounted object store has no size
         raise QuorumError(
-            f"unpacking needs {size / 2**30:.1f} GiB, and the disk has {free / 2**30:.1f} GiB free: make room, and "
-            "repeat the command"
+            f"{work} needs {size / 1e9:.1f} GB, and the disk has {disk.free / 1e9:.1f} GB free: make room or name "
+            "another folder, and repeat the command"
         )
 
 
-def move_missing(source: Path, target: Path) -> int:
-    """Moves a file, or what a folder holds, without replacing anything. Returns how many files were there already."""
+def move_missing(source: Path, target: Path) -> list[tuple[Path, Path]]:
+    """Moves a file, or what a folder holds, without replacing anything. Returns (source, target) of each file that was
+    there already.
+    """
     if not os.path.lexists(target):
         source.rename(target)
-        return 0
+        return []
     if source.is_dir() and target.is_dir():
-        return sum(move_missing(entry, target / entry.name) for entry in sorted(source.iterdir()))
-    return 1
+        return [pair for entry in sorted(source.iterdir()) for pair in move_missing(entry, target / entry.name)]
+    return [(source, target)]

@@ -13,6 +13,8 @@ class Part:
     """The file by which the archive is recognised."""
     databases: str
     """The folder of the databases, beside `questions`. It may come as a ZIP file of that name."""
+    disk_gb: float
+    """Room for the archive, one inside it, and what they unpack to, 10^9 bytes."""
     below: str = ""
     """Where the loaders expect both, relative to data.root."""
 
@@ -33,18 +35,21 @@ _SPIDER = Part(
     url="https://drive.usercontent.google.com/download?id=1403EGqzIDoHMdQF4c9Bkyl7dZLZ5Wt6J&export=download&confirm=t",
     questions="train_spider.json",
     databases="database",
+    disk_gb=2,
 )
 _BIRD_DEV = Part(
     archive="dev.zip",
     url="https://bird-bench.oss-cn-beijing.aliyuncs.com/dev.zip",
     questions="dev.json",
     databases="dev_databases",
+    disk_gb=2,
 )
 _BIRD_TRAIN = Part(
     archive="train.zip",
     url="https://bird-bench.oss-cn-beijing.aliyuncs.com/train.zip",
     questions="train.json",
     databases="train_databases",
+    disk_gb=51,
     below="train",
 )
 _BIRD = DataSet(

@@ -14,23 +14,25 @@ from pathlib import Path
 from conf.errors import QuorumError
 from conf.passwords import without_passwords
 from conf.terminal import say, visible
-from curation.download.archives import ArchiveUnfit, move_missing, unpack_archive
+from curation.download.archives import ArchiveUnfit, check_room, move_missing, unpack_archive
 from curation.download.catalog import DataSet, Part
+from curation.download.existing import is_cut_off, list_needed, refuse_cut_off, report_kept
 from curation.download.transfer import DownloadFailed, download_file
 
 _WEB = ("http://", "https://")
+_SCRATCH = ".unpacking"
 
 
 def install_data_set(data: DataSet, root: Path, sources: Sequence[str]) -> None:
-    """`sources` are archives or their addresses. Without any, the missing parts come from the publisher. Raises
-    QuorumError.
+    """`sources` are archives, their addresses, or folders into which they were unpacked. Without any, the missing parts
+    come from the publisher. Raises QuorumError.
     """
     for source in sources:
-        if not source.startswith(_WEB) and not os.path.isfile(source):
-            raise QuorumError(f"--from {source}: there is no such file")
+        if not source.startswith(_WEB) and not os.path.isfile(source) and not os.path.isdir(source):
+            raise QuorumError(f"--from {source}: there is no such file or folder")
     try:
         with _lock_folder(root):
-            for source in sources or [part.url for part in data.parts if not is_installed(part, root)]:
+            for source in sources or _list_downloads(data, root):
                 _install_source(data, root, source)
     except OSError as error:
         raise QuorumError(f"{error.filename or root}: {error.strerror or error}") from error
@@ -39,6 +41,21 @@ def install_data_set(data: DataSet, root: Path, sources: Sequence[str]) -> None:
 def is_installed(part: Part, root: Path) -> bool:
     folder = root / part.below
     return (folder / part.questions).is_file() and any((folder / part.databases).glob("*/*.sqlite"))
+
+
+def _list_downloads(data: DataSet, root: Path) -> list[str]:
+    """The addresses of the parts that lack files. Raises QuorumError for a cut-off file, and for too small a disk."""
+    missing = []
+    for part in data.parts:
+        needed = list_needed(part, root)
+        refuse_cut_off([file for file in needed if file.is_file() and is_cut_off(file)])
+        if not is_installed(part, root) or not all(file.is_file() for file in needed):
+            missing.append(part)
+    shutil.rmtree(root / _SCRATCH, ignore_errors=True)
+    arrived = sum(file.stat().st_size for file in root.glob(".download-*"))
+    archives = " and ".join(part.archive for part in missing)
+    check_room(f"downloading and unpacking {archives}", sum(1e9 * part.disk_gb for part in missing) - arrived, root)
+    return [part.url for part in missing]
 
 
 @contextmanager
@@ -59,7 +76,7 @@ def _install_source(data: DataSet, root: Path, source: str) -> None:
     download = root / f".download-{sha256(os.fsencode(source)).hexdigest()[:12]}.zip"
     archive = download if source.startswith(_WEB) else Path(source)
     try:
-        if not archive.is_file():
+        if not archive.exists():
             say(visible(f"downloading {shown}"))
             download_file(source, download, data.benchmark)
         say(visible(f"unpacking {shown}"))
@@ -73,22 +90,42 @@ def _install_source(data: DataSet, root: Path, source: str) -> None:
 
 
 def _install_archive(data: DataSet, root: Path, archive: Path) -> None:
-    scratch = root / ".unpacking"
+    scratch = root / _SCRATCH
     shutil.rmtree(scratch, ignore_errors=True)  # what a killed command has left
     try:
-        unpack_archive(archive, scratch / "outer")
+        if archive.is_dir():
+            _copy_parts(data, archive, scratch / "outer")
+        else:
+            unpack_archive(archive, scratch / "outer")
         found = {part: folder for part in data.parts if (folder := _find_part(part, scratch / "outer"))}
         if not found:
             wanted = " or ".join(f"{part.questions} beside {part.databases}" for part in data.parts)
             raise ArchiveUnfit(f"it does not hold {wanted}")
         for part, folder in found.items():
-            _unpack_databases(part, folder, scratch / part.databases)
+            _place_databases(part, folder, scratch / part.databases)
         # In an archive of both parts of BIRD, the folder of the second may lie in that of the first.
+        kept = []
         for part, folder in reversed(found.items()):
-            if kept := move_missing(folder, root / part.below):
-                say(visible(f"{root / part.below} already had {kept:,} of the files, which stay as they were"))
+            kept += move_missing(folder, root / part.below)
+        report_kept(kept, root)
     finally:
         shutil.rmtree(scratch, ignore_errors=True)
+
+
+def _copy_parts(data: DataSet, unpacked: Path, target: Path) -> None:
+    """Copies questions and databases from a user's folder, which may hold much else."""
+    found = {part: folder for part in data.parts if (folder := _find_part(part, unpacked))}
+    for part, folder in found.items():
+        copy = target / part.databases
+        copy.mkdir(parents=True)
+        files = [file for pattern in ("*.json", "*.sql", f"{part.databases}.zip") for file in folder.glob(pattern)]
+        for name in (part.databases, "test_database"):
+            files += [file for file in (folder / name).rglob("*") if file.is_file()]
+        check_room("copying", sum(file.stat().st_size for file in files), copy)
+        for file in files:
+            place = copy / file.relative_to(folder)
+            place.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(file, place)
 
 
 def _find_part(part: Part, unpacked: Path) -> Path | None:
@@ -99,13 +136,23 @@ def _find_part(part: Part, unpacked: Path) -> Path | None:
     return None
 
 
-def _unpack_databases(part: Part, folder: Path, scratch: Path) -> None:
-    nested = folder / f"{part.databases}.zip"
-    if not nested.is_file():
-        return
-    unpack_archive(nested, scratch)
-    first = min(scratch.glob("**/*/*.sqlite"), key=lambda file: len(file.parts), default=None)
-    if first is None:
-        raise ArchiveUnfit(f"its {nested.name} holds no <db_id>/<db_id>.sqlite")
-    move_missing(first.parent.parent, folder / part.databases)
-    nested.unlink()
+def _place_databases(part: Part, folder: Path, scratch: Path) -> None:
+    """Puts the databases directly below their folder. They may lie deeper, or in a ZIP file. Raises ArchiveUnfit."""
+    databases, nested = folder / part.databases, folder / f"{part.databases}.zip"
+    if databases.is_dir():
+        databases.rename(scratch)
+        _move_databases(scratch, databases)
+    if nested.is_file():
+        unpack_archive(nested, scratch)
+        _move_databases(scratch, databases)
+        nested.unlink()
+    if not databases.is_dir():
+        raise ArchiveUnfit(f"its {part.databases} holds no <db_id>/<db_id>.sqlite")
+
+
+def _move_databases(scratch: Path, databases: Path) -> None:
+    files = [file for file in scratch.glob("**/*/*.sqlite") if file.stem == file.parent.name]
+    if files:
+        first = min(files, key=lambda file: len(file.parts))
+        move_missing(first.parent.parent, databases)
+    shutil.rmtree(scratch, ignore_errors=True)

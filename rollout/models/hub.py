@@ -5,16 +5,24 @@ is sent first. If the hub does not answer it, it is not asked again.
 """
 
 import logging
+import os
 import re
+import shutil
+from collections.abc import Sequence
+from fnmatch import fnmatch
 from importlib import metadata
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from conf.errors import first_line
-from conf.revisions import choose_revision
+from conf.revisions import PINNED, choose_revision
 from rollout.errors import ModelFolderMissing
 from rollout.models.gguf import converted
 from rollout.models.lora_folder import CONFIG, find_weights, is_adapter
 from rollout.preflight import check_model_folder
+
+if TYPE_CHECKING:
+    from huggingface_hub import ModelInfo
 
 logger = logging.getLogger(__name__)
 
@@ -42,7 +50,7 @@ def downloaded(name: str, revision: str | None, files: Patterns = None) -> Path:
         # A commit never changes.
         if (cached := _cached(name, revision, files)) is not None:
             return cached
-    refusal = _refusal(name, revision)
+    refusal = _refusal(name, revision, files)
     if refusal is None:
         try:
             return _snapshot(name, revision, files)
@@ -80,22 +88,47 @@ def packaged(name: str) -> Path | None:
     return next((Path(str(file.locate())) for file in files or () if file.suffix == ".gguf"), None)
 
 
-def _refusal(name: str, revision: str | None) -> str | None:
+def _refusal(name: str, revision: str | None, files: Patterns) -> str | None:
     """Why the hub will not provide the model; None when it will."""
     from huggingface_hub import HfApi
     from huggingface_hub.errors import GatedRepoError, RepositoryNotFoundError, RevisionNotFoundError
 
     try:
-        HfApi().model_info(name, revision=revision, timeout=ANSWER_S)
+        info = HfApi().model_info(name, revision=revision, timeout=ANSWER_S, files_metadata=True)
     except GatedRepoError:
         return "its owner asks for consent: give it on the model's page, and set HF_TOKEN"
     except RepositoryNotFoundError:
         return "there is no such model, or it is private and needs HF_TOKEN"
     except RevisionNotFoundError:
-        return f"it has no model.revision={revision}"
+        pinned = ", which Quorum pins; model.revision=main takes the newest" if revision == PINNED.get(name) else ""
+        return f"it has no model.revision={revision}{pinned}"
     except Exception as error:  # as above
         return f"no answer: {first_line(error, otherwise=type(error).__name__)}"
-    return None
+    return _describe_full_disk(name, info, files)
+
+
+def _describe_full_disk(name: str, info: "ModelInfo", files: Patterns) -> str | None:
+    """A reason if the cache has no room for the large files that it lacks. The hub's client would only warn."""
+    from huggingface_hub import constants
+    from huggingface_hub.file_download import repo_folder_name
+
+    cache = Path(constants.HF_HUB_CACHE).absolute()
+    folder = cache / repo_folder_name(repo_id=name, repo_type="model")
+    patterns = [files] if isinstance(files, str) else files or FILES
+    needed = 0
+    for file in info.siblings or ():
+        is_wanted = _matches(file.rfilename, patterns) and not _matches(file.rfilename, OTHER_FORMATS)
+        if file.lfs and is_wanted and not (folder / "snapshots" / str(info.sha) / file.rfilename).exists():
+            arrived = sum(blob.stat().st_size for blob in folder.glob(f"blobs/{file.lfs.sha256}*"))
+            needed += max(0, file.lfs.size - arrived)
+    disk = shutil.disk_usage(next(place for place in (cache, *cache.parents) if os.path.isdir(place)))
+    if needed <= disk.free or not disk.total:
+        return None
+    return f"it needs {needed / 1e9:.1f} GB, and {cache} has {disk.free / 1e9:.1f} GB free; HF_HOME names another disk"
+
+
+def _matches(file: str, patterns: Sequence[str]) -> bool:
+    return any(fnmatch(file, pattern) for pattern in patterns)
 
 
 def _cached(name: str, revision: str | None, files: Patterns) -> Path | None:

@@ -14,10 +14,13 @@ def write_tiny_smollm3(folder: Path) -> Path:
     """Its fourth layer has no rotary positions. Skips the test where the hub does not give the tokenizer."""
     import torch
     from huggingface_hub import hf_hub_download
+    from huggingface_hub.errors import RevisionNotFoundError
     from transformers import SmolLM3Config, SmolLM3ForCausalLM
 
     try:
         files = [Path(hf_hub_download(NAME, name, revision=PINNED[NAME])) for name in _FILES]
+    except RevisionNotFoundError:
+        pytest.fail(f"the hub lacks the commit of {NAME} that conf/revisions.py pins")
     except OSError as error:
         pytest.skip(f"needs the tokenizer of {NAME}: {error}")
     sizes = {"hidden_size": 64, "intermediate_size": 96, "num_attention_heads": 2, "num_key_value_heads": 1}

@@ -1,6 +1,8 @@
 """`quorum data download`, against a server on the loopback."""
 
 import json
+import shutil
+import sqlite3
 import stat
 import sys
 import threading
@@ -67,6 +69,11 @@ class Publisher(BaseHTTPRequestHandler):
         pass
 
 
+def set_free_gb(monkeypatch, size):
+    usage = shutil.disk_usage(".")._replace(free=size * 1e9)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
+
+
 @pytest.fixture(autouse=True)
 def server(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -74,6 +81,7 @@ def server(tmp_path, monkeypatch):
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_OFFLINE", False)
     monkeypatch.setattr("huggingface_hub.constants.DOWNLOAD_CHUNK_SIZE", 100)
     monkeypatch.setattr(transfer, "PAUSES_S", (0,))
+    set_free_gb(monkeypatch, 60)
     with HTTPServer(("127.0.0.1", 0), Publisher) as opened:
         opened.asked, opened.faults = [], []
         for name, data in DATA_SETS.items():
@@ -129,7 +137,55 @@ def test_an_own_archive_needs_no_network_and_replaces_nothing(download, server, 
     assert list_files() == ["dev.json", "dev_databases/cats/cats.sqlite", "mine.zip"]
     assert Path("dev.json").read_text() == "edited"
     assert server.asked == []
-    assert "still lacks train.zip" in capsys.readouterr().err
+    said = capsys.readouterr().err
+    assert "still lacks train.zip" in said
+    assert "differ from the archive's: dev.json" in said
+
+
+def test_the_disk_is_checked_before_the_download(download, server, capsys, monkeypatch):
+    set_free_gb(monkeypatch, 40)
+    assert download("bird") != 0
+    assert "needs 53.0 GB, and the disk has 40.0 GB free" in capsys.readouterr().err
+    assert server.asked == []
+    assert download("bird-dev") == 0
+
+
+@pytest.mark.parametrize("source", [(), ("--from", "dev.zip")])
+@pytest.mark.parametrize("size", [0, 50, 4096])
+def test_a_cut_off_database_is_named_and_comes_again_once_deleted(size, source, download, capsys, monkeypatch):
+    connection = sqlite3.connect(":memory:")
+    connection.execute("CREATE TABLE cats (name)")
+    whole = connection.serialize()
+    monkeypatch.setitem(ARCHIVES, "dev.zip", pack_bird("dev", "dev", {"cats/cats.sqlite": whole, "a/a.sqlite": whole}))
+    Path("dev.zip").write_bytes(ARCHIVES["dev.zip"])
+    assert download("bird-dev") == 0
+    capsys.readouterr()
+    file = Path("bird/dev_databases/cats/cats.sqlite")
+    file.write_bytes(whole[:size])
+    assert download("bird-dev", *source) != 0
+    said = capsys.readouterr()
+    assert (said.out, file.stat().st_size) == ("", size)
+    assert f"empty or cut off: {file}" in said.err
+    file.unlink()
+    assert download("bird-dev", *source) == 0
+    assert file.read_bytes() == whole
+
+
+@pytest.mark.parametrize("source", ["mine.zip", "mine", "mine/dev", "."])
+@pytest.mark.parametrize(
+    "databases",
+    [
+        {"dev/dev_databases/dev_databases/cats/cats.sqlite": "x"},
+        {"dev/dev_databases.zip": pack({"cats/cats.sqlite": "x"})},
+    ],
+    ids=["deeper", "packed"],
+)
+def test_databases_are_put_in_place_from_an_archive_or_its_unpacked_folder(databases, source, download):
+    Path("mine.zip").write_bytes(pack({"dev/dev.json": ask("dev"), **databases}))
+    shutil.unpack_archive("mine.zip", "mine")
+    before = list_files()
+    assert download("bird-dev", "--from", source) == 0
+    assert list_files() == ["bird/dev.json", "bird/dev_databases/cats/cats.sqlite", *before]
 
 
 @pytest.mark.parametrize(
@@ -141,8 +197,9 @@ def test_an_own_archive_needs_no_network_and_replaces_nothing(download, server, 
         (pack({"zeros": bytes(2**20)}), "200 times its size"),
         (ARCHIVES["dev.zip"][:-30], "cut off"),
         (ARCHIVES["spider_data.zip"], "does not hold dev.json beside dev_databases"),
+        (pack({"dev.json": "", "dev_databases/cats.sqlite": "x"}), "holds no <db_id>/<db_id>.sqlite"),
     ],
-    ids=["parent", "nested", "link", "bomb", "cut", "other"],
+    ids=["parent", "nested", "link", "bomb", "cut", "other", "flat"],
 )
 def test_a_bad_archive_leaves_nothing(content, told, download, capsys, monkeypatch):
     monkeypatch.setattr(archives, "FREE_GROWTH_BYTES", 1000)
