@@ -9,7 +9,7 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key
 from rewards.sql.query import Query
-from rewards.sql.repair import Repaired, repair_query
+from rewards.sql.repair import Repaired, repair_query, write_request
 from rewards.sql.schema import DatabaseUnreadable
 from selection.candidate import Candidate, executed_candidates
 
@@ -88,7 +88,9 @@ def cast_ballots(
     written = [one.sql for one in entries if one.known is None and one.sql]
     written = [sql for sql in written if not (own and executions[sql].rows and _list_words(sql, task) in own)]
     repaired: dict[str, Repaired] = {
-        query.sql: repair_query(query, executors, execution=executions[query.sql], seen=seen)
+        query.sql: repair_query(
+            query, executors, execution=executions[query.sql], seen=seen, question=write_request(task)
+        )
         for query in queries
         if repair and query.sql in written
     }

@@ -9,7 +9,7 @@ from conf.schema.benchmark import BenchmarkExecution
 from rewards.carriers import Execution
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
-from rewards.sql.repair import repair_query
+from rewards.sql.repair import repair_query, write_request
 from rewards.sql.schema import DatabaseUnreadable
 from selection.candidate import executed_candidates
 from selection.voters import value_aware
@@ -62,7 +62,7 @@ class Mender:
         executions = self._pool.each(queries, lambda index, execution: replace(execution, rows=execution.rows[:1]))
         for query, execution in zip(queries, executions, strict=True):
             try:
-                found[query.sql] = self._repair(query, execution)
+                found[query.sql] = self._repair(query, execution, write_request(question.task))
             except DatabaseUnreadable as error:
                 lost = str(error)
         return replace(_in_place(prediction, found), lost=lost)
@@ -84,11 +84,11 @@ class Mender:
     def _query(self, question: Question, sql: str) -> Query:
         return Query(database=question.task.databases[0], sql=sql, budget=self._budget, dialect=question.task.dialect)
 
-    def _repair(self, query: Query, execution: Execution) -> Mend:
+    def _repair(self, query: Query, execution: Execution, question: str) -> Mend:
         """Raises DatabaseUnreadable."""
         if execution.lost:
             raise DatabaseUnreadable(f"{query.database}: {execution.error}")
-        found = repair_query(query, self._pool, execution=execution)
+        found = repair_query(query, self._pool, execution=execution, question=question)
         return Mend(original=query.sql, sql=found.sql, changes=found.changes, fails=found.execution.status != "ok")
 
 

@@ -26,6 +26,7 @@ from operate.ask.meaning_joins import find_counted
 from operate.ask.meaning_names import find_source, say_noun
 from rewards.sql.dialect import dialect_named
 from rewards.sql.query import ParseFailure
+from rewards.sql.repair.translation.extremes import restore_extremes
 from rewards.words import spoken
 
 LONGEST = 60
@@ -42,7 +43,7 @@ def find_outputs(sql: str, dialect: str, count: int) -> list[exp.Expr | None] | 
     list if that is not known.
     """
     try:
-        query = dialect_named(dialect).parse(sql)
+        query = restore_extremes(dialect_named(dialect).parse(sql))
     except ParseFailure:
         return None
     while isinstance(query, exp.SetOperation | exp.Subquery):

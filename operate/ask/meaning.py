@@ -23,6 +23,7 @@ from operate.ask.meaning_names import (
 from rewards.sql.dialect import dialect_named
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import conjuncts_of
+from rewards.sql.repair.translation.extremes import restore_extremes
 from rewards.words import spoken
 
 MAX_CHARS = 400
@@ -70,7 +71,7 @@ def describe_query(sql: str, dialect: str) -> str:
     "the number of orders whose status is 'open'"
     """
     try:
-        tree = dialect_named(dialect).parse(sql)
+        tree = restore_extremes(dialect_named(dialect).parse(sql))
         if not all(map(_is_told, tree.walk())):
             return ""
         told = (Teller(dialect, depth).tell(tree) for depth in (4, 3, 2, 1))

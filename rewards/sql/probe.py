@@ -14,6 +14,8 @@ from rewards.sql.schema import DatabaseUnreadable
 class Probe:
     query: Query
     executors: ExecutorPool
+    question: str = ""
+    """For a repair: what the query is to answer, with one turn on each line and the latest first."""
 
     @property
     def dialect(self) -> Dialect:

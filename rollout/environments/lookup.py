@@ -16,7 +16,7 @@ from rewards.carriers import Execution, SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
-from rewards.sql.repair import repair_query
+from rewards.sql.repair import repair_query, write_request
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseUnreadable, Table, fold, name_parts
 from rewards.words import split_words
@@ -96,7 +96,9 @@ class Lookup:
     async def _suggest(self, task: SqlTask, sql: str, failure: Execution) -> str:
         """A further line with the repaired query, or nothing. Raises EpisodeLost."""
         try:
-            found = await asyncio.to_thread(repair_query, self._query(task, sql), self._pool, execution=failure)
+            found = await asyncio.to_thread(
+                repair_query, self._query(task, sql), self._pool, execution=failure, question=write_request(task)
+            )
         except (DatabaseUnreadable, QuorumError, RuntimeError, OSError) as error:
             raise EpisodeLost(str(error)) from error
         return "\n" + self.wording.say("This query runs: {}", found.sql) if found.repairs else ""

@@ -8,6 +8,6 @@ the database stores; and what its engine would misread is translated, such as a 
 The query may have been wrong apart from its fault, so show `changes` wherever a repair is used.
 """
 
-from rewards.sql.repair.repairer import Repair, Repaired, repair_queries, repair_query
+from rewards.sql.repair.repairer import Repair, Repaired, repair_queries, repair_query, write_request
 
-__all__ = ["Repair", "Repaired", "repair_queries", "repair_query"]
+__all__ = ["Repair", "Repaired", "repair_queries", "repair_query", "write_request"]

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from rewards.carriers import Execution
+from rewards.carriers import Execution, SqlTask
 from rewards.sql.completion import LEADING_SPACE
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key, read_keys
@@ -81,12 +81,23 @@ class Repaired:
         return self.repairs[0] if self.repairs else self.unfinished
 
 
+def write_request(task: SqlTask) -> str:
+    """Returns the `question` for the repair of a task's query: its own, then its evidence, then the earlier ones."""
+    turns = (task.question, task.evidence, *(question for question, _ in reversed(task.earlier)))
+    return "\n".join(" ".join(turn.split()) for turn in turns if turn)
+
+
 def repair_query(
-    query: Query, executors: ExecutorPool, *, execution: Execution | None = None, seen: Sequence[Key] = ()
+    query: Query,
+    executors: ExecutorPool,
+    *,
+    execution: Execution | None = None,
+    seen: Sequence[Key] = (),
+    question: str = "",
 ) -> Repaired:
     """Executes a query, unless its `execution` is given, and repairs it if it fails, returns no row, or is misread by
     its engine. A query that is too slow or forbidden stays as it is. Tables are also joined along the keys `seen` in
-    gold queries. Thread-safe.
+    gold queries. Only `question` can show that `day > '2024'` is to begin with 2025. Thread-safe.
 
     Raises DatabaseUnreadable if the database or an executor fails during the repair, and QuorumError for a semantic
     model beside the database that does not fit it.
@@ -98,7 +109,7 @@ def repair_query(
     untouched = Repaired(original=query.sql, before=before)
     if before.status != "ok" and before.error_kind not in (*FAULTS, "too_large"):
         return untouched
-    probe = Probe(query=query, executors=executors)
+    probe = Probe(query=query, executors=executors, question=question)
     catalog = Catalog(schema=probe.dialect.schema(query.database), dialect=probe.dialect)
     sql = query.sql.lstrip(LEADING_SPACE)  # as the parser does, whose positions the edits use
 

@@ -8,6 +8,7 @@ Spaces are never added. Where stored texts are padded, published gold queries fi
 finds the rows would be scored as wrong.
 """
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
@@ -22,6 +23,12 @@ from rewards.sql.schema import fold
 
 MAX_TEXTS = 16
 """Most texts of a query that is respelled. Each lookup reads a column."""
+_ABOUT_SPELLING = re.compile(
+    r"(?:lower|upper|letter|exact)[- ]?case|case[- ]sensitive|(?:capital|small) letters|all caps|capitali[sz]"
+    r"|(?:spel+(?:ed|t)|written) exactly|exact spelling|(?:leading|trailing) (?:white ?)?space",
+    re.IGNORECASE,
+)
+"""For such a question, no rows may be the right answer."""
 _LIST_OPERATORS = {"=": "IN", "==": "IN", "<>": "NOT IN", "!=": "NOT IN"}
 _MATCHES = (exp.EQ, exp.NEQ, exp.In, exp.Is, exp.NullSafeEQ, exp.NullSafeNEQ, exp.Like, exp.Glob, exp.RegexpLike)
 
@@ -40,6 +47,8 @@ def respell(draft: Draft, catalog: Catalog, probe: Probe) -> Draft | None:
     """The query with the stored spellings; None if no text has another, or if those of one text are not known. Raises
     DatabaseUnreadable.
     """
+    if _ABOUT_SPELLING.search(probe.question):
+        return None
     try:
         tree = catalog.dialect.parse(draft.sql)
     except ParseFailure:

@@ -4,8 +4,8 @@ A small model writes SQLite's SQL on every engine, and takes '$2,100.00' for a n
 
 * names.py quotes the names that need it;
 * dates.py writes SQLite's date functions in the words of the engine (engines.py);
-* comparisons.py compares a date with a year, a month or a text as a person would;
-* amounts.py reads texts with a currency or a percent sign as numbers (notation.py);
+* comparisons.py compares a date with a year, a month or a text, as far as the question supports it (asked_periods.py);
+* amounts.py reads texts with a currency or a percent sign as numbers (notation.py, extremes.py);
 * strictness.py adds the casts without which DuckDB and PostgreSQL refuse what SQLite accepts.
 
 Only the parts that need it are changed (editor.py). What a column holds is judged by its first rows (contents.py).

@@ -26,6 +26,7 @@ from rewards.sql.repair.translation.trees import (
 _EXTREMES = ("min", "max", "least", "greatest")
 _CHOOSING = ("coalesce", "ifnull", "nullif", "iif", "if")
 _NUMBER_TYPE = re.compile("INT|REAL|FLOAT|DOUBLE|DECIMAL|NUMERIC")
+_AS_TEXTS = re.compile(r"alphabetic|lexicograph|\bas (?:a )?(?:text|string)", re.IGNORECASE)
 _PLAIN = re.compile(r"-?[0-9]+(?:\.[0-9]+)?")
 
 
@@ -51,6 +52,8 @@ def read_as_number(node: exp.Expr, editor: Editor) -> None:
 def sort_as_number(node: exp.Expr, editor: Editor) -> None:
     """For a key of ORDER BY, which may name a result by its alias or its number."""
     if not isinstance(node, exp.Ordered) or node.parent is None:
+        return
+    if len(list(editor.tree.find_all(exp.Ordered))) == 1 and _AS_TEXTS.search(editor.question):
         return
     owner = node.parent.parent
     if isinstance(owner, exp.SetOperation | exp.Subquery):  # its keys must be results, and no expressions

@@ -1,13 +1,16 @@
 """Comparisons of a date with something that is written in another way: a year, a month, a text or a pattern."""
 
 import re
+import sqlite3
+from contextlib import closing
 
 from sqlglot import exp
 
 from rewards.sql.repair.text import function_name
-from rewards.sql.repair.translation.dates import read_format, write_moment
+from rewards.sql.repair.translation.asked_periods import count_months, read_bounds
+from rewards.sql.repair.translation.dates import MOST_MODIFIERS, is_now, read_format, write_moment
 from rewards.sql.repair.translation.editor import Editor
-from rewards.sql.repair.translation.trees import find_user, list_compared
+from rewards.sql.repair.translation.trees import ORDERINGS, find_user, list_compared
 
 _PERIODS = {
     "%Y": re.compile("[12][0-9]{3}|%Y"),
@@ -21,36 +24,74 @@ _TEXT_AFFINITY = re.compile("CHAR|CLOB|TEXT|^$")
 
 
 def compare_whole_periods(node: exp.Expr, editor: Editor) -> None:
-    """`day > '2024'` means the days after that year. As texts, those of 2024 are greater too."""
+    """As texts, '2024' comes just before the first day of that year. So `day > '2024'` includes the year, and
+    `day <= '2024'` leaves it out. That reading holds on every engine, unless the question asks for the other one.
+    """
     others = list_compared(node)
     strftime = next((own for own in _PERIODS if others and all(_is_period(other, own) for other in others)), None)
     if strftime is None or not (editor.content(node).is_date or _is_date_call(node)):
         return
     span = editor.locate(node)
+    if span is None or (moment := write_moment(node, editor.read(span), editor)) is None:
+        return
     _, test = find_user(node)
-    if isinstance(test, exp.GT) and _is_closed_by_next_year(test) and (sign := editor.locate_operator(test)):
-        editor.replace(sign, ">=", f"read the days between {others[0].name} and the next year as those of that year")
-    if span is None or _compares_rightly(node, others[0], editor):
-        return
-    if (moment := write_moment(node, editor.read(span), editor)) is None:
-        return
     period = "year" if strftime == "%Y" else "month"
-    change = f"compared the {period} of {editor.written(span)}, and not its day, with a {period}"
+    # No date equals a year, so an equality has only one reading.
+    if not isinstance(test, (*ORDERINGS, exp.Between)) or _is_end_asked(node, others[-1], editor):
+        change = f"compared the {period} of {editor.written(span)}, and not its day, with a {period}"
+    elif _compares_texts(node, others, strftime, editor):
+        return
+    else:
+        change = f"compared {editor.written(span)} with the start of a {period}"
+        strftime = "%Y-%m-%d"
     editor.replace(span, editor.engine.format(moment, strftime), change)
     for other in others:
         if other.is_number:
             editor.wrap(editor.locate(other), "'{}'", change)
 
 
-def _is_closed_by_next_year(test: exp.GT) -> bool:
-    """`day > '2024' AND day < '2025'` is a way to say "in 2024" with texts. No whole year lies between the two."""
-    conditions = test.parent
-    while isinstance(conditions, exp.And) and isinstance(conditions.parent, exp.And):
-        conditions = conditions.parent
-    if not isinstance(conditions, exp.And) or not test.right.name.isdecimal():
+def _is_end_asked(node: exp.Expr, period: exp.Expr, editor: Editor) -> bool:
+    """Whether the comparison can mean the end of its period, and the question has its bound there."""
+    side, test = find_user(node)
+    is_left = side.arg_key == "this"
+    opens = isinstance(test, exp.GT if is_left else exp.LT)
+    closes = isinstance(test, (exp.LTE, exp.Between) if is_left else exp.GTE)
+    if isinstance(test, exp.Between) and not is_left:  # '2024' BETWEEN began AND ended
+        closes = side.arg_key == "low"
+    if not (opens or closes) or not (months := _read_period(period, editor)):
         return False
-    ends = [one.right.name for one in conditions.flatten() if isinstance(one, exp.LT) and one.left == test.left]
-    return str(int(test.right.name) + 1) in ends
+
+    is_repeated = sum(other == period for other in editor.tree.find_all(type(period))) > 1
+    for turn in editor.question.splitlines():
+        bounds = read_bounds(turn, year=months.start // 12, today=editor.now.date())
+        asked = bounds.opening if opens else bounds.closing
+        # A query with one range for each of "2023 and 2024" ends the first where it begins the second.
+        is_between_ranges = closes and is_repeated and months.start in bounds.inner and not _is_one_period(test)
+        if months.start in asked or is_between_ranges:
+            return False
+        if months.stop in asked or (closes and _is_one_period(test) and months.stop in bounds.inner):
+            return True
+    return False
+
+
+def _is_one_period(test: exp.Expr | None) -> bool:
+    return isinstance(test, exp.Between) and bool(test.args["low"] == test.args["high"])
+
+
+def _read_period(node: exp.Expr, editor: Editor) -> range:
+    """Returns the months of a literal, or of a strftime of the clock; none if they depend on the row."""
+    text = node.name
+    if not isinstance(node, exp.Literal):
+        if len(node.expressions) > 2 + MOST_MODIFIERS or not all(one.is_string for one in node.expressions):
+            return range(0)
+        arguments = [editor.now.isoformat() if is_now(one) else one.name for one in node.expressions]
+        with closing(sqlite3.connect(":memory:")) as connection:
+            [(text,)] = connection.execute(f"SELECT strftime({', '.join('?' * len(arguments))})", arguments)
+    found = re.fullmatch("([0-9]{4})(?:-([0-9]{2}))?", text or "")
+    if found is None:
+        return range(0)
+    start = count_months(int(found[1]), int(found[2] or 1))
+    return range(start, start + (1 if found[2] else 12))
 
 
 def _is_period(node: exp.Expr, strftime: str) -> bool:
@@ -58,14 +99,16 @@ def _is_period(node: exp.Expr, strftime: str) -> bool:
     return _PERIODS[strftime].fullmatch(written) is not None
 
 
-def _compares_rightly(node: exp.Expr, period: exp.Expr, editor: Editor) -> bool:
-    """As texts, '2024' comes just before the first day of that year."""
-    side, comparison = find_user(node)
+def _compares_texts(node: exp.Expr, periods: list[exp.Expr], strftime: str, editor: Editor) -> bool:
+    """Whether the engine already compares the date and its periods as texts."""
+    is_sqlite = editor.dialect.name == "sqlite"
     content = editor.content(node)
-    if content.kind != "text date" or period.is_number or not isinstance(comparison, exp.Binary):
+    if not is_sqlite and content.kind != "text date":
         return False
-    stays_text = "-" in period.name or _TEXT_AFFINITY.search(content.declared) is not None
-    return stays_text and side is comparison.left and isinstance(comparison, exp.GTE | exp.LT)
+    if any(period.is_number for period in periods):
+        return False
+    has_affinity = is_sqlite and not isinstance(node, exp.Anonymous)
+    return not has_affinity or strftime != "%Y" or _TEXT_AFFINITY.search(content.declared) is not None
 
 
 def _is_date_call(node: exp.Expr) -> bool:

@@ -14,6 +14,7 @@ from rewards.sql.repair.translation.editor import Editor
 from rewards.sql.repair.translation.engines import Calendar
 from rewards.sql.repair.translation.trees import (
     ARITHMETIC,
+    find_user,
     is_calculated_with,
     is_calculation,
     list_compared,
@@ -25,6 +26,7 @@ MOST_MODIFIERS = 4
 _FORMAT = re.compile(r"""(?:%[YmdHMSjw]|[^%\\"{}])+""")
 _OF_DIGITS = re.compile(r"(?:%[YmdHMSjw]){1,3}")
 _STEP = re.compile(r"([+-]?[0-9]{1,7}) +(second|minute|hour|day|month|year)s?")
+_LONGER_PERIOD = re.compile(r"quarter|\bq[1-4]\b|half|semester|decade|centur", re.IGNORECASE)
 _START = re.compile("start of (day|month|year)")
 
 
@@ -130,9 +132,14 @@ def count_with_period(node: exp.Expr, editor: Editor) -> None:
 
 def divide_periods(node: exp.Expr, editor: Editor) -> None:
     """SQLite divides whole numbers without decimals, as (strftime('%m', d) + 2) / 3 needs for the quarter. Other
-    quotients keep their decimals, which a share or a mean is better off with.
+    quotients keep their decimals, which a share or a mean is better off with. So does a query that runs, unless the
+    question asks for such a period.
     """
     if not isinstance(node, exp.Div) or editor.engine.whole_division == "/":
+        return
+    _, user = find_user(node)
+    is_rounded = isinstance(user, exp.Ceil) or function_name(user) in ("ceil", "ceiling", "round")
+    if not editor.failed and (is_rounded or not _LONGER_PERIOD.search(editor.question)):
         return
     if _is_whole(node) and any(map(read_format, node.find_all(exp.Anonymous))):
         if span := editor.locate_operator(node):

@@ -1,6 +1,7 @@
 """The text of one query beside its syntax tree. Rules replace parts of the text, and the rest stays as written."""
 
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from functools import cached_property
 
 from sqlglot import exp
@@ -32,6 +33,8 @@ class Editor:
         self.dialect = catalog.dialect
         self.engine = ENGINES[catalog.dialect.name]
         self.execution = execution
+        self.question = probe.question
+        self.now = datetime.fromtimestamp(probe.query.budget.clock_ms / 1000, UTC)
         self.failed = execution.error_kind in FAULTS
         self._text = Text(sql=sql, dialect=catalog.dialect.name)
         self._catalog, self._probe = catalog, probe
@@ -63,14 +66,15 @@ class Editor:
         """A part without its edits."""
         return self._text.sql[slice(*span)]
 
-    def replace(self, span: Span, text: str, change: str) -> None:
-        """`change` tells the user what was done."""
+    def replace(self, span: Span, text: str, change: str = "") -> None:
+        """`change` tells the user what was done, unless an earlier edit has told it."""
         if len(text) > MAX_CHARS:  # a form that repeats its argument multiplies with each level of nesting
             raise SqlTooComplex(f"a translation of more than {MAX_CHARS} characters")
         self._edits[span] = text
-        self._changes.append(change)
+        if change:
+            self._changes.append(change)
 
-    def wrap(self, span: Span | None, form: str, change: str) -> None:
+    def wrap(self, span: Span | None, form: str, change: str = "") -> None:
         """Puts a part in the place of {} in `form`. A part whose place is not known stays as it is."""
         if span is not None:
             self.replace(span, form.replace("{}", self.read(span)), change)

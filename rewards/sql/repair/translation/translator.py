@@ -10,7 +10,7 @@ from rewards.sql.probe import Probe
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import Catalog
 from rewards.sql.repair.text import FAULTS, Draft
-from rewards.sql.repair.translation import amounts, comparisons, dates, strictness
+from rewards.sql.repair.translation import amounts, comparisons, dates, extremes, strictness
 from rewards.sql.repair.translation.editor import Editor
 from rewards.sql.repair.translation.engines import ENGINES
 
@@ -28,6 +28,7 @@ RULES: tuple[Callable[[exp.Expr, Editor], None], ...] = (
     strictness.round_exactly,
     strictness.spare_zero_divisor,
     strictness.rename_function,
+    extremes.show_stored_extremes,
 )
 """Each looks at one node of the tree, after all rules have seen the nodes within it."""
 

@@ -19,6 +19,7 @@ INSERT INTO sales VALUES ('2024-05-03', '2024-05-05', '$2,100.00', 0.1), ('2025-
 IN_YEAR = "sum(CASE WHEN strftime('%Y', sold) = '{}' THEN total END)"
 COUNT = "SELECT count(*) FROM sales WHERE"
 SHOWN = {
+    "SELECT max(price) FROM sales": ("highest price", "$2,100.00"),
     "SELECT sum(price) FROM sales": ("total price", "2,199.50"),
     "SELECT strftime('%Y', sold) FROM sales GROUP BY 1 ORDER BY 1": ("year", "2024"),
     "SELECT strftime('%Y-%m', shipped) FROM sales GROUP BY 1 ORDER BY 1": ("month", "2024-05"),

@@ -76,6 +76,28 @@ DATE_FORMS += [
         "substr(@, 1, 4) = '2025'",
     )
 ]
+COUNT = "SELECT count(*) FROM sale WHERE id < 11 AND "
+RIGHT_AS_TEXTS = {
+    ("in March 2025", "@ > '2025-03' AND @ < '2025-04'"): 2,
+    ("in 2024", "@ > '2024' AND @ < '2025'"): 3,
+    ("in 2023", "@ BETWEEN '2023' AND '2024'"): 1,
+    ("in 2023 and 2024 together", "@ > '2023' AND @ < '2025'"): 4,
+    ("in 2023 and 2024", "(@ BETWEEN '2023' AND '2024') AND NOT (@ BETWEEN '2024' AND '2025')"): 1,
+    ("in the first quarter of 2026", "@ BETWEEN '2026-01' AND '2026-04'"): 3,
+    ("since the start of 2025", "@ > '2025'"): 6,
+    ("after the beginning of 2025", "@ > '2025'"): 6,
+    ("after 2025 began", "@ > '2025'"): 6,
+    ("in or after 2025", "@ > '2025'"): 6,
+    ("after January 1, 2025", "@ > '2025'"): 6,
+    ("after 2024", "@ > '2025'"): 6,
+    ("before 2025", "@ <= '2025'"): 4,
+    ("vor 2025", "@ <= '2025'"): 4,
+    ("ahead of 2025", "@ <= '2025'"): 4,
+    ("from 2023 up to but not including 2025", "@ BETWEEN '2023' AND '2025'"): 4,
+    ("between 2024-01-01 and 2025-01-01", "@ BETWEEN '2024' AND '2025'"): 3,
+    ("this year", "@ > strftime('%Y', 'now')"): 4,
+    ("", "@ > '2024'"): 9,
+}
 
 
 @pytest.fixture(scope="module")
@@ -90,9 +112,9 @@ def mend(request, tmp_path_factory, pool):
     script = SHOP.replace('"', "`") if engine == "mysql" else SHOP
     database = write_database(tmp_path_factory.mktemp(engine), engine, script)
 
-    def repair(sql, **limits):
+    def repair(sql, question="", **limits):
         budget = BudgetConfig(clock=NOW, **limits)
-        return repair_query(Query(database=database, sql=sql, budget=budget, dialect=engine), pool)
+        return repair_query(Query(database=database, sql=sql, budget=budget, dialect=engine), pool, question=question)
 
     repair.engine = engine
     return repair
@@ -109,8 +131,8 @@ def plain(rows):
     return [tuple(map(read, row)) for row in rows]
 
 
-def run(mend, sql):
-    repaired = mend(sql)
+def run(mend, sql, question=""):
+    repaired = mend(sql, question)
     assert (repaired.execution.error, repaired.is_guess) == (None, False), repaired.sql
     return plain(repaired.execution.rows)
 
@@ -130,28 +152,55 @@ def test_date_functions_give_what_sqlite_gives(mend, column):
 
 
 @pytest.mark.parametrize("column", ["sold", "stamp", "noted"])
-def test_a_year_or_a_month_beside_a_date_is_the_whole_period(mend, column):
+def test_the_question_says_whether_a_bound_is_the_start_or_the_end_of_its_period(mend, column):
     counts = {
-        "@ > '2024'": 6,
-        "@ > 2024": 6,
-        "'2024' < @": 6,
-        "@ >= '2024'": 9,
-        "@ <= '2024'": 4,
-        "@ < '2024'": 1,
-        "@ = '2024'": 3,
-        "@ > '2024' AND @ < '2025'": 3,
-        "@ > '2024' AND @ < '2026'": 2,
-        "@ BETWEEN '2024' AND '2025'": 5,
-        "@ IN ('2023', '2025')": 3,
-        "@ > '2024-05'": 7,
-        "date(@) > '2024'": 6,
-        "@ = strftime('%Y', 'now', '-1 year')": 2,
-        "strftime('%Y', @) = 2024": 3,
-        "strftime('%Y', @) = strftime('%Y', 'now') - 1": 2,
+        ("after 2024", "@ > '2024'"): 6,
+        ("after the year 2024", "@ > 2024"): 6,
+        ("later than 2024", "'2024' < @"): 6,
+        ("after 2024", "date(@) > '2024'"): 6,
+        ("since 2025", "@ > '2024'"): 6,
+        ("after May 2024", "@ > '2024-05'"): 7,
+        ("after 2024 and before 2026", "@ > '2024' AND @ < '2026'"): 2,
+        ("up to 2024", "@ <= '2024'"): 4,
+        ("in or before 2024", "@ <= '2024'"): 4,
+        ("between 2024 and 2025", "@ BETWEEN '2024' AND '2025'"): 5,
+        ("in 2024-2025", "@ BETWEEN '2024' AND '2025'"): 5,
+        ("in Q1 2026", "@ BETWEEN '2026-01' AND '2026-03'"): 3,
+        ("from February to March 2026", "@ BETWEEN '2026-02' AND '2026-03'"): 3,
+        ("this year", "@ > strftime('%Y', 'now', '-1 year')"): 4,
+        ("and after 2024?\nin 2024", "@ > '2024'"): 6,
+        ("", "@ >= '2024'"): 9,
+        ("", "@ < '2024'"): 1,
+        ("in 2024", "@ = '2024'"): 3,
+        ("in 2023 or 2025", "@ IN ('2023', '2025')"): 3,
+        ("last year", "@ = strftime('%Y', 'now', '-1 year')"): 2,
+        ("in 2024", "strftime('%Y', @) = 2024"): 3,
+        ("last year", "strftime('%Y', @) = strftime('%Y', 'now') - 1"): 2,
+        **RIGHT_AS_TEXTS,
     }
-    query = "SELECT count(*) FROM sale WHERE id < 11 AND "
-    assert {test: run(mend, query + test.replace("@", column))[0][0] for test in counts} == counts
-    assert f"compared the year of {column}, and not its day, with a year" in mend(f"{query}{column} > '2024'").changes
+    found = {(asked, test): run(mend, COUNT + test.replace("@", column), asked)[0][0] for asked, test in counts}
+    assert found == counts
+    changes = mend(f"{COUNT}{column} > '2024'", "after 2024").changes
+    assert changes == (f"compared the year of {column}, and not its day, with a year",)
+
+
+def test_a_right_comparison_of_texts_stays_as_it_is_written(mend):
+    sqls = [(COUNT + test.replace("@", "noted"), asked) for asked, test in RIGHT_AS_TEXTS if "now" not in test]
+    assert [sql for sql, asked in sqls if mend(sql, asked).changes] == []
+
+
+@pytest.mark.parametrize(
+    ("question", "sql"),
+    [
+        ("List the prices in alphabetical order.", "SELECT price FROM fee ORDER BY price"),
+        ("Is a bike stored as racer, in lower case?", "SELECT bike FROM fee WHERE bike = 'racer'"),
+        ("In which quarters?", "SELECT ceil(CAST(strftime('%m', sold) AS INTEGER) / 3) FROM sale"),
+        ("What part of the year had passed?", "SELECT CAST(strftime('%j', sold) AS INTEGER) / 365 FROM sale"),
+    ],
+)
+def test_a_query_that_runs_and_does_what_was_asked_stays(mend, question, sql):
+    repaired = mend(sql, question)
+    assert bool(repaired.changes) == (repaired.before.status != "ok")
 
 
 def test_truth_values_rounding_and_shares_are_those_of_sqlite(mend):
@@ -167,8 +216,12 @@ def test_truth_values_rounding_and_shares_are_those_of_sqlite(mend):
 @pytest.mark.parametrize(
     ("sql", "rows"),
     [
-        ("SELECT sum(price), avg(price), min(price), max(price) FROM fee", [(3925, 981.25, 95, 2100)]),
-        ("SELECT sum(euros), max(euros), round(avg(discount), 1) FROM fee", [(-464.5, 1250, 12.6)]),
+        ("SELECT sum(price), avg(price), min(price), max(price) FROM fee", [(3925, 981.25, "$95.00", "$2,100.00")]),
+        ("SELECT sum(euros), max(euros), round(avg(discount), 1) FROM fee", [(-464.5, "1.250,00 €", 12.6)]),
+        ("SELECT min(euros), max(euros) FROM fee WHERE euros < 0", [("-2.100,00 €", "(95,00 €)")]),
+        ("SELECT max(price), max(price) - min(price) FROM fee WHERE bike = 'Loan'", [(None, None)]),
+        ("SELECT max(price) AS p FROM fee WHERE price > 0 GROUP BY bike ORDER BY p DESC LIMIT 1", [("$2,100.00",)]),
+        ("SELECT min(price) FROM fee WHERE price > 0 GROUP BY bike ORDER BY 1 LIMIT 1", [("$95.00",)]),
         ("SELECT bike, price FROM fee WHERE price > 0 ORDER BY price DESC LIMIT 1", [("Cargo", "$2,100.00")]),
         ("SELECT bike, discount FROM fee WHERE bike != 'Loan' ORDER BY 2 DESC LIMIT 1", [("Racer", "25%")]),
         ("SELECT euros AS e FROM fee AS f WHERE f.euros < 0 ORDER BY e LIMIT 1", [("-2.100,00 €",)]),
@@ -181,7 +234,7 @@ def test_truth_values_rounding_and_shares_are_those_of_sqlite(mend):
             "SELECT sum(price) AS price FROM fee GROUP BY bike HAVING sum(price) > 999 ORDER BY price",
             [(1250,), (2100,)],
         ),
-        ("WITH dear AS (SELECT price AS p FROM fee) SELECT max(p) FROM (SELECT * FROM dear) AS t", [(2100,)]),
+        ("WITH dear AS (SELECT price AS p FROM fee) SELECT max(p) FROM (SELECT * FROM dear) AS t", [("$2,100.00",)]),
         ("SELECT sum(zip) FROM fee WHERE zip * 2 > 10", [(120,)]),
     ],
 )
@@ -226,7 +279,7 @@ def test_names_get_the_quotes_of_the_engine(mend):
 
 def test_a_guess_is_translated_too_and_stays_a_guess(mend):
     repaired = mend("SELECT max(prices) FROM fees WHERE bike != 'Cargo'")
-    assert (plain(repaired.execution.rows), repaired.is_guess) == ([(1250,)], True)
+    assert (plain(repaired.execution.rows), repaired.is_guess) == ([("$1,250.00",)], True)
     repaired = mend("SELECT Units FROM Order Lines WHERE date(Order Date) < date('now') AND Group = ' B'")
     assert (plain(repaired.execution.rows), repaired.is_guess) == ([(3,)], True)
 
@@ -245,7 +298,7 @@ def test_nested_steps_of_months_do_not_grow_without_end(mend):
 def test_a_table_in_a_file_keeps_its_types_and_follows_its_decimal_setting(tmp_path, pool):
     file = tmp_path / "fuel.csv"
     file.write_text("station,price\nA,1.750 €\nB,1.625 €\n", encoding="utf-8")
-    query = Query(database=str(file), sql="SELECT max(price) FROM fuel", budget=BudgetConfig(), dialect="duckdb")
+    query = Query(database=str(file), sql="SELECT max(price) * 1 FROM fuel", budget=BudgetConfig(), dialect="duckdb")
     assert repair_query(query, pool).execution.rows == ((1750,),)
     (tmp_path / "fuel.csv.yaml").write_text("decimal: point")
     assert repair_query(query, pool).execution.rows == ((1.75,),)

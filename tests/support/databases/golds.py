@@ -1,0 +1,88 @@
+"""The gold queries of the public data sets with their questions, and what repair does to them."""
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from conf.schema.reward import OFFICIAL_BUDGET
+from rewards.carriers import Execution, SqlTask
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.query import Query
+from rewards.sql.repair import Repaired, repair_query, write_request
+from tests.support.paths import ROOT
+
+DATA = ROOT.parent / "shared" / "data"
+_SPIDER = "spider_full/database"
+SETS = {
+    "spider_dev": ("spider_full/dev.json", _SPIDER),
+    "spider_train": ("spider_full/train_spider.json", _SPIDER),
+    "spider_syn": ("spider_syn/train.jsonl", _SPIDER),
+    "sparc": ("sparc/dev.json", _SPIDER),
+    "cosql": ("cosql*/*.json", _SPIDER),
+    "bird_dev_part": ("bird_dev_part/dev.json", "bird_dev_part/dev_databases"),
+    "bird_dev": ("bird/dev.json", "bird/dev_databases"),
+    "bird_train": ("bird_train/*.jsonl", "bird_train/databases"),
+    "geoquery": ("geoquery/*.json", "geoquery/database"),
+    "ehrsql": ("ehrsql/t*.jsonl", ""),
+    "movie_3": ("movie_3/*.jsonl", ""),
+    "works_cycles": ("works_cycles/*.jsonl", ""),
+    "mondial_geo": ("real/mondial_geo/*.jsonl", ""),
+    "hockey": ("real/hockey/*.jsonl", ""),
+    "chinook": ("real/chinook/*.jsonl", ""),
+    "defog": ("real/defog/questions*.jsonl", ""),
+}
+"""(files of questions, folder of databases). Without a folder, each question names its file."""
+HELD_OUT = "superhero"
+"""No rule is tuned on this database of BIRD."""
+_NO_ROWS = Execution(status="ok")
+
+
+def read_golds(name: str) -> Iterator[SqlTask]:
+    """Yields one task for each gold query whose database exists."""
+    pattern, folder = SETS[name]
+    for file in sorted(DATA.glob(pattern)):
+        for number, record in enumerate(_read_questions(file)):
+            db_id = record.get("db_id", name)
+            database = DATA / folder / db_id / f"{db_id}.sqlite" if folder else file.parent / record["database"]
+            if db_id == HELD_OUT or not database.is_file():
+                continue
+            written = record.get("query") or record.get("SQL") or record["sql"]
+            for sql in [written] if isinstance(written, str) else written:
+                yield SqlTask(
+                    id=f"{file.stem}-{number}",
+                    db_id=db_id,
+                    question=record["question"],
+                    evidence=record.get("evidence") or "",
+                    earlier=record.get("earlier", ()),
+                    gold_sqls=(sql,),
+                    databases=(str(database),),
+                    dialect="postgres" if database.suffix == ".pgsql" else "sqlite",
+                )
+
+
+def _read_questions(file: Path) -> Iterator[dict[str, Any]]:
+    with file.open(encoding="utf-8") as stream:
+        records = list(map(json.loads, stream)) if file.suffix == ".jsonl" else json.load(stream)
+    for record in records:
+        if "interaction" not in record:
+            yield record
+            continue
+        turns = tuple((turn["utterance"], turn["query"]) for turn in record["interaction"])
+        for place, (question, sql) in enumerate(turns):
+            yield {"db_id": record["database_id"], "question": question, "sql": sql, "earlier": turns[:place]}
+
+
+def find_changed_result(task: SqlTask, pool: ExecutorPool) -> Repaired | None:
+    """Returns the repair of a gold query that runs, if it has another result.
+
+    A query without rows gets every repair that a running one can get. So a gold is only executed if its text would
+    change then.
+    """
+    query = Query(database=task.databases[0], sql=task.gold_sqls[0], budget=OFFICIAL_BUDGET, dialect=task.dialect)
+    question = write_request(task)
+    if not repair_query(query, pool, execution=_NO_ROWS, question=question).changes:
+        return None
+    repaired = repair_query(query, pool, question=question)
+    is_changed = repaired.before.status == "ok" and repaired.execution.rows != repaired.before.rows
+    return repaired if is_changed else None

@@ -1,0 +1,51 @@
+"""With its question, repair changes the result of no gold query of the public data sets, unless that gold is wrong."""
+
+import pytest
+
+from rewards.sql.executor import ExecutorPool
+from tests.support.databases.golds import DATA, SETS, find_changed_result, read_golds
+from tests.support.databases.postgres import server_or_skip
+
+OTHER_CASE = "as the database does"
+"""The gold finds no row, because it looks for a text in a letter case that is not stored."""
+DATE_AND_NUMBER = "compared the year of"
+"""The gold compares a date with a number. For SQLite every text is greater than every number, so all rows pass."""
+YEAR_AND_NUMBER = "read the text of strftime() as a number"
+"""The gold compares the text of a year with a number, so no row passes. BIRD's own review has rejected these."""
+WRONG_GOLDS = {
+    "spider_dev": {f"dev-{number}": OTHER_CASE for number in (554, 754, 786)},
+    "cosql": {
+        "cosql_train-4297": OTHER_CASE,
+        **{f"cosql_train-{number}": DATE_AND_NUMBER for number in (3124, 4835, 4836)},
+    },
+    "bird_train": {f"train_rejected-{number}": YEAR_AND_NUMBER for number in (360, 866, 878, 1390)},
+}
+
+
+def read_or_skip(name):
+    if not any(DATA.glob(SETS[name][0])):
+        pytest.skip(f"needs {SETS[name][0]} of the public data")
+    if name == "defog":
+        server_or_skip()
+    return list(read_golds(name))
+
+
+def check_golds(tasks, wrong):
+    assert tasks
+    with ExecutorPool(1) as pool:
+        changed = {task.id: found.changes for task in tasks if (found := find_changed_result(task, pool))}
+    assert changed.keys() == wrong.keys(), changed
+    assert all(wrong[gold] in changes[0] for gold, changes in changed.items())
+
+
+@pytest.mark.parametrize("name", ["spider_dev", "cosql", "bird_train", "ehrsql"])
+def test_a_sample_of_the_gold_queries_keeps_its_results(name):
+    tasks, wrong = read_or_skip(name), WRONG_GOLDS.get(name, {})
+    with_percentages = [task for task in tasks if task.db_id == "orchestra"]
+    check_golds([*tasks[:: len(tasks) // 20], *with_percentages, *(task for task in tasks if task.id in wrong)], wrong)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", SETS)
+def test_all_gold_queries_keep_their_results(name):
+    check_golds(read_or_skip(name), WRONG_GOLDS.get(name, {}))
