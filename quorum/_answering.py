@@ -92,6 +92,7 @@ def _answer(voted: "VotedAnswer") -> Answer:
         sql=voted.sql,
         columns=voted.execution.columns,
         rows=voted.execution.rows,
+        truncated=voted.truncated,
         agreeing=voted.agreeing,
         ran=voted.ran,
         candidates=voted.candidates,

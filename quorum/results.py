@@ -104,6 +104,8 @@ class Answer:
     """Why the query is a guess that a person should not be shown. `rows` has the result of that guess."""
     accepted: dict[str, Any] | None = None
     """The "answer" that you have given for this question, and its "date". Unless `declined`, the query gives it."""
+    truncated: bool = False
+    """The result is too large, and `rows` has only its first rows."""
 
 
 class NoAnswer(QuorumError):

@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 
 from conf.errors import QuorumError
 from rewards.carriers import Execution
+from rewards.sql.query import Query
 from selection.confidence.chance import Signs
 from selection.confidence.doubts import Doubts
 from selection.confidence.trust import Trust
@@ -63,6 +64,12 @@ class VotedAnswer:
     """What the choice among the candidates shows of its chance to be right; empty after a vote."""
     doubts: Doubts = field(default_factory=Doubts)
     """What the checks have found against the query; nothing for a verified one."""
+    whole_query: Query | None = None
+    """If `sql` and `execution` are cut to the first rows: the query of all rows."""
+
+    @property
+    def truncated(self) -> bool:
+        return self.whole_query is not None
 
     @property
     def repaired(self) -> bool:

@@ -17,6 +17,8 @@ from selection.confidence.trust import Author, Trust
 from selection.lookup.literals import bare
 
 FIRST_ROWS = 1_000
+_TOO_LARGE = "the whole result is too large"
+_FOR_THE_REST = "for the rest, ask for less, or write all rows to a file with `quorum ask --output FILE.csv`"
 
 
 def find_oversized(ballots: Sequence[Ballot], probe: Probe) -> Ballot | None:
@@ -36,7 +38,16 @@ def choose_first_rows(choice: Choice, probe: Probe) -> VotedAnswer | None:
         ballot = next(iter(_list_oversized(choice.ballots)), None)
     if ballot is None:
         return None
-    return run_first_rows(ballot.candidate.sql, "model" if ballot.entry.known is None else "lookup", probe)
+    answer = run_first_rows(ballot.candidate.sql, "model" if ballot.entry.known is None else "lookup", probe)
+    if answer is None or not ballot.changes:
+        return answer
+    return replace(
+        answer,
+        changes=ballot.changes,
+        written_sql=ballot.entry.sql,
+        is_guess=ballot.is_guess,
+        untranslated=ballot.untranslated,
+    )
 
 
 def run_first_rows(sql: str, author: Author, probe: Probe) -> VotedAnswer | None:
@@ -47,12 +58,31 @@ def run_first_rows(sql: str, author: Author, probe: Probe) -> VotedAnswer | None
     if execution.status != "ok":
         return None
     trust = Trust(
-        basis=f"the whole result is too large, so these are only its first {count} rows",
-        reasons=("for the rest, ask for less, or run the query without its LIMIT in the database's own client",),
+        basis=f"{_TOO_LARGE}, so these are only its first {count} rows",
+        reasons=(_FOR_THE_REST,),
         author=author,
     )
-    dialect = probe.query.dialect
-    return VotedAnswer(sql=limited, execution=execution, agreeing=0, ran=0, candidates=0, dialect=dialect, trust=trust)
+    return VotedAnswer(
+        sql=limited,
+        execution=execution,
+        agreeing=0,
+        ran=0,
+        candidates=0,
+        dialect=probe.query.dialect,
+        trust=trust,
+        whole_query=replace(probe.query, sql=sql),
+    )
+
+
+def remove_limit(answer: VotedAnswer) -> VotedAnswer:
+    """Returns the answer that describes all rows of a cut one. The caller has fetched them: its execution has none."""
+    assert answer.whole_query is not None
+    reasons = tuple(reason for reason in answer.trust.reasons if reason != _FOR_THE_REST)
+    trust = replace(answer.trust, reasons=reasons)
+    if trust.basis.startswith(_TOO_LARGE):
+        trust = replace(trust, basis="these are all rows, but no confidence is measured for so large a result")
+    execution = replace(answer.execution, rows=())
+    return replace(answer, sql=answer.whole_query.sql, execution=execution, trust=trust, whole_query=None)
 
 
 def keep_warning(rated: VotedAnswer, first_rows: VotedAnswer) -> VotedAnswer:

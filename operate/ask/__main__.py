@@ -24,7 +24,6 @@ import sys
 from collections import Counter
 from contextlib import closing, nullcontext
 from functools import partial
-from pathlib import Path
 
 from rich.console import Console
 from rich.segment import Segment, Segments
@@ -39,11 +38,12 @@ from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.databases import as_df, check_database
 from operate.ask.formatting import format_query, format_result, tell_meaning
 from operate.ask.log import check_log, offer, open_log
-from operate.ask.many import FORMATS, answer_json, format_lines, format_table, read_question_file
+from operate.ask.many import read_question_file
 from operate.ask.model import AskedModel, choose_source, open_named
+from operate.ask.output import FORMATS, AnswerOutput, ResultIncomplete, format_lines, format_rows
 from operate.ask.project import find_database
 from operate.ask.trial import Trial, list_offer
-from records.files import Json, write_atomically
+from records.files import Json
 from selection.answer import AMENDED, FROM_LOOKUP, NoAnswer, VotedAnswer
 from selection.confidence.trust import Trust
 
@@ -119,15 +119,10 @@ def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
         return 0
     for note in answer.notes:
         say(note)
-    found = answer_json(_question(arguments), answer)
     if arguments.format is None:
         show(answer, Console())
-    elif arguments.format == "csv":
-        _write(format_table([found["columns"], *found["rows"]]), arguments.output)
     else:
-        _write(format_lines([found]), arguments.output)
-    if arguments.format == "csv":  # rows alone would look sure
-        say(visible("; ".join((answer.trust.headline, *answer.trust.reasons))))
+        _write_one(answer, arguments)
     if arguments.format is not None and answer.repaired:
         say(_repair_note(answer))
     if arguments.log:
@@ -135,27 +130,51 @@ def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
     return 0
 
 
+def _open_output(arguments: argparse.Namespace) -> AnswerOutput:
+    # CSV has no field that could mark a result as cut.
+    is_whole = arguments.output is not None or arguments.format == "csv"
+    return AnswerOutput(arguments.output, is_whole=is_whole, timeout=arguments.timeout)
+
+
+def _write_one(answer: VotedAnswer, arguments: argparse.Namespace) -> None:
+    with closing(_open_output(arguments)) as output:
+        trust = output.add(_question(arguments), answer).trust
+        output.write(format_rows if arguments.format == "csv" else format_lines)
+    if arguments.format == "csv":  # rows alone would look sure
+        say(visible("; ".join((trust.headline, *trust.reasons))))
+
+
 def _answer_many(model: AskedModel, questions: list[Question], arguments: argparse.Namespace) -> int:
     """What was answered is written even if the model fails or the user interrupts."""
-    found: list[Json] = []
-    notes: dict[str, None] = {}
-    try:
-        with closing(_open_asker(model, arguments)) as asker:
-            answers = asker.ask_each(questions, n=arguments.n, repair=arguments.repair)
-            for question, answer in zip(questions, answers, strict=True):
-                found.append(answer_json(question, answer))
-                notes |= dict.fromkeys(() if isinstance(answer, NoAnswer) else answer.notes)
-    finally:
-        if found:
-            _write(FORMATS[arguments.format or "json"](found), arguments.output)
-            answered, repaired = sum("sql" in one for one in found), sum(one.get("repaired", 0) for one in found)
-            looked_up = sum(note.startswith(FROM_LOOKUP) for one in found for note in one.get("notes", ()))
-            total = f"{answered} of {len(questions)} questions answered, {repaired} by a repaired query"
-            for note in notes:
-                if not note.startswith((FROM_LOOKUP, AMENDED)):  # each answer has its own
-                    say(note)
-            say(total + f", {looked_up} by retrieval" * bool(looked_up) + _count_outcomes(found))
-    return 0
+    exit_code = 0
+    with closing(_open_output(arguments)) as output:
+        try:
+            with closing(_open_asker(model, arguments)) as asker:
+                answers = asker.ask_each(questions, n=arguments.n, repair=arguments.repair)
+                for question, answer in zip(questions, answers, strict=True):
+                    try:
+                        output.add(question, answer)
+                    except ResultIncomplete as error:
+                        say(visible(f"error: {question.text!r}: {error}"))
+                        output.add(question, NoAnswer(str(error)))
+                        exit_code = 1
+        finally:
+            if output.answers:
+                output.write(FORMATS[arguments.format or "json"])
+                _summarise_answers(output.answers, len(questions))
+    return exit_code
+
+
+def _summarise_answers(found: list[Json], asked: int) -> None:
+    notes = [note for one in found for note in one.get("notes", ())]
+    for note in dict.fromkeys(notes):
+        if not note.startswith((FROM_LOOKUP, AMENDED)):  # each answer has its own
+            say(note)
+    answered, repaired = sum("sql" in one for one in found), sum(one.get("repaired", 0) for one in found)
+    total = f"{answered} of {asked} questions answered, {repaired} by a repaired query"
+    if looked_up := sum(note.startswith(FROM_LOOKUP) for note in notes):
+        total += f", {looked_up} by retrieval"
+    say(total + _count_outcomes(found))
 
 
 def _count_outcomes(found: list[Json]) -> str:
@@ -170,19 +189,6 @@ def _count_outcomes(found: list[Json]) -> str:
         f"{counts[name]} {name}" for name in ("verified", "sure", "unsure", "by the fallback") if counts[name]
     )
     return f"; {told}" * bool(told) + f"; the fallback cost ${cost:.4f}" * bool(cost)
-
-
-def _write(text: str, file: Path | None) -> None:
-    """Raises QuorumError."""
-    if file is None:
-        shown = visible(text.replace("\r\n", "\n"), lines=True) if sys.stdout.isatty() else text
-        sys.stdout.buffer.write(shown.encode())  # JSON and CSV are UTF-8 in any locale
-        sys.stdout.buffer.flush()
-        return
-    try:
-        write_atomically(file, text)
-    except OSError as error:
-        raise QuorumError(f"--output {file} cannot be written: {error.strerror}") from error
 
 
 def _tell_model_from_question(arguments: argparse.Namespace) -> None:

@@ -118,6 +118,8 @@ class AskReply(Rating):
     columns: list[str]
     rows: list[list[Any]]
     """Decimals, dates and times are texts, and blobs are hexadecimal texts."""
+    truncated: bool = False
+    """The result is too large, and `rows` has only its first rows."""
     agreement: Agreement
     repaired: bool
     """The model's own query failed or found nothing, and `sql` is its repair."""

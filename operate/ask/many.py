@@ -1,11 +1,11 @@
-"""Reads a file of questions, and writes answers as JSON or CSV. No cell of a CSV file is a spreadsheet's formula."""
+"""Reads a file of questions, and gives answers their JSON and CSV forms. No CSV cell is a spreadsheet's formula."""
 
 import csv
 import io
 import json
 import math
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, replace
 from datetime import date, time, timedelta
 from decimal import Decimal
@@ -24,10 +24,6 @@ from rollout.tasks.jsonl import FIELDS
 from selection.answer import NoAnswer, VotedAnswer
 from selection.confidence.trust import Trust
 
-COLUMNS = (
-    *("question", "answer", "sql", "repaired", "written_sql", "agreeing", "ran", "candidates", "error"),
-    *("certainty", "confidence", "reasons", "author", "cost_usd", "declined"),
-)
 _FORMULA = re.compile(r"""(^|[;\t\r\n])(?=[\s"]{0,64}[=+\-@＝＋－＠]|[\s"]{65})""")
 """Where a formula could begin. A spreadsheet that expects another separator also begins cells inside ours."""
 
@@ -84,6 +80,7 @@ def answer_json(question: Question, answer: VotedAnswer | NoAnswer) -> Json:
         "sql": answer.sql,
         "columns": json_value(answer.execution.columns),
         "rows": json_value(answer.execution.rows),
+        "truncated": answer.truncated,
         "agreement": {"agreeing": answer.agreeing, "ran": answer.ran, "candidates": answer.candidates},
         "repaired": answer.repaired,
         "written_sql": answer.written_sql or answer.sql,
@@ -110,21 +107,6 @@ def trust_json(trust: Trust) -> Json:
     }
 
 
-def format_json(answers: Sequence[Json]) -> str:
-    """A list with one answer on each line."""
-    return "[\n" + ",\n".join(json.dumps(answer, ensure_ascii=False) for answer in answers) + "\n]\n"
-
-
-def format_lines(answers: Sequence[Json]) -> str:
-    return "".join(json.dumps(answer, ensure_ascii=False) + "\n" for answer in answers)
-
-
-def format_csv(answers: Sequence[Json]) -> str:
-    """One line for each question. `answer` is the value of a result of one cell, and otherwise its rows as JSON."""
-    lines = [answer | answer.get("agreement", {}) | {"answer": _result(answer.get("rows"))} for answer in answers]
-    return format_table([COLUMNS, *([line.get(name) for name in COLUMNS] for line in lines)])
-
-
 def format_table(rows: Iterable[Sequence[object]]) -> str:
     r"""Rows of JSON values as CSV. A text gets an apostrophe where a spreadsheet would see a formula.
 
@@ -132,21 +114,14 @@ def format_table(rows: Iterable[Sequence[object]]) -> str:
     "'=1+1,-3,-3.50,\r\n"
     """
     text = io.StringIO()
-    csv.writer(text).writerows([_cell(value) for value in row] for row in rows)
+    csv.writer(text).writerows([write_cell(value) for value in row] for row in rows)
     return text.getvalue()
 
 
-def _result(rows: list[list[object]] | None) -> object:
-    return rows[0][0] if rows and len(rows) == len(rows[0]) == 1 else rows
-
-
-def _cell(value: object) -> object:
+def write_cell(value: object) -> object:
+    """Returns a JSON value as a CSV cell holds it, before any quotes."""
     if isinstance(value, list | bool):
         value = json.dumps(value, ensure_ascii=False)
     if not isinstance(value, str) or re.fullmatch(r"-[0-9]+(\.[0-9]+)?", value):
         return value
     return _FORMULA.sub(r"\1'", value)
-
-
-FORMATS: dict[str, Callable[[Sequence[Json]], str]] = {"json": format_json, "jsonl": format_lines, "csv": format_csv}
-"""How many answers are written, by --format."""

@@ -32,6 +32,8 @@ class Result(ShownQuery):
     count: int
     """Number of all rows."""
     dialect: str = "sqlite"
+    truncated: bool = False
+    """The result was too large, so `sql` has got a LIMIT, and `count` is that limit."""
 
     @classmethod
     def of(cls, sql: str, execution: Execution, dialect: str = "sqlite") -> "Result":
@@ -61,6 +63,8 @@ class Result(ShownQuery):
 
     def describe_size(self, shown: int = KEPT_ROWS) -> str:
         shown = min(shown, len(self.rows))
+        if self.truncated:
+            return f"the first {shown} of more than {self.count:,} rows"
         if self.count > shown:
             return f"the first {shown} of {self.count:,} rows"
         return {0: "no rows", 1: "1 row"}.get(self.count, f"{self.count} rows")

@@ -118,6 +118,7 @@ def _result_json(result: Result) -> Json:
     found = {"sql": result.sql, "columns": json_value(result.columns), "rows": json_value(result.rows)}
     charts = ["\n".join(chart_lines(chart, CHART_WIDTH)) for chart in choose_bars(result)]
     found |= {"formatted_sql": result.formatted_sql, "meaning": result.meaning}
+    found["truncated"] = result.truncated or result.count > len(result.rows)
     return found | {"row_count": result.count} | ({"charts": charts} if charts else {})
 
 

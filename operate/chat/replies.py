@@ -83,7 +83,7 @@ class Replier:
         remembered = self.remember(task_of(self.model, question), answer.sql, answer.execution)
         return Reply(
             outcome="sql",
-            result=Result.of(answer.sql, answer.execution, answer.dialect),
+            result=replace(Result.of(answer.sql, answer.execution, answer.dialect), truncated=answer.truncated),
             trust=answer.trust,
             agreement=(answer.agreeing, answer.ran, answer.candidates),
             written_sql=answer.written_sql,

@@ -21,6 +21,8 @@ OTHER_LEAST_S = 3.0
 """For engines that need time to plan, and may be behind a network."""
 MOST_S = 600.0
 """The longest limit that a size gives."""
+STREAM_FACTOR = 60
+"""Sending all rows may take so many times the limit of a question. That still ends a join without a condition."""
 UNCOUNTED = 2**62
 _LIMITS = {
     "VM step": "sqlite.vm_steps",
@@ -108,6 +110,13 @@ def answering_budget(trained: BudgetConfig, database: str, dialect: str, timeout
         "postgres": trained.postgres.model_copy(update={"cost": UNCOUNTED}),
     }
     return TimeLimit(**dict(trained) | own)
+
+
+def widen_for_stream(budget: BudgetConfig, timeout: float | None) -> BudgetConfig:
+    """Returns a question's budget for streaming its whole result. A `timeout` that the user gave holds as it is."""
+    seconds = timeout or STREAM_FACTOR * budget.cpu_s
+    own = {"trained": None, "bytes": UNCOUNTED, "cpu_s": seconds, "wall_s": budget.wall_s + 10 * seconds}
+    return TimeLimit(**dict(budget) | own)
 
 
 def measure_mib(database: str) -> float:

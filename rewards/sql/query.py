@@ -5,6 +5,8 @@ from typing import Literal, NamedTuple
 
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import Execution
+from rewards.sql.processes.child import STREAMED
+from rewards.sql.results import SpooledRows
 
 
 class ParseFailure(Exception):
@@ -48,6 +50,13 @@ class Query:
     reverse_unordered: bool = False
     """Read rows in the reverse direction where no ORDER BY sorts them, if the engine can. This shows results that
     depend on the scan order."""
+    spool: SpooledRows | None = None
+    """Gets the rows in place of the execution, however many there are. They are whole only if its status is ok."""
+
+    @property
+    def max_rows(self) -> int:
+        """The limit of rows in a request to an executor process."""
+        return self.budget.rows if self.spool is None else STREAMED
 
     def refusal(self) -> Execution | None:
         """The execution of a query that is refused without an executor; None when it can run."""

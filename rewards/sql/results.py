@@ -4,11 +4,12 @@
 arrives and keeps none.
 """
 
+import os
 import pickle
 import sys
 import tempfile
 from collections import OrderedDict
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import IO, Generic, TypeVar
 
 from rewards.carriers import Execution, Value
@@ -59,6 +60,30 @@ class BoundedCache(Generic[Key, Item]):
 def rows_bytes(rows: Sequence[tuple[Value, ...]]) -> int:
     """Memory of a result's rows and cells, as if they shared nothing. A gold without rows also has a small weight."""
     return 200 + sum(sys.getsizeof(row) + sum(map(sys.getsizeof, row)) for row in rows)
+
+
+class SpooledRows:
+    """The rows of one result in a temporary file, which several results may fill one after the other. Its methods raise
+    OSError.
+    """
+
+    def __init__(self, file: IO[bytes]) -> None:
+        self._file = file
+        self._start = self._end = file.seek(0, os.SEEK_END)
+
+    def append(self, chunk: Sequence[tuple[Value, ...]]) -> None:
+        self._file.seek(self._end)
+        pickle.dump(chunk, self._file, protocol=pickle.HIGHEST_PROTOCOL)
+        self._end = self._file.tell()
+
+    def clear(self) -> None:
+        self._file.truncate(self._start)
+        self._end = self._start
+
+    def read_chunks(self) -> Iterator[Sequence[tuple[Value, ...]]]:
+        self._file.seek(self._start)
+        while self._file.tell() < self._end:
+            yield pickle.load(self._file)
 
 
 class Results(Generic[Key]):

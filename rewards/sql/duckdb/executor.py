@@ -55,7 +55,7 @@ class DuckdbEngine:
             timed = draws = True
         clock_ms = limits.clock_ms if timed else None
         cpu_s = cpu_budgets * limits.cpu_s
-        return file, query.sql, limits.rows, limits.bytes, cpu_s, clock_ms, draws, limits.keeps_months
+        return file, query.sql, query.max_rows, limits.bytes, cpu_s, clock_ms, draws, limits.keeps_months
 
 
 def duckdb_executor(size: int) -> ProcessExecutor:

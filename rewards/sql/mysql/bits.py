@@ -5,13 +5,14 @@ digits, depending on its plan, and describes both in the same way. So `1` may be
 the column's width. Where both do, the server is asked for the numbers.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 import pymysql
 from pymysql.constants import FIELD_TYPE
 
 from rewards.sql.mysql.connections import fetch
+from rewards.sql.processes.child import TooLarge
 
 Rows = tuple[tuple[Any, ...], ...]
 
@@ -23,6 +24,25 @@ def keep_bits_as_sent(connection: pymysql.Connection) -> None:
 
 def read_bits(rows: Rows, description: Sequence[Sequence[Any]], connection: pymysql.Connection, sql: str) -> Rows:
     """The rows of the query `sql` with integers in their BIT columns. Raises pymysql.Error."""
+    return _decode_bits(
+        rows, description, lambda place, largest: _are_digits(connection, sql, place, len(description), largest)
+    )
+
+
+def read_bits_of_chunks(chunks: Iterable[Rows], description: Sequence[Sequence[Any]]) -> Iterator[Rows]:
+    """`read_bits` for a streamed result. Raises TooLarge where both readings fit: the busy server cannot be asked."""
+
+    def refuse(place: int, largest: int) -> bool:
+        raise TooLarge(f"the BIT column {description[place][0]} cannot be streamed: add + 0 to it in the query")
+
+    first: Rows = ()
+    for chunk in chunks:
+        # The first chunk settles a later one that fits both readings.
+        yield _decode_bits(first + chunk, description, refuse)[len(first) :]
+        first = first or chunk
+
+
+def _decode_bits(rows: Rows, description: Sequence[Sequence[Any]], ask_digits: Callable[[int, int], bool]) -> Rows:
     widths = {place: column[3] for place, column in enumerate(description) if column[1] == FIELD_TYPE.BIT}
     if not widths:
         return rows
@@ -33,7 +53,7 @@ def read_bits(rows: Rows, description: Sequence[Sequence[Any]], connection: pymy
         as_digits = {cell: int(cell) for cell in cells if _fits_as_digits(cell, width)}
         are_digits = len(as_digits) == len(cells)
         if cells and are_digits and len(as_bytes) == len(cells):
-            are_digits = _are_digits(connection, sql, place, len(description), max(as_digits.values()))
+            are_digits = ask_digits(place, max(as_digits.values()))
         any_bytes = {cell: int.from_bytes(_undo_conversion(cell)) for cell in cells}
         numbers[place] = as_digits if are_digits else any_bytes | as_digits | as_bytes
     return tuple(

@@ -23,13 +23,24 @@ import pymysql
 from pymysql.cursors import SSCursor
 
 from rewards.sql.mysql import errors
-from rewards.sql.mysql.bits import keep_bits_as_sent, read_bits
+from rewards.sql.mysql.bits import keep_bits_as_sent, read_bits, read_bits_of_chunks
 from rewards.sql.mysql.collations import reset_collation, run_past_mix
 from rewards.sql.mysql.connections import CONNECT_S, begin_reading, code_of, connect, fetch, limit_time, message_of
 from rewards.sql.mysql.makes import adapt_query, explain_error
 from rewards.sql.mysql.tokens import prepare
 from rewards.sql.processes.cells import sent_rows
-from rewards.sql.processes.child import Answer, Refused, TooLarge, collect, confine, serve
+from rewards.sql.processes.child import (
+    STREAMED,
+    Answer,
+    Refused,
+    Rows,
+    TooLarge,
+    collect,
+    confine,
+    send_chunks,
+    serve,
+    split_rows,
+)
 from rewards.sql.servers.watch import LOOK_S, Watch
 
 Request = tuple[str, str, int, int, float, int]
@@ -83,6 +94,15 @@ def _find_peer(connection: pymysql.Connection) -> int:
     return int(struct.unpack("3i", credentials)[0])
 
 
+def _fetch_rows(cursor: SSCursor, max_rows: int, max_bytes: int) -> Rows:
+    """Like `collect`. A streamed chunk has its BIT columns read before it leaves."""
+    rows = sent_rows(cursor.fetchall_unbuffered(), max_bytes)
+    if max_rows != STREAMED:
+        return collect(rows, max_rows, max_bytes)
+    send_chunks(read_bits_of_chunks(split_rows(rows), cursor.description or ()))
+    return ()
+
+
 class Executor:
     """Answers requests, one at a time. A failure of the query is part of the answer and never raised."""
 
@@ -124,7 +144,7 @@ class Executor:
         try:
             session.has_other_collation = run_past_mix(session.connection, lambda: cursor.execute(text))
             columns = tuple(column[0] for column in cursor.description or ())
-            rows = collect(sent_rows(cursor.fetchall_unbuffered(), max_bytes), max_rows, max_bytes)
+            rows = _fetch_rows(cursor, max_rows, max_bytes)
             if cursor.warning_count:
                 errors.refuse_shortened(session.connection.show_warnings())
             rows = read_bits(rows, cursor.description or (), session.connection, text)

@@ -36,7 +36,7 @@ class PostgresEngine:
     def request(self, query: Query, file: str, *, cpu_budgets: float = 1) -> Request:
         limits = query.budget
         return (
-            *(file, query.sql, limits.rows, limits.bytes, cpu_budgets * limits.cpu_s),
+            *(file, query.sql, query.max_rows, limits.bytes, cpu_budgets * limits.cpu_s),
             *(limits.postgres.cost, limits.clock_ms, limits.keeps_months),
         )
 

@@ -1,8 +1,8 @@
 """The child's end of an executor process: frames on its pipes, its limits, and the size of results.
 
 A frame is an eight-byte little-endian length and a marshal payload. Requests arrive as a list. The child first sends a
-greeting, then one answer for each request, in order. It ends at the end of its input. Only the standard library is
-imported here, so that a child starts in milliseconds.
+greeting, then one answer for each request, in order. The rows of a streamed result come in frames before its answer.
+The child ends at the end of its input. Only the standard library is imported here, so that it starts in milliseconds.
 """
 
 import marshal
@@ -10,7 +10,7 @@ import os
 import resource
 import signal
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from sys import getsizeof
 
 TYPE_CHECKING = False  # typing would take a sixth of the start
@@ -22,7 +22,13 @@ ROW_BYTES = 64
 CELL_BYTES = 8
 NUMBER_BYTES = 32
 """Memory of a row, of a place in it and of a number. Text and blobs are measured."""
+STREAMED = -1
+"""In place of a request's limit of rows: all rows are sent in chunks, and the answer has none."""
+BEGIN, CHUNK = "begin", "chunk"
+"""The statuses of a streamed result's frames. A query that is tried again begins again."""
+CHUNK_ROWS, CHUNK_BYTES = 1000, 2**20
 
+Rows = tuple[tuple[Value, ...], ...]
 Answer = tuple[str, tuple[str, ...], tuple[tuple[Value, ...], ...], str | None, str | None, int]
 """(status, columns, rows, error kind, message, VM steps). An engine without a step counter gives 0 steps."""
 
@@ -52,27 +58,31 @@ def confine(space_mib: int) -> None:
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
 
+def _send(payload: str | Answer) -> None:
+    frame = marshal.dumps(payload)
+    sink = sys.stdout.buffer
+    sink.write(len(frame).to_bytes(8, "little"))
+    sink.write(frame)
+    sink.flush()
+
+
 def serve(greeting: str, answer: "Callable[[Any], Answer]") -> None:
     """Answers requests until the input ends."""
-    source, sink = sys.stdin.buffer, sys.stdout.buffer
-
-    def send(payload: str | Answer) -> None:
-        frame = marshal.dumps(payload)
-        sink.write(len(frame).to_bytes(8, "little"))
-        sink.write(frame)
-        sink.flush()
-
+    source = sys.stdin.buffer
     try:
-        send(greeting)
+        _send(greeting)
         while header := source.read(8):
             for request in marshal.loads(source.read(int.from_bytes(header, "little"))):
-                send(answer(request))
+                _send(answer(request))
     except BrokenPipeError:
         os._exit(0)  # the parent is gone
 
 
 def collect(cursor: Iterator[tuple[Value, ...]], max_rows: int, max_bytes: int) -> tuple[tuple[Value, ...], ...]:
     """The rows of a cursor. They are counted while they are read. Raises TooLarge."""
+    if max_rows == STREAMED:
+        send_chunks(split_rows(cursor))
+        return ()
     rows: list[tuple[Value, ...]] = []
     size = 0
     for row in cursor:
@@ -85,3 +95,24 @@ def collect(cursor: Iterator[tuple[Value, ...]], max_rows: int, max_bytes: int) 
             raise TooLarge(f"a result of more than {max_bytes} bytes")
         rows.append(row)
     return tuple(rows)
+
+
+def split_rows(cursor: Iterator[tuple[Value, ...]]) -> Iterator[Rows]:
+    """Yields the rows of a cursor in chunks of a bounded size."""
+    rows = []
+    size = 0
+    for row in cursor:
+        rows.append(row)
+        size += sum(map(getsizeof, row))
+        if len(rows) == CHUNK_ROWS or size > CHUNK_BYTES:
+            yield tuple(rows)
+            rows, size = [], 0
+    if rows:
+        yield tuple(rows)
+
+
+def send_chunks(chunks: Iterable[Rows]) -> None:
+    """Streams a result to the parent. The pipe blocks while the parent is behind."""
+    _send((BEGIN, (), (), None, None, 0))
+    for rows in chunks:
+        _send((CHUNK, (), rows, None, None, 0))

@@ -20,7 +20,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Generic, Literal, TypeVar, cast
 
 from rewards.carriers import ErrorKind, Execution
-from rewards.sql.processes.child import Answer
+from rewards.sql.processes.child import BEGIN, CHUNK, Answer
 from rewards.sql.processes.engine import Engine, Request
 from rewards.sql.processes.worker import Worker
 from rewards.sql.query import Query
@@ -190,6 +190,9 @@ class QueryBatch:
             self._lost(position, slot, silent=False)
             return
         for answer in answers:
+            if answer[0] in (BEGIN, CHUNK):
+                self._spool_rows(slot.sent[0].query, answer)
+                continue
             pending = slot.sent.popleft()
             made = _execution(answer, self._engine) if pending.blamed is None else _own_doing(pending.blamed, answer)
             if made.error_kind in ("too_large", "timeout") and made.error:
@@ -200,6 +203,14 @@ class QueryBatch:
             self._failed_starts = 0
         if slot.sent:
             slot.rearm()
+
+    def _spool_rows(self, query: Query, frame: Answer) -> None:
+        assert query.spool is not None, "only a query with a spool is streamed"
+        status, _, rows, *_ = frame
+        if status == BEGIN:
+            query.spool.clear()
+        else:
+            query.spool.append(self._engine.rows(rows))
 
     def _lost(self, position: int, slot: Slot, *, silent: bool) -> None:
         """Replaces a lost process. Decides about its current query, and puts the queries after it back into the
@@ -247,7 +258,7 @@ class QueryBatch:
 
     def _ask_harmless(self, pending: Pending, reason: str) -> None:
         """Sends a harmless query. Its answer shows whether the query that lost its processes is to blame."""
-        harmless = replace(pending.query, sql=self._engine.harmless, reverse_unordered=False)
+        harmless = replace(pending.query, sql=self._engine.harmless, reverse_unordered=False, spool=None)
         again = self._engine.request(harmless, pending.request[0])
         self._waiting.append(
             Pending(index=pending.index, query=harmless, request=again, lost=pending.lost, blamed=reason)

@@ -32,7 +32,7 @@ class SqliteEngine:
     def request(self, query: Query, file: str, *, cpu_budgets: float = 1) -> Request:
         limits, own = query.budget, query.budget.sqlite
         return (
-            *(file, query.sql, own.vm_steps, limits.rows, limits.bytes, own.value_bytes),
+            *(file, query.sql, own.vm_steps, query.max_rows, limits.bytes, own.value_bytes),
             *(cpu_budgets * limits.cpu_s, query.text_errors, query.reverse_unordered, limits.clock_ms),
         )
 
