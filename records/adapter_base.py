@@ -17,6 +17,7 @@ from records.checkpoint import MANIFEST, MERGED
 from records.digests import weights_digest
 from rollout.models.hub import NAME
 from rollout.models.lora_folder import CONFIG, AdapterUnfit, read_config
+from rollout.models.trainer_output import VERL_ADAPTER, is_inside_base
 
 BASE = "base.json"
 
@@ -56,7 +57,7 @@ def find_base(adapter: Path, resolve: Callable[[PretrainedModel], Path], *, chec
     Without `check` that need not have weights. Raises AdapterUnfit.
     """
     config, base = read_config(adapter), read_base(adapter)
-    named = config.base_model_name_or_path
+    named = str(adapter.absolute().parent) if is_inside_base(adapter) else config.base_model_name_or_path
     if not named:
         raise AdapterUnfit(f"{adapter / CONFIG} names no base model: write it there as base_model_name_or_path")
     reason = "there is no such folder"
@@ -83,5 +84,7 @@ def _list_candidates(adapter: Path, named: str, revision: str | None, base: Base
     yield from (PretrainedModel(path=str(folder.absolute())) for folder in folders)
     if base and base.model:
         yield base.model
+        if (inner := Path(base.model.path, VERL_ADAPTER)).is_dir():
+            yield base.model.model_copy(update={"path": str(inner)})
     elif NAME.fullmatch(named) and not os.path.exists(named):
         yield PretrainedModel(path=named, revision=revision or None)

@@ -13,20 +13,23 @@ import os
 import shutil
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
+from conf.events import report
 from conf.notice import warn_once
 from conf.output import write_folder
 from conf.schema.learner import PretrainedModel
+from conf.terminal import visible
 from records.adapter_base import find_base, read_base
 from records.carried import SOURCE
 from records.checkpoint import MANIFEST, MERGED, POLICY
 from records.digests import digest_of, files_digest, weights_digest
 from records.files import sync_tree
 from rollout.errors import ModelFolderMissing
-from rollout.models.lora_folder import find_weights, read_config
+from rollout.models.lora_folder import WEIGHTS, find_weights, read_config
 from rollout.models.text_model import write_text_model
+from rollout.models.trainer_output import is_inside_base
 from rollout.preflight import check_model_folder
 from rollout.prompt.tokenizer import tokenizer_files
 
@@ -35,6 +38,27 @@ logger = logging.getLogger(__name__)
 Resolve = Callable[[PretrainedModel], Path]
 CARRIED_FILES = ("quorum.json", "lookup.json", "train.verdicts.log")
 """What a policy or an export has beside its weights, for those who ask it."""
+
+
+def check_effect(adapter: Path) -> None:
+    """Raises AdapterUnfit if another trainer's adapter is scaled to nothing. An untrained one gets a warning, because
+    a training may start from it.
+    """
+    from rollout.models.changes import are_factors_zero, check_scales  # it imports numpy
+
+    settings = read_config(adapter)
+    if read_base(adapter) is not None or not (adapter / WEIGHTS).is_file():
+        return
+    check_scales(adapter, settings)
+    if are_factors_zero(adapter):
+        _report_untrained(adapter.absolute())
+
+
+@cache
+def _report_untrained(adapter: Path) -> None:
+    reason = "each product of lora_B and lora_A is zero, as before a training"
+    why = f"the LoRA factors of {adapter} change nothing ({reason}): name a trained checkpoint"
+    report("adapters_idle", "model.path", visible(why))
 
 
 def merge_once(adapter: Path, resolve: Resolve) -> Path:
@@ -125,14 +149,16 @@ def list_carried(folder: Path) -> list[str]:
 
 
 def _copy_carried(adapter: Path, folder: Path) -> None:
-    for name in list_carried(adapter):
-        shutil.copyfile(adapter / name, folder / name)
+    for source in (adapter.absolute().parent, adapter) if is_inside_base(adapter) else (adapter,):
+        for name in list_carried(source):
+            shutil.copyfile(source / name, folder / name)
 
 
 def _digest_small_files(adapter: Path, base: Path) -> str:
     shared = ("config.json", "generation_config.json")
     own = {*shared, "adapter_config.json", "base.json", *tokenizer_files(adapter), *list_carried(adapter)}
-    return digest_of([files_digest(adapter, own), files_digest(base, {*shared, *tokenizer_files(base)})])
+    inherited = list_carried(base) if is_inside_base(adapter) else []
+    return digest_of([files_digest(adapter, own), files_digest(base, {*shared, *tokenizer_files(base), *inherited})])
 
 
 @contextmanager

@@ -13,7 +13,7 @@ from conf.shipped import is_shipped
 from records.carried import CARRIED, Carried
 from records.checkpoint import MANIFEST, check_whole
 from records.digests import weights_digest
-from records.merged import describe_once, extract_once, merge_once
+from records.merged import check_effect, describe_once, extract_once, merge_once
 from records.run_folder import CHECKPOINTS
 from records.trained_run import NotUsable, choose_checkpoint
 from records.versions import current_version, is_project
@@ -23,6 +23,7 @@ from rollout.models.hub import NAME, WITHOUT_WEIGHTS, Patterns, downloaded
 from rollout.models.lora_folder import AdapterUnfit, is_adapter
 from rollout.models.starter import apply_starter, read_about
 from rollout.models.text_model import has_text_model
+from rollout.models.trainer_output import choose_inner_adapter, refuse_only_checkpoints
 
 
 def model_folder(model: PretrainedModel, files: Patterns = None) -> Path:
@@ -58,11 +59,16 @@ def _resolve(model: PretrainedModel, files: Patterns, *, above: tuple[Path, ...]
 
 
 def whole_model(folder: Path, files: Patterns = None, *, above: tuple[Path, ...] = ()) -> Path:
-    """`folder` itself, or if it has only adapters, the folder of their base with them merged. With `files` that may
-    lack the weights. Raises ModelFolderMissing.
+    """`folder` itself, or if it has only adapters or is from verl's merger, the folder of their base with them
+    merged. With `files` that may lack the weights. Raises ModelFolderMissing.
     """
+    if not above and not is_adapter(folder):  # as a base, a folder means its own weights
+        refuse_only_checkpoints(folder)
+        folder = choose_inner_adapter(folder) or folder
     if not is_adapter(folder):
         return folder
+    if not above:
+        check_effect(folder)
     if folder.resolve() in above:
         raise AdapterUnfit(f"the adapter in {folder} is its own base model")
     resolve: Callable[[PretrainedModel], Path] = partial(_resolve, files=files, above=(*above, folder.resolve()))

@@ -10,9 +10,10 @@ from records.bucket.reading import copy_policy, copy_run
 from records.checkpoint import check_newest, check_whole, step_of
 from records.files import Json, RecordsDamaged, read_rows
 from records.index.collect import best_checkpoint, checkpoints
-from records.run_folder import CHECKPOINTS, METRICS
+from records.run_folder import CHECKPOINTS, CONFIG, METRICS
 from records.run_settings import RunSettings, read_settings
 from records.versions import current_version, is_project
+from rollout.models.trainer_output import refuse_only_checkpoints
 
 
 class NotUsable(QuorumError):
@@ -59,6 +60,8 @@ def trained_run(run: Path, which: str | None = "last") -> TrainedRun:
     key = bucket_key(run)
     if key is not None:
         run = copy_run(key)
+    if not (run / CONFIG).is_file() and not checkpoints(run):
+        refuse_only_checkpoints(run)
     config, chosen = run_config(run), choose_checkpoint(run, which if named is None else named)
     if key is not None:
         copy_policy(key, chosen)
@@ -76,6 +79,8 @@ def choose_checkpoint(run: Path, which: str | None = None) -> Path:
         check_newest(run / CHECKPOINTS)
     whole = checkpoints(run)
     if not whole:
+        if not (run / CONFIG).is_file():  # another trainer may call its folder so too
+            refuse_only_checkpoints(run)
         raise NotUsable(f"{run} holds no checkpoint")
     return _chosen(run, whole, which)
 

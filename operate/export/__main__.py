@@ -1,20 +1,38 @@
 """quorum export: writes a trained policy as a Hugging Face folder with a model card.
 
+RUN may also be a model that ships with Quorum, or the folder of a model or an adapter.
+
 Examples:
   quorum export runs/quickstart --to my-model
   quorum export runs/quickstart --to my-model --checkpoint last
+  quorum export smollm2_135m_sql_business --to shipped
   quorum export runs/with_lora --to my-adapter --adapter
   quorum export runs/shop --to my-model --gguf q8_0 --push-to-hub me/my-model
 """
 
 import sys
+from argparse import Namespace
 
 from conf.arguments import parser
 from conf.events import Lines, listening
 from conf.terminal import say, tell_errors
-from operate.export.folder import export
+from operate.export.folder import ExportFailed, export
 from operate.export.hub import check_push, push_folder
+from operate.export.without_run import export_model, is_model_without_run
 from records.trained_run import trained_run
+
+
+def _export(arguments: Namespace) -> str:
+    """Writes the folder, and returns what it holds. Raises QuorumError."""
+    if not is_model_without_run(arguments.run):
+        chosen = trained_run(arguments.run, arguments.checkpoint)
+        export(chosen, arguments.to, gguf=arguments.gguf, adapter=arguments.adapter)
+        return f"the {'adapters' if arguments.adapter else 'policy'} of step {chosen.step}"
+    if arguments.adapter or arguments.checkpoint is not None:
+        option = "--adapter" if arguments.adapter else "--checkpoint"
+        raise ExportFailed(f"{arguments.run} is a model and no run: leave out {option}")
+    export_model(arguments.run, arguments.to, gguf=arguments.gguf)
+    return f"the model {arguments.run.name}"
 
 
 @tell_errors
@@ -22,13 +40,12 @@ def main() -> int:
     arguments = parser("operate.export").parse_args()
     if arguments.push_to_hub is not None:
         check_push(arguments.push_to_hub)
-    chosen = trained_run(arguments.run, arguments.checkpoint)
     with listening(Lines(say)):  # merging adapters takes a while
-        folder = export(chosen, arguments.to, gguf=arguments.gguf, adapter=arguments.adapter)
-    sys.stdout.write(f"{folder}: the {'adapters' if arguments.adapter else 'policy'} of step {chosen.step}\n")
+        content = _export(arguments)
+    sys.stdout.write(f"{arguments.to}: {content}\n")
     if arguments.push_to_hub is not None:
-        message = f"Add the policy of step {chosen.step}"
-        sys.stdout.write(f"{push_folder(folder, arguments.push_to_hub, message=message)}\n")
+        address = push_folder(arguments.to, arguments.push_to_hub, message=f"Add {content}")
+        sys.stdout.write(f"{address}\n")
     return 0
 
 

@@ -5,6 +5,8 @@ card with its training data, purpose, results and how to serve it.
 import json
 import os
 import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 from functools import partial
 from math import ceil
@@ -20,9 +22,9 @@ from operate.export.adapter import Adapters, find_adapters, write_adapters
 from operate.export.generation import write_generation_config
 from operate.export.gguf import read_writable_config, write_gguf
 from operate.export.ollama import make_chat_template, write_modelfile
-from operate.export.origin import STARTER_LICENCE, find_first_training, find_origin
+from operate.export.origin import STARTER_LICENCE, Origin, find_first_training, find_origin
 from operate.export.verdicts import write_verdicts
-from records.carried import CARRIED, SOURCE, carried_by_run, read_carried, write_carried
+from records.carried import CARRIED, SOURCE, Carried, carried_by_run, read_carried, write_carried
 from records.checkpoint import MERGED, POLICY
 from records.files import Json, RecordsDamaged, read_rows
 from records.heldout import read_answers
@@ -59,6 +61,8 @@ SHARES = {
 MEANS = {"eval/mean_at_n": "mean accuracy of a candidate"}
 EXAMPLES = {"sqlite": "shop.sqlite", "duckdb": "shop.duckdb", "postgres": "postgres:shop", "mysql": "mysql:shop"}
 """How the card names a database of each SQL engine."""
+_OF_TRAINERS = ("checkpoint-*", "*.pt", "*.pth", "training_args.bin", ".git", ".cache")
+"""What other programs leave beside a model."""
 VLLM_RANKS = (1, 8, 16, 32, 64, 128, 256, 320, 512)
 """The values that vLLM accepts for --max-lora-rank."""
 
@@ -107,7 +111,7 @@ def card(run: TrainedRun, *, code: str, data: dict[str, str], verdicts: int = 0)
     config, evaluation = run.config, run.evaluation()
     scored, exact = scored_tasks(evaluation)
     dialect, first = _find_dialect(config), find_first_training(config)
-    return _load_template("card.md.j2").render(
+    return load_template("card.md.j2").render(
         saved=partial(config.saved, otherwise="unknown"),
         base=_base(first),
         continued=first is not config,
@@ -130,7 +134,7 @@ def card(run: TrainedRun, *, code: str, data: dict[str, str], verdicts: int = 0)
     )
 
 
-def _load_template(name: str) -> Template:
+def load_template(name: str) -> Template:
     loader = FileSystemLoader(Path(__file__).parent)
     return Environment(loader=loader, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True).get_template(
         name
@@ -188,8 +192,6 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None, adapter: b
     README.md. `gguf`, f16 or q8_0, adds a GGUF file and a Modelfile. `adapter` writes a PEFT folder in place of
     whole weights. Raises QuorumError.
     """
-    if folder.exists():
-        raise ExportFailed(f"{folder} exists: choose another folder")
     adapters = find_adapters(run) if adapter else None
     row = _row(run)
     code = row.code if row else "unknown"
@@ -197,56 +199,71 @@ def export(run: TrainedRun, folder: Path, *, gguf: str | None = None, adapter: b
         {name: f"{split['tasks']} tasks, digest {split['sha256']}" for name, split in row.data.items()} if row else {}
     )
     origin = find_origin(run.config)
+    with write_export(folder, run.policy) as hidden:
+        if adapters:
+            write_adapters(run, adapters, hidden, folder)
+        else:
+            copy_policy(whole_model(run.policy), hidden)
+        _carry_settings(run, hidden)
+        finish_model(hidden, origin)
+        text = card(run, code=code, data=data, verdicts=write_verdicts(run, hidden))
+        if adapters:
+            (hidden / "config.json").unlink()
+            text = _adapt_card(text, adapters, hidden)
+        if gguf is not None:
+            carried = read_carried(hidden) or carried_by_run(run.config)
+            add_gguf(hidden, gguf, name=run.config.name, carried=carried, dialect=_find_dialect(run.config) or "sqlite")
+        (hidden / "README.md").write_text(text, encoding="utf-8")
+    return folder
+
+
+@contextmanager
+def write_export(folder: Path, source: Path) -> Iterator[Path]:
+    """Yields a hidden folder that becomes `folder` when it is complete. Raises ExportFailed."""
+    if folder.exists():
+        raise ExportFailed(f"{folder} exists: choose another folder")
     try:
         with write_folder(folder) as hidden:
-            if adapters:
-                write_adapters(run, adapters, hidden, folder)
-            else:
-                _copy_policy(whole_model(run.policy), hidden)
-            _carry_settings(run, hidden)
-            add_earlier_rope_keys(hidden)  # checkpoints of earlier releases lack them
-            write_generation_config(hidden)
-            for file in origin.files if origin else ():
-                shutil.copyfile(file, hidden / file.name)
-            if origin and origin.starter:
-                (hidden / STARTER_LICENCE).write_text(f"{origin.starter}\n", encoding="utf-8")
-            text = card(run, code=code, data=data, verdicts=write_verdicts(run, hidden))
-            if adapters:
-                (hidden / "config.json").unlink()
-                text = _adapt_card(text, adapters, hidden)
-            if gguf is not None:
-                _add_gguf(run, hidden, gguf)
+            yield hidden
             for file in hidden.rglob("*"):
                 # Weights are written for their owner alone; what is exported is to be read.
                 file.chmod(0o755 if file.is_dir() else 0o644)
-            (hidden / "README.md").write_text(text, encoding="utf-8")
     except json.JSONDecodeError as error:
-        raise ExportFailed(f"a file of {run.policy} is damaged: {error}") from error
+        raise ExportFailed(f"a file of {source} is damaged: {error}") from error
     except OSError as error:
         raise ExportFailed(f"{folder} could not be written: {error}") from error
-    return folder
+
+
+def finish_model(folder: Path, origin: Origin | None) -> None:
+    """Adds the licences, and the settings that other programs need."""
+    add_earlier_rope_keys(folder)  # checkpoints of earlier releases lack them
+    write_generation_config(folder)
+    for file in origin.files if origin else ():
+        shutil.copyfile(file, folder / file.name)
+    if origin and origin.starter:
+        (folder / STARTER_LICENCE).write_text(f"{origin.starter}\n", encoding="utf-8")
 
 
 def _adapt_card(text: str, adapters: Adapters, folder: Path) -> str:
     vllm_rank = next((rank for rank in VLLM_RANKS if rank >= adapters.rank), adapters.rank)
     has_template = (folder / "chat_template.jinja").is_file()
-    template = _load_template("adapter_card.md.j2")
+    template = load_template("adapter_card.md.j2")
     section = template.render(asdict(adapters), vllm_rank=vllm_rank, has_template=has_template)
     return text.replace("library_name: transformers", "library_name: peft", 1).rstrip() + "\n" + section + "\n"
 
 
-def _copy_policy(policy: Path, folder: Path) -> None:
+def copy_policy(policy: Path, folder: Path) -> None:
     """The copies are not read-only, and name no path."""
-    ignore = shutil.ignore_patterns(SOURCE)
+    ignore = shutil.ignore_patterns(SOURCE, *_OF_TRAINERS)
     shutil.copytree(policy, folder, dirs_exist_ok=True, copy_function=shutil.copyfile, ignore=ignore)
 
 
-def _add_gguf(run: TrainedRun, folder: Path, kind: str) -> None:
+def add_gguf(folder: Path, kind: str, *, name: str, carried: Carried, dialect: str) -> None:
+    """Writes the GGUF file and the Modelfile of the model in `folder`."""
     read_writable_config(folder)  # an architecture is refused before its tokenizer is read
-    carried, dialect = read_carried(folder) or carried_by_run(run.config), _find_dialect(run.config) or "sqlite"
     write_modelfile(folder, f"model-{kind}.gguf", carried, dialect)
     template = make_chat_template(folder, carried, dialect)
-    write_gguf(folder, folder / f"model-{kind}.gguf", name=run.config.name, kind=kind, template=template)
+    write_gguf(folder, folder / f"model-{kind}.gguf", name=name, kind=kind, template=template)
 
 
 def _carry_settings(run: TrainedRun, folder: Path) -> None:

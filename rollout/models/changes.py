@@ -1,4 +1,4 @@
-"""What a PEFT adapter does to each tensor of its base. Only the headers of the files are read.
+"""What a PEFT adapter does to each tensor of its base. Planning reads only the headers of the files.
 
 Every tensor of the adapter must find its place, with the right shape. An output layer that shares the embedding's
 matrix gets one of its own when the adapter changes one of the two, as PEFT computes it.
@@ -9,7 +9,15 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from rollout.models.lora_folder import OTHERWISE, PREFIX, AdapterConfig, AdapterUnfit, find_weights, locate_tensor
+from rollout.models.lora_folder import (
+    CONFIG,
+    OTHERWISE,
+    PREFIX,
+    AdapterConfig,
+    AdapterUnfit,
+    find_weights,
+    locate_tensor,
+)
 from rollout.models.tensors import FLOATS, Stored, list_tensors
 from rollout.models.text_model import name_in_text_model, reads_images
 
@@ -71,6 +79,24 @@ def plan_changes(adapter: Path, settings: AdapterConfig, base: dict[str, Stored]
     elif HEAD not in base:
         weights.pop(HEAD, None)
     return Changes(weights=weights, factors=factors, config=config)
+
+
+def check_scales(adapter: Path, settings: AdapterConfig) -> None:
+    """Raises AdapterUnfit if all factors are multiplied by 0."""
+    _, parts = _sort_tensors(find_weights(adapter))
+    if parts and not any(map(settings.find_scale, parts)):
+        name = "alpha_pattern" if settings.lora_alpha else "lora_alpha"
+        raise AdapterUnfit(
+            f"{adapter / CONFIG} has {name} 0, so the adapter changes nothing: write the lora_alpha of its training "
+            "there (in verl, that is actor_rollout_ref.model.lora_alpha)"
+        )
+
+
+def are_factors_zero(adapter: Path) -> bool:
+    """Whether each module has a factor of zeros. It reads only up to the first trained module."""
+    _, parts = _sort_tensors(find_weights(adapter))
+    is_trained = (all(factor.read().any() for factor in named.values()) for named in parts.values())
+    return bool(parts) and not any(is_trained)
 
 
 def _sort_tensors(file: Path) -> tuple[dict[str, Stored], dict[str, dict[str, Stored]]]:

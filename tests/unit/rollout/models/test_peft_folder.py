@@ -1,6 +1,7 @@
 """Another trainer's PEFT folder as the model: it computes what PEFT computes, or is refused with the reason."""
 
 import json
+import shutil
 import tracemalloc
 from pathlib import Path
 
@@ -12,7 +13,9 @@ from transformers import GPT2Config, GPT2LMHeadModel
 
 from conf.schema.learner import PretrainedModel
 from operate.ask.model import open_model
+from operate.export.__main__ import main as export_main
 from records.model_folder import local_folder, model_folder
+from records.trained_run import trained_run
 from rollout.errors import ModelFolderMissing
 from rollout.models.lora_folder import CONFIG, WEIGHTS
 from rollout.models.merged import _round_to_grid, write_merged
@@ -101,6 +104,69 @@ def test_an_adapter_that_trl_has_trained(tmp_path):
     expected = compute_logprobs(load_float32(adapter))
     assert distance(compute_logprobs(load_float32(tmp_path / "start")), expected) > 0.01
     assert distance(compute_logprobs(load_float32(resolve(adapter))), expected) < 1e-4
+
+
+@pytest.mark.parametrize("named", [".", "lora_adapter"])
+def test_the_adapter_that_verl_puts_into_its_base_is_applied(base, named):
+    expected = write_adapter(load_float32(base), base / "lora_adapter")
+    change_config(base / "lora_adapter", base_model_name_or_path=None)
+    (base / "quorum.json").write_text('{"prompt": {}, "candidates": 7}')
+    model = open_model(str(base / named))
+    assert (model.policy, model.candidates) == (resolve(base), 7)
+    assert distance(compute_logprobs(load_float32(model.policy)), expected) < 1e-4
+
+
+def test_another_adapter_inside_a_model_is_named(base, capsys):
+    expected = write_adapter(load_float32(base), base / "tuned")
+    assert resolve(base) == base
+    assert f"the adapter {base / 'tuned'} is not applied" in capsys.readouterr().err
+    assert distance(compute_logprobs(load_float32(resolve(base / "tuned"))), expected) < 1e-4
+
+
+@pytest.mark.parametrize("zero", [{"lora_alpha": 0}, {"alpha_pattern": {".*": 0}}])
+def test_an_adapter_that_is_scaled_to_nothing_is_refused_until_it_has_its_alpha(base, tmp_path, zero):
+    adapter = tmp_path / "adapter"
+    expected = write_adapter(load_float32(base), adapter)
+    trained = (adapter / CONFIG).read_text()
+    change_config(adapter, **zero)
+    for opener in (resolve, local_folder, open_model):
+        with pytest.raises(ModelFolderMissing, match=f"has {next(iter(zero))} 0.*write the lora_alpha"):
+            opener(str(adapter))
+    (adapter / CONFIG).write_text(trained)
+    assert distance(compute_logprobs(load_float32(resolve(adapter))), expected) < 1e-4
+
+
+def test_an_untrained_adapter_is_named(adapter, caplog):
+    resolve(adapter)
+    assert "change nothing" not in caplog.text
+    factors = load_file(adapter / WEIGHTS)
+    save_file({name: one * 0 if "lora_B" in name else one for name, one in factors.items()}, adapter / WEIGHTS)
+    resolve(adapter)
+    assert f"the LoRA factors of {adapter} change nothing" in caplog.text
+
+
+@pytest.mark.parametrize("layout", ["checkpoint-{}", "global_step_{}/actor/lora_adapter", "checkpoints/step_{}"])
+def test_a_folder_of_checkpoints_names_its_newest(adapter, tmp_path, layout):
+    out = tmp_path / "out"
+    for step in (20, 100):
+        shutil.copytree(adapter, out / layout.format(step))
+    newest = out / layout.format(100)
+    for opener in (resolve, local_folder, open_model, lambda path: trained_run(Path(path))):
+        with pytest.raises(ModelFolderMissing, match=f"such as {newest}$"):
+            opener(str(out))
+    assert open_model(str(newest)).policy == resolve(adapter)
+
+
+def test_an_adapter_is_exported_with_whole_weights(base, tmp_path, monkeypatch, capsys):
+    (base / "tokenizer.json").unlink()
+    expected = write_adapter(load_float32(base), tmp_path / "adapter")
+    words = ["export", str(tmp_path / "adapter"), "--to", str(tmp_path / "whole")]
+    monkeypatch.setattr("sys.argv", [*words, "--adapter"])
+    assert export_main() == 1
+    assert "leave out --adapter" in capsys.readouterr().err
+    monkeypatch.setattr("sys.argv", words)
+    assert export_main() == 0
+    assert distance(compute_logprobs(load_float32(tmp_path / "whole")), expected) < 1e-4
 
 
 def test_added_tokens_come_with_the_adapters_own_tokenizer(base, tmp_path):

@@ -17,6 +17,7 @@ from conf.schema.root import TrainConfig
 from conf.shipped import ANSWERING, EXPERIMENTS, LARGER_START, START
 from operate.ask.__main__ import _tell_model_from_question
 from operate.ask.model import choose_source, open_model
+from operate.export.__main__ import main as export_main
 from operate.models import main
 from operate.starter import _make_adapters, write_starter
 from records.carried import Carried, read_carried, write_carried
@@ -59,6 +60,19 @@ def test_the_base_with_its_adapters_is_the_trained_model_and_carries_its_prompt(
     assert torch.allclose(weights["changed"], tuned["changed"], atol=0.02)
     assert weights["frozen"].equal(tuned["frozen"].float())
     assert read_carried(folder) == CARRIED
+
+
+def test_a_shipped_model_is_exported_by_its_name(made, tmp_path, monkeypatch):
+    base, tuned, file = made
+    (tmp_path / "model").mkdir()
+    (tmp_path / "model" / f"{ANSWERING}.yaml").write_text(f"path: {base}\nstarter: {file}")
+    monkeypatch.setattr("records.model_folder.FOLDER", tmp_path)
+    out = tmp_path / "out"
+    monkeypatch.setattr(sys, "argv", ["quorum export", ANSWERING, "--to", str(out)])
+    assert export_main() == 0
+    assert torch.allclose(load_file(out / "model.safetensors")["changed"], tuned["changed"], atol=0.02)
+    assert read_carried(out) == CARRIED
+    assert (out / "LICENSE-starter.txt").read_text() == "dogs\n"
 
 
 @pytest.fixture

@@ -1,0 +1,45 @@
+"""Exports a model that has no run: one that ships with Quorum, or a folder from another trainer."""
+
+from pathlib import Path
+
+from conf.schema.learner import PretrainedModel
+from conf.shipped import is_shipped
+from operate.ask.model import PLAIN
+from operate.export.folder import ExportFailed, add_gguf, copy_policy, finish_model, load_template, write_export
+from operate.export.origin import find_origin
+from records.carried import find_run, read_carried
+from records.merged import list_carried
+from records.model_folder import model_folder
+from records.run_folder import CHECKPOINTS, CONFIG
+from records.run_settings import RunSettings
+from rollout.models.lora_folder import is_adapter
+from rollout.preflight import check_model_folder
+from rollout.prompt.template_files import write_trained_templates
+
+
+def is_model_without_run(source: Path) -> bool:
+    if is_shipped(str(source)):
+        return True
+    has_model = (source / "config.json").is_file() or is_adapter(source)
+    return has_model and find_run(source) is None and not (source / CHECKPOINTS).is_dir()
+
+
+def export_model(source: Path, folder: Path, *, gguf: str | None = None) -> Path:
+    """Writes the whole weights, their licences and a model card. Raises QuorumError."""
+    if folder.resolve().is_relative_to(source.resolve()) and source.exists():
+        raise ExportFailed(f"{folder} lies in {source}: choose another folder")
+    name = source.resolve().name
+    with write_export(folder, source) as hidden:
+        model = model_folder(PretrainedModel(path=str(source)))
+        check_model_folder(model)
+        copy_policy(model, hidden)
+        if carried := read_carried(model):
+            write_trained_templates(hidden, carried.prompt)
+        origin = find_origin(RunSettings(file=source / CONFIG, values={"model": {"path": str(source)}}))
+        finish_model(hidden, origin)
+        if gguf is not None:
+            add_gguf(hidden, gguf, name=name, carried=carried or PLAIN, dialect="sqlite")
+        card = load_template("without_run_card.md.j2")
+        text = card.render(name=name, origin=origin, carried=carried, files=list_carried(model))
+        (hidden / "README.md").write_text(text, encoding="utf-8")
+    return folder
