@@ -9,6 +9,7 @@ import json
 import os
 import sys
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,7 @@ from pydantic import ValidationError
 from conf.changed_presets import CHANGED_OPTION, with_earlier_values
 from conf.errors import ConfigError
 from conf.explain import explain_validation, fields_at
+from conf.functions import parse_function
 from conf.hub_data import on_hub
 from conf.moved import moved
 from conf.options import FOLDER, chosen_groups, flat, groups, option_values, settings_of
@@ -159,6 +161,8 @@ def _found_paths(saved: Mapping[str, Any], today: Mapping[str, Any]) -> Iterator
     """
     before, now = dict(flat(saved)), dict(flat(today))
     was, here = Path(before.get("run.dir", now["run.dir"])), Path(now["run.dir"])
+    if entries := before.get("reward.functions"):
+        yield "reward.functions", [_find_function(entry, was, here) for entry in entries]
     for name, value in before.items():
         marks = {mark for field in fields_at(TrainConfig, name.split(".")) for mark in kinds(field)}
         if not marks & {Kind.PATH, Kind.MODEL} or str(value).startswith(SERVERS) or on_hub(str(value)):
@@ -173,8 +177,25 @@ def _found_paths(saved: Mapping[str, Any], today: Mapping[str, Any]) -> Iterator
             yield name, _found(value, was, here) or value
 
 
+def _find_function(entry: str, was: Path, here: Path) -> str:
+    """Returns an entry of reward.functions with the present place of its file or module."""
+    try:
+        spec = parse_function(str(entry))
+    except ValueError:  # the schema reports it
+        return entry
+    if spec.is_bare_module:
+        return entry
+    moved_specs = (replace(spec, source=str(place)) for place in _list_places(spec.source, was, here))
+    return next((str(one) for one in moved_specs if one.find_file()), entry)
+
+
 def _found(saved: str, was: Path, here: Path) -> str | None:
-    """Where a saved path exists, after run.dir has moved from `was` to `here`; None if nowhere.
+    """Where a saved path exists, after run.dir has moved from `was` to `here`; None if nowhere."""
+    return next((str(place) for place in _list_places(saved, was, here) if os.path.exists(place)), None)
+
+
+def _list_places(saved: str, was: Path, here: Path) -> list[Path]:
+    """Returns where a saved path may be now, the likeliest first.
 
     What lies in run.dir belongs to it, so a copy uses its own. Anything else is looked for in its place first, and then
     beside the run, as if a folder above both had moved.
@@ -188,7 +209,7 @@ def _found(saved: str, was: Path, here: Path) -> str | None:
     for above, now in ((was, here), (was.parent, here.parent)):
         if path.is_relative_to(above):
             places.append(now / path.relative_to(above))
-    return next((str(place) for place in places if os.path.exists(place)), None)
+    return places
 
 
 def _differences(resumed: Mapping[str, Any], today: Mapping[str, Any]) -> Iterator[str]:

@@ -110,6 +110,15 @@ def test_paths_follow_a_project_that_was_moved(tmp_path, monkeypatch, copied):
     assert config.data.heldout == f"{tmp_path}/{'project' if copied else 'other'}/heldout.jsonl"
 
 
+def test_reward_functions_follow_a_project_that_was_moved(tmp_path, monkeypatch):
+    Path("mine").mkdir()
+    Path("mine/rewards.py").touch()
+    entries = ("{}/mine/rewards.py:short:0.5", "{}/mine.rewards:long", "installed.module:other")
+    begin(edit=lambda values: values["reward"].update(functions=[entry.format(Path.cwd()) for entry in entries]))
+    monkeypatch.chdir(shutil.move(tmp_path / "project", tmp_path / "other"))
+    assert resumed().reward.functions == tuple(entry.format(tmp_path / "other") for entry in entries)
+
+
 def test_a_run_that_was_moved_alone_keeps_the_cache_that_exists_and_gets_the_default_for_one_that_is_gone(tmp_path):
     folder = begin(f"sft.cache={tmp_path}/stages", f"data.root={tmp_path}/gone")
     (tmp_path / "stages").mkdir()
