@@ -58,8 +58,11 @@ def results(summary: Json, steps: Sequence[Json], kept: Json) -> tuple[Tile, ...
     if "eval/scored" in kept and (unscored := kept.get("eval/tasks", 0) - kept["eval/scored"]) > 0:
         at += f", {unscored:.0f} of {kept['eval/tasks']:.0f} questions not scored"
     tiles = [_mean_accuracy(first, kept, f"of {n} samples{at}")] if kept.get(_MEAN) is not None else []
+    voting = f"chosen among {n} samples{at}"
+    if (greedy := kept.get("eval/voted_greedy_ex", kept.get("eval/greedy_ex"))) is not None:
+        voting += f"; greedy gets {number(greedy, 'share')} on the same questions"
     for label, key, note in (
-        ("Voting accuracy", "eval/vote_ex", f"chosen among {n} samples{at}"),
+        ("Voting accuracy", "eval/vote_ex", voting),
         ("Recall", "eval/recall_at_n", f"one of {n} samples is right{at}"),
     ):
         if kept.get(key) is not None:

@@ -26,7 +26,7 @@ from records.report.chart import (
     ticks,
 )
 from records.report.curves import merged, sections
-from records.report.headline import stage_shares
+from records.report.headline import results, stage_shares
 from records.report.run_page import view
 from records.report.samples import browser, first_and_last, highlighted, visible
 from records.run_folder import RunFolderError, is_open, read_summary
@@ -118,6 +118,12 @@ def test_sections_show_what_was_measured_and_leave_gaps_for_null() -> None:
     assert set(found) == {"Held-out accuracy of samples", "Entropy"}
     assert found["Entropy"].readout["at"] == ["step 1", "step 3"]
     assert sections([]) == ()
+
+
+def test_the_voting_tile_has_the_greedy_score_of_the_same_questions() -> None:
+    row = {"step": 9, "eval/greedy_ex": 0.61, "eval/vote_ex": 0.75, "eval/voted": 44, "eval/voted_greedy_ex": 31 / 44}
+    [tile] = results({"n": 30}, [row], row)
+    assert tile.note == "chosen among 30 samples, on 44 questions, step 9; greedy gets 70.5 % on the same questions"
 
 
 def test_headline_tiles_say_how_far_the_run_came(tmp_path: Path, make_run) -> None:
