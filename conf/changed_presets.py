@@ -14,6 +14,7 @@ CHANGED = {
     "algo.importance.cap": Change(3.0, 2.0),
     "learner.schedule": Change("constant", "linear"),
     "pipeline.probe": Change(False, True),
+    "pipeline.empty_databases": Change("keep", "skip"),
     "prompt.example": Change(False, True),
     "reward.format.needs_query": Change(False, True),
     "evaluation.every": Change(200, 0),

@@ -27,7 +27,7 @@ SFT_TOKENIZER = "the tokenizer of the fine-tuned policy"
 SFT_WEIGHTS = "the weights of the fine-tuned policy"
 SFT_FACTS = (SFT_TOKENIZER, SFT_WEIGHTS)
 TRACES = "the traces to imitate"
-READERS = 1
+READERS = 2
 """Raise it when the same question file gives other tasks than before (trainer/earlier_readers.py)."""
 
 
@@ -107,6 +107,7 @@ def setting_facts(config: TrainConfig) -> dict[str, Fact]:
     fixed |= {"prompt.system": config.prompt.system or "null", "prompt.user": config.prompt.user or "null"}
     fixed |= {"prompt.language": config.prompt.language, "prompt.linking": config.prompt.linking}
     fixed["prompt.example"] = config.prompt.example
+    fixed["pipeline.empty_databases"] = config.pipeline.empty_databases
     fixed |= _section("environment", config.environment.model_dump(exclude={"executors", "call_timeout_s"}))
     fixed["learner.lora.rank"] = config.learner.lora.rank
     if config.learner.lora.rank:

@@ -32,6 +32,7 @@ from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks import DataError, Dropped, Stream, StreamDamaged, TaskSet, build_stream, mix_weights
 from rollout.tasks.carriers import Trace, WorkedEpisode
 from rollout.tasks.check import Checked, check_databases, check_golds, check_prompts, describe_empty
+from rollout.tasks.empty_databases import drop_empty_databases
 from rollout.tasks.records import evenly_spaced
 from trainer.checks.allowed_responses import check_responses
 from trainer.deferred import DeferredPrompts, defer_checks
@@ -105,6 +106,7 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
             shown = _check([learned[task.id] for task in tasks.sft if task.id in learned], config, rule, pool)
         else:
             train = shown = _check(tuple(learned.values()), config, config.reward, pool)
+        train = _drop_unjudged(train, config, pool)
         heldout = _check(tasks.heldout, config, evaluation_reward(config.reward, config.evaluation.instances), pool)
         good = {task.id: task for task in shown.tasks}
         answers = plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
@@ -134,7 +136,8 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
         traces=traces,
         episodes=episodes,
     )
-    _warn_of_empty((*found.train, *found.sft), train.empty | (shown.empty - first.keys()), "training questions")
+    used = (*found.train, *found.sft) if config.sft.enabled else found.train
+    _warn_of_empty(used, train.empty | (shown.empty - first.keys()), "training questions")
     _warn_of_empty(found.heldout, heldout.empty, "held-out questions")
     return taught(found, config)
 
@@ -222,6 +225,7 @@ class _Preparer:
 
     def prepare(self, task: SqlTask) -> tuple[Prompt | None, Sequence[Dropped]]:
         usable = _check([task], self.config, self.config.reward, self._pool)
+        usable = _drop_unjudged(usable, self.config, self._pool)
         prompts, too_long = check_prompts(usable.tasks, self.renderer.render)
         if (
             prompts
@@ -303,6 +307,12 @@ def _check(tasks: Sequence[SqlTask], config: TrainConfig, reward: RewardConfig, 
     readable = check_databases(tasks, SchemaReader(config.prompt.example_values).read)
     golds = check_golds(readable.tasks, pool=pool, reward=reward)
     return replace(golds, dropped=readable.dropped + golds.dropped)
+
+
+def _drop_unjudged(train: Checked, config: TrainConfig, pool: ExecutorPool) -> Checked:
+    if config.pipeline.empty_databases == "keep":
+        return train
+    return drop_empty_databases(train, pool=pool, reward=config.reward)
 
 
 def plain_answers(

@@ -110,6 +110,9 @@ class PipelineConfig(Section):
     probe: bool = False
     """Before the first step, sample a few training questions. A policy that writes no SQL yet, or never in the form
     that earns a reward, is refused, unless there are gold queries to imitate."""
+    empty_databases: Literal["keep", "skip"] = "keep"
+    """What GRPO does with training questions whose database has no rows, so that wrong queries give the right result.
+    keep: train on them, with a warning. skip: leave them out."""
     prompts_per_step: PositiveInt = 32
     """Groups in one optimizer step."""
     max_staleness: NonNegativeInt = 0
@@ -295,7 +298,7 @@ class PlanConfig(Section):
 
     refuse: bool = True
     """Do not start a run for which there is too little memory or too few devices. false: start it with a warning, if
-    you know better than the estimate."""
+    you know better than the estimate. A GPU then makes no trial of the largest pass either."""
     choose: Annotated[tuple[Choosable, ...], ON_GPU] = get_args(Choosable)
     """The settings that the plan may change when a run does not fit its GPUs. They cost time, and do not change what is
     learned. One that you write yourself stays as it is ([]: all stay)."""

@@ -21,6 +21,7 @@ class DatabasesMissing(DataError):
 DropReason = Literal[
     "database missing",
     "database unreadable",
+    "database without rows",
     "episode fails",
     "gold disagrees",
     "gold fails",

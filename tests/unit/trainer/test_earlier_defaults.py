@@ -77,3 +77,15 @@ def test_a_begun_run_keeps_its_loss_schedule_and_prompt(tmp_path: Path, groups: 
     begin(plan, *EARLIER)
     resumed = with_saved_settings(absolute(plan.config, Path.cwd()), plan.arguments)
     assert describe_recipe(resumed) == ("grpo", 3.0, "constant", False, False)
+
+
+def test_a_begun_reference_job_keeps_its_questions_about_empty_databases(tmp_path: Path) -> None:
+    plan = plan_study(tmp_path)[0]
+    begin(plan)
+    saved = yaml.safe_load((plan.folder / "config.yaml").read_text())
+    assert saved["pipeline"].pop("empty_databases") == "skip"
+    (plan.folder / "config.yaml").write_text(yaml.safe_dump(saved))
+    overrides = [*plan.arguments, "resume=auto"]
+    today = absolute(load(TrainConfig, "train", overrides), Path.cwd())
+    assert with_saved_settings(today, overrides).pipeline.empty_databases == "keep"
+    assert {arm.config.pipeline.empty_databases for arm in plan_study(tmp_path)} == {"keep"}

@@ -1,6 +1,7 @@
 """What may be imitated, trained and evaluated on: tasks with a database that can be read and a gold that runs."""
 
 import sqlite3
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -141,3 +142,22 @@ def test_a_damaged_table_makes_the_database_unreadable(tmp_path):
     assert len(SchemaReader(0).read(task)) == 1
     with pytest.raises(DatabaseUnreadable, match=r"example values of .*damaged.sqlite cannot be read"):
         SchemaReader(2).read(task)
+
+
+@pytest.mark.parametrize("experiment", ["finer_3b_spider", "finer_3b_bird"])
+def test_the_reference_job_leaves_out_training_questions_about_databases_without_rows(experiment, dogs, tmp_path):
+    kennel = str(tmp_path / "kennel.sqlite")
+    with closing(sqlite3.connect(kennel)) as connection:
+        connection.executescript('CREATE TABLE dog (name TEXT); CREATE TABLE "order" AS SELECT 1 AS id')
+    with closing(sqlite3.connect(dogs)) as connection:
+        connection.execute("CREATE VIEW total AS SELECT count(*) AS dogs FROM dog")
+    train = (task("names", dogs), task("count", dogs, "SELECT count(*) FROM dog"), task("kennel", kennel))
+    tasks = TaskSet(sft=train, train=train, heldout=(task("asked", dogs),))
+    settings = [f"experiment={experiment}", "data.root=data"]
+
+    usable = checked(load(TrainConfig, "train", settings), tasks)
+    assert (names(usable.train), names(usable.heldout)) == (["kennel"], ["asked"])
+    assert {entry.id: entry.reason for entry in usable.dropped} == dict.fromkeys(
+        ("names", "count"), "database without rows"
+    )
+    assert checked(load(TrainConfig, "train", [*settings, "pipeline.empty_databases=keep"]), tasks).train == train
