@@ -19,11 +19,16 @@ from typing import Literal
 from conf import PACKAGES
 
 EventKind = Literal[
+    "adapters_idle",
+    "adapters_on_random_weights",
     "candidates_collapsed",
     "checkpoint_failed",
     "data_left_out",
     "evaluation_unscored",
+    "function_constant",
     "identity_unchecked",
+    "nothing_right",
+    "out_of_memory",
     "outcome_not_recorded",
     "policy_changed",
     "responses_collapsed",

@@ -22,6 +22,8 @@ Reduction = Literal["mean", "sum", "max", "min", "last"]
 ERROR_KINDS: tuple[str, ...] = get_args(ErrorKind)
 SOURCES = tuple(name for name in MixData.model_fields if name != "type")
 """The task sources that a mix may contain."""
+LOGGED = "reward/logged/"
+"""Begins the key of a metric that a user's reward function logs, so that no name can replace one of ours."""
 PASS_AT = (2, 4, 8, 16, 32)
 PREPARATION = ("check", "sft", "render", "start")
 """Stages before the first step."""
@@ -273,6 +275,8 @@ _REWARD += _keys(
     [
         (f"{PREFIX}NAME/mean", "reward", "mean", "Mean value of your reward function NAME, before its weight."),
         (f"{PREFIX}NAME/std", "reward", "mean", "Standard deviation of the values of your reward function NAME."),
+        (f"{PREFIX}NAME/varied_share", "share", "mean", "Groups in which the values of your function NAME differ."),
+        ("logged/NAME", "number", "mean", "What your reward functions pass to `log_metric` under NAME."),
         (f"wrong/{PREFIX}NAME", "reward", "mean", "What your reward function NAME adds to wrong/total."),
     ],
 )
@@ -389,6 +393,7 @@ _PERF = _keys(
         ),
         ("rss_gib", "GiB", "max", "Memory of the driver and its descendants; pages that they share count once."),
         ("gpu_memory_gib", "GiB", "max", "Peak device memory of a learner rank."),
+        ("pass_limit_tokens", "tokens", "max", "The limit of a forward pass, once the learner has run out of memory."),
         (
             "nonfinite_metrics",
             "count",
@@ -512,6 +517,8 @@ def find_key(name: str) -> MetricKey | None:
     >>> find_key("reward/function/short/mean").name
     'reward/function/NAME/mean'
     """
+    if name.startswith(LOGGED):
+        return KEYS[f"{LOGGED}NAME"]
     return KEYS.get(name) or KEYS.get(_FUNCTION.sub(f"{PREFIX}NAME", name))
 
 
@@ -521,5 +528,5 @@ def list_functions(rows: Iterable[Iterable[str]]) -> list[str]:
     >>> list_functions([{"step": 1, "reward/function/short/mean": 0.5}])
     ['function/short']
     """
-    names = {name for row in rows for name in row}
+    names = {name for row in rows for name in row if not name.startswith(LOGGED)}
     return sorted({found[0] for found in map(_FUNCTION.search, names) if found})

@@ -23,7 +23,16 @@ from records.sinks.console import RunConsole
 from rewards.replica import RewardServerLost
 from rollout.errors import RolloutError, WeightUpdateFailed
 from trainer.data import PreparedData
-from trainer.learner.spec import LearnerLost, LearnerStalled, WrongWeights
+from trainer.learner.saved_limit import SavedLimit
+from trainer.learner.spec import (
+    LearnerLost,
+    LearnerOutOfMemory,
+    LearnerStalled,
+    PassTooLarge,
+    SequenceDoesNotFit,
+    WrongWeights,
+)
+from trainer.out_of_memory import log_trial
 from trainer.pipeline.loop import PipelineStalled
 from trainer.preemption import Preemption
 from trainer.resume import saved
@@ -34,7 +43,7 @@ from trainer.training import Training
 CAUSE_S = 10.0
 """How long to wait after a failure for the news that the learner has died, seconds."""
 CONSEQUENCES = (RolloutError, RewardServerLost, PipelineStalled)
-RECOVERABLE = (LearnerLost, LearnerStalled, WeightUpdateFailed, WrongWeights)
+RECOVERABLE = (LearnerLost, LearnerOutOfMemory, LearnerStalled, WeightUpdateFailed, WrongWeights)
 """After these errors a run continues from its last checkpoint."""
 
 
@@ -64,7 +73,7 @@ async def run_watched(
 @dataclass(kw_only=True)
 class Recovery:
     """Trains to the last step, and starts again after a loss of the learner, as often as learner.max_restarts
-    allows.
+    allows. Restarts with smaller passes do not count, because they end at a single sequence.
     """
 
     config: TrainConfig
@@ -83,8 +92,8 @@ class Recovery:
         """Runs the training. `training` makes it from data and a checkpoint. If the services do not start at all,
         the run ends at once, because another try would most likely fail too.
         """
-        started = False
-        for restarts_left in reversed(range(self.config.learner.max_restarts + 1)):
+        started, restarts_left = False, self.config.learner.max_restarts
+        while True:
             try:
                 # A stream that has seen outcomes of a lost try is not the checkpoint's.
                 one = training(data=replace(data, stream=deepcopy(data.stream)), resumed=resumed)
@@ -95,19 +104,41 @@ class Recovery:
                 async with AsyncExitStack() as stack:
                     services = await self._open_services(stack, policy, resumed)
                     started = True
+                    if self.config.tries_largest_pass:
+                        await self._try_largest_pass(services)
                     try:
                         await run_watched(one.run(services), services.watch())
                     finally:
                         self.preemption.phase = "after training had ended"
                 return
             except RECOVERABLE as error:
-                if not started or not restarts_left or self.preemption.requested:
+                if isinstance(error, PassTooLarge):
+                    SavedLimit(self.config, "GRPO").lower(error.limit)
+                else:
+                    restarts_left -= 1
+                is_final = restarts_left < 0 or isinstance(error, SequenceDoesNotFit)
+                if not started or is_final or self.preemption.requested:
                     raise
                 self._lost_at = time.monotonic()
                 self.preemption.phase = "while its services were started again"
                 start = last_checkpoint(self.checkpoints)
                 report("rolled_back", "learner and engines", f"{error}; going on from {start}")
             resumed = self._roll_back()
+
+    async def _try_largest_pass(self, services: Services) -> None:
+        config = self.config
+        group_size = min(config.rollout.group_size, config.algo.trained_completions or config.rollout.group_size)
+        with self.console.stage("trying the largest pass"), self.clock.stage("start"):
+            try:
+                trial = await services.policy.try_largest_pass(
+                    groups=config.pipeline.prompts_per_step, group_size=group_size
+                )
+            except SequenceDoesNotFit as error:
+                reason = f"in a trial of the largest pass that the settings allow, {error}"
+                raise SequenceDoesNotFit(f"{reason} (plan.refuse=false skips the trial)") from error
+        if trial.limit is not None:
+            SavedLimit(config, "GRPO").lower(trial.limit)
+        log_trial(config, "GRPO", trial)
 
     def _find_policy(self, resumed: Checkpoint | None) -> Path:
         # Chosen at each start: the checkpoint from which this process began may have been removed since.

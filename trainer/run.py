@@ -49,6 +49,7 @@ from trainer.hosts import check_room_for_sft, placed_near_data
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_selector, with_sft
 from trainer.kept import keep_processes
 from trainer.learned_database import with_database
+from trainer.out_of_memory import add_memory_advice
 from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices
 from trainer.preemption import Preempted, Preemption
@@ -227,7 +228,8 @@ class _Session:
                 policy=policy,
                 current_identity=current_identity,
             )
-            asyncio.run(recovery.train(training, data, self._resumed))
+            with add_memory_advice(config, "GRPO"):
+                asyncio.run(recovery.train(training, data, self._resumed))
 
     def _check_and_start(self, tasks: TaskSet, console: RunConsole, opened: ExitStack) -> TaskSet:
         """Starts Ray, and returns the checked tasks with the queries that a search has found."""

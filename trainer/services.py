@@ -31,6 +31,7 @@ from trainer.kept import find_kept
 from trainer.learner.actor import import_deepspeed
 from trainer.learner.agreement import difference_limit
 from trainer.learner.group import LearnerGroup, LearnerPolicy
+from trainer.learner.saved_limit import SavedLimit
 from trainer.learner.spec import LearnerSpec
 from trainer.pace import evaluates_natively
 from trainer.weights.sender import NcclOptions, WeightSender, sender_factory
@@ -114,7 +115,7 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
             rewards=rewards,
             verdicts=verdicts,
             learner=learner,
-            policy=LearnerPolicy(learner, pool, engines_sleep=config.engines_sleep),
+            policy=LearnerPolicy(learner, pool, engines_sleep=config.engines_sleep, shares_gpu=config.shares_gpu),
             multi_turn=multi_turn,
             audit=TokenAudit(load_tokenizer(policy), thinking=config.prompt.thinking) if multi_turn else None,
         )
@@ -267,7 +268,16 @@ def _learner_spec(config: TrainConfig, folder: str, reference: str) -> LearnerSp
         beside_engines=config.pipeline.max_staleness > 0,
         bfloat16_base=config.bfloat16_base,
         sleeps=config.learner_sleeps,
+        pass_limit=SavedLimit(config, "GRPO").read(),
+        expandable_segments=can_expand_segments(config),
     )
+
+
+def can_expand_segments(config: TrainConfig) -> bool:
+    """Whether a process that trains may use torch's expandable segments. Passing such memory to another process needs
+    a system call that containers often refuse.
+    """
+    return config.cluster.accelerator == "gpu" and choose_transport(config) != "ipc"
 
 
 def weight_sender(config: TrainConfig) -> Callable[[], WeightSender]:

@@ -27,7 +27,7 @@ from records.sinks.console import RunConsole
 from records.sinks.wandb_sink import WandbSink
 from records.states import shown
 from rewards.combine import Combiner
-from rewards.functions.arguments import TrainingState, list_columns
+from rewards.functions.arguments import list_columns
 from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
 from trainer.adapter_policy import describe_adapters, write_untrained
@@ -41,9 +41,12 @@ from trainer.evaluation.answering import Answering
 from trainer.evaluation.evaluate import nothing_scored
 from trainer.evaluation.evaluator import Evaluator
 from trainer.evaluation.schedule import EvaluationSchedule
+from trainer.learner.saved_limit import SavedLimit
+from trainer.learner.spec import PASS_LIMIT
 from trainer.model_folder import copy_model
 from trainer.pace import NATIVE_SHARE, QUESTION_S, advise_grpo, evaluates_natively
 from trainer.pipeline.buffer import GroupBuffer
+from trainer.pipeline.function_state import FunctionState
 from trainer.pipeline.loop import StepOutcome
 from trainer.pipeline.producer import Produced
 from trainer.preemption import Preempted, Preemption
@@ -108,6 +111,7 @@ class Training:
         )
         self._combiner = Combiner(self.config.reward)
         self._notices = NoticeWatch(self.config, self.folder)
+        self._function_state: FunctionState | None = None
         self._begun = False
         self._start: Path | None = None
         """The folder of the policy, as long as no learner has it."""
@@ -162,8 +166,8 @@ class Training:
     async def _run(self) -> None:
         if self.config.reward.functions:
             columns = list_columns(prompt.task for prompt in self.data.prompts.values())
-            state = TrainingState(step=self.done, steps=self.config.pipeline.steps, columns=columns)
-            self.services.rewards.begin_training(state)
+            self._function_state = FunctionState(self.config, columns, len(self.data.stream), self.folder.metrics())
+            self.services.rewards.set_training_state(self._function_state.build(self.done))
         if self.done == 0 and not self._begun:
             await self._before_the_first_step()
             if self.config.pipeline.paced and await self._ends_at_once():
@@ -181,6 +185,8 @@ class Training:
                 await profiler.after(outcome.step)
                 step_s = time.monotonic() - step_began
                 self._record(outcome, step_s)
+                if PASS_LIMIT in outcome.learner:
+                    SavedLimit(self.config, "GRPO").lower(int(outcome.learner[PASS_LIMIT]))
                 if outcome.skipped.updates:
                     await self.skipped_steps.add(outcome)
                 if outcome_reward.enabled:
@@ -227,7 +233,8 @@ class Training:
             if why is not None and metrics["eval/n"] < evaluation.n:  # it turned out to be the last, and has no vote
                 self.heldout.rewind(step - 1)
                 await self._evaluate(step, last=True)
-        self._notices.close_step()
+        forms = self.services.rewards.function_forms if self.config.reward.functions else {}
+        self._notices.close_step(forms, last=last or why is not None)
         if why is not None and step < self.config.pipeline.steps:
             logger.info(f"step {step} is the last: {why}")
             short = self.ending.advice(self.buffer.consumed, len(self.data.stream), self.heldout.without_gain)
@@ -301,6 +308,9 @@ class Training:
         row = metrics.row()
         self.sinks.write(row)
         self._notices.add(row)
+        if self._function_state is not None:
+            self._function_state.add(row)
+            self.services.rewards.set_training_state(self._function_state.build(step))
 
     async def _checkpoint(self, step: int) -> None:
         async def write(folder: Path) -> None:

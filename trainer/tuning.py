@@ -20,6 +20,7 @@ from records.sinks.wandb_sink import WandbSink
 from rollout.tasks import DataError, TaskSet
 from trainer.evaluation.known_questions import build_lookup
 from trainer.inputs import Inputs, with_sft
+from trainer.out_of_memory import add_memory_advice
 from trainer.pace import with_sft_minutes
 from trainer.preemption import Preemption
 from trainer.resume import Saved
@@ -100,7 +101,8 @@ class Tuning:
     def _in_sft_stage(self) -> Iterator[None]:
         """If the block raises, the phase stays, so the end of the run can name it."""
         before, self.preemption.phase = self.preemption.phase, IN_SFT
-        yield
+        with add_memory_advice(self.config, "SFT"):
+            yield
         self.preemption.phase = before
 
     def run_alone(self, tasks: TaskSet, inputs: Inputs, record: SftRecord, console: RunConsole) -> Path:

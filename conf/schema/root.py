@@ -134,10 +134,19 @@ class TrainConfig(Section):
         return self.sft.minutes or (None if whole is None else share * whole)
 
     @property
+    def shares_gpu(self) -> bool:
+        """Whether the learner and the engines are on the same GPU."""
+        return self.cluster.accelerator == "gpu" and self.cluster.colocate
+
+    @property
+    def tries_largest_pass(self) -> bool:
+        """Whether SFT and GRPO try their largest forward and backward pass before their first step."""
+        return self.cluster.accelerator == "gpu" and self.plan.refuse
+
+    @property
     def engines_sleep(self) -> bool:
         """rollout.sleep, as far as it has an effect."""
-        shared = self.cluster.accelerator == "gpu" and self.cluster.colocate
-        return self.rollout.sleep and shared and not self.pipeline.max_staleness
+        return self.rollout.sleep and self.shares_gpu and not self.pipeline.max_staleness
 
     @property
     def learner_sleeps(self) -> bool:

@@ -57,6 +57,33 @@ def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -
     return engine
 
 
+def can_drop_gradients(engine: Any) -> bool:
+    """Whether a pass that broke off leaves no other rank waiting in a collective operation, and no weight gathered."""
+    stage = engine.zero_optimization_stage()
+    return bool(stage < 2 or (stage == 2 and torch.distributed.get_world_size() == 1))
+
+
+def drop_gradients(engine: Any) -> None:
+    """Forgets all gradients since the last step, also those of a pass that broke off. Needs `can_drop_gradients`.
+
+    DeepSpeed has no call for this, so the state of its ZeRO optimizer is put back to that after a step.
+    """
+    optimizer = engine.optimizer
+    optimizer.zero_grad()
+    if engine.zero_optimization_stage() == 0:
+        return
+    optimizer.exit_backward()
+    for bucket in optimizer.ipg_buckets.values():
+        bucket.clear()
+    optimizer._release_ipg_buffers()
+    optimizer.extra_large_param_to_reduce.clear()
+    optimizer.params_already_reduced = [False] * len(optimizer.params_already_reduced)
+    optimizer.all_grad_tensors.clear()
+    optimizer.micro_step_id = -1
+    if optimizer.cpu_offload:
+        optimizer._offload_accumulated_param_ids.clear()
+
+
 def leave_group() -> None:
     """Leaves the process group. Call it only at the end of the process, because DeepSpeed cannot join a second one."""
     if torch.distributed.is_initialized():

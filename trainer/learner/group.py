@@ -22,12 +22,14 @@ from rewards.ray_calls import CallErrors, answer
 from rewards.ray_nodes import SILENT_S, node_addresses, until_silent
 from rollout.pool import RolloutPool
 from rollout.weights.handle import Incarnation, SyncReport, WeightHandle, base_of
+from trainer.batch.pass_limit import PassTrial
 from trainer.batch.sequences import SkippedUpdates, TrainingSequence, divide
 from trainer.learner.actor import LearnerActor, rank_options
 from trainer.learner.spec import (
     LearnerError,
     LearnerLost,
     LearnerNotStarted,
+    LearnerOutOfMemory,
     LearnerSpec,
     LearnerStalled,
     Rendezvous,
@@ -128,6 +130,12 @@ class LearnerGroup:
         shares = [[[sequences[i] for i in update] for update in rank] for rank in places]
         calls = [actor.train.remote(share) for actor, share in zip(self._actors, shares, strict=True)]
         return (await self._step("training", calls))[0]
+
+    async def try_largest_pass(self, *, groups: int, group_size: int) -> PassTrial:
+        """Tries the largest pass of a step with so many groups. Returns the result of the rank that needed most."""
+        calls = [actor.try_largest_pass.remote(groups, group_size) for actor in self._actors]
+        trials: list[PassTrial] = await self._step("trying the largest pass", calls)
+        return max(trials, key=lambda trial: trial.peak_bytes)
 
     async def skipped(self, sequences: Sequence[TrainingSequence]) -> SkippedUpdates:
         """The updates of the last step that were skipped. `sequences` must be those of that step."""
@@ -235,7 +243,10 @@ class LearnerGroup:
 class LearnerPolicy:
     """The learner, and the transfer of its weights to the engines."""
 
-    def __init__(self, learner: LearnerGroup, pool: RolloutPool, *, engines_sleep: bool = False) -> None:
+    def __init__(
+        self, learner: LearnerGroup, pool: RolloutPool, *, engines_sleep: bool = False, shares_gpu: bool = False
+    ) -> None:
+        self._shares_gpu = shares_gpu or engines_sleep
         self._engines_sleep = engines_sleep
         self._learner = learner
         self._pool = pool
@@ -247,6 +258,11 @@ class LearnerPolicy:
         async with self._computing():
             self._ahead = True
             return await self._learner.train(sequences)
+
+    async def try_largest_pass(self, *, groups: int, group_size: int) -> PassTrial:
+        """Tries the largest pass of a step with so many groups, in the memory that a step has."""
+        async with self._computing():
+            return await self._learner.try_largest_pass(groups=groups, group_size=group_size)
 
     async def reference_kl(self, sequences: Sequence[TrainingSequence]) -> list[float]:
         """Estimated divergence from the reference policy, summed over each sequence, nats."""
@@ -294,7 +310,7 @@ class LearnerPolicy:
             if self._engines_sleep:
                 await self._pool.sleep()
             yield
-            if self._engines_sleep:
+            if self._shares_gpu:  # torch keeps freed memory, which engines and embedders cannot take from it
                 await self._learner.release_memory()
 
     async def _publish(self, version: int) -> SyncReport:
@@ -315,7 +331,7 @@ def describe_adapters(handle: WeightHandle) -> str:
 
 def _blame(task: asyncio.Future[Any]) -> int:
     """Of several failures, the one that caused the others."""
-    causes = (LearnerNotStarted, LearnerLost)
+    causes = (LearnerOutOfMemory, LearnerNotStarted, LearnerLost)
     return next((place for place, kind in enumerate(causes) if isinstance(task.exception(), kind)), len(causes))
 
 

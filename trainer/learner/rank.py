@@ -6,9 +6,10 @@ call it, each with its own part of the sequences (which may be empty).
 """
 
 import os
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,32 +19,42 @@ import torch.distributed as dist
 from conf.errors import first_line
 from records.checkpoint import CheckpointFailed
 from rollout.weights.handle import Incarnation
+from trainer.batch.pass_limit import PassTrial
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.adapters import gathered_adapters, publish_adapters
 from trainer.learner.agreement import check_weights
-from trainer.learner.backend import start_engine
+from trainer.learner.backend import can_drop_gradients, drop_gradients, start_engine
 from trainer.learner.cached_reference import CachedReference, can_cache, count_shared_layers
 from trainer.learner.exactness import check_model
 from trainer.learner.loading import load_reference, load_trained
+from trainer.learner.memory import diagnose_passes, read_peak, run_if_it_fits, simulate_later_step
+from trainer.learner.metrics import combine_metrics
 from trainer.learner.packing import PackedBatch
+from trainer.learner.passes import Passes
 from trainer.learner.policy import Policy, gathered_weights, quiet_transformers
 from trainer.learner.reference import WithoutAdapters
-from trainer.learner.spec import REFERENCE_CACHE_BYTES, LearnerError, LearnerSpec, Rendezvous, UpdateOutcome
-from trainer.learner.state import Progress, load_state, save_state
+from trainer.learner.spec import (
+    PASS_LIMIT,
+    REFERENCE_CACHE_BYTES,
+    LearnerError,
+    LearnerOutOfMemory,
+    LearnerSpec,
+    Rendezvous,
+    UpdateOutcome,
+)
+from trainer.learner.state import Progress, find_optimizer_state, load_state, save_state
 from trainer.learner.storage import HostCopies, widened
 from trainer.learner.update import (
     PackedUpdate,
     Update,
-    all_reduce,
     by_pass,
     highest_entropy,
     learning_rate,
-    pack_update,
     reduce_statistics,
     tokens_per_update,
 )
 from trainer.loss.losses import ESTIMATORS, LossTokens, LossTotals
-from trainer.loss.objective import Objective, Statistics, loss_metrics, no_statistics
+from trainer.loss.objective import Objective, Statistics, no_statistics
 
 OFFLOAD_THREADS = 16
 """Most threads of an optimizer step in host memory, whose bandwidth limits it."""
@@ -80,6 +91,7 @@ class LearnerRank:
         elif spec.algo.kl.coefficient > 0:
             self._reference = load_reference(spec).to(spec.device)
         self._cached_reference = self._cache_reference()
+        self._passes = Passes(spec, self._engine)
         self._sender = spec.sender() if spec.sender is not None and self._rank == 0 else None
         self._progress = Progress(applied=0, skipped=0)
         self._outcomes: list[UpdateOutcome] = []
@@ -96,30 +108,57 @@ class LearnerRank:
     def train(self, updates: Sequence[Sequence[TrainingSequence]]) -> dict[str, float]:
         """Makes one optimizer update for each element of `updates`. Returns the step's metrics, the same on every rank.
 
-        Raises SequenceTooLong, WrongWeights.
+        Raises SequenceTooLong, WrongWeights, LearnerOutOfMemory.
         """
         prepared = self.prepare(updates)
         norms: list[float] = []
         outcomes: list[UpdateOutcome] = []
         check: dict[str, float] = {}
         statistics, skipped = no_statistics(), self._progress.skipped
-        for update in prepared:
+        for place, update in enumerate(prepared):
             if update.packed.tokens == 0:
                 outcomes.append(UpdateOutcome(applied=None, old_logprobs=[]))
                 continue
-            part = self._accumulate(update)
+            update, part = self._passes.fit(partial(self._passes.repack, update), self._accumulate)
+            prepared[place] = update
             if not norms:
                 # On every rank, before the first update is made.
                 check = check_weights(reduce_statistics(part, self._device), self._spec.max_logprob_difference)
             statistics += part
             before = self._progress.skipped
-            norms.append(self._step())
+            norm = run_if_it_fits(self._step)
+            if norm is None:
+                raise LearnerOutOfMemory(f"learner rank {self._rank} ran out of memory in the optimizer's update")
+            norms.append(norm)
             applied = self._progress.skipped == before
             outcomes.append(UpdateOutcome(applied=applied, old_logprobs=[] if applied else update.old_logprobs()))
         self._outcomes = outcomes
-        masked = sum(s.sampled_tokens for sequences in updates for s in sequences if s.masked)
         packed = [update.packed for update in prepared]
-        return check | self._metrics(statistics, packed, norms, masked, self._progress.skipped - skipped)
+        with_reference = self._objective.needs_reference
+        metrics = check | combine_metrics(statistics, packed, norms, with_reference=with_reference, device=self._device)
+        metrics["policy/learning_rate"] = self._engine.optimizer.param_groups[0]["lr"]
+        metrics["policy/skipped_updates"] = float(self._progress.skipped - skipped)
+        if self._passes.limit is not None:
+            metrics[PASS_LIMIT] = float(self._passes.limit)
+        return metrics
+
+    def try_largest_pass(self, *, groups: int, group_size: int) -> PassTrial:
+        """Computes the largest pass of a rank with so many groups, forward and backward. It changes neither weights,
+        optimizer nor random state. Raises LearnerOutOfMemory.
+        """
+
+        def measure_peak(update: Update) -> int:
+            with simulate_later_step(*find_optimizer_state(self._engine, self._spec), self._device):
+                self._accumulate(update)
+            return read_peak(self._device)
+
+        vocabulary = self.policy.language_model.get_input_embeddings().num_embeddings
+        make_update = partial(self._passes.make_largest, groups=groups, group_size=group_size, vocabulary=vocabulary)
+        update, peak_bytes = self._passes.fit(make_update, measure_peak)
+        if can_drop_gradients(self._engine):  # otherwise the next update adds its gradient to these zeros
+            drop_gradients(self._engine)
+        self._clear_cache()
+        return PassTrial(tokens=update.packed.batches[0].forwarded, peak_bytes=peak_bytes, limit=self._passes.limit)
 
     def update_outcomes(self) -> list[UpdateOutcome]:
         """The outcome of each update of the last step."""
@@ -134,7 +173,7 @@ class LearnerRank:
         """Prepares the updates of one step, before the first one is made. `old_logprobs`: the log-probabilities that
         each was compared with when it was made before, as in `UpdateOutcome`. None: as `algo` says.
         """
-        packed = [pack_update(sequences, self._spec.learner, self._device) for sequences in updates]
+        packed = [self._passes.pack(sequences) for sequences in updates]
         step_tokens = tokens_per_update(packed)
         prepared = []
         for place, one in enumerate(packed):
@@ -195,9 +234,9 @@ class LearnerRank:
 
     def _logprobs(self, policy: Policy | WithoutAdapters, sequences: Sequence[TrainingSequence]) -> list[torch.Tensor]:
         places = [i for i, s in enumerate(sequences) if s.sampled_tokens]
-        packed = pack_update([replace(sequences[i], masked=False) for i in places], self._spec.learner, self._device)
+        packed = self._passes.pack([replace(sequences[i], masked=False) for i in places])
         found = [torch.empty(0)] * len(sequences)
-        passes = list(zip(packed.batches, self._forward(policy, packed.batches), strict=True))
+        passes = list(zip(packed.batches, self._forward(policy, packed), strict=True))
         for batch, (logp, _) in passes[: packed.own]:
             for member, values in zip(batch.members, logp.cpu().split(batch.lengths), strict=True):
                 found[places[member]] = values
@@ -291,7 +330,7 @@ class LearnerRank:
         old = [batch.engine_logp for batch in packed.batches] if updates > 1 else None
         if not compares and not chooses:
             return old, None, None
-        logps, entropies = zip(*self._forward(self.policy, packed.batches), strict=True) if packed.batches else ((), ())
+        logps, entropies = zip(*self._forward(self.policy, packed), strict=True) if packed.batches else ((), ())
         old = list(logps) if compares else old
         if not chooses:
             return old, None, None
@@ -300,14 +339,16 @@ class LearnerRank:
         return old, chosen + idle, count
 
     def _forward(
-        self, policy: Policy | WithoutAdapters, batches: Sequence[PackedBatch]
-    ) -> Iterator[tuple[torch.Tensor, torch.Tensor]]:
-        """Log-probabilities and entropies of each batch, [T] each, without gradient."""
+        self, policy: Policy | WithoutAdapters, packed: PackedUpdate
+    ) -> list[tuple[torch.Tensor, torch.Tensor]]:
+        """Log-probabilities and entropies of each batch, [T] each, without gradient. Raises LearnerOutOfMemory."""
         policy.eval()
         self._wake()
-        for batch in batches:
-            with torch.no_grad(), self._autocast():
-                yield policy(batch)
+        with torch.no_grad(), self._autocast():
+            results = run_if_it_fits(lambda: [policy(batch) for batch in packed.batches])
+        if results is None:
+            raise diagnose_passes(packed.batches, longest=packed.longest)
+        return results
 
     def _wake(self) -> None:
         if self._on_host:
@@ -377,27 +418,3 @@ class LearnerRank:
         before = self._progress
         self._progress = Progress(applied=before.applied + applied, skipped=before.skipped + (not applied))
         return norm
-
-    def _metrics(
-        self, statistics: Statistics, packed: Sequence[PackedUpdate], norms: Sequence[float], masked: int, skipped: int
-    ) -> dict[str, float]:
-        """The metrics that a rank can know, combined over ranks and updates."""
-        forwarded = sum(batch.forwarded for one in packed for batch in one.batches)
-        counts = torch.tensor([float(forwarded), float(masked)], dtype=torch.float64)
-        all_forwarded, all_masked = all_reduce(counts, dist.ReduceOp.SUM, self._device).tolist()
-        whole = reduce_statistics(statistics, self._device)
-        trained = sum(one.tokens for one in packed)
-        metrics = loss_metrics(whole, with_reference=self._objective.needs_reference)
-        if norms:
-            metrics["policy/loss"] /= len(norms)
-            metrics["policy/grad_norm"] = sum(norms) / len(norms)
-            metrics["perf/packing_ratio"] = trained / all_forwarded
-        if self._device == "cuda":
-            metrics["perf/gpu_memory_gib"] = torch.cuda.max_memory_allocated() / 2**30
-        return metrics | {
-            "policy/learning_rate": self._engine.optimizer.param_groups[0]["lr"],
-            "policy/masked_share": all_masked / (all_masked + trained) if all_masked + trained else 0.0,
-            "policy/skipped_updates": float(skipped),
-            "perf/tokens_trained": trained,
-            "perf/tokens_forwarded": all_forwarded,
-        }

@@ -2,6 +2,7 @@
 learner's errors. Needs no torch. Every error message is one sentence for the user.
 """
 
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -24,6 +25,10 @@ REFERENCE_CACHE_BYTES = 2**27
 SHARED_KEYS = 8192
 """On a GPU, most keys above forks that one call of attention gets, unless a single sequence has more. They are copied
 for each fork, and the backward pass widens their gradients to all heads."""
+OUT_OF_MEMORY = re.compile(r"out of memory|can't allocate memory|_ALLOC_FAILED|bad_alloc|MemoryError", re.IGNORECASE)
+"""The words of CUDA, of torch on a CPU, of cuBLAS and cuDNN, of C++ and of Python for a failed allocation."""
+PASS_LIMIT = "perf/pass_limit_tokens"
+"""The metric by which ranks tell the driver that they have made their passes smaller."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -59,6 +64,10 @@ class LearnerSpec:
     """The weights below adapters are kept, merged and saved in bfloat16, also in ZeRO stage 0."""
     sleeps: bool = False
     """The weights below adapters leave the GPU between steps."""
+    pass_limit: int | None = None
+    """Most tokens in a pass, if memory has run out with learner.micro_batch_tokens."""
+    expandable_segments: bool = False
+    """torch's allocator on a GPU may grow its blocks, so that passes of changing size leave no gaps."""
 
     @property
     def device(self) -> str:
@@ -130,6 +139,25 @@ class LearnerLost(LearnerError):
 
 class LearnerStalled(LearnerError):
     """A rank did not answer within its time limit."""
+
+
+class LearnerOutOfMemory(LearnerError):
+    """An allocation failed. The rank cannot be used any more."""
+
+
+class PassTooLarge(LearnerOutOfMemory):
+    """A pass did not fit. `limit` is the number of tokens to try next."""
+
+    def __init__(self, message: str, limit: int) -> None:
+        super().__init__(message)
+        self.limit = limit
+
+    def __reduce__(self) -> tuple[type, tuple[str, int]]:
+        return type(self), (str(self), self.limit)
+
+
+class SequenceDoesNotFit(LearnerOutOfMemory):
+    """A pass of a single sequence did not fit, so smaller passes cannot help."""
 
 
 class WrongWeights(LearnerError):

@@ -76,7 +76,7 @@ def save_state(
         }
         (learner / META).write_text(json.dumps(meta))
     if rank == 0 or spec.learner.zero_stage > 0:
-        state, leaves = _optimizer_state(engine, spec)
+        state, leaves = find_optimizer_state(engine, spec)
         payload = {
             "moments": [dict(state[leaf]) for leaf in leaves],
             "masters": [leaf.detach() for leaf in leaves] if spec.learner.zero_stage > 0 else [],
@@ -147,7 +147,7 @@ def load_state(folder: Path, engine: Any, spec: LearnerSpec, *, rank: int, world
     except (OSError, RuntimeError, EOFError, UnpicklingError) as error:  # torch's own word for a broken archive
         reason = first_line(error, otherwise="it cannot be read")
         raise LearnerError(f"the learner state at {folder} is incomplete: {reason}") from error
-    state, leaves = _optimizer_state(engine, spec)
+    state, leaves = find_optimizer_state(engine, spec)
     if len(leaves) != len(payload["moments"]):
         raise LearnerError(f"the checkpoint at {folder} was written with other learner.frozen or learner.frozen_layers")
     for leaf, moments in zip(leaves, payload["moments"], strict=True):
@@ -183,7 +183,7 @@ def _load_weights(files: Sequence[Path], engine: Any, *, sharded: bool, rank: in
                 parameter.data.copy_(saved[name])
 
 
-def _optimizer_state(engine: Any, spec: LearnerSpec) -> tuple[dict[torch.Tensor, Any], list[torch.Tensor]]:
+def find_optimizer_state(engine: Any, spec: LearnerSpec) -> tuple[dict[torch.Tensor, Any], list[torch.Tensor]]:
     """AdamW's state, and the tensors that it belongs to: the weights themselves, or this rank's float32 parts of
     them.
     """

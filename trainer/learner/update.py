@@ -16,6 +16,7 @@ import torch.distributed as dist
 from torch import nn
 
 from conf.schema.learner import LearnerConfig
+from trainer.batch.pass_limit import choose_budget
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.packing import PACKERS, PackedBatch
 from trainer.loss.losses import LossTotals
@@ -37,13 +38,24 @@ class PackedUpdate:
     """Over all ranks, the number of sequences that a loss divides by."""
     tokens: float
     """Over all ranks, the number of sampled tokens that are not masked."""
+    inputs: Sequence[TrainingSequence]
+    """This rank's sequences, including the masked ones."""
+    longest: int
+    """Tokens of the longest sequence in `batches`."""
+    limit: int | None
+    """The limit of a pass with which they were packed."""
 
 
-def pack_update(sequences: Sequence[TrainingSequence], config: LearnerConfig, device: str) -> PackedUpdate:
-    """Packs the sequences that are not masked. Collective. Raises SequenceTooLong."""
+def pack_update(
+    sequences: Sequence[TrainingSequence], config: LearnerConfig, device: str, *, limit: int | None = None
+) -> PackedUpdate:
+    """Packs the sequences that are not masked. `limit`: see trainer/batch/pass_limit.py. Collective. Raises
+    SequenceTooLong.
+    """
     packer = PACKERS[config.packing]
     trained = [s for s in sequences if not s.masked]
-    batches = packer(trained, budget=config.micro_batch_tokens)
+    longest = max(len(s.prompt_ids) + len(s.completion_ids) for s in trained or [IDLE])
+    batches = packer(trained, budget=choose_budget(config.micro_batch_tokens, limit, longest=longest))
     own = len(batches)
     tokens = sum(s.sampled_tokens for s in trained)
     normaliser = sum(s.counted for s in sequences)
@@ -51,8 +63,24 @@ def pack_update(sequences: Sequence[TrainingSequence], config: LearnerConfig, de
     passes = int(all_reduce(torch.tensor([float(own)]), dist.ReduceOp.MAX, device)[0])
     batches += packer([IDLE], budget=config.micro_batch_tokens) * (passes - own)
     return PackedUpdate(
-        batches=[batch.to(device) for batch in batches], own=own, sequences=float(sums[0]), tokens=float(sums[1])
+        batches=[batch.to(device) for batch in batches],
+        own=own,
+        sequences=float(sums[0]),
+        tokens=float(sums[1]),
+        inputs=sequences,
+        longest=longest,
+        limit=limit,
     )
+
+
+def regroup_tokens(values: Sequence[torch.Tensor], before: PackedUpdate, after: PackedUpdate) -> list[torch.Tensor]:
+    """Moves `values`, [T] for each pass of `before`, into the passes of another packing of the same sequences."""
+    by_member: dict[int, torch.Tensor] = {}
+    for batch, of_pass in zip(before.batches[: before.own], values, strict=False):
+        by_member.update(zip(batch.members, of_pass.split(batch.lengths), strict=True))
+    own = [torch.cat([by_member[member] for member in batch.members]) for batch in after.batches[: after.own]]
+    idle = [values[0].new_zeros(len(batch.sequence)) for batch in after.batches[after.own :]]
+    return own + idle
 
 
 def tokens_per_update(updates: Sequence[PackedUpdate]) -> float:

@@ -16,7 +16,9 @@ from rewards.same_code import check_same_code
 from rollout.tasks import TaskSet
 from rollout.weights.handle import Incarnation
 from rollout.weights.transport import sends_adapters
-from trainer.services import weight_sender
+from trainer.learner.actor import allow_expandable_segments
+from trainer.services import can_expand_segments, weight_sender
+from trainer.sft.progress import MemoryChannel
 from trainer.weights.sender import WeightSender
 
 if TYPE_CHECKING:
@@ -56,8 +58,10 @@ def import_stage() -> Callable[..., Any]:
 class SftProcess:
     """Runs the stage in a thread of the actor that hosts it."""
 
-    def __init__(self, config: TrainConfig, tasks: TaskSet, name: str) -> None:
+    def __init__(self, config: TrainConfig, tasks: TaskSet, name: str, pass_limit: int | None = None) -> None:
         check_same_code()
+        if can_expand_segments(config):
+            allow_expandable_segments()
         tune = import_stage()
         self._config = config
         self._model: PreTrainedModel | None = None
@@ -68,13 +72,16 @@ class SftProcess:
         self._accuracies: SimpleQueue[Evaluated] = SimpleQueue()
         thread = ThreadPoolExecutor(1, thread_name_prefix="SFT")
         alone = _hide_package("deepspeed")(tune)  # accelerate would import it, only to ask whether it wraps the model
-        self._policy = thread.submit(alone, config, tasks, self._messages.put, self._evaluated, name=name)
+        memory = MemoryChannel(send=self._messages.put, limit=pass_limit, tries_largest=config.tries_largest_pass)
+        self._policy = thread.submit(
+            alone, config, tasks, self._messages.put, self._evaluated, name=name, memory=memory
+        )
         self._policy.add_done_callback(lambda _: self._messages.put(None))
         thread.shutdown(wait=False)  # so that it ends with the stage, and its OpenMP threads with it
 
     def next(self, accuracy: Evaluated | None = None) -> Any:
-        """The next SftProgress or Due, and at the end the policy's folder. `accuracy` is the result of the requested
-        evaluation.
+        """The next SftProgress, Due, LoweredLimit or PassTrial, and at the end the policy's folder. `accuracy` is the
+        result of the requested evaluation.
 
         Raises the stage's QuorumError.
         """
@@ -110,10 +117,10 @@ class SftProcess:
         if self._config.learner_sleeps:
             self._on_host = self._on_host or HostCopies(model, "cuda")
             self._on_host.sleep()
-        if self._config.engines_sleep:
+        if self._config.shares_gpu:
             import torch
 
-            torch.cuda.empty_cache()  # the step's gradients are gone, and the engines wake in their place
+            torch.cuda.empty_cache()  # the step's gradients are gone, and the engines may need their room
         self._messages.put(Due(step=step, base=self._base))
         accuracy = self._accuracies.get()
         if self._on_host:

@@ -1,12 +1,15 @@
 """What an SFT stage reports while it trains. It imports no torch, so the driver can read it."""
 
-from collections.abc import Mapping, Sequence
+import logging
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from pydantic import TypeAdapter
 
 from records.heldout import Evaluated
+from trainer.batch.pass_limit import PassTrial
 
 REPORTS = 100
 """Number of progress reports of a long stage, roughly."""
@@ -72,6 +75,28 @@ class SftProgress:
             grad_norm=entry["grad_norm"],
             by_time=entry.get(BY_TIME, False),
         )
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LoweredLimit:
+    """Memory has run out, and passes now have at most so many tokens."""
+
+    tokens: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MemoryChannel:
+    """What a stage and its run tell each other about memory."""
+
+    send: Callable[[LoweredLimit | PassTrial], None]
+    limit: int | None = None
+    """Most tokens in a pass, if memory ran out in an earlier part of the run."""
+    tries_largest: bool = False
+    """Whether the stage tries its largest steps before the first one."""
+
+
+NO_RUN = MemoryChannel(send=partial(logging.getLogger(__name__).warning, "SFT ran out of memory: %s"))
+"""For a stage outside of a run, such as a benchmark's."""
 
 
 def choose_step(accuracies: Mapping[int, float]) -> int:

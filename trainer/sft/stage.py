@@ -44,7 +44,7 @@ from trainer.sft.cache import (
 from trainer.sft.corpus import Corpus, Example, build_corpus
 from trainer.sft.order import checkpoint_interval, portion_size, steps_of
 from trainer.sft.packing import check_sharing
-from trainer.sft.progress import keeps_base, replay_history
+from trainer.sft.progress import NO_RUN, MemoryChannel, keeps_base, replay_history
 from trainer.sft.trainer import Report, fine_tune
 
 Evaluate = Callable[[PreTrainedModel, Path, int], Evaluated]
@@ -65,7 +65,13 @@ class TunedPolicy:
 
 
 def tune(
-    config: TrainConfig, tasks: TaskSet, report: Report, evaluate: Evaluate | None = None, *, name: str | None = None
+    config: TrainConfig,
+    tasks: TaskSet,
+    report: Report,
+    evaluate: Evaluate | None = None,
+    *,
+    name: str | None = None,
+    memory: MemoryChannel = NO_RUN,
 ) -> TunedPolicy:
     """Runs the stage. Reports its whole progress, including that of earlier runs. `evaluate` is needed with
     sft.evaluate. `name` is the stage's folder in the cache (None: its content hash).
@@ -84,7 +90,9 @@ def tune(
         corpus = corpus_of(config, tasks, base)
         policy = policy_for(config, base)
         measure = partial(evaluate, policy.language_model, base) if evaluate and config.sft.evaluate else None
-        history = train(config, policy, corpus.examples, base=base, place=place, report=report, evaluate=measure)
+        history = train(
+            config, policy, corpus.examples, base=base, place=place, report=report, evaluate=measure, memory=memory
+        )
         with publishing(folder) as scratch:
             if keeps_base(history):
                 copy_model(scratch, base)
@@ -107,6 +115,7 @@ def train(
     place: Path,
     report: Report,
     evaluate: Callable[[int], Evaluated] | None = None,
+    memory: MemoryChannel = NO_RUN,
 ) -> list[dict[str, Any]]:
     """Trains `policy` in place, with the order and the threads of `config`. Returns the trainer's history.
 
@@ -138,6 +147,7 @@ def train(
             gpu=config.cluster.accelerator == "gpu",
             report=report,
             evaluate=evaluate,
+            memory=memory,
         )
     finally:
         if on_cpu and not adapts:

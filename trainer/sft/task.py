@@ -38,13 +38,16 @@ from rollout.tasks.check import check_prompts
 from rollout.tasks.records import evenly_spaced
 from rollout.weights.handle import Incarnation
 from rollout.weights.transport import nccl_environment
+from trainer.batch.pass_limit import PassTrial
 from trainer.evaluation.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
 from trainer.kept import find_kept
 from trainer.learner.actor import LearnerActor, import_rank
+from trainer.learner.saved_limit import SavedLimit
+from trainer.out_of_memory import log_trial
 from trainer.services import Measured, hold_shared_device, open_measured, start_ahead
 from trainer.sft.cache import may_hold
 from trainer.sft.process import Due, SftProcess, import_stage
-from trainer.sft.progress import SftProgress
+from trainer.sft.progress import LoweredLimit, SftProgress
 
 logger = logging.getLogger(__name__)
 
@@ -134,11 +137,19 @@ def _open_process(config: TrainConfig) -> Iterator[Any]:
 async def _run_stage(
     process: Any, config: TrainConfig, tasks: TaskSet, record: Callable[[SftProgress], None], name: str
 ) -> Path:
-    hosted = process.host.remote(SftProcess, config, tasks, name)
+    limit = SavedLimit(config, "SFT")
+    hosted = process.host.remote(SftProcess, config, tasks, name, limit.read())
 
     async def ask(accuracy: Evaluated | None) -> Any:
         await hosted
-        return await process.ask_guest.remote(SftProcess.next, accuracy)
+        message = await process.ask_guest.remote(SftProcess.next, accuracy)
+        while isinstance(message, LoweredLimit | PassTrial):
+            if isinstance(message, LoweredLimit):
+                limit.lower(message.tokens)
+            else:
+                log_trial(config, "SFT", message)
+            message = await process.ask_guest.remote(SftProcess.next, None)
+        return message
 
     def publish(version: int, engines: Sequence[Incarnation]) -> Awaitable[Any]:
         return answer(process.ask_guest.remote(SftProcess.publish, version, engines), _ERRORS, who=_WHO)

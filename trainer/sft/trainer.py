@@ -12,7 +12,6 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-import torch
 from datasets import Dataset
 from safetensors.torch import save_file
 from transformers import EarlyStoppingCallback, PreTrainedTokenizerBase, PrinterCallback, TrainerCallback
@@ -21,12 +20,21 @@ from trl import SFTConfig, SFTTrainer
 from conf.schema.learner import LearnerConfig
 from conf.schema.stages import SftConfig as Settings
 from records.heldout import Evaluated
-from trainer.learner.packing import PackedBatch
 from trainer.learner.policy import Policy
 from trainer.sft.corpus import Example
 from trainer.sft.offload import HostAdamW
-from trainer.sft.packing import packed
-from trainer.sft.progress import ACCURACY, ANSWERS, BY_TIME, KEPT, SftProgress, choose_step, report_interval
+from trainer.sft.passes import SftPasses
+from trainer.sft.progress import (
+    ACCURACY,
+    ANSWERS,
+    BY_TIME,
+    KEPT,
+    NO_RUN,
+    MemoryChannel,
+    SftProgress,
+    choose_step,
+    report_interval,
+)
 from trainer.sft.repeats import keep_lower_outputs
 
 _STATE = "trainer_state.json"
@@ -51,33 +59,23 @@ class PackedTrainer(SFTTrainer):
     """Trains `policy`, whose language model is the trainer's model."""
 
     def __init__(
-        self, *, policy: Policy, autocast: bool, evaluate: Evaluate | None, offload: bool = False, **keywords: Any
+        self, *, policy: Policy, passes: SftPasses, evaluate: Evaluate | None, offload: bool = False, **keywords: Any
     ) -> None:
-        """`autocast`: multiply in bfloat16, with float32 weights. `offload`: keep the optimizer in host memory."""
+        """`offload`: keep the optimizer in host memory."""
         super().__init__(model=policy.language_model, **keywords)
         if offload:
             self.optimizer_cls_and_kwargs = HostAdamW, self.get_optimizer_cls_and_kwargs(self.args)[1]
-        self._policy, self._autocast, self._evaluate_policy = policy, autocast, evaluate
+        self._passes, self._evaluate_policy = passes, evaluate
         self.control: Any
         self._tokens = 0
         self._began = self._reported = time.monotonic()
 
-    def training_step(self, model: Any, inputs: dict[str, list[PackedBatch]], num_items_in_batch: Any = None) -> Any:
-        """Computes the gradient of the mean cross-entropy of a step's answer tokens, one forward pass after the
-        other.
-        """
+    def training_step(self, model: Any, inputs: dict[str, list[Example]], num_items_in_batch: Any = None) -> Any:
+        """Computes the gradient of a step, and returns its loss."""
         model.train()
-        batches = inputs["passes"]
-        tokens = sum(len(batch.sequence) for batch in batches)
-        total = torch.zeros((), device=self.accelerator.device)
-        for batch in batches:
-            with torch.autocast(self.accelerator.device.type, dtype=torch.bfloat16, enabled=self._autocast):
-                logprobs, _ = self._policy(batch.to(self.accelerator.device.type))
-            loss = -logprobs.sum() / tokens
-            self.accelerator.backward(loss)
-            total += loss.detach()
+        loss, tokens = self._passes.accumulate(inputs["examples"])
         self._tokens += tokens
-        return total
+        return loss
 
     def evaluate(self, *arguments: Any, **keywords: Any) -> dict[str, float]:
         """Asks for the accuracy. transformers would compute a loss here."""
@@ -156,6 +154,17 @@ class _Reporting(TrainerCallback):
             self._report(progress)
 
 
+class _Trial(TrainerCallback):
+    """Tries the largest steps, once the model is on its device and the optimizer exists."""
+
+    def __init__(self, passes: SftPasses, steps: Sequence[Sequence[Example]]) -> None:
+        self._passes, self._steps = passes, steps
+
+    def on_train_begin(self, args: Any, state: Any, control: Any, **keywords: Any) -> None:
+        keywords["model"].train()  # or activations are kept despite gradient checkpointing
+        self._passes.try_largest(self._steps, keywords["optimizer"])
+
+
 class _TimeLimit(TrainerCallback):
     """Makes the step in which sft.minutes end the last one. It is evaluated and saved like any last step. Before,
     the learning rate falls to 0 with the time, since the schedule by steps does not reach its end.
@@ -212,6 +221,7 @@ def fine_tune(
     gpu: bool,
     report: Report,
     evaluate: Evaluate | None = None,
+    memory: MemoryChannel = NO_RUN,
 ) -> list[dict[str, Any]]:
     """Trains `policy` in place. Each of `steps` has the places of its examples in `examples`. Returns the trainer's
     history.
@@ -221,15 +231,15 @@ def fine_tune(
     """
     last = last_checkpoint(place)
     reporting = _Reporting(report)
+    passes = SftPasses(policy, learner, config.packing, "cuda" if gpu else "cpu", memory)
 
-    def collate(rows: list[dict[str, int]]) -> dict[str, list[PackedBatch]]:
-        chosen = [examples[place] for row in rows for place in steps[row["step"]]]
-        return {"passes": packed(chosen, config.packing, budget=learner.micro_batch_tokens)}
+    def collate(rows: list[dict[str, int]]) -> dict[str, list[Example]]:
+        return {"examples": [examples[place] for row in rows for place in steps[row["step"]]]}
 
     order = Dataset.from_dict({"step": list(range(len(steps)))})
     trainer = PackedTrainer(
         policy=policy,
-        autocast=learner.dtype == "bfloat16",
+        passes=passes,
         evaluate=evaluate,
         offload=learner.offloads,
         args=_arguments(config, learner, steps=len(steps), seed=seed, gpu=gpu, place=place, fresh=last is None),
@@ -242,6 +252,8 @@ def fine_tune(
     )
     reporting.trainer = trainer
     trainer.add_callback(_TimeLimit(config, trainer))
+    if memory.tries_largest:
+        trainer.add_callback(_Trial(passes, [[examples[place] for place in step] for step in steps]))
     if config.every:
         trainer.add_callback(_SaveByTime())
     # Reports go to `report` alone, not to standard output as well.

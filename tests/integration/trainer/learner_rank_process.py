@@ -9,6 +9,7 @@ import json
 import os
 import random
 import sys
+from contextlib import closing
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
@@ -18,13 +19,14 @@ import torch
 
 from conf.schema.algo import AlgoConfig
 from conf.schema.learner import LearnerConfig
+from tests.support.models.failed_allocations import inject_failure
 from trainer.batch.sequences import TrainingSequence, divide
 from trainer.learner import backend
 from trainer.learner import rank as rank_module
 from trainer.learner.adapters import gathered_adapters
 from trainer.learner.policy import gathered_weights
 from trainer.learner.rank import LearnerRank
-from trainer.learner.spec import LearnerSpec, Rendezvous
+from trainer.learner.spec import BUCKET, LearnerOutOfMemory, LearnerSpec, Rendezvous
 from trainer.learner.update import PACKERS
 
 VOCABULARY = 50
@@ -66,12 +68,16 @@ def run_case(case: dict, rank: int, world_size: int, port: int, folder: Path) ->
     algo = AlgoConfig.model_validate(case["algo"])
     # This policy's parameters are small; every one of them is divided where the case asks for it.
     backend.WHOLE_UP_TO = 0 if case["name"].endswith("_divided") else 100_000
+    # So DeepSpeed has moved some gradients when a backward pass breaks off, as with a large model.
+    backend.BUCKET = 2000 if "failure" in case else BUCKET
     # With adapters of seed 0 one element's first gradient is 5e-9, all rounding, which AdamW makes a whole step of.
     spec = LearnerSpec(
         policy=str(folder / "policy"),
         learner=LearnerConfig.model_validate(case["learner"]),
         algo=algo,
         completion_budget=16,
+        longest_sequence=30,
+        pass_limit=case.get("limit"),
         total_updates=10,
         temperature=0.8,
         seed=1,
@@ -96,6 +102,9 @@ def run_case(case: dict, rank: int, world_size: int, port: int, folder: Path) ->
         data[0] = replace(data[0], has_logprobs=False)
     mine = divide(data, updates=algo.updates_per_step, ranks=world_size)[rank]
     shares = [[data[i] for i in update] for update in mine]
+    if "like" in case:
+        with closing(learner):
+            return run_disturbed(case, learner, spec, shares, fails_here=rank == world_size - 1)
     first = learner.train(shares)
     forwards_of_a_step = forwards
     saved = folder / f"{case['name']}-{world_size}"
@@ -136,6 +145,23 @@ def run_case(case: dict, rank: int, world_size: int, port: int, folder: Path) ->
     }
 
 
+def run_disturbed(case: dict, learner: LearnerRank, spec: LearnerSpec, shares: list, *, fails_here: bool) -> dict:
+    """Two steps, with a failed allocation or with a trial before each."""
+    if "failure" in case and fails_here:
+        inject_failure(learner.policy, *case["failure"])
+    metrics, trials = [], []
+    try:
+        for _ in range(2):
+            if case.get("trial"):
+                random_state = torch.get_rng_state()
+                trials.append(learner.try_largest_pass(groups=2, group_size=4).tokens)
+                assert torch.equal(torch.get_rng_state(), random_state)
+            metrics.append(learner.train(shares))
+    except LearnerOutOfMemory as error:
+        return {"error": type(error).__name__, "applied": learner.progress.applied}
+    return {"metrics": metrics, "trials": trials, "weights": _weights(learner, spec)}
+
+
 def _poisoned(sequence: TrainingSequence) -> TrainingSequence:
     return TrainingSequence(
         group_index=sequence.group_index,
@@ -154,6 +180,7 @@ def _weights(learner: LearnerRank, spec: LearnerSpec) -> dict[str, torch.Tensor]
 
 def run_rank(rank: int, world_size: int, port: int, folder: Path) -> None:
     cases = json.loads((folder / "cases.json").read_text())
+    cases = [case for case in cases if world_size in case.get("sizes", (1, 2))]
     results = {case["name"]: run_case(case, rank, world_size, port, folder) for case in cases}
     backend.leave_group()
     torch.save(results, folder / f"result-{rank}-of-{world_size}.pt")

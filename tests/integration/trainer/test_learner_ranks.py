@@ -68,13 +68,33 @@ CASES = [
 EXACT = [c["name"] for c in CASES if not c["name"].startswith("bf16")]
 
 
+def disturb(like: str, label: str, learner: dict[str, Any] | None = None, **how: Any) -> dict[str, Any]:
+    """A case that must end with the weights of the case `like`. Of two ranks, only the second fails."""
+    (original,) = (entry for entry in CASES if entry["name"] == like)
+    return original | {"name": f"{label}_{like}", "like": like, "learner": original["learner"] | (learner or {}), **how}
+
+
+REPEATED = [
+    *(disturb("shared", phase, failure=[phase]) for phase in ("forward", "backward")),
+    *(disturb("zero2", phase, failure=[phase], sizes=[1]) for phase in ("forward", "backward")),
+    disturb("zero2", "offloaded", {"offload_optimizer": True}, failure=["backward"], sizes=[1]),
+    disturb("lora_zero2", "backward", failure=["backward"], sizes=[1]),
+    *(disturb(like, "backward", failure=["backward"]) for like in ("zero1", "checkpointing", "grpo", "options")),
+    disturb("updates", "backward", failure=["backward", [1]]),
+    disturb("shared", "in_trial", failure=["backward"], trial=True),
+]
+TRIED = [disturb(like, "trial", trial=True) for like in ("grpo", "options", "zero2", "zero3_divided")]
+RESTARTED = disturb("zero2", "limited", limit=30)
+UNFIT = disturb("shared", "unfit", failure=["forward", list(range(100))])
+
+
 @pytest.fixture(scope="module")
 def results(tmp_path_factory: pytest.TempPathFactory) -> dict[int, list[dict[str, Any]]]:
     """[world size][rank][case name] -> what that rank got."""
     folder = tmp_path_factory.mktemp("ranks")
     # Exact in bfloat16, as published weights are: so frozen ones are stored in it.
     tiny_qwen2().bfloat16().float().save_pretrained(folder / "policy")
-    (folder / "cases.json").write_text(json.dumps(CASES))
+    (folder / "cases.json").write_text(json.dumps([*CASES, *REPEATED, *TRIED, RESTARTED, UNFIT]))
     environment = os.environ | {
         "PYTHONPATH": str(ROOT),
         "OMP_NUM_THREADS": "1",
@@ -277,3 +297,30 @@ def test_a_gold_query_needs_no_pass_for_its_logprobs(results, key):
     expected = pytest.approx(one["gold_with_logprobs"]["metrics"][0][key], rel=1e-5)
     assert one["gold_without_logprobs"]["metrics"][0][key] == expected
     assert one["grpo"]["metrics"][0][key] != expected
+
+
+@pytest.mark.parametrize("disturbed", [*REPEATED, RESTARTED], ids=lambda entry: entry["name"])
+def test_smaller_passes_after_a_failed_allocation_make_the_undisturbed_update(results, disturbed):
+    for size in disturbed.get("sizes", (1, 2)):
+        for rank in results[size]:
+            found, expected = rank[disturbed["name"]], rank[disturbed["like"]]
+            for step in range(2):
+                assert found["metrics"][step]["perf/pass_limit_tokens"] <= LEARNER["micro_batch_tokens"] / 2
+                for key in ("policy/loss", "policy/grad_norm", "perf/tokens_trained"):
+                    undisturbed = expected["metrics"][step][key]
+                    assert found["metrics"][step][key] == pytest.approx(undisturbed, rel=1e-5, abs=1e-7), key
+            assert relative(signal(found["weights"]), signal(expected["weights"])) < 1e-5
+
+
+@pytest.mark.parametrize("tried", TRIED, ids=lambda entry: entry["name"])
+def test_a_trial_of_the_largest_pass_changes_no_bit_of_the_updates(results, tried):
+    for rank in (*results[1], *results[2]):
+        found, expected = rank[tried["name"]], rank[tried["like"]]
+        # A prefix tree lacks the last token of each of its three completions.
+        assert found["trials"] == [57 if tried["learner"].get("packing") else 60] * 2
+        assert relative(found["weights"], expected["weights"]) == 0
+
+
+def test_all_ranks_stop_without_an_update_when_a_sequence_does_not_fit_on_one(results):
+    for rank in (*results[1], *results[2]):
+        assert rank[UNFIT["name"]] == {"error": "SequenceDoesNotFit", "applied": 0}

@@ -1,0 +1,93 @@
+"""The forward and backward passes of an SFT step. They become smaller when memory runs out. Imports torch."""
+
+from collections.abc import Callable, Sequence
+from functools import partial
+
+import torch
+
+from conf.schema.learner import LearnerConfig
+from trainer.batch.pass_limit import PassTrial, choose_budget
+from trainer.learner.memory import diagnose_passes, read_peak, run_if_it_fits, simulate_later_step
+from trainer.learner.packing import PackedBatch
+from trainer.learner.policy import Policy
+from trainer.learner.spec import PassTooLarge
+from trainer.sft.corpus import Example
+from trainer.sft.packing import Packing, packed
+from trainer.sft.progress import LoweredLimit, MemoryChannel
+
+
+class SftPasses:
+    """Computes the gradients of `policy` on a device ("cpu" or "cuda")."""
+
+    def __init__(
+        self, policy: Policy, learner: LearnerConfig, packing: Packing, device: str, channel: MemoryChannel
+    ) -> None:
+        self._policy, self._learner, self._packing, self._device = policy, learner, packing, device
+        self._limit, self._send = channel.limit, channel.send
+
+    def accumulate(self, examples: Sequence[Example]) -> tuple[torch.Tensor, int]:
+        """Computes the gradient of the mean cross-entropy of the answer tokens. Returns that loss, and the number of
+        these tokens. Raises SequenceTooLong, SequenceDoesNotFit.
+        """
+        batches, loss = self._fit(examples, self._backward)
+        return loss, _count_answer_tokens(batches)
+
+    def try_largest(self, steps: Sequence[Sequence[Example]], optimizer: torch.optim.Optimizer) -> None:
+        """Computes the step with the longest example and the one with the most tokens, and sends the peak of memory.
+        It changes neither weights, optimizer nor random state. Raises SequenceTooLong, SequenceDoesNotFit.
+        """
+        weights = [weight for group in optimizer.param_groups for weight in group["params"]]
+
+        def backward(batches: Sequence[PackedBatch]) -> torch.Tensor:
+            with simulate_later_step(optimizer.state, weights, self._device):
+                return self._backward(batches)
+
+        tokens = peak_bytes = 0
+        for examples in (max(steps, key=_find_longest), max(steps, key=_count_tokens)):
+            batches, _ = self._fit(examples, backward)
+            self._policy.zero_grad()
+            tokens = max(tokens, *(batch.forwarded for batch in batches))
+            peak_bytes = max(peak_bytes, read_peak(self._device))
+        self._send(PassTrial(tokens=tokens, peak_bytes=peak_bytes, limit=self._limit))
+
+    def _fit(
+        self, examples: Sequence[Example], backward: Callable[[Sequence[PackedBatch]], torch.Tensor]
+    ) -> tuple[list[PackedBatch], torch.Tensor]:
+        longest, before = _find_longest(examples), self._limit
+        while True:
+            budget = choose_budget(self._learner.micro_batch_tokens, self._limit, longest=longest)
+            batches = packed(examples, self._packing, budget=budget)
+            loss = run_if_it_fits(partial(backward, batches))
+            if loss is not None:
+                break
+            self._policy.zero_grad()
+            error = diagnose_passes(batches, longest=longest)
+            if not isinstance(error, PassTooLarge):
+                raise error
+            self._limit = error.limit
+        if self._limit is not None and self._limit != before:
+            self._send(LoweredLimit(tokens=self._limit))
+        return batches, loss
+
+    def _backward(self, batches: Sequence[PackedBatch]) -> torch.Tensor:
+        tokens = _count_answer_tokens(batches)
+        total = torch.zeros((), device=self._device)
+        for batch in batches:
+            with torch.autocast(self._device, dtype=torch.bfloat16, enabled=self._learner.dtype == "bfloat16"):
+                logprobs, _ = self._policy(batch.to(self._device))
+            loss = -logprobs.sum() / tokens
+            loss.backward()
+            total += loss.detach()
+        return total
+
+
+def _find_longest(examples: Sequence[Example]) -> int:
+    return max(len(example.input_ids) for example in examples)
+
+
+def _count_tokens(examples: Sequence[Example]) -> int:
+    return sum(len(example.input_ids) for example in examples)
+
+
+def _count_answer_tokens(batches: Sequence[PackedBatch]) -> int:
+    return sum(len(batch.sequence) for batch in batches)
