@@ -210,6 +210,8 @@ def _rank(config: RunSettings, policy: Path, reference: Path | None) -> "Learner
         completion_budget=config.sampling.max_tokens,
         total_updates=1,
         temperature=config.sampling.temperature,
+        top_k=config.sampling.top_k,
+        top_p=config.sampling.top_p,
         accelerator=config.accelerator,
     )
     port = reserve_port()

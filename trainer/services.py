@@ -260,6 +260,8 @@ def _learner_spec(config: TrainConfig, folder: str, reference: str) -> LearnerSp
         longest_sequence=config.prompt.max_tokens + sampling.max_tokens,
         total_updates=config.pipeline.steps * config.algo.updates_per_step,
         temperature=sampling.temperature,
+        top_k=sampling.top_k,
+        top_p=sampling.top_p,
         accelerator=config.cluster.accelerator,
         sender=weight_sender(config),
         adapter_base=reference if sends_adapters(config) else None,

@@ -256,10 +256,10 @@ def _can_be_learned_from(config: "TrainConfig") -> None:
             "rollout.sampling.temperature=0 samples the same completion every time, which no group can learn from "
             "(and the learner divides by it): set it above 0, usually 1.0"
         )
-    if sampling.top_p < 1.0 or sampling.top_k > 0:
+    if sampling.top_k == 1:
         raise ValueError(
-            f"rollout.sampling.top_p={sampling.top_p:g} and top_k={sampling.top_k} cut the distribution that the "
-            "learner knows whole, so no importance weight would be right: train with top_p=1 top_k=0"
+            "rollout.sampling.top_k=1 samples the same completion every time, which no group can learn from: "
+            "set it higher, or to 0 for all tokens"
         )
     few, group = config.algo.trained_completions, config.rollout.group_size
     if few is not None and few >= group:

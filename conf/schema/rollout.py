@@ -27,7 +27,7 @@ class SamplingConfig(Section):
     temperature: float = Field(default=1.0, ge=0.0)
     """Sampling temperature. Training needs a value above 0, usually 1."""
     top_p: float = Field(default=1.0, gt=0.0, le=1.0)
-    """Sample only from the most probable tokens whose probabilities add up to this. In training 1: from all tokens."""
+    """Sample only from the most probable tokens whose probabilities add up to this; 1: from all tokens."""
     top_k: NonNegativeInt = 0
     """Sample only from this many most probable tokens; 0: from all tokens."""
     max_tokens: PositiveInt = 2048

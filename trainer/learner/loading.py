@@ -7,6 +7,7 @@ from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, add_adapters, load_model
 from trainer.learner.spec import LearnerSpec
 from trainer.learner.storage import keep_base_narrow, narrow_frozen
+from trainer.learner.truncation import Truncation
 
 
 def load_trained(spec: LearnerSpec) -> Policy:
@@ -37,4 +38,5 @@ def _load(spec: LearnerSpec, folder: str, *, narrow: bool) -> Policy:
     model = load_model(folder, packing=config.packing, device=spec.device, dtype=dtype)
     if spec.fused:
         fuse(model, spec.device)
-    return Policy(model, temperature=spec.temperature, chunk=config.logprob_chunk_tokens)
+    truncation = Truncation(top_k=spec.top_k, top_p=spec.top_p)
+    return Policy(model, temperature=spec.temperature, chunk=config.logprob_chunk_tokens, truncation=truncation)

@@ -16,6 +16,7 @@ from transformers import PreTrainedConfig
 from trainer.learner.fused import compiled
 from trainer.learner.kernels import WIDTH
 from trainer.learner.products import multiply_rows, widens
+from trainer.learner.truncation import WHOLE, Truncation, exclude_tokens, find_thresholds
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -80,11 +81,12 @@ def token_logprobs(
     temperature: float,
     chunk: int,
     transform: Logits = PRODUCTS,
+    truncation: Truncation = WHOLE,
 ) -> tuple[torch.Tensor, torch.Tensor]:
     """The log-probability of each target and the entropy of each distribution, nats: ([T], [T]) float32.
 
     `hidden` [T, H], `weight` [V, H] of an output layer without bias, `targets` [T] int64. `transform` turns the
-    products into logits, which are divided by `temperature`.
+    products into logits, which are divided by `temperature`. The distribution is over what `truncation` keeps.
     """
     bend: _Bend = temperature / transform.factor, None
     if transform.cap is not None:
@@ -92,7 +94,7 @@ def token_logprobs(
     autocast = torch.is_autocast_enabled(hidden.device.type)
     dtype = torch.get_autocast_dtype(hidden.device.type) if autocast else hidden.dtype
     with torch.autocast(hidden.device.type, enabled=False):
-        logp, entropy = _ChunkedLogprobs.apply(hidden.to(dtype), weight, targets, bend, chunk)
+        logp, entropy = _ChunkedLogprobs.apply(hidden.to(dtype), weight, targets, bend, chunk, truncation)
     return logp, entropy
 
 
@@ -106,7 +108,13 @@ class _ChunkedLogprobs(torch.autograd.Function):
 
     @staticmethod
     def forward(
-        ctx: Any, hidden: torch.Tensor, weight: torch.Tensor, targets: torch.Tensor, bend: _Bend, chunk: int
+        ctx: Any,
+        hidden: torch.Tensor,
+        weight: torch.Tensor,
+        targets: torch.Tensor,
+        bend: _Bend,
+        chunk: int,
+        truncation: Truncation,
     ) -> tuple[torch.Tensor, torch.Tensor]:
         accumulate = torch.float64 if hidden.dtype == torch.float64 else torch.float32
         logp = torch.empty(len(targets), dtype=accumulate, device=hidden.device)
@@ -115,13 +123,18 @@ class _ChunkedLogprobs(torch.autograd.Function):
         # On a GPU eager operations would walk through the logits one by one.
         statistics = compiled(_statistics) if hidden.is_cuda else _statistics
         ctx.kept = None
+        ctx.thresholds = None if truncation == WHOLE else torch.empty_like(logp)
         # The first chunk comes last, because it is a whole one.
         for part in reversed(list(_chunks(len(targets), chunk))):
             products = multiply_rows(hidden[part], cast, turned=True)
+            thresholds = None
+            if ctx.thresholds is not None:
+                thresholds = find_thresholds(_logits(products.to(accumulate, copy=True), bend, accumulate), truncation)
+                ctx.thresholds[part] = thresholds
             if not hidden.is_cuda and not part.start and bend[1] is None:
                 ctx.kept = products = products.to(accumulate)  # `_statistics` turns them into shifted logits
             logp[part], entropy[part], highest[part], log_total[part] = statistics(
-                products, targets[part], bend, accumulate
+                products, targets[part], bend, accumulate, thresholds
             )
         ctx.save_for_backward(hidden, weight, targets, entropy, highest, log_total)
         ctx.bend, ctx.chunk = bend, chunk
@@ -147,7 +160,10 @@ class _ChunkedLogprobs(torch.autograd.Function):
             terms = (targets[part], upstream[part], of_part)
             if ctx.kept is None:
                 normaliser = (highest[part], log_total[part])
-                grad = gradient(multiply_rows(hidden[part], cast, turned=True), normaliser, *terms, ctx.bend)
+                thresholds = None if ctx.thresholds is None else ctx.thresholds[part]
+                grad = gradient(
+                    multiply_rows(hidden[part], cast, turned=True), normaliser, *terms, ctx.bend, thresholds
+                )
             else:
                 grad, ctx.kept = ctx.kept, None
                 grad = grad if len(grad) == len(terms[0]) else grad[part]
@@ -155,7 +171,7 @@ class _ChunkedLogprobs(torch.autograd.Function):
             grad_hidden[part] = multiply_rows(grad, cast)
             if trained:
                 grad_weight += grad.T @ hidden[part]
-        return grad_hidden, grad_weight.to(weight.dtype) if trained else None, None, None, None
+        return grad_hidden, grad_weight.to(weight.dtype) if trained else None, None, None, None, None
 
 
 def _cast_weight(weight: torch.Tensor, hidden: torch.Tensor) -> torch.Tensor:
@@ -193,12 +209,14 @@ def _logits(products: torch.Tensor, bend: _Bend, dtype: torch.dtype) -> torch.Te
 
 
 def _statistics(
-    products: torch.Tensor, targets: torch.Tensor, bend: _Bend, dtype: torch.dtype
+    products: torch.Tensor, targets: torch.Tensor, bend: _Bend, dtype: torch.dtype, thresholds: torch.Tensor | None
 ) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor, torch.Tensor]:
     """For each row of `products` [t, V]: the log-probability of the target, the entropy, the largest logit m and
-    log(sum(exp(logits - m))). `products` of `dtype` become logits - m.
+    log(sum(exp(logits - m))). `products` of `dtype` become logits - m. Logits below `thresholds` [t] are cut off.
     """
     logits = _logits(products, bend, dtype)
+    if thresholds is not None:
+        exclude_tokens(logits, thresholds, targets)
     chosen = logits.gather(1, targets[:, None]).squeeze(1)
     highest = logits.amax(dim=-1)
     shifted = logits.sub_(highest[:, None])
@@ -217,6 +235,7 @@ def _gradient(
     upstream: torch.Tensor,
     of_entropy: tuple[torch.Tensor, torch.Tensor] | None,
     bend: _Bend,
+    thresholds: torch.Tensor | None,
 ) -> torch.Tensor:
     """The gradient of the loss for `products` [t, V], which may be overwritten. `normaliser` is the last two results of
     `_statistics`. `upstream` and `of_entropy`, the entropies' gradients and values, are already multiplied by the
@@ -227,6 +246,8 @@ def _gradient(
     cap = bend[1]
     # d tanh = 1 - tanh^2; the logits are overwritten below.
     steepness = None if cap is None else 1.0 - (logits / cap).square_()
+    if thresholds is not None:
+        exclude_tokens(logits, thresholds, targets)
     grad = _shifted_gradient(logits.sub_(highest[:, None]), log_total, targets, upstream, of_entropy)
     return (grad if steepness is None else grad * steepness).to(products.dtype)
 

@@ -33,6 +33,7 @@ from trainer.learner.layers import LayerOutput, LowerOutputs, predict_hidden, ru
 from trainer.learner.logprobs import logits_of, token_logprobs
 from trainer.learner.packing import PackedBatch
 from trainer.learner.spec import PolicyNotLoadable
+from trainer.learner.truncation import WHOLE, Truncation
 
 Packing = Literal["padded", "shared_prefix"]
 
@@ -49,9 +50,11 @@ class Policy(nn.Module):
     its sampled tokens, float32, nats.
     """
 
-    def __init__(self, model: PreTrainedModel, *, temperature: float, chunk: int) -> None:
-        """Sampling divides the logits by `temperature`. `chunk` is the number of tokens whose logits exist at the same
-        time.
+    def __init__(
+        self, model: PreTrainedModel, *, temperature: float, chunk: int, truncation: Truncation = WHOLE
+    ) -> None:
+        """Sampling divides the logits by `temperature`, and cuts them by `truncation`. `chunk` is the number of tokens
+        whose logits exist at the same time.
 
         Raises PolicyNotLoadable when the output layer has a bias.
         """
@@ -63,6 +66,7 @@ class Policy(nn.Module):
         self._logits = logits_of(model.config)
         self._temperature = temperature
         self._chunk = chunk
+        self._truncation = truncation
         self.lower: LowerOutputs | None = None
         """Set by a caller whose sequences come again."""
 
@@ -74,7 +78,7 @@ class Policy(nn.Module):
         """The result of `forward`, from the last hidden states [U, H]."""
         weight = self.language_model.get_output_embeddings().weight
         settings: dict[str, Any] = {"temperature": self._temperature, "chunk": self._chunk, "transform": self._logits}
-        logp, entropy = token_logprobs(hidden, weight, batch.targets, **settings)
+        logp, entropy = token_logprobs(hidden, weight, batch.targets, truncation=self._truncation, **settings)
         if batch.source is None:
             return logp, entropy
         return logp.index_select(0, batch.source), entropy.index_select(0, batch.source)

@@ -47,6 +47,9 @@ class LearnerSpec:
     """Optimizer updates of the whole run. The learning rate's schedule ends there."""
     temperature: float = 1.0
     """Sampling temperature. Logits are divided by it before log-probabilities are computed, as the engine does."""
+    top_k: int = 0
+    top_p: float = 1.0
+    """With `top_k`, the sampler's cut. Log-probabilities are normalised over the tokens that it keeps."""
     accelerator: Literal["cpu", "gpu"] = "cpu"
     reference: str | None = None
     """Hugging Face folder of the reference policy (None: `policy`). Only loaded with algo.kl.coefficient > 0."""
