@@ -50,9 +50,12 @@ def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -
         deepspeed.init_distributed(auto_mpi_discovery=False, verbose=False)
         optimizer = build_optimizer(module, spec.learner)
         trained = sum(parameter.numel() for parameter in module.parameters() if parameter.requires_grad)
-        engine, *_ = deepspeed.initialize(
-            model=module, optimizer=optimizer, config=_engine_config(spec.learner, rendezvous.world_size, trained)
-        )
+        config = _engine_config(spec.learner, rendezvous.world_size, trained)
+        if spec.autocast and spec.device == "cuda":
+            # DeepSpeed switches off a CUDA autocast that its configuration lacks. With the empty list, ranks still
+            # exchange their gradients in float32.
+            config["torch_autocast"] = {"enabled": True, "dtype": "bfloat16", "lower_precision_safe_modules": []}
+        engine, *_ = deepspeed.initialize(model=module, optimizer=optimizer, config=config)
     _restore_buffers(engine.module, buffers)
     return engine
 
