@@ -4,16 +4,19 @@ It limits backtracking, because the original parser needs exponential time for a
 """
 
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from sqlglot import exp
 from sqlglot.parser import Parser
+from sqlglot.tokenizer_core import TokenType
 
 from conf.errors import QuorumError
 
 REREAD_BASE = 200
 REREAD_PER_TOKEN = 5
 """Tokens that the parser may go back over: in total, and for each token of the text. Real queries need 0.6 each."""
+SKIP_UNARY_PLUS = {TokenType.PLUS: Parser.UNARY_PARSERS[TokenType.PLUS]}
+"""Reads +1 as the number 1, as in ORDER BY +1. Only some dialects and releases of sqlglot make a node of the sign."""
 
 
 class TooManyReadings(Exception):
@@ -34,6 +37,14 @@ class BoundedParser(Parser):
         if self.reread_left < 0:
             raise TooManyReadings
         super()._retreat(index)
+
+    def _parse_join(self, *args: Any, **kwargs: Any) -> exp.Join | None:
+        """sqlglot would read a JOIN that lacks its condition as a CROSS JOIN, which hides the mistake."""
+        is_plain = self._match(TokenType.JOIN, advance=False)
+        join = super()._parse_join(*args, **kwargs)
+        if join is not None and is_plain:
+            join.set("kind", None)
+        return join
 
 
 Made = TypeVar("Made", bound=BoundedParser)

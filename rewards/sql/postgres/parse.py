@@ -7,7 +7,7 @@ from sqlglot.dialects.postgres import Postgres
 from sqlglot.parser import Parser
 from sqlglot.parsers.postgres import PostgresParser
 
-from rewards.sql.grammar import BoundedParser, made
+from rewards.sql.grammar import SKIP_UNARY_PLUS, BoundedParser, made
 from rewards.sql.language import Language
 from rewards.sql.postgres.tokens import LEXER
 
@@ -21,6 +21,7 @@ class FaithfulParser(BoundedParser, PostgresParser):
     FUNCTION_PARSERS: ClassVar[dict[str, Callable]] = {
         name: Parser.FUNCTION_PARSERS[name] for name in ("CAST", "EXTRACT", "OVERLAY", "POSITION", "SUBSTRING", "TRIM")
     }
+    UNARY_PARSERS: ClassVar[dict] = PostgresParser.UNARY_PARSERS | SKIP_UNARY_PLUS
 
 
 LANGUAGE = Language(

@@ -7,14 +7,15 @@ names (`Anonymous`), and CAST keeps the words of its type.
 """
 
 from collections.abc import Callable
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from sqlglot import exp
 from sqlglot.dialects.sqlite import SQLite
+from sqlglot.parser import Parser
 from sqlglot.parsers.sqlite import SQLiteParser
 from sqlglot.tokenizer_core import TokenType
 
-from rewards.sql.grammar import BoundedParser, made
+from rewards.sql.grammar import SKIP_UNARY_PLUS, BoundedParser, made
 
 
 class FaithfulParser(BoundedParser, SQLiteParser):
@@ -31,6 +32,11 @@ class FaithfulParser(BoundedParser, SQLiteParser):
         TokenType.CURRENT_TIME: exp.CurrentTime,
         TokenType.CURRENT_TIMESTAMP: exp.CurrentTimestamp,
     }
+    UNARY_PARSERS: ClassVar[dict] = SQLiteParser.UNARY_PARSERS | SKIP_UNARY_PLUS
+
+    def _parse_limit(self, *args: Any, **kwargs: Any) -> exp.Expr | None:
+        """Keeps a negative limit, which sqlglot would read as the ALL of other dialects."""
+        return Parser._parse_limit(self, *args, **kwargs)
 
     def _parse_sqlite_cast(self) -> exp.Expr:
         this = self._parse_disjunction()

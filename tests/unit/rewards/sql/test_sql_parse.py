@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 from rewards.sql import syntax
 from rewards.sql.completion import MAX_COMPLETION_CHARS, Extraction, extract_sql
+from rewards.sql.dialect import dialect_named
 from rewards.sql.query import ParseFailure, SqlSyntaxError, SqlTooComplex
 from rewards.sql.sqlite import parse
 from rewards.sql.sqlite.parse import canonical, has_top_level_order_by, parse_query
@@ -290,3 +291,11 @@ def test_every_gold_query_parses() -> None:
     for sql in golds:
         parse_query(sql)
     assert len(golds) == 1034 + 1534
+
+
+@pytest.mark.parametrize("dialect", ["sqlite", "duckdb", "postgres", "mysql"])
+def test_joins_signs_and_limits_have_one_reading_in_all_dialects(dialect):
+    tree = dialect_named(dialect).parse("SELECT +1 FROM a CROSS JOIN b JOIN c LIMIT -1")
+    assert tree.expressions[0].sql() == "1"
+    assert [join.kind for join in tree.args["joins"]] == ["CROSS", ""]
+    assert tree.args["limit"].expression.sql() == "-1"
