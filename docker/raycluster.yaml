@@ -12,7 +12,7 @@ kind: RayCluster
 metadata:
   name: quorum
 spec:
-  rayVersion: "2.60.0"
+  rayVersion: "2.61.0"
   authOptions:
     mode: token
   headGroupSpec:

@@ -4,16 +4,37 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  quick:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.12", "3.13", "3.14"]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+      - run: make test PYTHON=python${{ matrix.python }}
+
+  # Each change gets all checks but the slow tests. Those run every week, and on request.
   checks:
+    name: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'slow' || 'checks' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
@@ -36,6 +57,9 @@ jobs:
           sudo apt-get remove -y -qq 'mysql-server*' 'mysql-client*'
           sudo apt-get install -y -qq --no-install-recommends postgresql-16-postgis-3
       - run: .ci/run
+        if: github.event_name == 'push' || github.event_name == 'pull_request'
+      - run: .ci/run slow
+        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
       - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
         with:

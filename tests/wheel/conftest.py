@@ -71,8 +71,8 @@ def installed(wheel, tmp_path_factory):
         if any(Path(links).glob("torch-*.whl")):
             line = line.replace("--torch-backend cpu", f"--find-links {shlex.quote(links)}")
     run(UV, "venv", "--python", sys.executable, "env", cwd=folder)
-    tested = ("-c", ROOT / "requirements/cpu-dev.txt", "--python", "env/bin/python")
-    run(UV, *shlex.split(line), f"{wheel}[cpu]", *tested, cwd=folder)
+    shutil.copytree(ROOT / "requirements", folder / "requirements")
+    run(UV, *shlex.split(line), f"{wheel}[cpu]", "--python", "env/bin/python", cwd=folder)
     share_bytecode(*(folder / "env").glob("lib/python*/site-packages"))
     others = ("PYTHONPATH", "VIRTUAL_ENV", "PYTHONDONTWRITEBYTECODE")
     inherited = {name: value for name, value in os.environ.items() if name not in others}

@@ -1,10 +1,9 @@
 """The objective agrees with TRL's own `GRPOTrainer._compute_loss`, run on the same tensors: losses and gradients.
 
 TRL's trainer is made without its constructor (which wants a data set and a processor); the method under comparison,
-and the one that makes the importance weights, is TRL's code.
+which also makes the importance weights, is TRL's code.
 """
 
-import math
 from collections import defaultdict
 from types import SimpleNamespace
 from typing import Any
@@ -70,6 +69,9 @@ def trl_trainer(logps: torch.Tensor, entropies: torch.Tensor, case: tuple[Any, .
     trainer.aux_loss_enabled, trainer._entropy_bonus_enabled = False, algo.entropy.bonus > 0
     trainer.use_adaptive_entropy, trainer.entropy_coef = False, algo.entropy.bonus
     trainer.use_vllm, trainer.vllm_importance_sampling_correction = True, True
+    trainer.vllm_importance_sampling_mode = algo.importance.mode
+    trainer.vllm_importance_sampling_clip_min = algo.importance.floor
+    trainer.vllm_importance_sampling_clip_max = algo.importance.cap
     trainer.max_completion_length, trainer.current_gradient_accumulation_steps = MAX_COMPLETION, 1
     trainer._metrics = {"train": defaultdict(list), "eval": defaultdict(list)}
     trainer._get_per_token_logps_and_entropies = lambda *args, **kwargs: (logps, entropies, None)
@@ -84,16 +86,6 @@ def padded(values: torch.Tensor) -> torch.Tensor:
 
 def mask_rows() -> torch.Tensor:
     return torch.arange(WIDTH)[None, :] < torch.tensor(LENGTHS)[:, None]
-
-
-def trl_weights(old: torch.Tensor, engine: torch.Tensor, config: ImportanceConfig) -> torch.Tensor:
-    """TRL builds the weights inside its generation method; these are its statements for them."""
-    difference = (old - engine) * mask_rows()
-    ratio = torch.exp(difference.sum(dim=-1, keepdim=True) if config.mode.startswith("sequence") else difference)
-    if config.mode.endswith("truncate"):
-        return torch.clamp(ratio, min=config.floor, max=config.cap)
-    low = -math.inf if config.floor is None else config.floor
-    return ratio.masked_fill((ratio < low) | (ratio > config.cap), 0.0)
 
 
 def assert_agreement(case: tuple[Any, ...], algo: AlgoConfig, *, truncated: tuple[int, ...] = ()) -> None:
@@ -122,7 +114,7 @@ def assert_agreement(case: tuple[Any, ...], algo: AlgoConfig, *, truncated: tupl
         "advantages": advantage,
         "old_per_token_logps": padded(old),
         "ref_per_token_logps": padded(reference),
-        "importance_sampling_ratio": trl_weights(padded(old), padded(engine), algo.importance),
+        "sampling_per_token_logps": padded(engine),
         "num_items_in_batch": keep.sum(),
     }
     expected = trainer._compute_loss(None, inputs)

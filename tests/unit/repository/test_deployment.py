@@ -80,7 +80,8 @@ def test_no_document_calls_a_command_that_is_not_on_the_path():
 
 
 def test_the_gpu_environment_gets_the_torchvision_that_vllm_imports():
-    (line,) = [line for line in (ROOT / "Makefile").read_text().splitlines() if "-r requirements/gpu.txt" in line]
+    script = (ROOT / "requirements/install.sh").read_text()
+    (line,) = [line for line in script.splitlines() if "-r $GPU_LOCK" in line]
     assert "--no-config" in line
     assert "torchvision" in pins("gpu.txt")
 
