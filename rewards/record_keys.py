@@ -133,18 +133,19 @@ def read_keyed(
     setting: str = "data.columns.{}=NAME",
     with_messages: Collection[str] = (),
     database_keys: Sequence[str] = (),
+    needs_gold: bool = True,
 ) -> list[Record]:
     """The records of a file with their known keys; `parse_cells` gives them their types. Of each group in `needed`,
     the file must have one key. `setting` is how the user names the column of a key. A file with the key `messages`
     also has the keys `with_messages`, if the caller reads any, and needs no other. `unify_layout` explains
-    `database_keys`. Raises DataError.
+    `database_keys` and `needs_gold`. Raises DataError.
     """
     written = read_records(file, gaps=True)
     named = {key: name for key, name in (columns or {}).items() if fold_key(name) != key}
     names = {fold_key(name) for record in written for name in record.fields}
     if _OF_QUESTIONS.issubset(known):
         written = [
-            unify_layout(one, named, chats=bool(with_messages), database_keys=database_keys)
+            unify_layout(one, named, chats=bool(with_messages), database_keys=database_keys, needs_gold=needs_gold)
             for one in attach_columns(written, without=("prompt", "completion"))
         ]
     has_messages = "messages" in map(fold_key, {name for record in written for name in record.fields})

@@ -8,7 +8,7 @@ import json
 import re
 from ast import literal_eval
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import replace
 from typing import Any
 
@@ -106,11 +106,14 @@ def _fold_keys(values: Mapping[str, Any]) -> dict[str, Any]:
     return {fold_key(name): value for name, value in values.items() if value is not None}
 
 
-def unify_layout(record: Record, named: Mapping[str, str], *, chats: bool, database_keys: Sequence[str]) -> Record:
+def unify_layout(
+    record: Record, named: Mapping[str, str], *, chats: bool, database_keys: Sequence[str], needs_gold: bool = True
+) -> Record:
     """The row with its values under our keys, or under the names that the user gave them in `named`.
 
     `chats`: the caller reads messages. A row that has none of `database_keys` is searched for the script or the path of
-    its database; if there are no such keys, no row is. Raises DataError.
+    its database; if there are no such keys, no row is. Without `needs_gold`, a ground truth of an unknown form is
+    ignored. Raises DataError.
     """
     row = _Row(record, named)
     for place in named.values():
@@ -122,7 +125,8 @@ def unify_layout(record: Record, named: Mapping[str, str], *, chats: bool, datab
     # Our own rows of messages need no gold.
     lacks_gold = not row.has("sql", "answer", "expected") and (is_chat or not row.has("messages"))
     if lacks_gold:
-        _take_ground_truth(row)
+        with nullcontext() if needs_gold else suppress(DataError):
+            _take_ground_truth(row)
     elif fold_key(named.get("sql", "")) in CHAT_COLUMNS:
         _take_gold_from_reply(row, named["sql"])
     if is_chat or (lacks_gold and row.has("sql")) or any("." in place for place in named.values()):

@@ -37,7 +37,9 @@ def read_question_file(
     if file.suffix.lower() == ".txt":
         texts = [(line, "") for line in read_lines_text(file).split("\n") if line.strip()]
     else:
-        records = read_keyed(file, FIELDS, columns, needed=[("question",)], setting="--column {}=NAME")
+        records = read_keyed(
+            file, FIELDS, columns, needed=[("question",)], setting="--column {}=NAME", needs_gold=False
+        )
         read = ("question", "evidence")  # a fault in another cell does not matter here
         asked = [parse_cells(replace(one, fields={key: one.fields.get(key) for key in read})) for one in records]
         blank = [one for one in asked if not str(one.fields.get("question", "")).strip()]

@@ -82,6 +82,20 @@ def test_a_benchmark_scores_the_answers_to_a_file_of_questions(ask):
     assert [row["exec"] for row in read_rows(Path("tested/verdicts.jsonl"))] == [1, 0, 0]
 
 
+@pytest.mark.parametrize(
+    "other",
+    [
+        {"ground_truth": {"rows": [[36]]}},
+        {"ground_truth": "{Ann, Ben}"},
+        {"ground_truth": [[36]]},
+        {"reward_model": {"ground_truth": {"target": 36}}},
+    ],
+)
+def test_asking_needs_no_gold_that_can_be_read(pets, other):
+    Path("questions.jsonl").write_text(json.dumps({"question": "how many?", **other}))
+    assert [one.text for one in read_question_file(Path("questions.jsonl"), pets, "")] == ["how many?"]
+
+
 def test_a_run_its_checkpoint_and_its_export_are_the_same_model(run, tmp_path, capsys):  # noqa: F811
     model = open_model(str(run))
     assert model.policy == run / "checkpoints/step-000020/policy"
