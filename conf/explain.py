@@ -16,6 +16,7 @@ SYNONYMS: dict[str, tuple[str, ...]] = {
     "batch_size": ("pipeline.prompts_per_step", "sft.batch_size"),
     "num_train_epochs": ("sft.epochs",),
     "num_generations": ("rollout.group_size",),
+    "resume_from_checkpoint": ("resume",),
     "beta": ("algo.kl.coefficient",),
     "output_dir": ("run.dir", "output"),
 }
@@ -28,6 +29,17 @@ def nearest(word: str, choices: Iterable[str]) -> str:
     """' (did you mean X?)', or '' when no choice is similar."""
     matches = difflib.get_close_matches(word, list(choices), n=1, cutoff=0.5)
     return f" (did you mean {matches[0]}?)" if matches else ""
+
+
+def explain_flag(schema: type[BaseModel], flag: str) -> str | None:
+    """Returns the setting to write for an option such as --resume or --lr=1e-5; None if there is no such setting."""
+    name = flag.lstrip("-").partition("=")[0].replace("-", "_")
+    keys = dotted_keys(schema)
+    if name.startswith(("resume", "continue")) and "resume" in keys:
+        return "resume=auto"
+    meant = [key for key in (name, *SYNONYMS.get(name, ())) if key in keys]
+    meant = meant or [key for key in keys if key.endswith(f".{name}")]
+    return " or ".join(f"{key}=VALUE" for key in meant[:3]) or None
 
 
 def dotted_keys(schema: type[BaseModel], prefix: str = "") -> list[str]:

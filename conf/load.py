@@ -24,7 +24,8 @@ from pydantic import BaseModel, ValidationError
 from conf.compose import add_experiment, compose_files, parse_override
 from conf.effects import COMMAND_LINE, EXPERIMENT, Written, sections, without_effect
 from conf.errors import ConfigError, first_line
-from conf.explain import dotted_keys, explain_validation, fields_at, nearest
+from conf.evaluation_points import replace_points
+from conf.explain import dotted_keys, explain_flag, explain_validation, fields_at, nearest
 from conf.moved_settings import EARLIER_OPTIONS, present_overrides, present_values
 from conf.notice import warn_once
 from conf.options import chosen_groups, list_options, preset
@@ -50,6 +51,9 @@ def load(schema: type[Config], primary: str, overrides: Sequence[str], *, of_fil
     Raises:
         ConfigError: an override cannot be parsed, names an unknown setting, or the schema refuses its value.
     """
+    for flag in (one for one in overrides if one.startswith("-")):
+        if setting := explain_flag(schema, flag):
+            raise ConfigError(f"{flag.partition('=')[0]} is no option: write {setting}")
     present = present_overrides(schema, overrides)
     attempt = partial(_load, schema, primary, of_files=of_files)
     config, warnings = load_implied(present, attempt) if primary == "train" else attempt(present)
@@ -69,6 +73,7 @@ def _load(
         _refuse_several(schema, primary, texts, text)
     prepared = [_prepare(text) for text in texts]
     prepared = [*_of_other_variants(primary, prepared), *prepared]
+    prepared += replace_points(primary, prepared, _written(primary, prepared))
     config = _validated(schema, primary, prepared)
     refusals = [sentence for section in sections(config) for sentence in section.no_effect()]
     warnings = [sentence for section in sections(config) for sentence in section.doubts()]

@@ -1,5 +1,6 @@
 """All settings of a training run, and what follows from several sections. conflicts.py checks them."""
 
+import re
 from collections.abc import Iterator
 from typing import Any, Literal, Self
 
@@ -31,11 +32,12 @@ from conf.schema.stages import (
 SFT_SHARE = 2 / 3
 """The most that an SFT stage takes of pipeline.minutes, unless pipeline.paced decides (trainer/pace.py)."""
 PUBLISHED_LOSES = (
-    "the published reward pays a wrong query for running. With SmolLM2-135M it taught less than execution alone, "
-    "and no dense reward taught more (docs/finer.md). So use reward=binary for a small model. With SmolLM3-3B and "
-    "without the memory component, it taught at least as much as execution alone (docs/three_billion.md). To keep "
-    "all four components without paying for running, we recommend reward=dense algo.advantage.scale=batch"
+    "the published reward pays a wrong query for running, and taught a small model less than execution alone "
+    "(docs/finer.md). So use reward=binary for a small model. To keep all four components without paying for running, "
+    "we recommend reward=dense algo.advantage.scale=batch"
 )
+_SMALL_MODEL = re.compile(r"(?<![a-z0-9.])(?:[0-9]{2,3}m|0[._][0-9]+b)(?![a-z0-9])", re.IGNORECASE)
+"""A size below a billion parameters in a model's name. At 3B, the published reward did no harm."""
 
 
 def _only_the_total(instead: list[str]) -> str:
@@ -204,11 +206,12 @@ class TrainConfig(Section):
 
     @property
     def _follows_publication(self) -> bool:
-        """Whether a pretrained model is trained with FINER-SQL's reward and objective."""
+        """Whether a small pretrained model is trained with FINER-SQL's reward and objective."""
         reward, algo = self.reward, self.algo
         pays_running = reward.execution.enabled and reward.execution.wrong_result > 0 and not reward.rank_correct_first
         published = algo.loss.type in ("dapo", "grpo") and algo.kl.coefficient > 0 and self.prompt.thinking
-        return self.model.type == "pretrained" and pays_running and published
+        is_small = self.model.type == "pretrained" and _SMALL_MODEL.search(self.model.path) is not None
+        return is_small and pays_running and published
 
     def usable(self) -> Self:
         return self._with_positions()._with_embedder()

@@ -2,6 +2,7 @@
 cluster and plan.
 """
 
+from collections.abc import Iterator
 from typing import Annotated, Literal, get_args
 
 from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt, field_validator
@@ -158,6 +159,13 @@ class EvaluationConfig(Section):
     sure: Annotated[float, Field(ge=0.5, lt=1), Needs(".lookup=true")] = 0.9
     """The share of the answers called sure that should be right. The validation set gives the threshold of confidence,
     or else a cross-validation of retrieval. If both have too few questions, nothing is called sure."""
+
+    def doubts(self) -> Iterator[str]:
+        if self.patience and self.points and not (self.after or self.every):
+            yield (
+                "evaluation.patience has no effect, because evaluation.points needs evaluation.after=true: set "
+                "evaluation.every above 0"
+            )
 
     @property
     def curve_points(self) -> int:

@@ -253,5 +253,5 @@ def test_every_experiment_parses(name: str) -> None:
     data = places.get(settings_of(name)[0]["data"], ["data.root=/data"])
     taught = ["data.sft=/data/rows.jsonl"] * (settings_of(name)[0].get("sft") == "teacher")
     config, said = warned([f"experiment={name}", *data, *taught])
-    published = name in ("finer_3b_spider", "finer_3b_bird", "finer_0_5b_bird")
+    published = name == "finer_0_5b_bird"
     assert (config.run.name, said) == (name, [PUBLISHED_LOSES] if published else [])
