@@ -6,12 +6,12 @@ reward statistic.
 """
 
 import math
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from statistics import fmean, pstdev
 
 from conf.functions import PREFIX
-from records.metrics_keys import ERROR_KINDS, MISTAKES, PASS_AT, RESPONSES
+from records.metrics_keys import ERROR_KINDS, LOGGED, MISTAKES, PASS_AT, RESPONSES
 from rewards.carriers import Outcome, RewardResult
 from rewards.components.list import COMPONENTS
 from rollout.carriers import ScoredGroup
@@ -67,8 +67,21 @@ def reward_metrics(groups: Sequence[ScoredGroup]) -> dict[str, float]:
         for kind in ERROR_KINDS:
             metrics[f"reward/error/{kind}"] = fmean(r.error_kind == kind for r in scored)
     shares = {f"reward/response/{kind}": share for kind, share in response_shares(groups).items()}
-    metrics |= shares | _conversations(groups) | _mistakes(groups)
+    metrics |= shares | _conversations(groups) | _mistakes(groups) | _measure_functions(groups, functions)
     return metrics | _accuracy(groups) | _variance(groups) | _variety(groups)
+
+
+def _measure_functions(groups: Sequence[ScoredGroup], functions: Sequence[str]) -> dict[str, float]:
+    """How often each of the user's functions tells completions apart, and the means of what they log."""
+    samples: dict[str, list[float]] = defaultdict(list)
+    for scored in filter(None, map(_scored, groups)):
+        for component in functions:
+            values = {result.components.get(component) or 0.0 for result in scored}
+            samples[f"reward/{component}/varied_share"].append(len(values) > 1)
+        for name, value in scored[0].logged:
+            samples[LOGGED + name].append(value)
+    # Not fmean, which raises for infinite values of both signs.
+    return {key: sum(values) / len(values) for key, values in samples.items()}
 
 
 def wrong_metrics(

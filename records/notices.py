@@ -19,13 +19,14 @@ from typing import Any
 from conf.events import EventKind
 from records.equal_rewards import find_equal_rewards
 from records.metrics_keys import list_functions
+from records.no_effect import KINDS as NO_EFFECT
 from records.notice_advice import Settings, advise_collapse, advise_reward
 from rewards.components.list import COMPONENTS
 
 Row = Mapping[str, Any]
 COMPARING: tuple[EventKind, ...] = ("wrong_answers_paid", "candidates_collapsed")
 """The kinds of notice that compare the first steps with the latest."""
-KINDS: tuple[EventKind, ...] = (*COMPARING, "rewards_equal")
+KINDS: tuple[EventKind, ...] = (*COMPARING, "rewards_equal", *NO_EFFECT)
 RIGHT, UNSOLVED, WRONG = "reward/accuracy", "reward/all_wrong_share", "reward/wrong/total"
 TOTAL, SAME, HELDOUT = "reward/total/mean", "reward/unsolved_same_query", "eval/greedy_ex"
 

@@ -108,6 +108,7 @@ def sample_row(scored: ScoredGroup, *, step: int, version: int) -> Json:
                 "error": result.error,
                 "flags": result.flags,
                 "cause": result.cause,
+                **({"extra": dict(result.extra)} if result.extra else {}),
             }
             for trajectory, result in zip(group.trajectories, scored.results, strict=True)
         ],

@@ -107,7 +107,12 @@ class RewardClient:
         """Like `score`, with the prompt and the tokens for the user's functions."""
         return await self._remote.join(task, answers, await self._executed(task, answers), sampled)
 
-    def begin_training(self, state: TrainingState) -> None:
+    @property
+    def function_forms(self) -> dict[str, str]:
+        """See `RewardFunctions.forms`."""
+        return self._remote.functions.forms
+
+    def set_training_state(self, state: TrainingState) -> None:
         """Tells the user's functions where the training stands. Each `commit` then counts a step."""
         self._remote.functions.state = state
 

@@ -35,6 +35,7 @@ from rollout.replayed_lengths import read_lengths
 from rollout.tasks import DataError, TaskSet, load_tasks
 from rollout.tasks.check import check_agreement
 from trainer.checks.model_check import check_policy
+from trainer.checks.notice_watch import warn_of_random_base
 from trainer.data import check_heldout
 from trainer.evaluation.known_questions import set_unanswerable_aside
 from trainer.link import fit_selector, teachable
@@ -72,6 +73,8 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
         read_lengths(Path(config.rollout.lengths))
     _check_machine(config)
     check_rewards(config.reward, list_columns(tasks.train) if tasks.train else None)
+    if before is None:
+        warn_of_random_base(config)
     began = time.monotonic()
     policy, commit = None, {}
     if config.model.type == "pretrained":

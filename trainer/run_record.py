@@ -19,6 +19,7 @@ from records.heldout import HeldoutHistory
 from records.identity import Identity
 from records.index.collect import best_checkpoint, checkpoints
 from records.index.register import Registration
+from records.no_effect import has_nothing_right
 from records.project_paths import find_project
 from records.questions import write_questions
 from records.report.run_page import write_curve, write_report
@@ -180,7 +181,9 @@ class RunRecord:
         dropped = {entry.id for entry in self._dropped}
         usable = (task for task in self._examples if task.databases and not task.earlier and task.id not in dropped)
         example = next(usable, None)
-        if example is not None and checkpoints(path):
+        if has_nothing_right(rows) and not any(row.get("eval/greedy_ex") for row in rows):
+            logger.warning("not one completion of this run was right: its report says what to try")
+        elif example is not None and checkpoints(path):
             logger.info(f"ask the model: {write_ask_command(path, example, find_program())}")
 
     def _conclusion(self, steps: int) -> str | None:

@@ -1,18 +1,33 @@
-"""Says during a run that it learns the wrong thing (records/notices.py). It never ends the run."""
+"""Says during a run that it learns the wrong thing (records/notices.py), or that a part of it has no effect
+(records/no_effect.py). It never ends the run.
+"""
 
 import logging
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
-from conf.events import report
+from conf.events import EventKind, report
 from conf.options import flat
 from conf.schema.root import TrainConfig
+from records.equal_rewards import STEPS
 from records.events import EVENTS
 from records.files import RecordsDamaged, read_rows
 from records.metrics import Row
-from records.notices import Detector, Notice
+from records.no_effect import find_constant_function, find_idle_adapters, find_nothing_right
+from records.notices import RIGHT, Detector, Notice
 from records.run_folder import RunFolder
 
 logger = logging.getLogger(__name__)
+
+
+def warn_of_random_base(config: TrainConfig) -> None:
+    """The SFT stage takes learner.lora too, so nothing ever trains the weights of a model that the run builds."""
+    rank = config.learner.lora.rank
+    if rank and config.model.type != "pretrained":
+        why = (
+            f"learner.lora.rank={rank} puts adapters on the random weights of model={config.model.type}, which stay "
+            "frozen, also in SFT, so the model will hardly learn. Try learner.lora.rank=0; or model=smollm2_135m."
+        )
+        report("adapters_on_random_weights", "adapters", why)
 
 
 class NoticeWatch:
@@ -20,22 +35,45 @@ class NoticeWatch:
 
     def __init__(self, config: TrainConfig, folder: RunFolder) -> None:
         """Reads the rows that the folder has, which must be rewound. Raises RecordsDamaged."""
-        self._detector = Detector(dict(flat(config.model_dump(mode="json"))))
+        self._settings = dict(flat(config.model_dump(mode="json")))
+        self._detector = Detector(self._settings)
+        self._functions = config.reward.function_specs
         self._told: set[str] = set()
+        """Kinds of notice, and the components of the functions that were named."""
         try:
-            self._told.update(event["kind"] for event in read_rows(folder.path / EVENTS))
+            for event in read_rows(folder.path / EVENTS):
+                self._told.add(event["subject"] if event["kind"] == "function_constant" else event["kind"])
         except RecordsDamaged as error:  # training needs no earlier event
             logger.warning(f"a notice may be told a second time: {error}")
-        self._tell(self._detector.replay(folder.metrics()))
+        rows = folder.metrics()
+        self._steps = [row for row in rows if row.get(RIGHT) is not None]
+        self._tell(self._detector.replay(rows))
 
     def add(self, row: Row) -> None:
         self._detector.add(row)
+        if row.get(RIGHT) is not None:
+            self._steps.append(row)
 
-    def close_step(self) -> None:
-        """Call it after the last row of each step."""
+    def close_step(self, forms: Mapping[str, str] | None = None, *, last: bool = False) -> None:
+        """Call it after the last row of each step. `forms` is `RewardFunctions.forms`."""
         self._tell(self._detector.look())
+        if self._steps and (last or len(self._steps) >= STEPS):
+            self._tell_no_effect(forms or {})
+
+    def _tell_no_effect(self, forms: Mapping[str, str]) -> None:
+        step = self._steps[-1]["step"]
+        for function in self._functions:
+            why = find_constant_function(self._steps, function, forms.get(function.name))
+            self._report_once("function_constant", step, why, subject=function.component)
+        self._report_once("adapters_idle", step, find_idle_adapters(self._steps, self._settings))
+        if "rewards_equal" not in self._told or self._steps[-1].get("reward/group_std"):  # or that notice says it all
+            self._report_once("nothing_right", step, find_nothing_right(self._steps, self._settings))
 
     def _tell(self, notices: Iterable[Notice]) -> None:
         for notice in notices:
-            if notice.kind not in self._told:
-                report(notice.kind, f"step {notice.step}", f"step {notice.step}: {notice.why}")
+            self._report_once(notice.kind, notice.step, notice.why)
+
+    def _report_once(self, kind: EventKind, step: int, why: str | None, subject: str = "") -> None:
+        if why is not None and (subject or kind) not in self._told:
+            self._told.add(subject or kind)
+            report(kind, subject or f"step {step}", f"step {step}: {why}")
