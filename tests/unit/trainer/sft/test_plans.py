@@ -117,7 +117,7 @@ def test_the_twin_holds_out_a_share_where_no_file_is_named(tmp_path):
 
 @pytest.mark.parametrize("experiment", ["finer_3b_spider", "finer_3b_bird", "finer_0_5b_bird"])
 def test_the_published_recipe_names_the_reward_that_we_recommend(experiment):
-    settings = [f"experiment={experiment}", "data.root=data"]
+    settings = [f"experiment={experiment}", "data.root=data", "model=smollm2_135m"]
     (warning,) = load(TrainConfig, "train", settings).doubts()
     advice = warning.rpartition("we recommend ")[2].split()
     assert advice[0] == "reward=dense"
