@@ -40,7 +40,7 @@ from trainer.data import check_heldout
 from trainer.evaluation.known_questions import set_unanswerable_aside
 from trainer.link import fit_selector, teachable
 from trainer.model_commit import COMMIT_OF, at_begun_commit, find_commit
-from trainer.plan.machine import check_gpu, check_plan
+from trainer.plan.machine import check_disk_early, check_gpu, check_plan
 from trainer.resume import Saved
 from trainer.sft.cache import check_writable, may_hold, seed_of
 
@@ -72,6 +72,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     if config.rollout.lengths is not None:
         read_lengths(Path(config.rollout.lengths))
     _check_machine(config)
+    check_disk_early(config)
     check_rewards(config.reward, list_columns(tasks.train) if tasks.train else None)
     if before is None:
         warn_of_random_base(config)

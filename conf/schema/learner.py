@@ -89,7 +89,7 @@ class LearnerConfig(Section):
         bool, Needs("cluster.accelerator=gpu", off=False), Needs(".zero_stage>0", off=False)
     ] = False
     """GPU only: keep the optimizer's state and the summed gradients in host memory, and update the weights on the CPU.
-    A step takes longer. The plan switches it on where nothing else fits (plan.choose)."""
+    A step takes longer. The plan switches it on where that is the fastest way to fit (plan.choose)."""
     dtype: Literal["bfloat16", "float32"] = "bfloat16"
     """Number format of the weights during training. auto: chosen by the device, as for rollout.engine.dtype."""
     learning_rate: PositiveFloat = 8e-6
@@ -116,7 +116,7 @@ class LearnerConfig(Section):
         Needs(".zero_stage=0", off=False),
     ] = False
     """On a shared GPU, the weights below the adapters wait in host memory while the engine is awake, in SFT too. So the
-    device holds the model once. The plan switches it on where nothing else fits (plan.choose)."""
+    device holds the model once. The plan switches it on where that is the fastest way to fit (plan.choose)."""
     frozen: Annotated[tuple[Literal["embeddings", "mlp"], ...], Needs("learner.lora.rank=0")] = ()
     """Parts of the model that keep their weights in GRPO, as sft.frozen in SFT. They have no gradients and no optimizer
     state, and are not sent to the engines."""

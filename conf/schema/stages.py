@@ -308,7 +308,7 @@ class PlanConfig(Section):
     """Do not start a run for which there is too little memory or too few devices. false: start it with a warning, if
     you know better than the estimate. A GPU then makes no trial of the largest pass either."""
     choose: Annotated[tuple[Choosable, ...], ON_GPU] = get_args(Choosable)
-    """The settings that the plan may change when a run does not fit its GPUs. They cost time, and do not change what is
+    """The settings that the plan may change to find the fastest layout that fits the GPUs. They do not change what is
     learned. One that you write yourself stays as it is ([]: all stay)."""
     gpu_memory_gib: Annotated[PositiveFloat, ON_GPU] = 80.0
     """Memory of one GPU, GiB (a training asks its own GPUs, or those of its cluster)."""

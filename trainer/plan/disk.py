@@ -26,9 +26,9 @@ def count_most(config: TrainConfig) -> int:
     return count_checkpoints(config, spared=1 + config.checkpoint.best)
 
 
-def check_disk(config: TrainConfig, each: float) -> None:
+def check_disk(config: TrainConfig, each: float, *, warns: bool = True) -> None:
     """Raises PlanImpossible when the disk is too full for the checkpoints of `each` bytes that the run will have.
-    Warns if it is too full for those that it may have.
+    With `warns` it warns if it is too full for those that it may have.
     """
     checkpoint, folder = config.checkpoint, Path(config.run.dir).absolute()
     if checkpoint.on_failure == "continue" or not (checkpoint.every or checkpoint.last):
@@ -49,7 +49,7 @@ def check_disk(config: TrainConfig, each: float) -> None:
             f"{found}{several}: {fewer}name a larger disk, or set checkpoint.on_failure=continue to train without"
         )
     most = count_most(config) - present
-    if most * each > disk.free:
+    if warns and most * each > disk.free:
         best = ", and checkpoint.best another" if checkpoint.best else ""
         logger.warning(
             f"warning: {found}, too little for {most} at a time. A resumed run keeps the one that it began from{best}: "

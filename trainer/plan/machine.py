@@ -9,7 +9,7 @@ from pathlib import Path
 
 from conf.schema.root import TrainConfig
 from rollout.container import total_memory
-from rollout.shape import ModelShape, ShapeUnknown, from_config, shape_of
+from rollout.shape import PUBLISHED, ModelShape, ShapeUnknown, from_config, shape_of
 from rollout.tasks import TaskSet
 from trainer.plan.advice import applied, shown
 from trainer.plan.build import checkpoint_bytes
@@ -72,6 +72,19 @@ def check_gpu(config: TrainConfig) -> None:
     except PlanImpossible as error:
         if config.plan.refuse:
             raise PlanImpossible(f"{error} (plan.refuse=false starts it all the same)") from error
+
+
+def check_disk_early(config: TrainConfig) -> None:
+    """Raises PlanImpossible if the model's size is known without a download, and its checkpoints will not fit the disk,
+    unless plan.refuse=false.
+    """
+    model = config.model
+    if not config.plan.refuse or model.type != "pretrained" or model.path not in PUBLISHED or Path(model.path).exists():
+        return
+    try:
+        check_disk(config, checkpoint_bytes(config, PUBLISHED[model.path]), warns=False)
+    except PlanImpossible as error:
+        raise PlanImpossible(f"{error} (plan.refuse=false starts it all the same)") from error
 
 
 def host_memory() -> int:

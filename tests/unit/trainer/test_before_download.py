@@ -1,6 +1,7 @@
 """What a run finds out before it downloads a model, and which commit of it a resumed run asks for."""
 
 import json
+import shutil
 from dataclasses import replace
 from pathlib import Path
 
@@ -42,6 +43,16 @@ def test_missing_data_or_gpu_is_reported_first(
         write_spider(tmp_path, databases=has == "all")
     with pytest.raises(QuorumError, match=said):
         inputs.load_inputs(load(TrainConfig, "train", ["experiment=finer_3b_spider", f"data.root={tmp_path}"]), None)
+
+
+def test_so_is_a_disk_that_cannot_hold_the_checkpoints(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    usage = shutil.disk_usage(tmp_path)._replace(free=160 * 2**30)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
+    monkeypatch.setattr(inputs, "model_folder", lambda _: pytest.fail("the model was fetched"))
+    write_spider(tmp_path)
+    config = load(TrainConfig, "train", ["experiment=finer_3b_spider", f"data.root={tmp_path}", "cluster=local"])
+    with pytest.raises(QuorumError, match="has 160.0 GiB free for 4 at a time"):
+        inputs.load_inputs(config, None)
 
 
 def test_a_resumed_run_asks_for_the_commit_with_which_it_began(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
