@@ -16,7 +16,7 @@ run: {name: finer_0_5b_bird}
 prompt: {example: true}
 reward:
   format: {needs_query: true}
-pipeline: {steps: 4000, prompts_per_step: 1, probe: true}
+pipeline: {steps: 4000, prompts_per_step: 1, probe: true, empty_databases: skip}
 # Greedy answers every 200 steps, and the vote at the end.
 evaluation: {points: 21}
 checkpoint: {every: 100, keep: 3}
