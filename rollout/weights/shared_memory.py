@@ -9,6 +9,7 @@ then writes the version. A reader checks the version before and after reading. S
 noticed and never used.
 """
 
+import ctypes
 import mmap
 import os
 import struct
@@ -32,6 +33,19 @@ ALIGNMENT = 64
 MAGIC = b"QUORUMW1"
 WRITING = -1
 _HEADER = struct.Struct("<8sq")
+_MFD_CLOEXEC = 1
+
+
+def create_memory_file(name: str) -> int:
+    """Returns the descriptor of a new file in memory. Raises OSError.
+
+    A Python that was built for an old glibc, such as conda's, has no `os.memfd_create`.
+    """
+    fd: int = ctypes.CDLL(None, use_errno=True).memfd_create(name.encode(), _MFD_CLOEXEC)
+    if fd < 0:
+        number = ctypes.get_errno()
+        raise OSError(number, os.strerror(number))
+    return fd
 
 
 def machine_id() -> str:
@@ -72,7 +86,7 @@ class SharedMemorySender:
 
         began = time.perf_counter()
         if self._fd is None:
-            self._fd = os.memfd_create("quorum-weights", os.MFD_CLOEXEC)
+            self._fd = create_memory_file("quorum-weights")
             self._server = None if self._address is None else SegmentServer(self._fd, self._address)
         _write(self._fd, memoryview(header(WRITING)), 0)
         specs = []
@@ -115,7 +129,7 @@ def on_this_machine(handle: WeightHandle) -> Iterator[WeightHandle]:
     if not isinstance(handle, SharedMemoryHandle) or handle.source is None or handle.machine == machine_id():
         yield handle
         return
-    fd = os.memfd_create("quorum-weights-copy", os.MFD_CLOEXEC)
+    fd = create_memory_file("quorum-weights-copy")
     try:
         try:
             download(handle.source, fd, (handle.size, HEADER_BYTES))

@@ -22,6 +22,7 @@ from measure.chaos.rounds import ROUND_FAULT
 from measure.chaos.scene import Noticed, NotPossible, Scene, TrainerRun, TrialFailed
 from measure.chaos.soak import Soaked, ends, noise
 from measure.chaos.trial import Lab, Reference, Row, try_fault, usual_step
+from rollout.weights.shared_memory import create_memory_file
 
 
 def ledger(*steps: dict) -> list:
@@ -137,7 +138,7 @@ def test_a_half_written_ledger_row_is_not_read(tmp_path):
 
 
 def test_half_of_a_weight_segment_is_damaged_through_proc(monkeypatch):
-    fd = os.memfd_create("quorum-weights")
+    fd = create_memory_file("quorum-weights")
     try:
         os.write(fd, b"\1" * 4096)
         assert damage.damage(os.getpid()) == 2048
