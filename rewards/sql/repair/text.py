@@ -76,6 +76,9 @@ class Text:
         """A part of the tree as SQL, with the edits of its columns."""
 
         def keep_spelling(part: exp.Expr) -> exp.Expr:
+            if isinstance(part, exp.Interval) and self.dialect == "sqlite":
+                # sqlglot would translate it with a date modifier that gives NULL before SQLite 3.46.
+                return exp.Var(this=part.sql())
             # sqlglot would write `name` as "name", which SQLite takes for a text if there is no such column.
             span = span_of(part) if isinstance(part, exp.Column | exp.Identifier) else None
             return part if span is None else exp.Var(this=edits.get(span, self.sql[slice(*span)]))

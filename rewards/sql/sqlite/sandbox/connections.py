@@ -16,6 +16,8 @@ OPEN_CONNECTIONS = 24
 OPENING_STEPS = 5_000_000
 """Most VM instructions for opening a database."""
 ALLOWED_ACTIONS = (sqlite3.SQLITE_SELECT, sqlite3.SQLITE_READ, sqlite3.SQLITE_RECURSIVE)
+DENIED_TABLES = frozenset(("pragma_data_version", "sqlite_dbpage", "sqlite_stmt"))
+"""They show the state of the engine. An older SQLite refuses them by itself, as a write to the schema."""
 OPENING_ACTIONS = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
 """Actions that are allowed during the opening. FTS and R-tree tables prepare their writes then, but the file is
 read-only, so no write can run."""
@@ -41,6 +43,8 @@ def identifier(name: str) -> str:
 
 
 def _authorize(action: int, first: str | None, second: str | None, database: str | None, trigger: str | None) -> int:
+    if action == sqlite3.SQLITE_READ and (first or "").lower() in DENIED_TABLES:
+        return sqlite3.SQLITE_DENY
     if action in ALLOWED_ACTIONS:
         return sqlite3.SQLITE_OK
     if action == sqlite3.SQLITE_FUNCTION and (second or "").lower() not in DENIED_FUNCTIONS:

@@ -26,6 +26,7 @@ BROKEN_DATABASE = frozenset(
 SYNTAX_HEADS = ('near "', "incomplete input", "unrecognized token", "the query contains a null character")
 SIZE_HEADS = (
     "parser stack overflow",
+    "recursion limit",
     "expression tree is too large",
     "too many ",
     "string or blob too big",

@@ -9,6 +9,8 @@ from conf.schema.reward import BudgetConfig
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.repair import repair_queries
+from rewards.sql.repair.text import Text
+from rewards.sql.sqlite.parse import parse_query
 from tests.support.databases.repair import KENNEL, OWNED, Mend, mender, write_database
 
 
@@ -228,3 +230,8 @@ def test_tables_of_another_schema(engine: str, tmp_path: Path, pool: ExecutorPoo
     mend = mender(tmp_path, engine, script, pool)
     assert mend("SELECT roof FROM farm.cow WHERE cow.bell = 'tin'").execution.rows == (("red",),)
     assert mend("SELECT bell FROM cow").execution.rows == (("tin",),)
+
+
+def test_a_part_that_is_written_again_keeps_its_interval() -> None:
+    sql = "SELECT born - INTERVAL '1' MONTH FROM dog"
+    assert Text(sql=sql, dialect="sqlite").render(parse_query(sql), {}) == sql

@@ -154,6 +154,7 @@ def test_cells_keep_their_storage_class_and_columns_their_names(pool: ExecutorPo
         ("SELECT " + "(" * 5000 + "1" + ")" * 5000, "too_large"),
         ("SELECT '" + "x" * 1_000_000 + "'", "too_large"),
         ("SELECT randomblob(900000000)", "too_large"),
+        ("SELECT count(*) FROM Pragma_Data_Version", "forbidden"),
         ("SELECT zeroblob(900000000)", "too_large"),
         ("SELECT printf('%.*c', 1000000000, 'x')", "too_large"),
         ("SELECT format('%1000000000d', 1)", "too_large"),
