@@ -1,6 +1,7 @@
 """Runs parts of CI on all cores: python -m tests.lanes [PART ...] [--since REVISION] [-- OPTIONS OF PYTEST]
 
-Without a part, all run. .test-logs/ gets the output of each job, and durations.tsv: every test, the slowest first.
+Without a part, all but `quick` and `slow` run. .test-logs/ gets the output of each job, and durations.tsv: every test,
+the slowest first.
 """
 
 import argparse
@@ -17,13 +18,14 @@ import psutil
 import pytest
 
 from tests.lanes.affected import NoSuchRevision, find_affected, list_changes
-from tests.lanes.parts import LOGS, PARTS, RELEASES, ROOT, list_jobs
+from tests.lanes.parts import EXTRA_PARTS, LOGS, PARTS, RELEASES, ROOT, list_files_after_quick, list_jobs
 from tests.lanes.runner import Ended, run_jobs
 
 LANE_BYTES = 10 * 2**30
 """Memory for one lane: its largest job holds five engines, or trains a pretrained model. The lane for light jobs lives
 on what the others leave."""
 MOST_LANES = 4
+HEADER = "seconds\tcpu_seconds\toutcome\ttest"
 
 
 def count_lanes() -> int:
@@ -36,14 +38,15 @@ def has_passed(ended: Ended, *, filtered: bool) -> bool:
 
 
 def merge_durations(logs: Path) -> list[list[str]]:
-    """Writes the durations of all jobs to one file, and returns its rows."""
+    """Writes the durations of all jobs to one file, beside those that it has already, and returns its rows."""
     rows = []
     for file in sorted(logs.glob("*.tsv")):
-        rows += [line.split("\t", 3) for line in file.read_text(encoding="utf-8").split("\n") if line]
+        lines = file.read_text(encoding="utf-8").split("\n")
+        rows += [line.split("\t", 3) for line in lines if line not in ("", HEADER)]
         file.unlink()
     rows.sort(key=lambda row: -float(row[0]))
-    lines = ("\t".join(row) + "\n" for row in (["seconds", "cpu_seconds", "outcome", "test"], *rows))
-    (logs / "durations.tsv").write_text("".join(lines), encoding="utf-8")
+    lines = [HEADER, *("\t".join(row) for row in rows), ""]
+    (logs / "durations.tsv").write_text("\n".join(lines), encoding="utf-8")
     return rows
 
 
@@ -66,12 +69,15 @@ def main(arguments: list[str]) -> int:
     cut = arguments.index("--") if "--" in arguments else len(arguments)
     options = arguments[cut + 1 :]
     parser = argparse.ArgumentParser(prog="python -m tests.lanes", description=__doc__)
-    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
-    parser.add_argument("--since", metavar="REVISION", help="only the tests that the changes since then can affect")
+    known = (*PARTS, *EXTRA_PARTS)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(known))
+    fewer = parser.add_mutually_exclusive_group()
+    fewer.add_argument("--since", metavar="REVISION", help="only the tests that the changes since then can affect")
+    fewer.add_argument("--after-quick", action="store_true", help="omit the tests of `quick`, and keep their logs")
     asked = parser.parse_args(arguments[:cut])
     parts = asked.parts or PARTS
-    if unknown := [part for part in parts if part not in PARTS]:
-        parser.error(f"{unknown[0]} is no part: choose among {', '.join(PARTS)}")
+    if unknown := [part for part in parts if part not in known]:
+        parser.error(f"{unknown[0]} is no part: choose among {', '.join(known)}")
     try:
         only = None if asked.since is None else find_affected(ROOT, list_changes(ROOT, asked.since))
     except NoSuchRevision as error:
@@ -81,8 +87,11 @@ def main(arguments: list[str]) -> int:
     # Jobs are in sessions of their own, so a signal to this process's group does not reach them.
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
-    shutil.rmtree(LOGS, ignore_errors=True)
-    LOGS.mkdir()
+    if asked.after_quick:
+        only = list_files_after_quick()
+    else:
+        shutil.rmtree(LOGS, ignore_errors=True)
+    LOGS.mkdir(exist_ok=True)
     lanes, begun = count_lanes(), time.monotonic()
     try:
         ended = run_jobs(list_jobs(parts, lanes=lanes, only=only, options=options), lanes=lanes, logs=LOGS)
@@ -90,7 +99,10 @@ def main(arguments: list[str]) -> int:
         return 130
     finally:
         rows = merge_durations(LOGS)
-    return conclude(ended, rows, time.monotonic() - begun, filtered=bool(options))
+    code = conclude(ended, rows, time.monotonic() - begun, filtered=bool(options))
+    if parts == ["quick"]:
+        sys.stdout.write("These were the quick tests. `make test-full` runs the full suite, and `.ci/run` all of CI.\n")
+    return code
 
 
 if __name__ == "__main__":

@@ -4,25 +4,25 @@ Every test file of a part's folder is in exactly one job. A new file needs no en
 """
 
 import sys
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from tests.lanes.quick import QUICK, QUICK_TRAININGS, QUICK_UNITS
+
 ROOT = Path(__file__).resolve().parents[2]
 RELEASES = ROOT.parent / "shared" / "releases"
-RESUMED = ("63f86c71",)
-"""Releases whose check also trains their stored run for one more step."""
 LOGS = ROOT / ".test-logs"
 
 TRAINING = {
-    # These share the fixture `finished`, a whole run.
+    # All but test_jobs_on_ray share the fixture `finished`, a whole run.
     "recipes": (
         "quorum/test_python_front",
         "trainer/test_training_run",
         "operate/test_jobs_on_ray",
         "measure/test_chaos",
     ),
-    "recovery": ("trainer/test_disturbed_run", "trainer/test_adapter_run"),
+    "recovery": ("trainer/test_disturbed_run", "trainer/test_adapter_run", "examples/test_notebook"),
     "asynchronous": ("trainer/test_asynchronous_run", "curation/test_single_table", "trainer/test_spider_smoke"),
 }
 """Jobs of tests/integration that train as a user does, with their files."""
@@ -45,6 +45,8 @@ SERVICES = {
 """Its other jobs of many processes. One more job takes the remaining files."""
 PARTS = ("wheel", "training", "integration", "releases", "unit", "lint", "docs")
 """From the longest jobs of many processes to those of one."""
+EXTRA_PARTS = ("quick", "slow")
+"""They run only if named. `quick` takes its files from the other parts, and `slow` has the tests that those omit."""
 UNIT_JOBS = 3
 """For each lane. Short jobs leave no core idle for long at the end, but each imports torch again."""
 
@@ -66,9 +68,9 @@ def list_jobs(
     pytest.
     """
 
-    def share(groups: dict[str, list[str]], *, light: bool = False) -> list[Job]:
+    def share(groups: dict[str, list[str]], *, light: bool = False, marker: str = "not slow") -> list[Job]:
         chosen = {name: [file for file in files if only is None or file in only] for name, files in groups.items()}
-        return [_pytest(name, files, options, light) for name, files in chosen.items() if files]
+        return [_pytest(name, files, options, light, marker) for name, files in chosen.items() if files]
 
     services = {name: _integration_files(stems) for name, stems in SERVICES.items()}
     unit, count = _test_files("unit"), UNIT_JOBS * lanes
@@ -77,11 +79,32 @@ def list_jobs(
         "wheel": share({"wheel": _test_files("wheel")}),
         "integration": share(services | {"others": _others()}),
         "unit": share({f"unit-{first + 1}": unit[first::count] for first in range(count)}, light=True),
+        "quick": share(_match_files(QUICK_TRAININGS)) + share(_match_files(QUICK_UNITS), light=True),
+        "slow": share({"slow": _list_slow_files()}, marker="slow"),
     }
-    jobs["releases"] = [_release(check) for check in sorted(RELEASES.glob("*/check.py"))]
+    checks = sorted(map(str, RELEASES.glob("*/check.py")))
+    jobs["releases"] = [Job("releases", (sys.executable, "-m", "tests.lanes.releases", *checks))] if checks else []
     jobs["lint"] = [Job("lint", ("make", "--keep-going", "lint"), light=True)]
     jobs["docs"] = [Job("docs", ("make", "docs"), light=True)]
-    return [job for part in PARTS if part in parts for job in jobs[part]]
+    return [job for part in (*EXTRA_PARTS, *PARTS) if part in parts for job in jobs[part]]
+
+
+def _match_files(jobs: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:
+    """The files that the patterns of each job name."""
+    groups = {}
+    for name, patterns in jobs.items():
+        files = (file for pattern in patterns for file in sorted((ROOT / "tests").glob(pattern)))
+        groups[name] = [str(file.relative_to(ROOT)) for file in files]
+    return groups
+
+
+def list_files_after_quick() -> set[str]:
+    """The test files that `make test` does not run."""
+    return set(_test_files("")).difference(*_match_files(QUICK).values())
+
+
+def _list_slow_files() -> list[str]:
+    return [file for file in _test_files("") if "mark.slow" in (ROOT / file).read_text(encoding="utf-8")]
 
 
 def _test_files(folder: str) -> list[str]:
@@ -97,15 +120,10 @@ def _others() -> list[str]:
     return [file for file in _test_files("integration") if file not in named]
 
 
-def _pytest(name: str, files: Sequence[str], options: Sequence[str], light: bool) -> Job:
+def _pytest(name: str, files: Sequence[str], options: Sequence[str], light: bool, marker: str) -> Job:
     # A file that does not import is a failure, and the other files still run.
-    usual = ("-q", "--continue-on-collection-errors", "--durations=5", "-m", "not gpu and not slow")
+    usual = ("-q", "--continue-on-collection-errors", "--durations=5", "-m", f"not gpu and {marker}")
     # pyproject.toml's limit for a test that hangs is for a machine of its own, and a job may have a third of it.
     usual += ("--timeout=1200",)
     progress = ("-p", "tests.lanes.progress", f"--durations-file={LOGS / name}.tsv")
     return Job(name, (sys.executable, "-m", "pytest", *usual, *progress, *files, *options), tests=True, light=light)
-
-
-def _release(check: Path) -> Job:
-    resume = ("--resume",) if check.parent.name in RESUMED else ()
-    return Job(f"release-{check.parent.name}", (sys.executable, str(check), *resume))

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import shlex
+import shutil
 import socket
 import subprocess
 import sys
@@ -42,12 +43,13 @@ def place(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 
 @pytest.fixture(scope="module")
-def done(place: Path, finished: Path) -> subprocess.CompletedProcess[str]:
-    """The command that has started the head, and has followed a benchmark of a trained policy on it."""
-    policy = max(finished.glob("checkpoints/step-*/policy"))
+def done(place: Path, tiny_policy: Path) -> subprocess.CompletedProcess[str]:
+    """The command that has started the head, and has followed a benchmark of a policy on it."""
+    policy = Path(shutil.copytree(tiny_policy, place / "policy"))
+    (policy / "chat_template.jinja").write_text("{% for message in messages %}{{ message.content }}\n{% endfor %}")
     ended = command(
         *(place, "operate.jobs.command", "--follow", "bench", "demo", "data.heldout_size=3", "output=out"),
-        *(f"model.path={policy}", "sampling.n=2", "workers=1", "engine.kv_cache_gib=0.25"),
+        *(f"model.path={policy}", "sampling.n=2", "sampling.max_tokens=8", "workers=1", "engine.kv_cache_gib=0.25"),
     )
     assert ended.returncode == 0, ended.stdout + ended.stderr
     assert running_head(place / HEAD) is not None

@@ -6,10 +6,12 @@ from pathlib import Path
 
 import pytest
 
+from conf import PACKAGES
 from tests.lanes import parts
 from tests.lanes.__main__ import conclude, merge_durations
 from tests.lanes.affected import NoSuchRevision, find_affected, list_changes
-from tests.lanes.parts import PARTS, ROOT, Job, list_jobs
+from tests.lanes.parts import PARTS, ROOT, Job, list_files_after_quick, list_jobs
+from tests.lanes.quick import QUICK
 from tests.lanes.runner import Ended, run_jobs
 
 
@@ -20,18 +22,39 @@ def write(root: Path, files: dict[str, str]) -> None:
 
 
 @pytest.mark.parametrize("lanes", [1, 2, 3])
-def test_every_test_file_is_in_one_job(lanes):
-    jobs = [job for job in list_jobs(PARTS, lanes=lanes) if job.tests]
+@pytest.mark.parametrize("quick_first", [False, True])
+def test_every_test_file_is_in_one_job(lanes, quick_first):
+    jobs = list_jobs(PARTS, lanes=lanes)
+    if quick_first:
+        jobs = list_jobs(["quick"], lanes=lanes) + list_jobs(PARTS, lanes=lanes, only=list_files_after_quick())
     named = [ROOT / word for job in jobs for word in job.command if word.startswith("tests/")]
     assert sorted(named) == sorted(file for file in ROOT.glob("tests/**/test_*.py") if file.parent.name != "gpu")
     assert len({job.name for job in jobs}) == len(jobs)
 
 
-def test_every_release_is_checked(tmp_path, monkeypatch):
-    write(tmp_path, {"63f86c71/check.py": "", "later/check.py": "", "README.md": ""})
+def test_the_quick_tests_exist_and_cover_every_package():
+    patterns = [pattern for job in QUICK.values() for pattern in job]
+    assert [pattern for pattern in patterns if not any((ROOT / "tests").glob(pattern))] == []
+    assert {pattern.split("/")[1] for pattern in patterns} >= set(PACKAGES)
+
+
+def test_the_slow_tests_have_a_job():
+    (job,) = list_jobs(["slow"], lanes=2)
+    assert "not gpu and slow" in job.command
+    assert {"test_chaos.py", "test_documented_commands.py"} <= {Path(word).name for word in job.command}
+
+
+@pytest.mark.parametrize(("ending", "code"), [("sys.exit(0)", 0), ("sys.exit(True)", 1), ("1 / 0", 1)])
+def test_every_release_is_checked_from_the_same_start(tmp_path, monkeypatch, ending, code):
+    shows = "import os, sys; print(sys.argv[1:], os.getcwd(), 'LEFT_BEHIND' in os.environ)"
+    untidy = f"{shows}; os.chdir('/'); os.environ['LEFT_BEHIND'] = '1'; {ending}"
+    write(tmp_path, {"63f86c71/check.py": untidy, "later/check.py": shows, "README.md": ""})
     monkeypatch.setattr(parts, "RELEASES", tmp_path)
-    commands = [job.command[1:] for job in list_jobs(["releases"], lanes=2)]
-    assert commands == [(f"{tmp_path}/63f86c71/check.py", "--resume"), (f"{tmp_path}/later/check.py",)]
+    (job,) = list_jobs(["releases"], lanes=2)
+    ended = subprocess.run(job.command, cwd=ROOT, capture_output=True, text=True)
+    expected = ["release 63f86c71", f"['--resume'] {ROOT} False", "release later", f"[] {ROOT} False"]
+    assert ended.stdout.splitlines()[:4] == expected
+    assert ended.returncode == code
 
 
 def test_lanes_run_side_by_side_from_both_ends_and_go_on_after_a_failure(tmp_path, capsys):
@@ -83,6 +106,7 @@ def test_a_failure_is_shown_before_the_next_test_and_every_duration_is_kept(tmp_
     assert found["test_two.py::test_bad"][0] == "failed"
     assert found["test_two.py::test_long"] >= ("passed", 1.0)
     assert (tmp_path / "durations.tsv").read_text().splitlines()[1:] == ["\t".join(row) for row in rows]
+    assert merge_durations(tmp_path) == rows
 
 
 def product(name: str) -> str:

@@ -1,0 +1,61 @@
+"""Runs the checks of releases in one process: python -m tests.lanes.releases CHECK ...
+
+Most of a check's time goes into imports and into Hydra, for nearly the same command lines as in the other checks. Each
+starts with the same working directory, environment variables and import path. One that fails stops no other.
+"""
+
+import os
+import runpy
+import sys
+import traceback
+from collections.abc import Iterator, Sequence
+from contextlib import chdir, contextmanager
+from importlib import import_module
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+RESUMED = ("63f86c71",)
+"""Releases whose check also trains their stored run for one more step."""
+
+
+@contextmanager
+def _restore_process() -> Iterator[None]:
+    variables, path = dict(os.environ), list(sys.path)
+    try:
+        with chdir(Path.cwd()):
+            yield
+    finally:
+        os.environ.clear()
+        os.environ.update(variables)
+        sys.path[:] = path
+
+
+def run_check(check: Path) -> bool:
+    """Runs a check as a script, and returns whether it has passed."""
+    sys.stdout.write(f"release {check.parent.name}\n")
+    sys.argv = [str(check)]
+    if check.parent.name in RESUMED:
+        sys.argv.append("--resume")
+    try:
+        with _restore_process():
+            runpy.run_path(str(check), run_name="__main__")
+    except SystemExit as ended:
+        return not ended.code
+    except Exception:  # whatever a script raises is its failure
+        traceback.print_exc()
+        return False
+    return True
+
+
+def main(checks: Sequence[Path]) -> int:
+    # Merged weights in the user's cache would hide a change. The hub reads this variable once, at its import.
+    with TemporaryDirectory(prefix="assets-") as assets:
+        os.environ["HF_ASSETS_CACHE"] = assets
+        import_module("huggingface_hub.constants")
+        failed = [check.parent.name for check in checks if not run_check(check)]
+    sys.stdout.writelines(f"FAILED release {name}\n" for name in failed)
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main([Path(name).resolve() for name in sys.argv[1:]]))
