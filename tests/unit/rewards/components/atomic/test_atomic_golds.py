@@ -1,5 +1,5 @@
 """The atomic similarity on real gold queries: themselves, rewritings that keep their meaning, mutants that change it,
-and recorded predictions against what SQLite returns. `make test` takes a sample, `make test-all` takes all."""
+and recorded predictions against what SQLite returns. `make unit` takes a sample, `make test-slow` takes all."""
 
 import json
 import random
