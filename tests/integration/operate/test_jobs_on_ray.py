@@ -50,6 +50,7 @@ def done(place: Path, tiny_policy: Path) -> subprocess.CompletedProcess[str]:
     ended = command(
         *(place, "operate.jobs.command", "--follow", "bench", "demo", "data.heldout_size=3", "output=out"),
         *(f"model.path={policy}", "sampling.n=2", "sampling.max_tokens=8", "workers=1", "engine.kv_cache_gib=0.25"),
+        "prompt.max_tokens=1000",  # this policy has a token for each byte
     )
     assert ended.returncode == 0, ended.stdout + ended.stderr
     assert running_head(place / HEAD) is not None
