@@ -196,6 +196,18 @@ def test_right_means_right_on_every_instance(pool: CountingPool, databases: tupl
     assert same.correct
 
 
+def test_one_of_several_further_instances_refutes_an_answer(
+    pool: CountingPool, databases: tuple[str, str], tmp_path: Path
+) -> None:
+    gold, lucky = "SELECT name FROM dog WHERE age > 4", THINK + "SELECT name FROM dog WHERE age >= 4"
+    primary, refuting = databases
+    agreeing = str(write_dogs(tmp_path / "dogs_v2.sqlite", [("bo", 1), ("old", 9)]))
+    everywhere = config(execution=ExecutionReward(budget=BUDGET, instances="all"))
+    for others in ((agreeing, refuting), (refuting, agreeing)):
+        results = score(pool, (primary, *others), gold, [lucky, THINK + gold], everywhere)
+        assert [result.correct for result in results] == [False, True]
+
+
 def test_an_empty_answer_proves_nothing_where_another_instance_has_rows(
     pool: CountingPool, databases: tuple[str, str]
 ) -> None:

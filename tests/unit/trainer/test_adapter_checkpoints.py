@@ -172,3 +172,22 @@ def test_a_checkpoint_without_adapters_has_none_to_export(tmp_path):
     with pytest.raises(QuorumError, match="trained without LoRA"):
         export(trained_run(run.folder), tmp_path / "out", adapter=True)
     assert not (tmp_path / "out").exists()
+
+
+@pytest.mark.parametrize("adapters_only", [False, True])
+def test_the_update_after_loading_is_the_one_after_saving(tmp_path, adapters_only):
+    """That needs the weights, the optimizer's moments and step, and the random state."""
+    run = start_run(tmp_path)
+    trained = [parameter for parameter in run.engine.module.parameters() if parameter.requires_grad]
+
+    def update() -> torch.Tensor:
+        for parameter in trained:
+            parameter.grad = torch.randn_like(parameter)
+        run.engine.optimizer.step()
+        return torch.cat([parameter.detach().flatten() for parameter in trained])
+
+    update()
+    checkpoint = run.save(1, adapters_only=adapters_only)
+    expected = update()
+    load_state(checkpoint, run.engine, run.spec, rank=0, world_size=1)
+    assert torch.equal(update(), expected)

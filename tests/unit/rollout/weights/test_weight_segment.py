@@ -112,3 +112,17 @@ def test_tied_embeddings_are_sent_once() -> None:
     model.head = torch.nn.Linear(2, 4, bias=False)
     model.head.weight = model.embed.weight
     assert [name for name, _ in gathered_weights(model, sharded=False)] == ["embed.weight"]
+
+
+def test_the_old_version_is_refused_once_its_first_tensor_is_overwritten() -> None:
+    sender = SharedMemorySender(torch.float32)
+    reader = SegmentReader(sender.publish([("a", torch.zeros(4)), ("b", torch.zeros(4))], 1))
+
+    def check_between_tensors():
+        yield "a", torch.ones(4)
+        with pytest.raises(WeightsSuperseded, match="being rewritten"):
+            reader.check()
+        yield "b", torch.ones(4)
+
+    assert torch.equal(read(sender.publish(check_between_tensors(), 2))["b"], torch.ones(4))
+    sender.close()
