@@ -1,6 +1,6 @@
 """Scores shipped models on the business questions of questions/: `python -m trials.business MODEL ... --output FILE`.
 
-Each question is asked as `quorum ask` asks it, and a declined answer is wrong. The chosen query then runs once more on
+Each question is asked as `quorum ask` asks it, and a declined answer is wrong. All queries run on
 the day for which the questions were written, so that "last year" keeps its answer. The models take turns for each
 question. Their times leave out the first answer about each database.
 """
@@ -11,7 +11,7 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, fields
 from pathlib import Path
 from statistics import fmean, median
 
@@ -19,7 +19,8 @@ from conf.output import new_file, replace_text
 from conf.schema.reward import BudgetConfig
 from conf.terminal import aligned, say, tell_errors
 from operate.ask.asker import Asker, Question, open_sampler, task_of
-from operate.ask.model import open_model
+from operate.ask.model import AskedModel, open_model
+from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.reader import Reader
 from rollout.prompt.dialog import DialogRenderer
@@ -43,11 +44,19 @@ class Verdict:
     seconds: float
 
 
+class DatedModel(AskedModel):
+    """Its candidates see the day of the questions. In a later year, "this year" finds nothing and loses the vote."""
+
+    def budget(self, task: SqlTask) -> BudgetConfig:
+        return super().budget(task).model_copy(update={"clock": BUDGET.clock})
+
+
 class Contestant:
     """One model. Close it to free it."""
 
     def __init__(self, name: str) -> None:
-        self._model = open_model(name)
+        opened = open_model(name)
+        self._model = DatedModel(**{field.name: getattr(opened, field.name) for field in fields(opened)})
         self._asker = Asker(self._model, open_sampler(self._model))
         self._renderer = DialogRenderer(self._model.carried.prompt, open_tokenizer(self._model.policy))
         self.warm_up, self.close = self._asker.warm_up, self._asker.close
