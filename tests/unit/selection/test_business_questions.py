@@ -90,7 +90,7 @@ def test_a_guess_must_be_clearly_likelier_and_a_translation_need_not(ask, weight
     assert choose((guess, 0.7), (COUNT, 0.2)) == ((2,),)
     assert choose((guess, 0.01)) == ((2,),)
     assert choose((LAST_YEAR, 0.31), (COUNT, 0.3)) == ((2,),)
-    assert choose(("SELECT max(fee) FROM orders", 0.31), (COUNT, 0.3)) == ((2100,),)
+    assert choose(("SELECT max(fee) FROM orders", 0.31), (COUNT, 0.3)) == (("$2,100.00",),)
 
 
 def test_samples_and_empty_results_have_their_margins(ask):
