@@ -24,6 +24,8 @@ REWARD_GIB = 0.1
 """Memory of a reward actor that loads no model."""
 ANSWERING_BYTES = 2.2
 """Memory of the engine of `quorum ask` for each weight, as rollout/native/machine.py checks it."""
+BATCH_BYTES = 64
+"""Device memory for each token of a step: its id, position, advantage and the like."""
 HELDOUT_TASKS = 300
 """Questions of an evaluation, where the settings do not say."""
 LIMITS, SPARE = "limits of queries", "spare cache"
@@ -40,8 +42,11 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     # Rank 0 gathers the policy in host memory to write it, and where its device or shared memory offers it to engines.
     gathered = _find_second_copy(config, shape, learner, writes=not config.checkpoint.adapters_only)
     offered = ("weights to send", count_offered(config, shape, learner.frozen))
-    sending = (offered, ("chunks to send", count_chunks(config, shape)))
-    device = (*tensors, ("context", config.plan.device_overhead_gib * GIB))
+    # Weights are sent between steps, when the room of a pass is free.
+    chunks = max(0.0, count_chunks(config, shape) - memory.activations - memory.logits)
+    sending = (offered, ("chunks to send", chunks))
+    step_tokens = config.pipeline.prompts_per_step * config.rollout.group_size * learner.longest / learner.ranks
+    device = (*tensors, ("batch", BATCH_BYTES * step_tokens), ("context", config.plan.device_overhead_gib * GIB))
     embedders = _embedders_on_device(config)
     by_host = choose_transport(config) == "shared_memory"
     copies = gpu or learner.zero_stage or learner.adapter_rank

@@ -8,6 +8,7 @@ import os
 import random
 import sys
 import weakref
+from dataclasses import replace
 from pathlib import Path
 
 import torch
@@ -85,7 +86,8 @@ def run_case(folder: Path, case: dict, port: int) -> dict:
         sleeps=bool(case["learner"]["lora"]["rank"]) and not case["learner"]["zero_stage"],
     )
     pinned = record_pinning()
-    learner = rank.LearnerRank(spec, Rendezvous(rank=0, world_size=1, address="127.0.0.1", port=port, timeout_s=60.0))
+    rendezvous = Rendezvous(rank=0, world_size=1, address="127.0.0.1", port=port, timeout_s=60.0)
+    learner = rank.LearnerRank(spec, rendezvous)
     data = sequences()
     first = learner.logprobs(data)
     learner.train([data])
@@ -102,6 +104,13 @@ def run_case(folder: Path, case: dict, port: int) -> dict:
     learner.train([data])
     found["again"] = learner.logprobs(data)
     learner.close()
+    if spec.learner.zero_stage == 2:
+        switched = spec.learner.model_copy(update={"offload_optimizer": not spec.learner.offload_optimizer})
+        learner = rank.LearnerRank(replace(spec, learner=switched), rendezvous)
+        learner.load(folder / "saved")
+        learner.train([data])
+        found["switched"] = learner.logprobs(data)
+        learner.close()
     return found | {"peak": live.peak, "pinned": sum(pinned)}
 
 

@@ -81,3 +81,9 @@ def test_the_reference_stays_the_first_policy_also_as_the_base_of_adapters(count
     _, found = counted
     for case in (case for case in CASES if case[3]):
         assert found[case]["reference"] == found[case]["first"] != found[case]["last"], case
+
+
+def test_a_run_resumes_when_the_plan_has_moved_its_optimizer(counted):
+    _, found = counted
+    for case in (case for case in CASES if case[0] == 2):
+        assert sum(found[case]["switched"], []) == pytest.approx(sum(found[case]["last"], []), abs=1e-3), case

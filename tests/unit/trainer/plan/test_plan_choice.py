@@ -151,7 +151,9 @@ def test_an_engine_on_its_own_device_leaves_room_for_three_chunks_of_weights():
     small = replace(assumed(config), gpu_bytes=12 * GIB)
     engine = worker_demands(config, shape, small)[0]
     assert engine.gpu_bytes == pytest.approx((0.85 * 12 + config.plan.device_overhead_gib) * GIB + chunks)
-    assert dict(rank_demands(config, shape)[0].gpu_parts)["chunks to send"] == chunks
+    small_pass = applied(config, {TOKENS: 1024, "prompt.max_tokens": 256})
+    parts = dict(rank_demands(small_pass, shape)[0].gpu_parts)
+    assert parts["activations"] + parts["logits"] + parts["chunks to send"] == pytest.approx(chunks)
     config = applied(config, {SHARE: 0.9, "plan.gpu_memory_gib": 20})
     assert choose(config, shape, assumed(config))[SHARE] * 20 * GIB + chunks <= 0.95 * 20 * GIB
 
