@@ -142,7 +142,9 @@ def test_names_that_no_database_can_have_cost_their_own_lines_alone(score: Score
     lines = [case(number, "", db_id=name) for number, name in enumerate(names)]
     code, errors = score([*lines, case("longest", "", db_id="d" * 248), case("right", THINK + "SELECT name FROM dog")])
     assert code == 1
-    assert [line.partition(" db_id ")[0] for line in errors.splitlines()] == [f"line {n}:" for n in range(1, 10)]
+    *refused, count = errors.splitlines()
+    assert [line.partition(" db_id ")[0] for line in refused] == [f"line {n}:" for n in range(1, 10)]
+    assert count.startswith("scored 1 of 2 lines, 1 unscorable")
     assert [(r["id"], r["status"]) for r in results(tmp_path)] == [("longest", "unscorable"), ("right", "scored")]
     assert [r.get("cause") for r in results(tmp_path)] == ["infrastructure", None]
     score([case(1, THINK + "SELECT name FROM dog", "SELECT nothing FROM dog")])
