@@ -82,6 +82,7 @@ def _restore_extreme(node: exp.Expr) -> exp.Expr:
     if name in ("arg_min", "arg_max") and isinstance(second, exp.TryCast) and second.find(exp.Column) == first:
         return exp.Anonymous(this=name.removeprefix("arg_"), expressions=[first])
     is_cut = name == "substr" or isinstance(node, exp.Substring)
-    if is_cut and function_name(first) in ("min", "max") and exp.Literal.number(_OFFSET) in first.find_all(exp.Literal):
+    has_key = is_cut and any(number.name == str(_OFFSET) for number in first.find_all(exp.Literal))
+    if has_key and function_name(first) in ("min", "max"):
         return exp.Anonymous(this=first.name, expressions=list(first.find_all(exp.Column, bfs=False))[-1:])
     return node
