@@ -151,7 +151,7 @@ def shown(value: Any) -> str:
     if isinstance(value, str) and value.startswith("${by_device:"):
         return ", GPU: ".join(value[len("${by_device:") : -1].split(","))
     if isinstance(value, str) and value.startswith("${by_synchronous_gpu:"):
-        return ", synchronous GPU: ".join(value[len("${by_synchronous_gpu:") : -1].split(","))
+        return ", GPU: ".join(value[len("${by_synchronous_gpu:") : -1].split(",")) + " if synchronous"
     return REQUIRED if value in ("???", PydanticUndefined) else str(value)
 
 
