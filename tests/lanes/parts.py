@@ -12,6 +12,8 @@ from tests.lanes.quick import QUICK, QUICK_TRAININGS, QUICK_UNITS
 
 ROOT = Path(__file__).resolve().parents[2]
 RELEASES = ROOT.parent / "shared" / "releases"
+RESUMED = ("63f86c71",)
+"""Releases whose check also trains their stored run for one more step. Each has a process of its own."""
 LOGS = ROOT / ".test-logs"
 
 TRAINING = {
@@ -82,8 +84,7 @@ def list_jobs(
         "quick": share(_match_files(QUICK_TRAININGS)) + share(_match_files(QUICK_UNITS), light=True),
         "slow": share({"slow": _list_slow_files()}, marker="slow"),
     }
-    checks = sorted(map(str, RELEASES.glob("*/check.py")))
-    jobs["releases"] = [Job("releases", (sys.executable, "-m", "tests.lanes.releases", *checks))] if checks else []
+    jobs["releases"] = _list_release_jobs()
     jobs["lint"] = [Job("lint", ("make", "--keep-going", "lint"), light=True)]
     jobs["docs"] = [Job("docs", ("make", "docs"), light=True)]
     return [job for part in (*EXTRA_PARTS, *PARTS) if part in parts for job in jobs[part]]
@@ -101,6 +102,18 @@ def _match_files(jobs: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:
 def list_files_after_quick() -> set[str]:
     """The test files that `make test` does not run."""
     return set(_test_files("")).difference(*_match_files(QUICK).values())
+
+
+def _list_release_jobs() -> list[Job]:
+    jobs, together = [], []
+    for check in sorted(RELEASES.glob("*/check.py")):
+        if check.parent.name in RESUMED:
+            jobs.append(Job(f"release-{check.parent.name}", (sys.executable, str(check), "--resume")))
+        else:
+            together.append(str(check))
+    if together:
+        jobs.append(Job("releases", (sys.executable, "-m", "tests.lanes.releases", *together)))
+    return jobs
 
 
 def _list_slow_files() -> list[str]:

@@ -20,6 +20,7 @@ QUICK_UNITS = {
         "unit/trainer/learner/test_learner_state.py",
         "unit/trainer/learner/test_learner_updates.py",
         "unit/trainer/learner/test_packing.py",
+        "unit/trainer/learner/test_storage.py",
         "unit/trainer/learner/test_weight_resend.py",
         "unit/trainer/evaluation/test_evaluate.py",
         "unit/trainer/test_adapter_checkpoints.py",

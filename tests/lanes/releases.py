@@ -4,6 +4,7 @@ Most of a check's time goes into imports and into Hydra, for nearly the same com
 starts with the same working directory, environment variables and import path. One that fails stops no other.
 """
 
+import gc
 import os
 import runpy
 import sys
@@ -14,9 +15,6 @@ from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-RESUMED = ("63f86c71",)
-"""Releases whose check also trains their stored run for one more step."""
-
 
 @contextmanager
 def _restore_process() -> Iterator[None]:
@@ -25,6 +23,7 @@ def _restore_process() -> Iterator[None]:
         with chdir(Path.cwd()):
             yield
     finally:
+        gc.collect()  # what a finalizer prints must not reach the output that the next check reads
         os.environ.clear()
         os.environ.update(variables)
         sys.path[:] = path
@@ -34,8 +33,6 @@ def run_check(check: Path) -> bool:
     """Runs a check as a script, and returns whether it has passed."""
     sys.stdout.write(f"release {check.parent.name}\n")
     sys.argv = [str(check)]
-    if check.parent.name in RESUMED:
-        sys.argv.append("--resume")
     try:
         with _restore_process():
             runpy.run_path(str(check), run_name="__main__")

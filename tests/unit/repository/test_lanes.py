@@ -48,11 +48,12 @@ def test_the_slow_tests_have_a_job():
 def test_every_release_is_checked_from_the_same_start(tmp_path, monkeypatch, ending, code):
     shows = "import os, sys; print(sys.argv[1:], os.getcwd(), 'LEFT_BEHIND' in os.environ)"
     untidy = f"{shows}; os.chdir('/'); os.environ['LEFT_BEHIND'] = '1'; {ending}"
-    write(tmp_path, {"63f86c71/check.py": untidy, "later/check.py": shows, "README.md": ""})
+    write(tmp_path, {"63f86c71/check.py": "", "early/check.py": untidy, "later/check.py": shows, "README.md": ""})
     monkeypatch.setattr(parts, "RELEASES", tmp_path)
-    (job,) = list_jobs(["releases"], lanes=2)
+    resuming, job = list_jobs(["releases"], lanes=2)
+    assert resuming.command[1:] == (f"{tmp_path}/63f86c71/check.py", "--resume")
     ended = subprocess.run(job.command, cwd=ROOT, capture_output=True, text=True)
-    expected = ["release 63f86c71", f"['--resume'] {ROOT} False", "release later", f"[] {ROOT} False"]
+    expected = ["release early", f"[] {ROOT} False", "release later", f"[] {ROOT} False"]
     assert ended.stdout.splitlines()[:4] == expected
     assert ended.returncode == code
 

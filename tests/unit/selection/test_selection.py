@@ -40,6 +40,7 @@ def test_value_aware_prefers_the_largest_telling_group() -> None:
 
 def test_value_aware_falls_back_to_trivial_results_and_then_to_anything() -> None:
     assert chosen("value_aware", make("xx0x0")) == "0"
+    assert chosen("value_aware", make("x0", [-1.0, -2.0])) == "0"
     assert VOTERS["value_aware"](make("xxx", [-3.0, -1.0, -2.0])) == 1
 
 
