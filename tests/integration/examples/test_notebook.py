@@ -15,7 +15,8 @@ pytestmark = [pytest.mark.integration, pytest.mark.timeout(1500)]
 
 NOTEBOOK = ROOT / "examples/own_reward.ipynb"
 # Without the SFT stage, the model writes no plan before its query.
-SMALL = """sft.enabled=false prompt.thinking=false data.sft_size=1 data.train_size=8 data.heldout_size=2
+SMALL = """sft.enabled=false prompt.thinking=false reward.format.thinking=false
+data.sft_size=1 data.train_size=8 data.heldout_size=2
 pipeline.minutes=null pipeline.steps=2 pipeline.prompts_per_step=2 rollout.group_size=4 algo.trained_completions=2
 rollout.sampling.max_tokens=48 rollout.engine.kv_cache_gib=0.25 evaluation.tasks=2 evaluation.n=0""".split()
 INSPECTION = """
