@@ -13,13 +13,13 @@ from rewards.answers.column import settle_answers
 from rewards.answers.doubts import warn_of_doubt
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import KnownAnswer, SqlTask
-from rewards.functions.columns import attach_columns
 from rewards.record_keys import Keys, parse_cells
 from rewards.sql.completion import THINK
 from rewards.sql.files import SUFFIXES, engine_of, expected_files
 from rewards.tables.cells import CELL_SUFFIXES
 from rewards.tables.records import Record, fold_key, holds_list, read_lines_text, read_records
 from rewards.tables.records import load_json as load_json
+from rewards.typed_columns import attach_columns
 
 KEYS = frozenset(
     {"id", "db_id", "question", "gold_sqls", "answer", "denotation", "ordered"}

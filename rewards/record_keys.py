@@ -13,11 +13,11 @@ from conf.errors import DataError
 from conf.notice import warn_once
 from conf.terminal import visible
 from rewards.answers.column import NO_VALUES, check_no_queries, check_number, settle_answers
-from rewards.functions.columns import attach_columns
 from rewards.prose import untag_query
 from rewards.record_layouts import EVIDENCE_COLUMNS, load_cell, unify_layout
 from rewards.sql.pasted import mend_pasted
 from rewards.tables.records import Record, fold_key, read_records
+from rewards.typed_columns import attach_columns
 
 NEAR = 0.82
 """Least similarity of a near miss: `order` is one of `ordered`, and `expected_sql` none of `expected`."""

@@ -18,9 +18,10 @@ from records.run_folder import RunFolder
 from records.sinks.console import RunConsole
 from records.sinks.wandb_sink import WandbSink
 from rollout.tasks import DataError, TaskSet
+from trainer.batch.pass_limit import PassTrial
 from trainer.evaluation.known_questions import build_lookup
 from trainer.inputs import Inputs, with_sft
-from trainer.out_of_memory import add_memory_advice
+from trainer.out_of_memory import add_memory_advice, log_trial
 from trainer.pace import with_sft_minutes
 from trainer.preemption import Preemption
 from trainer.resume import Saved
@@ -84,13 +85,24 @@ class Tuning:
         with self._in_sft_stage():
             # After its name is known: another machine, with other minutes left, still finds the stage in the cache.
             paced = with_sft_minutes(config, tasks, elapsed_s=time.monotonic() - self.started)
-            policy = asyncio.run(self.fine_tune(paced, tasks, partial(self._report, rows), name=name))
+            policy = asyncio.run(self.fine_tune(paced, tasks, self._with_trial(partial(self._report, rows)), name=name))
         rows.end(policy)
         if self.wandb is not None:
             self.wandb.write_sft_stage()
         if rows.sentence:
             logger.info(rows.sentence)
         return policy
+
+    def _with_trial(self, record: Callable[[SftProgress], None]) -> Callable[[SftProgress | PassTrial], None]:
+        """Returns a receiver of the stage's messages, which logs its trial and gives its progress to `record`."""
+
+        def receive(message: SftProgress | PassTrial) -> None:
+            if isinstance(message, PassTrial):
+                log_trial(self.config, "SFT", message)
+            else:
+                record(message)
+
+        return receive
 
     def _report(self, rows: StageRows, progress: SftProgress) -> None:
         rows(progress)
@@ -111,7 +123,9 @@ class Tuning:
         self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         try:
             with console.stage("SFT"), self.clock.stage("sft"), self._in_sft_stage():
-                policy = asyncio.run(self.fine_tune(self.config, tasks, record, name=name, whole=True))
+                policy = asyncio.run(
+                    self.fine_tune(self.config, tasks, self._with_trial(record), name=name, whole=True)
+                )
         finally:
             if self.before is not None:  # only the stage knows how long its earlier parts took
                 earlier = max(0.0, record.seconds - self.clock.total["sft"])

@@ -43,7 +43,6 @@ from trainer.evaluation.evaluate import GreedyAnswer, evaluate, nothing_scored, 
 from trainer.kept import find_kept
 from trainer.learner.actor import LearnerActor, import_rank
 from trainer.learner.saved_limit import SavedLimit
-from trainer.out_of_memory import log_trial
 from trainer.services import Measured, hold_shared_device, open_measured, start_ahead
 from trainer.sft.cache import may_hold
 from trainer.sft.process import Due, SftProcess, import_stage
@@ -61,8 +60,11 @@ _OUT_OF_MEMORY = re.compile(r"out of memory|low on memory|OOM|SIGKILL")
 _ERRORS = CallErrors(own=QuorumError, failed=SftLost, not_started=SftLost, lost=SftLost)
 
 
-def show(progress: SftProgress) -> None:
+def show(progress: SftProgress | PassTrial) -> None:
     """Logs the progress after each tenth of the steps, every few minutes, and at every evaluation."""
+    if isinstance(progress, PassTrial):
+        logger.info(f"SFT's largest pass, of {progress.tokens} tokens, fits")
+        return
     done = f"SFT step {progress.step}/{progress.steps}"
     if progress.greedy_ex is not None:
         found = progress.heldout
@@ -82,7 +84,7 @@ def prepare_stage(config: TrainConfig, *, searches: bool) -> None:
 async def fine_tuned(
     config: TrainConfig,
     tasks: TaskSet,
-    record: Callable[[SftProgress], None] = show,
+    record: Callable[[SftProgress | PassTrial], None] = show,
     *,
     name: str,
     whole: bool = False,
@@ -135,7 +137,7 @@ def _open_process(config: TrainConfig) -> Iterator[Any]:
 
 
 async def _run_stage(
-    process: Any, config: TrainConfig, tasks: TaskSet, record: Callable[[SftProgress], None], name: str
+    process: Any, config: TrainConfig, tasks: TaskSet, record: Callable[[SftProgress | PassTrial], None], name: str
 ) -> Path:
     limit = SavedLimit(config, "SFT")
     hosted = process.host.remote(SftProcess, config, tasks, name, limit.read())
@@ -147,7 +149,7 @@ async def _run_stage(
             if isinstance(message, LoweredLimit):
                 limit.lower(message.tokens)
             else:
-                log_trial(config, "SFT", message)
+                record(message)
             message = await process.ask_guest.remote(SftProcess.next, None)
         return message
 
