@@ -25,7 +25,7 @@ SETTINGS = f"""experiment=quickstart run.name=lora data.train_size=40 data.heldo
 sft.threads=1 rollout.workers=1 rollout.group_size=2 rollout.sampling.max_tokens=8 rollout.engine.kv_cache_gib=0.25
 learner.threads=1 learner.lora.rank=2 learner.learning_rate=0.02 algo.entropy.bonus=0.01 pipeline.prompts_per_step=4
 pipeline.max_staleness=0 evaluation=none evaluation.every=0 checkpoint.every={SAVED} checkpoint.adapters_only=true
-logging.progress=plain""".split()
+logging.progress=plain data.sft_size=400""".split()
 
 
 @dataclass(frozen=True)
