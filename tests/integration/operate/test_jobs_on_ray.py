@@ -130,7 +130,8 @@ def _scrapes(folder: Path) -> Iterator[str]:
     """What Prometheus would get from every exporter that Ray announces."""
     for group in json.loads((folder / "prom_metrics_service_discovery.json").read_text()):
         for target in group["targets"]:
-            with contextlib.suppress(OSError), urlopen(f"http://{target}/metrics", timeout=10) as answer:
+            request = Request(f"http://{target}/metrics", headers=auth_headers())
+            with contextlib.suppress(OSError), urlopen(request, timeout=10) as answer:
                 yield answer.read().decode()
 
 
