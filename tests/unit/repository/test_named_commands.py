@@ -20,6 +20,8 @@ INVENTED = {
     "conf/environment/look.yaml",
     "conf/dump.py",
     "trainer/dump.yaml",
+    "rewards/tags.py",
+    "rewards/mine.py",
     "conf/mine.yaml",
     "conf/config.yaml",
 }
