@@ -89,7 +89,7 @@ class TimedTrainer(GRPOTrainer):
         if not self.environments:
             return super()._tokenize_prompts(prompts)
         # TRL would describe the tools in words of its own.
-        return [list(episode.prompt.token_ids) for episode in self.environments], None, {}
+        return [list(episode.prompt.token_ids) for episode in self.environments], None
 
     def _generate_single_turn(self, *arguments: Any, **named: Any) -> Any:
         began = time.perf_counter()
