@@ -14,7 +14,7 @@ from conf.processor import multiplies_bfloat16
 from conf.schema.root import TrainConfig
 from operate.new.project import ONE_DATABASE, WITH_SCHEMA, Project, Recipe
 from rollout.shape import PUBLISHED, ModelShape, ShapeUnknown, shape_of
-from trainer.plan.choice import find_choice, find_sizes
+from trainer.plan.choice import find_choice
 from trainer.plan.devices import visible_devices
 from trainer.plan.layout import GIB, Machine
 from trainer.plan.machine import assumed, here
@@ -45,8 +45,6 @@ class Devices:
     """What the project's file must say for them, beside the cluster."""
     fitting: tuple[str, ...] = ()
     """Those of MODELS for which the GPU has room."""
-    host_needs: tuple[tuple[str, int], ...] = ()
-    """Those that fit a described GPU only with more host memory, and the GiB of that."""
 
     @property
     def model(self) -> str | None:
@@ -76,9 +74,8 @@ def _fit_models(settings: dict[str, str], *, described: bool) -> Devices:
     free, host = machine.gpu_free / GIB, machine.host_bytes / GIB
     devices = Devices(machine=machine, why="", settings=tuple(settings.items()), fitting=fitting)
     if described:
-        hosts = {name: find_sizes(config, PUBLISHED[name], machine)[0] for name in MODELS if name not in fitting}
         why = f"--gpu-memory says {free:g} GiB, and the host is taken to have {host:.0f}"
-        return replace(devices, why=why, host_needs=tuple((name, gib) for name, gib in hosts.items() if gib))
+        return replace(devices, why=why)
     why = f"it has {free:.1f} GiB free, and the host {host:.0f}"
     if len(set(visible_devices())) > 1:
         why += " (the smallest GPU counts: CUDA_VISIBLE_DEVICES chooses among them)"
@@ -113,8 +110,7 @@ def describe_choice(project: Project, recipe: Recipe, devices: Devices) -> str:
         return f"{chosen} CPU, because {devices.why}; --gpu-memory GIB plans for a GPU elsewhere."
     others = [_name_model(name) for name in devices.fitting if name != project.model]
     more = f"--model {' or '.join(others)} would fit too" if others else "no other size of Qwen2.5-Coder would fit"
-    larger = "".join(f"; {_name_model(name)} needs a host of {gib} GiB" for name, gib in devices.host_needs)
-    return f"{chosen} GPU, because {devices.why}; {more}{larger}."
+    return f"{chosen} GPU, because {devices.why}; {more}."
 
 
 def _name_model(name: str) -> str:

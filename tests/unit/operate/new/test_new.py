@@ -108,7 +108,7 @@ def test_a_project_for_another_gpu_has_its_cluster_and_a_form_of_the_schema_that
         database.execute(f"CREATE TABLE visit ({', '.join(f'c{number} VARCHAR(255)' for number in range(160))})")
     code, said = new("shop", *ASKED, "--gpu-memory", "12")
     assert code == 0, said
-    assert "says 12 GiB, and the host is taken to have 32; --model Qwen/Qwen2.5-Coder-3B-Instruct (licensed" in said
+    assert "says 12 GiB, and the host is taken to have 32; --model Qwen/Qwen2.5-Coder-1.5B-Instruct or" in said
     assert "Next, on the machine with the GPU" in said
     assert ("warning" in said, "To fit the GPU, the training will choose" in said) == (False, True)
     config = read_command_line(["config=shop/quorum.yaml"], "train").load(TrainConfig, "train")
@@ -126,11 +126,12 @@ def test_golds_without_rows_are_counted(new):  # noqa: F811
 
 def test_a_described_gpu_has_a_modest_host(tmp_path):
     project = Project(folder=tmp_path, database=tmp_path / "a.sqlite", gpu_memory=24)
+    assert choice.find_devices(replace(project, gpu_memory=16)).model == "Qwen/Qwen2.5-Coder-1.5B-Instruct"
     devices = choice.find_devices(project)
-    assert devices.model == "Qwen/Qwen2.5-Coder-1.5B-Instruct"
+    assert devices.model == "Qwen/Qwen2.5-Coder-7B-Instruct"
     said = choice.describe_choice(replace(project, model=choice.MODELS[0]), WITH_SCHEMA, devices)
     assert "(licensed for research only) or HuggingFaceTB/SmolLM3-3B (the 3B that companies may use)" in said
-    assert re.search(r"; Qwen/Qwen2.5-Coder-7B-Instruct needs a host of 59 GiB\.$", said)
+    assert "says 24 GiB, and the host is taken to have 48;" in said
 
 
 @pytest.mark.parametrize(("on_gpu", "seconds"), [(False, 7200), (True, 1800)])
