@@ -9,6 +9,7 @@ from pathlib import Path
 
 from rewards.answers.equality import is_answer
 from rewards.carriers import KnownAnswer, Value
+from rewards.sql.reader import Reader
 
 MOST_EXTRA = 2
 """Further columns that the lenient verdict accepts."""
@@ -25,21 +26,27 @@ class Case:
     ordered: bool
     period: bool
     columns: tuple[str, ...]
+    evidence: str = ""
 
 
-def read_cases(file: Path) -> list[Case]:
-    """Raises OSError."""
-    lines = map(json.loads, file.read_text(encoding="utf-8").splitlines())
-    return [
-        Case(
+def read_cases(file: Path, reader: Reader) -> list[Case]:
+    """Reads the test cases of one database. A line without rows gets those of its gold query.
+
+    Raises OSError and DatabaseUnreadable.
+    """
+    cases = []
+    for line in map(json.loads, file.read_text(encoding="utf-8").splitlines()):
+        rows = line["rows"] if "rows" in line else reader.rows(line["sql"])
+        case = Case(
             question=line["question"],
-            answer=KnownAnswer(rows=tuple(map(tuple, line["rows"]))),
-            ordered=line["ordered"],
-            period=line["period"],
-            columns=tuple(line["columns"]),
+            answer=KnownAnswer(rows=tuple(map(tuple, rows))),
+            ordered=line["ordered"] if "ordered" in line else reader.dialect.is_sorted(line["sql"]),
+            period=line.get("period", False),
+            columns=tuple(line.get("columns", ())),
+            evidence=line.get("evidence", ""),
         )
-        for line in lines
-    ]
+        cases.append(case)
+    return cases
 
 
 def is_right(case: Case, rows: Sequence[Sequence[Value]], *, extra: int = 0) -> bool:
