@@ -1,0 +1,201 @@
+"""Finds the form in which a column stores its dates. Names of months and weekdays are English ones."""
+
+import re
+from collections import Counter
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from functools import lru_cache
+from typing import Literal
+
+MONTHS = "january february march april may june july august september october november december".split()
+MOST_FORMATS = 6
+LEAST_READ = 0.9
+"""The share of a column's different texts that a form must read."""
+ISO_DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[ T][0-9]{2}:.*)?")
+_WEEKDAYS = "monday tuesday wednesday thursday friday saturday sunday".split()
+_WORDS = {
+    **dict.fromkeys(MONTHS, "%B"),
+    **dict.fromkeys(_WEEKDAYS, "%A"),
+    **{month[:3]: "%b" for month in MONTHS},
+    **{day[:3]: "%a" for day in _WEEKDAYS},
+    "sept": "%bt",
+}
+_CLOCK = re.compile(
+    r"(?<![0-9])(?<![0-9]{2}[+-])[0-9]{1,2}:[0-9]{2}(?P<seconds>:[0-9]{2}(?P<fraction>\.[0-9]{1,6})?)?"
+    r"(?:(?P<gap> ?)[AaPp][Mm])?(?P<zone> ?(?:Z|UTC|GMT|[A-Z]{2,3}T)?(?:[-+][0-9]{2}:?[0-9]{2})?)"
+)
+_NUMBER = "#"
+_LAYOUT = re.compile(
+    r"(?:%[Aa]\.?,? )?(?:(?:#|%Y)(?P<mark>[-/]|\. ?)#(?P=mark)(?:#|%Y)|%Y年#月#日|%Y%m%d(?:%H%M%S)?"
+    r"|(?:#(?:st|nd|rd|th|\.)?(?:[-/ ]| of )?%[Bb]t?\.?|%[Bb]t?\.?[-/ ]#(?:st|nd|rd|th)?(?: @)?),?[-/ ]?(?:#|%Y)"
+    r"|%Y[-/ ]%[Bb][-/ ]#|%[Bb]t?,?[-/ ]%Y)(?:(?:,? |T|:| at | - )@)?"
+)
+"""# is a number of one or two digits, and @ a time of day."""
+_DIGIT_RUNS = {1: _NUMBER, 2: _NUMBER, 4: "%Y", 8: "%Y%m%d", 14: "%Y%m%d%H%M%S"}
+_SHAPE = str.maketrans("123456789", "000000000")
+_VERSION = re.compile(r"(?:0\.00?|00\.0)\.00?")
+"""The shape of 1.2.10, which is no date."""
+_SINGLE_DIGIT = re.compile("(?<![0-9])[0-9](?![0-9])")
+_UNIX_SECONDS = (3e8, 4.2e9)
+"""From 1979 to 2103."""
+_COMPACT_YEARS = range(1900, 2101)
+_EPOCH = datetime(1970, 1, 1)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DateForm:
+    """How dates are stored.
+
+    >>> form = find_text_form(["Wednesday, September 3, 2025"])
+    >>> form.formats, str(form.read("Friday, May 2, 2025"))
+    (('%A, %B %d, %Y',), '2025-05-02 00:00:00')
+    """
+
+    storage: Literal["native", "iso", "formatted", "unix"]
+    """native: a date type of the engine. formatted: any other text, or a number such as 20250903."""
+    has_time: bool = False
+    formats: tuple[str, ...] = ()
+    """For formatted dates: those of strptime, the longest first."""
+    is_padded: bool = True
+    """Days, months and hours always have two digits."""
+    ticks_per_s: int = 1
+    """For Unix time."""
+    order: str = ""
+    """dmy, mdy or ymd, for dates whose form alone does not show it."""
+    is_ambiguous: bool = False
+    """Another order fits all cells too, so `order` is a guess."""
+
+    @property
+    def is_standard(self) -> bool:
+        """Whether date functions read it as it is."""
+        return self.storage in ("native", "iso")
+
+    @property
+    def sorts_by_time(self) -> bool:
+        if self.storage != "formatted":
+            return True
+        fields = "".join(re.findall("%(.)", "".join(self.formats)))
+        return self.is_padded and "YmdHMSf".startswith(fields)
+
+    def read(self, cell: object) -> datetime | None:
+        """Returns the moment of a cell, without its time zone; None if it has another form."""
+        text = str(cell).strip()
+        with suppress(ValueError, OverflowError):
+            if self.storage == "unix":
+                return _EPOCH + timedelta(seconds=float(text) / self.ticks_per_s)
+            if self.is_standard:
+                return datetime.fromisoformat(text).replace(tzinfo=None)
+        return next(filter(None, (_parse(text, one) for one in self.formats)), None)
+
+
+def find_number_form(numbers: Sequence[float]) -> DateForm | None:
+    """Returns the form under which all numbers would be dates. They may as well be amounts or codes."""
+    filled = [number for number in numbers if number not in (0, -1, 99991231)]  # these stand for no date
+    if not filled:
+        return None
+    least, most = min(filled), max(filled)
+    for ticks in (1, 1000, 1_000_000):
+        if _UNIX_SECONDS[0] <= least / ticks and most / ticks <= _UNIX_SECONDS[1]:
+            return DateForm(storage="unix", has_time=True, ticks_per_s=ticks)
+    for strptime, year_size in (("%Y%m%d", 10**4), ("%Y%m%d%H%M%S", 10**10)):
+        if least // year_size in _COMPACT_YEARS and most // year_size in _COMPACT_YEARS:
+            if all(number % 1 == 0 and _parse(str(int(number)), strptime) for number in filled):
+                return DateForm(storage="formatted", formats=(strptime,), has_time="%H" in strptime)
+    return None
+
+
+def find_text_form(texts: Sequence[str], order: str | None = None) -> DateForm | None:
+    """Returns the form that reads nearly all texts. `order` decides where several orders of day and month fit."""
+    others = [text for text in texts if not ISO_DATE.fullmatch(text)]
+    layouts = {text: layout for text in others if (layout := _find_layout(text.translate(_SHAPE)))}
+    if not texts or len(others) - len(layouts) > (1 - LEAST_READ) * len(texts):
+        return None
+    if not layouts:
+        return DateForm(storage="iso", has_time=any(":" in text for text in texts))
+    layouts = {text: layout for text in texts if (layout := _find_layout(text.translate(_SHAPE)))}
+    if any("%B" in layout for layout in layouts.values()):  # May is a whole name too
+        layouts = {text: own.replace("%b", "%B") if "may" in text.lower() else own for text, own in layouts.items()}
+    common = dict(Counter(layouts.values()).most_common(MOST_FORMATS))
+    layouts = {text: layout for text, layout in layouts.items() if layout in common}
+
+    readings = {own: _read_all(layouts, own) for own in _list_orders(list(common))}
+    most = max(map(len, readings.values()))
+    # A cell that only another order reads shows that the column mixes orders.
+    if most < LEAST_READ * len(texts) or len(set[str]().union(*readings.values())) > most:
+        return None
+    fitting = {own: list(read.values()) for own, read in readings.items() if len(read) == most}
+    likely = [order] if order in fitting else _rank_orders(fitting)
+    formats = sorted({_fill(layout, likely[0]) for layout in common}, key=lambda one: (-len(one), one))
+    form = DateForm(
+        storage="formatted",
+        formats=tuple(formats),
+        has_time=any("%M" in one for one in formats),
+        is_padded=not any(map(_SINGLE_DIGIT.search, layouts)),
+        order=likely[0],
+    )
+    return replace(form, is_ambiguous=any(fitting[own] != fitting[likely[0]] for own in likely))
+
+
+@lru_cache(maxsize=4096)
+def _find_layout(shape: str) -> str:
+    """Returns a format of strptime, with # where the order decides the field; '' for no date. `shape` is a text with
+    zeros for its digits.
+    """
+    if re.search("[%#@]", shape) or _VERSION.fullmatch(shape):
+        return ""
+    clock = _CLOCK.search(shape)
+    day = shape.replace(clock[0].rstrip(), "@", 1) if clock else shape
+    day = re.sub("[A-Za-z]+", lambda word: _WORDS.get(word[0].lower(), word[0]), day)
+    day = re.sub("0+", lambda run: _DIGIT_RUNS.get(len(run[0]), "?"), day)
+    if not _LAYOUT.fullmatch(day) or day.count("%Y") > 1:
+        return ""
+    if re.search("%[Bb]", day):
+        day = day.replace(_NUMBER, "%d", 1).replace(_NUMBER, "%y")
+    elif re.search("%Y.*#", day):
+        day = day.replace(_NUMBER, "%m", 1).replace(_NUMBER, "%d")
+    return day.replace("@", _write_clock(clock)) if clock else day
+
+
+def _write_clock(clock: re.Match[str]) -> str:
+    rest = ":%M"
+    if clock["seconds"]:
+        rest += ":%S.%f" if clock["fraction"] else ":%S"
+    time = f"%H{rest}" if clock["gap"] is None else f"%I{rest}{clock['gap']}%p"
+    return time + clock["zone"].rstrip()
+
+
+def _list_orders(layouts: Sequence[str]) -> list[str]:
+    """Returns the possible orders, the usual one for these separators first."""
+    open_layouts = [layout for layout in layouts if _NUMBER in layout]
+    if not open_layouts:
+        return [""]
+    orders = ["mdy", "dmy"] if "/" in open_layouts[0] else ["dmy", "mdy"]
+    return orders if any("%Y" in layout for layout in open_layouts) else [*orders, "ymd"]
+
+
+def _fill(layout: str, order: str) -> str:
+    for field in order:
+        layout = layout.replace(_NUMBER, f"%{field}", 1)
+    return layout
+
+
+def _read_all(layouts: dict[str, str], order: str) -> dict[str, datetime]:
+    return {text: moment for text, layout in layouts.items() if (moment := _parse(text, _fill(layout, order)))}
+
+
+def _rank_orders(readings: dict[str, list[datetime]]) -> list[str]:
+    """Returns the likely orders, the likeliest first. Days that are read as years scatter over decades, and monthly
+    figures stand on the first of their month.
+    """
+    years = {order: len({moment.year for moment in moments}) for order, moments in readings.items()}
+    likely = [order for order in readings if years[order] <= min(years.values()) + 10]
+    return sorted(likely, key=lambda order: any(moment.day != 1 for moment in readings[order]))
+
+
+def _parse(text: str, strptime: str) -> datetime | None:
+    try:
+        return datetime.strptime(text, strptime)
+    except ValueError:
+        return None
