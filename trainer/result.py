@@ -3,9 +3,11 @@
 import shlex
 import shutil
 import sys
-from collections.abc import Iterator
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
+from conf.output import replace_file
 from conf.server_address import SERVERS
 from records.report.curves import Rows, merged
 from rewards.carriers import SqlTask
@@ -36,6 +38,25 @@ def describe_result(rows: Rows, kept_step: int | None, *, stage: str) -> Iterato
             values.append(f"where greedy answers get {100 * greedy:.1f} %")
         questions = f" on {count:.0f} validation questions" if count else ""
         yield f"{label}{questions}: {', '.join(values)}"
+
+
+def choose_example(tasks: Iterable[SqlTask], solved: Collection[str]) -> SqlTask | None:
+    """Returns the shortest validation question among the ids in `solved`, or else the shortest question of all.
+
+    A short question is easy to check, and it is the most natural one where templates have written them.
+    """
+    usable = [task for task in tasks if task.databases and not task.earlier]
+    answered = [task for task in usable if task.split == "heldout" and task.id in solved]
+    return min(answered or usable, key=lambda task: len(task.question), default=None)
+
+
+def copy_database(task: SqlTask, run: Path) -> SqlTask:
+    """Copies the task's database file into the run's folder, and returns the task about that copy. Raises OSError."""
+    source = Path(task.databases[0])
+    copy = run / source.name
+    with replace_file(copy) as stream:
+        stream.write(source.read_bytes())
+    return replace(task, databases=(str(copy),))
 
 
 def write_ask_command(run: Path, task: SqlTask, program: str = "quorum") -> str:

@@ -15,7 +15,7 @@ from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint, step_of
 from records.files import Json, RecordsDamaged, read_rows
-from records.heldout import HeldoutHistory
+from records.heldout import HeldoutHistory, read_answers
 from records.identity import Identity
 from records.index.collect import best_checkpoint, checkpoints
 from records.index.register import Registration
@@ -34,7 +34,7 @@ from rollout.tasks.own_databases import has_own_database
 from trainer.data import PreparedData
 from trainer.deferred import DeferredPrompts
 from trainer.pace import advise_sft
-from trainer.result import describe_result, find_program, write_ask_command
+from trainer.result import choose_example, copy_database, describe_result, find_program, write_ask_command
 from trainer.sft.begun import BegunStage
 
 logger = logging.getLogger(__name__)
@@ -178,13 +178,23 @@ class RunRecord:
             logger.info(line)
         for line in describe_result(rows, step_of(best) if best else None, stage=stage):
             logger.info(line)
-        dropped = {entry.id for entry in self._dropped}
-        usable = (task for task in self._examples if task.databases and not task.earlier and task.id not in dropped)
-        example = next(usable, None)
         if has_nothing_right(rows) and not any(row.get("eval/greedy_ex") for row in rows):
             logger.warning("not one completion of this run was right: its report says what to try")
-        elif example is not None and checkpoints(path):
-            logger.info(f"ask the model: {write_ask_command(path, example, find_program())}")
+        elif checkpoints(path):
+            self._log_ask_command(best)
+
+    def _log_ask_command(self, best: Path | None) -> None:
+        """Suggests a question that the checkpoint `best` has answered correctly. Raises RecordsDamaged and OSError."""
+        path = self._folder.path
+        answers = read_answers(path, step_of(best)) if best else None
+        dropped = {entry.id for entry in self._dropped}
+        kept = (task for task in self._examples if task.id not in dropped)
+        example = choose_example(kept, set(answers.right if answers else ()))
+        if example is None:
+            return
+        if self._config.data.type == "demo":  # its small databases lie deep in a cache
+            example = copy_database(example, path)
+        logger.info(f"ask the model: {write_ask_command(path, example, find_program())}")
 
     def _conclusion(self, steps: int) -> str | None:
         """What GRPO added, for the checkpoint that the run's folder stands for. With a look-up, first how many answers
