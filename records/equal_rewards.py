@@ -5,10 +5,11 @@ or many groups.
 """
 
 from collections.abc import Mapping, Sequence
+from math import isclose
 from statistics import fmean
 from typing import Any
 
-from records.notice_advice import Settings, advise_collapse, advise_form, advise_unsolved
+from records.notice_advice import Settings, advise_collapse, advise_execution, advise_form, advise_unsolved
 
 Row = Mapping[str, Any]
 STEPS, FEWEST_STEPS = 10, 5
@@ -16,6 +17,8 @@ STEPS, FEWEST_STEPS = 10, 5
 MANY_GROUPS = 40
 MOST = 0.5
 """A fault of more than this share of the completions is named as the cause."""
+JUDGING = ("execution", "atomic", "memory", "outcome")
+"""The built-in components that pay a right answer more than a wrong one."""
 
 
 def find_equal_rewards(steps: Sequence[Row], settings: Settings) -> str | None:
@@ -45,6 +48,20 @@ def _average(rows: Sequence[Row], key: str, *, otherwise: float) -> float:
     return fmean(values) if values else otherwise
 
 
+def _ignores_results(settings: Settings) -> bool:
+    """Whether no part of the reward can depend on an answer being right. The user's own parts may."""
+    if any(settings.get(f"reward.{name}") for name in ("functions", "remote.url", "judge.api")):
+        return False
+    enabled = [name for name in JUDGING if settings.get(f"reward.{name}.enabled", name == "execution")]
+    return not any(settings.get(f"reward.{name}.weight", 1) for name in enabled)
+
+
+def _has_mixed_group(row: Row) -> bool:
+    """Whether a step of equal rewards had a group with both right and wrong completions."""
+    solved, unsolved = row.get("reward/all_right_share"), row.get("reward/all_wrong_share")
+    return solved is not None and unsolved is not None and not isclose(solved + unsolved, 1, abs_tol=1e-4)
+
+
 def _explain(rows: Sequence[Row], settings: Settings) -> str:
     cut = _average(rows, "length/truncated_share", otherwise=0.0)
     right = _average(rows, "reward/accuracy", otherwise=0.0)
@@ -57,6 +74,8 @@ def _explain(rows: Sequence[Row], settings: Settings) -> str:
             f"{100 * (1 - formed):.0f} % lack the format, without which even a right query earns 0 "
             f"({100 * right:.0f} % are right). {advise_form(settings)}"
         )
+    if _ignores_results(settings) or any(map(_has_mixed_group, rows)):
+        return f"the reward pays a right query no more than a wrong one. {advise_execution(settings)}"
     if right == 1:
         return "all are right. Try harder questions, or algo.sampler.type=difficulty."
     if failing > MOST:

@@ -53,6 +53,17 @@ def advise_form(settings: Settings) -> str:
     return _join([*remedies, "reward.format_gate=false"])
 
 
+def advise_execution(settings: Settings) -> str:
+    """For a run whose right and wrong answers earn the same."""
+    if not settings.get("reward.execution.enabled", True):
+        remedy = "reward.execution.enabled=true"
+    elif not settings.get("reward.execution.weight", 1):
+        remedy = "reward.execution.weight=1"
+    else:
+        remedy = "a higher reward.execution.weight"
+    return _join([remedy, "a function in reward.functions that tells them apart"])
+
+
 def advise_unsolved(settings: Settings) -> str:
     """For a run whose questions are beyond the policy."""
     stage = "more SFT" if settings.get("sft.enabled") else "sft.enabled=true"

@@ -2,6 +2,9 @@
 
 import pytest
 
+from conf.load import load
+from conf.options import flat
+from conf.schema.root import TrainConfig
 from records.notices import find_notices
 
 SETTINGS = {"pipeline.steps": 4000, "pipeline.prompts_per_step": 1, "reward.format.min_reasoning_chars": 100}
@@ -30,6 +33,26 @@ def find(steps: list[dict[str, float]], settings: dict[str, object] = SETTINGS) 
 def test_it_is_told_once_at_the_tenth_step_with_its_cause(metrics: dict[str, float], cause: str) -> None:
     ((step, why),) = find([EQUAL | metrics] * 50)
     assert step == 10
+    assert cause in why
+
+
+@pytest.mark.parametrize(
+    ("setting", "remedy"),
+    [("enabled=false", "Try reward.execution.enabled=true"), ("weight=0", "Try reward.execution.weight=1")],
+)
+def test_the_format_reward_alone_is_blamed_and_not_the_questions(setting: str, remedy: str) -> None:
+    config = load(TrainConfig, "train", [f"reward.execution.{setting}", "reward.atomic.enabled=false"])
+    settings = dict(flat(config.model_dump(mode="json")))
+    for accuracy in (0.0, 0.6, 1.0):
+        ((_, why),) = find([EQUAL | {"reward/accuracy": accuracy}] * 10, settings)
+        assert f"pays a right query no more than a wrong one. {remedy}" in why
+
+
+@pytest.mark.parametrize(("unsolved", "cause"), [(0.25, "no more than a wrong one"), (0.5, "always solved or never")])
+def test_an_own_reward_is_blamed_only_if_a_group_had_right_and_wrong_answers(unsolved: float, cause: str) -> None:
+    settings = SETTINGS | {"reward.execution.enabled": False, "reward.functions": ["mine.py:pay"]}
+    step = EQUAL | {"reward/accuracy": 0.5, "reward/all_right_share": 0.5, "reward/all_wrong_share": unsolved}
+    ((_, why),) = find([step] * 10, settings)
     assert cause in why
 
 
