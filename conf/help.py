@@ -18,7 +18,7 @@ from rich.text import Text
 from conf.about import About, wrapped
 from conf.describe import REQUIRED, Setting, describe, shown
 from conf.explain import nearest
-from conf.options import chosen_groups, option_values, preset, summaries
+from conf.options import chosen_groups, option_values, preset, split_options, summaries
 from conf.verbs import LEFT_OUT, SWEEPS
 
 HOW = (
@@ -130,6 +130,15 @@ def _title(name: str, meaning: str, width: int) -> Text:
 
 
 def _options(group: str, options: Mapping[str, str], chosen: str | None, width: int) -> Iterator[Text]:
+    """The options of a group, with those to start from above the others."""
+    for heading, part in split_options(group, options).items():
+        if heading:
+            yield Text()
+            yield Text(f"  {heading}", "bold")
+        yield from _list_options(group, part, chosen, width)
+
+
+def _list_options(group: str, options: Mapping[str, str], chosen: str | None, width: int) -> Iterator[Text]:
     """The options with their summaries, in two columns."""
     column = max((len(f"  {group}={option}  ") for option in options), default=0)
     for option, summary in options.items():

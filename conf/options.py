@@ -7,7 +7,15 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
+from conf.shipped import ANSWERING
+
 FOLDER = Path(__file__).resolve().parent
+FIRST_CHOICES = {
+    "experiment": ("finer_small", "finer_3b_spider", "finer_3b_bird", "own_data", "own_data_large", "quickstart"),
+    "model": (ANSWERING, "smollm2_360m_sql_grpo", "smollm2_135m", "smollm3_3b", "qwen2_5_coder_3b", "pretrained"),
+    "prompt": ("finer", "values", "typed"),
+}
+"""The options to start with, in the groups that have many. docs/choosing.md says when to take each."""
 
 
 def groups() -> dict[str, list[str]]:
@@ -40,6 +48,21 @@ def summaries(group: str) -> dict[str, str]:
         text = " ".join(line.removeprefix("# ") for line in lines if line.startswith("# ") and "@package" not in line)
         found[name] = text.partition(". ")[0].removesuffix(".")
     return found
+
+
+def split_options(group: str, options: Mapping[str, str]) -> dict[str, dict[str, str]]:
+    """Divides the summaries of a group's options into the first choices and the others, each below its heading.
+
+    The heading is empty if there is nothing to set apart.
+
+    >>> split_options("prompt", {"bare": "a", "finer": "b"})
+    {'Start with one of these:': {'finer': 'b'}, 'Other prompts:': {'bare': 'a'}}
+    """
+    first = {name: options[name] for name in FIRST_CHOICES.get(group, ()) if name in options}
+    others = {name: summary for name, summary in options.items() if name not in first}
+    if not first or not others:
+        return {"": dict(options)}
+    return {"Start with one of these:": first, f"Other {group}s:": others}
 
 
 def chosen_groups(primary: str) -> dict[str, str | None]:

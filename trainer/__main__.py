@@ -3,7 +3,7 @@
 Start from an experiment and change what you need. Metrics, checkpoints and report.html are written to runs/NAME.
 
 Examples:
-  quorum train experiment=quickstart
+  quorum train experiment=finer_small
   quorum train run.name=slower learner.learning_rate=1e-4 pipeline.steps=80
   quorum train data=jsonl data.train=train.jsonl model=smollm2_135m
 """

@@ -12,7 +12,7 @@ import quorum
 from conf.about import about
 from conf.arguments import parser
 from conf.describe import REQUIRED, Setting, describe
-from conf.options import chosen_groups, preset, summaries
+from conf.options import chosen_groups, preset, split_options, summaries
 from conf.verbs import GROUPS, LEFT_OUT, SETTINGS, VERBS, Verb, schema_of
 
 RETURNED = ("asking.Model", "scoring.Scorer", "scoring.RewardFunction", "results")
@@ -120,10 +120,13 @@ def _describe_setting(setting: Setting) -> Iterator[str]:
 
 
 def _list_presets(group: str, default: str | None) -> str:
-    rows = {}
-    for option, summary in summaries(group).items():
-        rows[f"`{group}={option}`"] = f"{summary} (default)" if option == default else summary
-    return _format_table("preset", rows)
+    blocks = []
+    for heading, options in split_options(group, summaries(group)).items():
+        rows = {}
+        for option, summary in options.items():
+            rows[f"`{group}={option}`"] = f"{summary} (default)" if option == default else summary
+        blocks += [heading, _format_table("preset", rows)]
+    return "\n\n".join(blocks)
 
 
 def _format_table(heading: str, purposes: dict[str, str]) -> str:

@@ -21,7 +21,7 @@ from conf.describe import describe, shown
 from conf.explain import dotted_keys, fields_at
 from conf.front import main
 from conf.load import load
-from conf.options import groups, preset, summaries
+from conf.options import FIRST_CHOICES, groups, preset, summaries
 from conf.processor import choose_dtype
 from conf.schema.base import Needs
 from conf.verbs import LEFT_OUT, SETTINGS, VERBS, schema_of
@@ -118,6 +118,14 @@ def test_a_verb_names_each_argument_once_with_its_meaning(module: str) -> None:
 
 def test_every_option_of_a_group_says_what_it_is_for() -> None:
     assert [f"{group}={name}" for group in groups() for name, text in summaries(group).items() if len(text) < 10] == []
+
+
+@pytest.mark.parametrize("group", FIRST_CHOICES)
+def test_the_options_to_start_with_stand_apart_and_none_is_missing(group, monkeypatch, capsys):
+    parts = page(f"train --help {group}", monkeypatch, capsys, columns=100).split(f"Other {group}s:")
+    first, others = (re.findall(rf"^  {group}=(\w+)", part, re.MULTILINE) for part in parts)
+    assert tuple(first) == FIRST_CHOICES[group]
+    assert sorted(first + others) == groups()[group]
 
 
 def test_the_front_knows_the_settings_of_every_command() -> None:
