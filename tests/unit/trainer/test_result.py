@@ -9,6 +9,7 @@ from conf.arguments import parser
 from conf.schema.data import DemoData
 from rewards.carriers import SqlTask
 from rollout.tasks.demo import load_demo
+from rollout.tasks.records import evenly_spaced
 from trainer.result import choose_example, copy_database, write_ask_command
 
 
@@ -39,7 +40,7 @@ def test_the_example_is_the_shortest_validation_question_that_was_answered_corre
 def test_the_demo_ends_with_a_plain_question_and_a_short_path(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     heldout = load_demo(DemoData(root=str(tmp_path / "cache"), sft_size=200, train_size=600)).heldout
-    example = choose_example(heldout, {task.id for task in heldout})
+    example = choose_example(heldout, {task.id for task in evenly_spaced(heldout, 100)})
     run = tmp_path / "run"
     run.mkdir()
     command = write_ask_command(run, copy_database(example, run))
