@@ -1,4 +1,4 @@
-"""The commands of README and of the tutorial's first and last page, run as printed, in their order, from the wheel.
+"""The commands of README, of the page on where to start and of two tutorials, run in their order from the wheel.
 
 Training gets more settings, which make it small. Tutorials 2 to 4 are followed by
 tests/unit/repository/test_tutorial.py, and the commands for jobs by test_jobs_on_ray.py.
@@ -24,7 +24,8 @@ from tests.support.commands.tutorial import follow
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(1200)]
 ROOT = Path(__file__).resolve().parents[2]
-PAGES = ("README.md", "docs/tutorial-1-database.md", "docs/tutorial-5-cluster.md")
+FIRST_PAGES = ("README.md", "docs/choosing.md")
+PAGES = (*FIRST_PAGES, "docs/tutorial-1-database.md", "docs/tutorial-5-cluster.md")
 ELSEWHERE = re.compile(
     r"quorum (jobs|submit|data download|bench (spider|bird)) "
     r"|quorum train .*(cluster=nodes|cluster\.address=|=finer_3b)| --help$"
@@ -113,7 +114,7 @@ def places(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     for name, part in (("train", questions[4:]), ("dev", questions[2:4]), ("test", questions[:2])):
         content = [{"question": asked, "query": sql} for asked, sql in part]
         (readme / f"text2sql-data/{name}.json").write_text(json.dumps(content))
-    return dict(zip(PAGES, (readme, first, last), strict=True))
+    return dict(zip(PAGES, (readme, readme, first, last), strict=True))
 
 
 def started(command: str, place: Path, variables: dict[str, str], *more: str) -> subprocess.Popen[str]:
@@ -137,7 +138,7 @@ def started(command: str, place: Path, variables: dict[str, str], *more: str) ->
 @pytest.mark.parametrize(
     ("page", "command"),
     [
-        pytest.param(page, command, marks=() if page == "README.md" else pytest.mark.slow)
+        pytest.param(page, command, marks=() if page in FIRST_PAGES else pytest.mark.slow)
         for page, command in documented()
     ],
     ids=str,

@@ -4,6 +4,9 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
+from conf.explain import dotted_keys
+from conf.options import FIRST_CHOICES, list_options
+from conf.schema.root import TrainConfig
 from tests.support.paths import ROOT
 
 PAGES = (ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md")))
@@ -38,6 +41,23 @@ def test_lines_of_documents_are_short() -> None:
     found = {page.name: lines for page in PAGES if (lines := too_long(page.read_text(encoding="utf-8")))}
     assert found == {}
     assert too_long(f"{'word ' * 30}\n| {'word ' * 30}|\n    {'word ' * 30}") == ["word " * 30]
+
+
+def test_the_tables_of_presets_agree_with_the_help() -> None:
+    def find_names(page: str) -> set[str]:
+        rows = re.findall(r"^\|.*", (ROOT / "docs" / page).read_text(encoding="utf-8"), re.MULTILINE)
+        return set(re.findall(r"(\w+)`", " ".join(rows)))
+
+    assert {name for names in FIRST_CHOICES.values() for name in names} <= find_names("choosing.md")
+    assert set(list_options("prompt")) <= find_names("prompts.md")
+
+
+def test_the_map_for_trl_and_verl_names_our_settings() -> None:
+    text = (ROOT / "docs/migrating.md").read_text(encoding="utf-8")
+    last_cells = re.findall(r"\|([^|\n]+)\|$", text, re.MULTILINE)
+    named = set(re.findall(r"`(\w+\.[\w.]+)", " ".join(last_cells)))
+    assert "rollout.group_size" in named
+    assert named - set(dotted_keys(TrainConfig)) == set()
 
 
 def test_links_lead_to_files_and_headings() -> None:
