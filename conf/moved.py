@@ -29,6 +29,7 @@ MODULES = {
     "rewards.components.penalties": "rewards.components.earlier_penalties",
     "rewards.instances.__main__": "curation.instances",
     "rewards.sql.repair.probe": "rewards.sql.probe",
+    "rewards.sql.repair.translation.notation": "rewards.tables.notation",
     "rewards.tables.keys": "rewards.record_keys",
     "rollout.benchmark": "measure.engine",
     "rollout.environments.arguments": "rollout.tools.arguments",

@@ -27,6 +27,7 @@ from records.model_folder import model_folder, read_shipped
 from rewards.carriers import SqlTask
 from rewards.sql.files import engine_of, on_server
 from rollout.prompt.dialog import DialogRenderer
+from rollout.prompt.profiled import open_schemas
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.prompt.whole import MessageWriter
 from rollout.tasks.jsonl import read_files, read_rows
@@ -49,7 +50,8 @@ def show(config: PromptCommand) -> int:
 def _show_texts(config: PromptCommand, model: str, tasks: Sequence[SqlTask]) -> None:
     folder = model_folder(PretrainedModel(path=model), _WITHOUT_WEIGHTS)
     carried = read_shipped(model) if is_shipped(model) else read_carried(folder)
-    renderer = DialogRenderer(config.over(carried.prompt) if carried else config.prompt, open_tokenizer(folder))
+    settings = config.over(carried.prompt) if carried else config.prompt
+    renderer = DialogRenderer(settings, open_tokenizer(folder), open_schemas(settings, is_shipped=is_shipped(model)))
     for task in tasks:
         prompt = renderer.render(task)
         cut = f", without {prompt.dropped_columns} columns" if prompt.dropped_columns else ""

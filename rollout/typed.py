@@ -7,9 +7,11 @@ on every engine, and so are the quotes of names: the model learns one form.
 """
 
 import re
+from dataclasses import dataclass
 from typing import Literal
 
 from rewards.sql.schema import write_parts
+from rewards.tables.notation import read_notation
 from rollout.described import Described, DescribedColumn, Quoted
 
 Kind = Literal["date", "real", "int", "category", "pattern", "other"]
@@ -23,7 +25,18 @@ _ISO_DATE = re.compile(r"'\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d.*)?'")
 _OTHER_DATE = re.compile(r"'(?:\d{1,4}[-/.]\d\d?[-/.]\d{1,4}(?: .*)?|\d{4}[-/ ]?(?:Q\d|[-/]\d\d))'")
 _NUMBER = re.compile(r"-?\d+(?:\.\d+)?(?:e[-+]?\d+)?", re.IGNORECASE)
 _IDENTIFIER = re.compile(r"(?:^|[\W_])(?i:id)$|[a-z](?:Id|ID)$")
+_TRAINED_UNIT = re.compile(
+    r"[A-Z]{0,3}[$€£¥₹₩₽₺₪฿]|%|kr|zł|Kč|USD|EUR|GBP|CHF|JPY|CNY|CAD|AUD|NZD|SEK|NOK|DKK|PLN|CZK|HUF|INR|BRL|MXN|ZAR"
+)
+"""Part of the prompt's format, which a trained model must keep. New currencies go into rewards/tables/currencies.py."""
 _FLAGS = {"0", "1", "false", "true"}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ProfiledColumn(DescribedColumn):
+    """A column whose kind comes from its profile (rollout/prompt/profiled.py)."""
+
+    kind: Kind
 
 
 def is_shown_whole(columns: Described) -> bool:
@@ -35,6 +48,8 @@ def find_kind(column: DescribedColumn) -> Kind:
     >>> find_kind(DescribedColumn(table="bike", name="price", type="TEXT", examples=("'$2,100.00'", "'$95.00'")))
     'real'
     """
+    if isinstance(column, ProfiledColumn):
+        return column.kind
     examples = column.examples
     if not examples:
         return _read_declared(column)
@@ -88,10 +103,11 @@ def _holds_amounts(examples: tuple[str, ...]) -> bool:
     texts = [example[1:-1] for example in examples if example.startswith("'") and any(map(str.isdigit, example))]
     if 2 * len(texts) < len(examples):
         return False
-    from rewards.sql.repair.translation.notation import read_notation  # its package imports sqlglot
-
     notation = read_notation(texts)
-    return notation is not None and not notation.is_plain
+    if notation is None or notation.is_plain or notation.has_trailing_minus:
+        return False
+    words = re.findall(r"[^-−+()0-9.,'’\s]+", " ".join(texts))
+    return all(map(_TRAINED_UNIT.fullmatch, (*notation.units, *words)))
 
 
 def _read_declared(column: DescribedColumn) -> Kind:

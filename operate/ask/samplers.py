@@ -10,6 +10,7 @@ from typing import Any, Generic, Protocol, TypeVar, runtime_checkable
 
 from conf.errors import unwrap_errors
 from conf.schema.rollout import PromptConfig, SamplingConfig
+from conf.shipped import is_shipped
 from conf.terminal import say, visible
 from operate.ask.model import AskedModel
 from rewards.carriers import SqlTask
@@ -21,6 +22,7 @@ from rollout.carriers import Completion, Prompt
 from rollout.errors import PromptTooLong
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.messages import Message, TemplateUnfit
+from rollout.prompt.profiled import open_schemas
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.prompt.tokens import ControlTokenInData
 from rollout.prompt.whole import MessageWriter
@@ -80,7 +82,9 @@ class TokenSampler:
     def __init__(self, model: AskedModel, completer: Completer) -> None:
         """Raises QuorumError for a tokenizer that cannot be used."""
         self._config, self._completer = model.carried.prompt, completer
-        self._renderer = UntilMigration(partial(DialogRenderer, self._config, open_tokenizer(model.policy)))
+        tokenizer = open_tokenizer(model.policy)
+        schemas = partial(open_schemas, self._config, is_shipped=is_shipped(model.name))
+        self._renderer = UntilMigration(lambda: DialogRenderer(self._config, tokenizer, schemas()))
         self._rendering = threading.Lock()
 
     def sample(self, tasks: Sequence[SqlTask], *, n: int, sampling: SamplingConfig) -> list[Sampled]:

@@ -7,48 +7,16 @@ import re
 from decimal import Decimal
 from typing import NamedTuple
 
+from rewards.tables.currencies import CURRENCY, POWERS, SIZE, name_currency
+from rewards.tables.currencies import PERCENT as PERCENT
 from rewards.tables.forms import FORMS, MARKS
 
-PERCENT = "%"
 MOST_CHARS = 100
-_POWERS = {
-    word: power
-    for power, words in {
-        3: "k thousand tsd",
-        5: "lakh",
-        6: "m mn mln mio million millions millionen millones milhão milhões",
-        7: "crore",
-        9: "b bn mrd billion milliarden bilhão bilhões",
-        12: "tn trillion",
-    }.items()
-    for word in words.split()
-}
-_CURRENCIES = {
-    word: sign
-    for sign, words in {
-        "$": "us$ usd cad aud nzd mxn sgd hkd dollar dollars",
-        "€": "eur euro euros",
-        "£": "gbp",
-        "¥": "jpy cny rmb yen 円 元",
-        "₹": "inr rs rs. rupees",
-        "r$": "brl reais",
-        "kr": "kr kr. sek nok dkk",
-        "zł": "zł pln",
-        "kč": "kč czk",
-        "chf": "chf",
-        "zar": "zar",
-        "₩": "krw",
-        "₽": "rub",
-    }.items()
-    for word in words.split()
-}
-"""Not all of ISO 4217, by which TOP 10 and CUP 2022 are amounts."""
-_CURRENCY = "|".join((r"[a-z]{0,2}\$", "[£¥\u20a0-\u20bf฿￥]", *map(re.escape, _CURRENCIES)))
 _AMOUNT = re.compile(
-    rf"(?P<before>(?:[-+(] ?){{0,2}})(?:(?P<currency>{_CURRENCY}) ?)?(?P<sign>[-+(]?)"
+    rf"(?P<before>(?:[-+(] ?){{0,2}})(?:(?P<currency>{CURRENCY}) ?)?(?P<sign>[-+(]?)"
     r"(?P<digits>[0-9](?:[0-9.,' ]*[0-9])?|\.[0-9]+)(?P<power>e[-+]?0?[0-9]{1,2})?"
-    rf"(?: ?(?P<size>{'|'.join(_POWERS)})\.?)?(?P<close>\)?)"
-    rf"(?: ?(?P<unit>%|per ?cent|{_CURRENCY}))?(?P<after>[-)]?)",
+    rf"(?: ?(?P<size>{SIZE})\.?)?(?P<close>\)?)"
+    rf"(?: ?(?P<unit>%|per ?cent|{CURRENCY}))?(?P<after>[-)]?)",
     re.IGNORECASE,
 )
 _SIGNS = {"": 1, "+": 1, "-": -1, "()": -1}
@@ -89,7 +57,7 @@ def read_amount(text: str) -> Amount | None:
     part = found.groupdict("")
     sign = _SIGNS.get("".join(part[name] for name in ("before", "sign", "close", "after")).replace(" ", ""))
     units = [_name_unit(part[name].lower()) for name in ("currency", "unit") if part[name]]
-    power = _POWERS.get(part["size"].lower()) if part["size"] else 0
+    power = POWERS.get(part["size"].lower()) if part["size"] else 0
     if sign is None or power is None or (PERCENT in units and (len(units) > 1 or power)):
         return None
     if part["size"] == "m" and not units:  # metres or minutes
@@ -105,7 +73,7 @@ def read_amount(text: str) -> Amount | None:
 
 
 def _name_unit(word: str) -> str:
-    return PERCENT if word.startswith("per") else _CURRENCIES.get(word, word)
+    return PERCENT if word.startswith("per") else name_currency(word)
 
 
 def _find_marks(digits: str) -> tuple[str, ...]:

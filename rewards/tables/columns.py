@@ -11,6 +11,7 @@ from pathlib import Path
 
 from rewards.tables.forms import SLOT, WIDTH, Family, Form, Meaning
 from rewards.tables.limits import FileUnreadable
+from rewards.tables.profile import ColumnProfile
 from rewards.tables.settings import TableSettings, advise
 
 
@@ -26,7 +27,7 @@ class Seen:
 
 @dataclass(kw_only=True, slots=True)
 class Profile:
-    """What a column holds, empty cells aside."""
+    """The forms of all cells of a column, empty ones aside."""
 
     name: str
     seen: list[Seen] = field(default_factory=list)
@@ -169,6 +170,18 @@ def _decide_date(path: Path, column: Profile, given: str | None, others: set[str
     (order,) = left if len(left) == 1 else others
     reason = "the only one that fits" if len(left) == 1 else "like its other dates"
     return _typed(column, order, f"has dates such as {example!r} in column {column.name!r}, read as {order}, {reason}")
+
+
+def describe_text(path: Path, name: str, profile: ColumnProfile, note: str) -> str:
+    """Returns the `note` on a column that stays text, completed by what answers make of its cells."""
+    start = f"keeps column {name!r} as text, with cells such as {profile.example!r}"
+    if profile.date_form and profile.date_form.is_ambiguous:
+        return note or f"{start}, whose order of day and month is open: {advise(path, 'dates: dmy', 'dates: mdy')}"
+    if profile.kind in ("date", "amount"):
+        return f"{note or start}; a model's queries read its {profile.kind}s all the same"
+    if profile.resembles == "date" and profile.kind != "identifier":
+        return note or f"{start}, which cannot be read as dates: write them as YYYY-MM-DD"
+    return note
 
 
 def _explain_text(column: Profile) -> str:

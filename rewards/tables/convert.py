@@ -39,7 +39,8 @@ class Source:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Converted:
-    notes: list[str]
+    notes: dict[str, str]
+    """By the name of their column."""
     counts: dict[str, int]
     """Rows that were left out (blank, repeated: the header again), and cells that were changed (missing, padded)."""
 
@@ -137,7 +138,8 @@ def _create(
         f"WHERE CASE {' '.join(tests)} ELSE true END"
     )
     (counts,) = connection.execute("SELECT " + ", ".join(f"nextval('{name}') - 1" for name in _COUNTERS)).fetchall()
-    return Converted(notes=[one.note for one in readings if one.note], counts=dict(zip(_COUNTERS, counts, strict=True)))
+    notes = {name: reading.note for name, reading in zip(source.names, readings, strict=True)}
+    return Converted(notes=notes, counts=dict(zip(_COUNTERS, counts, strict=True)))
 
 
 def _convert(cell: str, reading: Reading, verbatim: bool, workbook: bool) -> str:

@@ -44,9 +44,7 @@ _WITH_COMMA = {
 """Currencies that are mostly written with a decimal comma."""
 CURRENCIES = {word: sign for sign, words in (_WITH_POINT | _WITH_COMMA).items() for word in words.split()}
 """The sign of each word, in lower case. Not all of ISO 4217, by which TOP 10 and CUP 2022 are amounts."""
-CURRENCY = "|".join(
-    (r"[a-z]{0,3}[$£¥]", "[\u20a0-\u20bf฿￥]", *map(re.escape, sorted(CURRENCIES, key=len, reverse=True)))
-)
+CURRENCY = "|".join(("[a-z]{0,3}[$£¥\u20a0-\u20bf฿￥]", *map(re.escape, sorted(CURRENCIES, key=len, reverse=True))))
 SIZE = "|".join(POWERS)
 """Both are patterns for Python and DuckDB, to be matched in any letter case."""
 

@@ -4,13 +4,13 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import lru_cache
 from typing import Literal
 
 MONTHS = "january february march april may june july august september october november december".split()
-MOST_FORMATS = 6
+MOST_FORMATS = 8
 LEAST_READ = 0.9
 """The share of a column's different texts that a form must read."""
 ISO_DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[ T][0-9]{2}:.*)?")
@@ -37,6 +37,7 @@ _DIGIT_RUNS = {1: _NUMBER, 2: _NUMBER, 4: "%Y", 8: "%Y%m%d", 14: "%Y%m%d%H%M%S"}
 _SHAPE = str.maketrans("123456789", "000000000")
 _VERSION = re.compile(r"(?:0\.00?|00\.0)\.00?")
 """The shape of 1.2.10, which is no date."""
+_OFFSET = re.compile("[-+]00:?00$")
 _SINGLE_DIGIT = re.compile("(?<![0-9])[0-9](?![0-9])")
 _UNIX_SECONDS = (3e8, 4.2e9)
 """From 1979 to 2103."""
@@ -109,12 +110,12 @@ def find_number_form(numbers: Sequence[float]) -> DateForm | None:
 def find_text_form(texts: Sequence[str], order: str | None = None) -> DateForm | None:
     """Returns the form that reads nearly all texts. `order` decides where several orders of day and month fit."""
     others = [text for text in texts if not ISO_DATE.fullmatch(text)]
-    layouts = {text: layout for text in others if (layout := _find_layout(text.translate(_SHAPE)))}
+    layouts = {text: layout for text in others if (layout := _find_layout(text))}
     if not texts or len(others) - len(layouts) > (1 - LEAST_READ) * len(texts):
         return None
     if not layouts:
         return DateForm(storage="iso", has_time=any(":" in text for text in texts))
-    layouts = {text: layout for text in texts if (layout := _find_layout(text.translate(_SHAPE)))}
+    layouts = {text: layout for text in texts if (layout := _find_layout(text))}
     if any("%B" in layout for layout in layouts.values()):  # May is a whole name too
         layouts = {text: own.replace("%b", "%B") if "may" in text.lower() else own for text, own in layouts.items()}
     common = dict(Counter(layouts.values()).most_common(MOST_FORMATS))
@@ -128,28 +129,33 @@ def find_text_form(texts: Sequence[str], order: str | None = None) -> DateForm |
     fitting = {own: list(read.values()) for own, read in readings.items() if len(read) == most}
     likely = [order] if order in fitting else _rank_orders(fitting)
     formats = sorted({_fill(layout, likely[0]) for layout in common}, key=lambda one: (-len(one), one))
-    form = DateForm(
+    return DateForm(
         storage="formatted",
         formats=tuple(formats),
         has_time=any("%M" in one for one in formats),
         is_padded=not any(map(_SINGLE_DIGIT.search, layouts)),
         order=likely[0],
+        is_ambiguous=any(fitting[own] != fitting[likely[0]] for own in likely),
     )
-    return replace(form, is_ambiguous=any(fitting[own] != fitting[likely[0]] for own in likely))
+
+
+def _find_layout(text: str) -> str:
+    """Returns a format of strptime, with # where the order decides the field; '' for no date."""
+    layout = _read_shape(text.translate(_SHAPE))
+    offset = _OFFSET.search(layout)  # it stays as it is written, so times are local ones
+    return layout[: offset.start()] + text[-len(offset[0]) :] if offset else layout
 
 
 @lru_cache(maxsize=4096)
-def _find_layout(shape: str) -> str:
-    """Returns a format of strptime, with # where the order decides the field; '' for no date. `shape` is a text with
-    zeros for its digits.
-    """
+def _read_shape(shape: str) -> str:
+    """`shape` is a text with zeros for its digits."""
     if re.search("[%#@]", shape) or _VERSION.fullmatch(shape):
         return ""
     clock = _CLOCK.search(shape)
     day = shape.replace(clock[0].rstrip(), "@", 1) if clock else shape
     day = re.sub("[A-Za-z]+", lambda word: _WORDS.get(word[0].lower(), word[0]), day)
     day = re.sub("0+", lambda run: _DIGIT_RUNS.get(len(run[0]), "?"), day)
-    if not _LAYOUT.fullmatch(day) or day.count("%Y") > 1:
+    if not _LAYOUT.fullmatch(day) or day.count("%Y") > 1 or day.count("@") > 1:
         return ""
     if re.search("%[Bb]", day):
         day = day.replace(_NUMBER, "%d", 1).replace(_NUMBER, "%y")

@@ -11,6 +11,7 @@ from itertools import combinations
 from typing import Literal
 
 from rewards.quoting import quote_text
+from rewards.tables.currencies import CURRENCY, SIZE
 
 Family = Literal["number", "date", "time", "boolean"]
 
@@ -156,5 +157,6 @@ QUICK = {
 }
 """Tests for the commonest forms that are several times faster than their patterns. A cell that passes and has a value
 is of this form, or of one that changes nothing in a column with this form."""
-DRESSED = r"[-+(]?(?:(?:[A-Z]{0,2}[$€£¥]|EUR|USD) ?-?\d[\d.,' ]*|\d[\d.,' ]*[ \x{a0}]?(?:[%$€£¥)-]|EUR|USD))\)?"
+_DIGITS = rf"\d[\d.,' ]*(?:{SIZE})?"
+DRESSED = rf"(?i)[-+(]?(?:(?:{CURRENCY}) ?-?{_DIGITS}-?|{_DIGITS}[ \x{{a0}}]?(?:[%)-]|{CURRENCY}))\)?"
 """A number with a currency, a percent sign, or an accountant's minus. It stays text, because the sign has a meaning."""

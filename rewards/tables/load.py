@@ -6,7 +6,7 @@ cells are NULL. A plain file gets the names and types that DuckDB's `read_csv` g
 
 import re
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -18,10 +18,11 @@ from duckdb.sqltypes import DuckDBPyType
 
 from rewards.quoting import quote_text
 from rewards.tables.cells import Cells, open_cells
-from rewards.tables.columns import decide_columns
+from rewards.tables.columns import decide_columns, describe_text
 from rewards.tables.convert import Converted, Source, convert_table
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
 from rewards.tables.limits import MAX_DEPTH, FileUnreadable, check_width
+from rewards.tables.profile import SAMPLED_CHARS, profile_cells
 from rewards.tables.scan import scan_copy, scan_directly
 from rewards.tables.settings import TableSettings, advise, read_settings
 
@@ -37,6 +38,7 @@ _TOTAL = re.compile(
 _LAST_ROWS = 1000
 """So many rows at the end are searched for totals."""
 _SHOWN_COLUMNS = 40
+_PROFILED_ROWS = 200
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -110,7 +112,29 @@ def _load_cells(
         converted = convert_table(connection, table, replace(source, scan=scan), decide)
         converted.counts["blank"] += blank
     changes = [f"{_CHANGES[name]} ({count:,})" for name, count in converted.counts.items() if count]
-    return [*cells.notes, *changes, *converted.notes, *_find_totals(connection, path, table)]
+    texts = _describe_texts(connection, path, table, settings, converted.notes)
+    return [*cells.notes, *changes, *texts, *_find_totals(connection, path, table)]
+
+
+def _describe_texts(
+    connection: duckdb.DuckDBPyConnection, path: Path, table: str, settings: TableSettings, notes: Mapping[str, str]
+) -> Iterator[str]:
+    """Yields the note on each column, with what its profile says if it stays text.
+
+    The profile changes no type, because stored gold queries rely on these texts.
+    """
+    made = connection.sql(f"FROM {table}")
+    rows = connection.execute(
+        f"SELECT left(COLUMNS(*)::VARCHAR, {SAMPLED_CHARS}) "
+        f"FROM (FROM {table} USING SAMPLE reservoir({_PROFILED_ROWS} ROWS) REPEATABLE (1))"
+    ).fetchall()
+    wanted = {name.lower() for name in settings.text}
+    for place, (name, kind) in enumerate(zip(made.columns, made.types, strict=True)):
+        note = notes.get(name, "")
+        if kind.id == "varchar" and name.lower() not in wanted:
+            note = describe_text(path, name, profile_cells(name, [row[place] for row in rows], settings), note)
+        if note:
+            yield note
 
 
 def open_table(path: Path, settings: TableSettings) -> Cells:

@@ -9,12 +9,10 @@ from rewards.tables.currencies import CURRENCY, PERCENT, POWERS, SIZE, has_decim
 
 _UNIT = f"{PERCENT}|{CURRENCY}"
 _GAPS = " '’\u00a0\u202f"
-_GAP = "[ \t\u00a0\u202f]"
 AMOUNT = re.compile(
-    rf"(?i)[-−+(]?{_GAP}?(?P<before>{_UNIT})?{_GAP}*[-−+(]?(?P<digits>[.,]?[0-9](?:[0-9.,{_GAPS}]*[0-9])?)"
-    rf"(?:{_GAP}?(?P<size>(?:{SIZE})\.?))?\)?{_GAP}?(?P<after>{_UNIT})?(?:\)|(?P<minus>-))?"
+    rf"(?i)[-−+(]?\s?(?P<before>{_UNIT})?\s*[-−+(]?(?P<digits>[.,]?[0-9](?:[0-9.,{_GAPS}]*[0-9])?)"
+    rf"(?:\s?(?P<size>(?:{SIZE})\.?))?\)?\s?(?P<after>{_UNIT})?(?:\)|(?P<minus>-))?"
 )
-"""DuckDB reads this pattern too."""
 _DIGITS = {
     "point": re.compile(rf"(?:[0-9]*|[1-9][0-9]{{0,2}}(?:[,{_GAPS}][0-9]{{2,3}})*[,{_GAPS}][0-9]{{3}})(?:\.[0-9]+)?"),
     "comma": re.compile(rf"(?:[0-9]*|[1-9][0-9]{{0,2}}(?:[.{_GAPS}][0-9]{{3}})+)(?:,[0-9]+)?"),
@@ -41,6 +39,13 @@ class Notation:
     sizes: tuple[str, ...] = ()
     """Words such as the K of $1.2K, as they are written, the longest first."""
     has_trailing_minus: bool = False
+    has_remarks: bool = False
+    """Among the numbers stand texts such as 'see note 4', whose digits must not count."""
+
+    @property
+    def characters(self) -> str:
+        """All that its numbers are made of. The minus is last, as a regular expression needs it."""
+        return "".join(dict.fromkeys("".join(("0123456789.,()+ ", *self.signs, *self.units, *self.sizes, "-"))))
 
     @property
     def is_plain(self) -> bool:

@@ -12,7 +12,7 @@ from decimal import Decimal
 from math import isfinite
 from typing import Literal
 
-from rewards.tables.dates import ISO_DATE, LEAST_READ, DateForm, find_number_form, find_text_form
+from rewards.tables.dates import ISO_DATE, DateForm, find_number_form, find_text_form
 from rewards.tables.forms import MISSING
 from rewards.tables.notation import AMOUNT, Notation, read_notation
 from rewards.tables.settings import TableSettings
@@ -22,12 +22,19 @@ Kind = Literal["date", "amount", "number", "identifier", "category", "text", "em
 """amount: a number with decimals, a unit or separators, or a product. number: any other whole number, as a quantity
 or a year. category: one of a few texts, or a truth value."""
 
+SAMPLED_CHARS = 64
+"""A sample has only so much of a text."""
 MOST_VALUES = 50
 """Of a category."""
 MOST_UNREAD = 5
 _DIGIT = re.compile("[0-9]")
 _PLAIN_NUMBER = re.compile(r"-?[0-9]+(?:\.[0-9]+)?")
 _CODE = re.compile(r"[A-Za-z#]{1,6}[-_/]?[0-9][-\w/]*|[0-9]+(?:-[0-9]+){2,}|0[0-9]+|[0-9a-fA-F-]{32,36}")
+_LIKE_DATE = re.compile(
+    r"(?:\w+\.?,? )?(?:\d\d?[-/.]\d\d?[-/.]\d\d(?:\d\d)?|\d{4}[-/.]\d\d?[-/.]\d\d?|[A-Z][a-z]{2}-\d\d"
+    r"|\d\d?-[^\W\d]{3,4}(?:-\d\d)?|(?:\d\d?\W{1,2}\D{3,17}|\D{3,11}\d\d?\D{1,4}|\d\d?[-/.]|Q\d\W)(?:19|20)\d\d)(?:\W.*|T.*)?"
+)
+_LIKE_NUMBER = re.compile(r"(?:[^\w#]{1,3}|[A-Z]{1,3}\.? |\D{1,4}(?=\d+[.,]\d))?\d[\d.,' ]*[^\d\s]{0,8}")
 _ID_WORDS = frozenset("id key code no nr num number ref reference sku zip zipcode postcode phone ean upc isbn".split())
 _JOINED_ID = re.compile(r".{3,}(?:number|code|key)|(?:order|customer|cust|user|product|invoice|item|emp)(?:id|no)")
 _TIME_WORD = re.compile(r".*(?:date|time|stamp|datum).*|at|on|ts|dt|day|when|epoch|unix|utc|dob|start|end|due|since")
@@ -64,6 +71,10 @@ class ColumnProfile:
     """Different values among those."""
     is_text: bool = False
     """Cells are stored as texts."""
+    has_padding: bool = False
+    """Some texts have spaces around them."""
+    sorts_as_numbers: bool = False
+    """Its texts are numbers whose alphabetical order is right, as that of years is."""
     unread: tuple[str, ...] = ()
     """For dates and amounts: examples of texts that do not have the column's form, and are no mark such as n/a."""
     resembles: Literal["date", "number", ""] = ""
@@ -96,6 +107,7 @@ def profile_cells(
         filled=len(filled),
         distinct=len(counts),
         is_text=any(isinstance(value, str) for value in values),
+        has_padding=any(isinstance(value, str) and value != value.strip() for value in values),
     )
     if profile.is_text:
         profile = _judge_texts(profile, name, values, settings or TableSettings())
@@ -134,33 +146,30 @@ def _judge_texts(profile: ColumnProfile, name: str, values: Sequence[object], se
     if not texts or 2 * len(texts) < len(written):
         return profile
     words = [text for text in written if not _DIGIT.search(text)]
-    is_plain = all(map(_PLAIN_NUMBER.fullmatch, texts))
     if not all(map(str.isdigit, texts)) and (form := find_text_form(texts, settings.dates)):
         read = ISO_DATE.fullmatch if form.is_standard else form.read
         unread = [text for text in texts if not read(text)] + words
         return replace(profile, kind="date", date_form=form, unread=tuple(unread[:MOST_UNREAD]))
 
     amounts = list(filter(AMOUNT.fullmatch, texts))
-    unread = sorted(set(texts).difference(amounts))
-    is_readable = len(amounts) >= LEAST_READ * len(texts) and len(unread) <= MOST_UNREAD
-    if is_readable and (notation := read_notation(amounts, settings.decimal)):
-        profile = replace(profile, notation=notation, unread=tuple((unread + words)[:MOST_UNREAD]))
+    remarks = sorted(set(texts).difference(amounts))
+    notation = read_notation(amounts, settings.decimal) if len(amounts) > len(remarks) else None
+    # SQL tells a remark from a number by its characters.
+    if notation and all(remark.strip(notation.characters) for remark in remarks):
+        notation = replace(notation, has_remarks=bool(remarks))
+        profile = replace(profile, notation=notation, unread=tuple((remarks + words)[:MOST_UNREAD]))
         if not notation.is_plain:
             return replace(profile, kind="amount")
         if any(map(_CODE.fullmatch, texts)):
             return replace(profile, kind="identifier")
-        return _judge_numbers(profile, name, list(map(float, texts))) if is_plain else profile
+        if not all(map(_PLAIN_NUMBER.fullmatch, amounts)):
+            return replace(profile, resembles="number")
+        numbers = list(map(float, sorted(amounts)))
+        return _judge_numbers(replace(profile, sorts_as_numbers=numbers == sorted(numbers)), name, numbers)
     resembles = _find_resemblance(texts)
     if not resembles and all(text.isdigit() or _CODE.fullmatch(text) for text in written):
         return replace(profile, kind="identifier")
     return replace(profile, resembles=resembles)
-
-
-_LIKE_DATE = re.compile(
-    r"(?:\w+\.?,? )?(?:\d\d?[-/.]\d\d?[-/.]\d\d(?:\d\d)?|\d{4}[-/.]\d\d?[-/.]\d\d?|[A-Z][a-z]{2}-\d\d|\d\d?-[A-Z][a-z]{2}"
-    r"|(?:\d\d?\W{1,2}\D{3,17}|\D{3,11}\d\d?\D{1,4}|\d\d?[-/.]|Q\d\W)(?:19|20)\d\d)(?:\W.*|T.*)?"
-)
-_LIKE_NUMBER = re.compile(r"(?:[^\w#]{1,3}|[A-Z]{1,3}\.? |\D{1,4}(?=\d+[.,]\d))?\d[\d.,' ]*[^\d\s]{0,8}")
 
 
 def _find_resemblance(texts: Sequence[str]) -> Literal["date", "number", ""]:

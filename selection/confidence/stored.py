@@ -5,12 +5,15 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from rewards.sql.dialect import Dialect
 from rewards.sql.probe import Probe
+from rewards.sql.profile import profile_column
+from rewards.sql.repair.translation.date_readers import write_date
 from rewards.sql.schema import DatabaseSchema, name_parts
 from selection.lookup.literals import Columns, Literal, bare, find_dated_column, find_literals, is_literal
 
 MOST_RANGES = 3
 """Columns whose range is looked up for one query."""
 _DATE = re.compile(r"[0-9]{4}(-[0-9]{2}){0,2}")
+_ISO_START = re.compile("[0-9]{4}(?:[-%]|$)")
 _BEFORE_TEXT = ("then", "else", "||", "like", "glob")
 _TAKE_TEXTS = frozenset("strftime date datetime julianday time replace instr printf coalesce ifnull iif".split())
 
@@ -55,7 +58,8 @@ def describe_ranges(probe: Probe) -> Iterator[str]:
     """
     dialect = probe.dialect
     tokens = dialect.lex(probe.query.sql) or []
-    columns = Columns(dialect.schema(probe.query.database))
+    schema = dialect.schema(probe.query.database)
+    columns = Columns(schema)
     compared: dict[str, list[Literal]] = {}
     for literal in find_literals(tokens, dialect.name, columns):
         if not literal.is_text or _DATE.match(literal.text):
@@ -65,6 +69,11 @@ def describe_ranges(probe: Probe) -> Iterator[str]:
     for name, literals in list(compared.items())[:MOST_RANGES]:
         table, column = columns.declared[name]
         cell = dialect.quoted(column)
+        stored = next(one for one in schema.tables if one.name == table)
+        profile = profile_column(stored, next(one for one in stored.columns if one.name == column), probe)
+        if profile.kind == "date" and profile.date_form and not profile.date_form.is_standard:
+            cell = write_date(cell, profile, dialect.name, with_time=False)
+            literals = [literal for literal in literals if _ISO_START.match(literal.text)]
         [ends] = probe.run([f"SELECT min({cell}), max({cell}) FROM {dialect.quoted(table)}"])
         if ends.status != "ok":
             continue

@@ -27,7 +27,7 @@ from rewards.tables.limits import FileUnreadable, check_size, settings_file
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
-READER_VERSION = 2
+READER_VERSION = 3
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
 
 

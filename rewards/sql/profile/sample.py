@@ -13,11 +13,11 @@ from rewards.carriers import Value
 from rewards.sql.budgets import TimeLimit
 from rewards.sql.probe import Probe
 from rewards.sql.schema import Column, Table, fold
+from rewards.tables.profile import SAMPLED_CHARS
 
 SAMPLED_ROWS = 1000
 MOST_CELLS = 100_000
 """Of one sample. A very wide table gives fewer rows."""
-SAMPLED_CHARS = 64
 SEARCHED_ROWS = {"duckdb": 5_000_000}
 OTHER_SEARCHED_ROWS = 250_000
 """The largest table whose columns are searched for rare values. Each search is a pass over all rows."""

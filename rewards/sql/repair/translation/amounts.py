@@ -11,31 +11,32 @@ from sqlglot import exp
 from rewards.sql.repair.text import Span, function_name
 from rewards.sql.repair.translation.contents import Content
 from rewards.sql.repair.translation.editor import Editor
-from rewards.sql.repair.translation.notation import read_notation
 from rewards.sql.repair.translation.trees import (
+    NUMBER_TYPE,
     ORDERINGS,
-    find_result,
+    find_sorted_column,
     find_user,
+    is_alias,
     is_calculated_with,
     is_calculation,
     list_compared,
     name_type,
     only_result,
 )
+from rewards.tables.notation import read_number
 
 _EXTREMES = ("min", "max", "least", "greatest")
 _CHOOSING = ("coalesce", "ifnull", "nullif", "iif", "if")
-_NUMBER_TYPE = re.compile("INT|REAL|FLOAT|DOUBLE|DECIMAL|NUMERIC")
 _AS_TEXTS = re.compile(r"alphabetic|lexicograph|\bas (?:a )?(?:text|string)", re.IGNORECASE)
 _PLAIN = re.compile(r"-?[0-9]+(?:\.[0-9]+)?")
 
 
 def read_as_number(node: exp.Expr, editor: Editor) -> None:
     """For a column that is calculated with, or compared with a number or by size."""
-    if not isinstance(node, exp.Column) or _is_alias(node) or not _is_used_as_number(node, editor):
+    if not isinstance(node, exp.Column) or is_alias(node) or not _is_used_as_number(node, editor):
         return
     content = editor.content(node)
-    if not (_has_dressed_numbers(content) or _is_refused(node, content, editor)):
+    if not (content.is_measure or _is_refused(node, content, editor)):
         return
     if (span := editor.locate(node)) is None:
         return
@@ -51,16 +52,12 @@ def read_as_number(node: exp.Expr, editor: Editor) -> None:
 
 def sort_as_number(node: exp.Expr, editor: Editor) -> None:
     """For a key of ORDER BY, which may name a result by its alias or its number."""
-    if not isinstance(node, exp.Ordered) or node.parent is None:
+    if not isinstance(node, exp.Ordered):
         return
     if len(list(editor.tree.find_all(exp.Ordered))) == 1 and _AS_TEXTS.search(editor.question):
         return
-    owner = node.parent.parent
-    if isinstance(owner, exp.SetOperation | exp.Subquery):  # its keys must be results, and no expressions
-        return
-    select = owner if isinstance(owner, exp.Select) else None
-    column = (select and find_result(node.this, select)) or node.this
-    if not isinstance(column, exp.Column) or not _has_dressed_numbers(content := editor.content(column)):
+    column, select = find_sorted_column(node)
+    if column is None or not (content := editor.content(column)).is_measure:
         return
     key, source = editor.locate(node.this), editor.locate(column)
     if key is None or source is None:
@@ -80,10 +77,6 @@ def _sort_distinct(key: Span, column: exp.Column, select: exp.Select, editor: Ed
             editor.replace(key, str(place), change)
 
 
-def _has_dressed_numbers(content: Content) -> bool:
-    return content.notation is not None and not content.notation.is_plain
-
-
 def _is_refused(column: exp.Column, content: Content, editor: Editor) -> bool:
     """Texts of plain digits may be codes that are meant to sort as texts. They become numbers only where the engine
     refuses to calculate with them, as PostgreSQL also does with its type MONEY.
@@ -99,7 +92,7 @@ def _convert(span: Span, column: str, content: Content, editor: Editor) -> str:
     if notation is None:
         number, change = f"CAST({column} AS NUMERIC)", f"read the money in {column} as numbers"
     else:
-        number = editor.engine.number(column, notation)
+        number = editor.engine.write_number(column, notation)
         change = f"read the texts of {column}, such as {notation.example!r}, as numbers"
         if len(notation.units) > 1:
             change += f", although they have different units ({', '.join(notation.units)})"
@@ -111,22 +104,8 @@ def _read_literal(text: str, content: Content) -> str | None:
     """The number of a text in the query; None if it is none."""
     if _PLAIN.fullmatch(text):
         return text
-    has_comma = content.notation is not None and content.notation.mark == ","
-    notation = read_notation([text], "comma" if has_comma else "point")
-    if notation is None:
-        return None
-    digits = re.sub(f"[^0-9{notation.mark}]", "", text).replace(",", ".")
-    return f"-{digits}" if re.search("[-−(]", text) else digits
-
-
-def _is_alias(column: exp.Column) -> bool:
-    """As in SELECT sum(price) AS price ... HAVING price > 5."""
-    select = column.parent_select
-    clause = column.find_ancestor(exp.Having, exp.Order, exp.Anonymous, exp.Select)
-    if select is None or not isinstance(clause, exp.Having | exp.Order):
-        return False
-    result = find_result(column, select)
-    return result is not None and not isinstance(result, exp.Column)
+    number = read_number(text, content.notation.mark if content.notation else ".")
+    return None if number is None else f"{number:f}"
 
 
 def _is_used_as_number(node: exp.Expr, editor: Editor) -> bool:
@@ -134,7 +113,7 @@ def _is_used_as_number(node: exp.Expr, editor: Editor) -> bool:
     if is_calculated_with(node) or function_name(user) in _EXTREMES:
         return True
     if isinstance(user, exp.Cast):
-        return _NUMBER_TYPE.search(name_type(user)) is not None
+        return NUMBER_TYPE.search(name_type(user)) is not None
     if others := list_compared(node):
         is_by_size = isinstance(user, (*ORDERINGS, exp.Between))
         return is_by_size or any(_is_number(other, editor) for other in others)

@@ -1,6 +1,6 @@
 """SQLite's strftime, date, time, datetime and julianday on the other engines, with the results that SQLite gives.
 
-Not translated: the week of a year and other rare formats, the modifiers `weekday` and `unixepoch`, modifiers that a
+Not translated: the week of a year and other rare formats, the modifier `weekday`, modifiers that a
 query works out, and a column that holds no dates.
 """
 
@@ -53,6 +53,8 @@ def translate_call(node: exp.Expr, editor: Editor) -> None:
     if not spans or (name == "strftime" and not strftime):
         return
     value, *modifiers = given
+    if modifiers and modifiers[0].name.lower() == "unixepoch" and editor.content(value).kind == "date":
+        modifiers = modifiers[1:]  # stored_dates.py has read the number
     is_native = editor.dialect.name == "mysql" and name in ("date", "time") and not modifiers
     if not is_now(value) and (is_native or not editor.failed):
         return

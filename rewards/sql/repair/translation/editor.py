@@ -9,18 +9,30 @@ from sqlglot.tokenizer_core import Token, TokenType
 
 from rewards.carriers import Execution
 from rewards.sql.probe import Probe
+from rewards.sql.profile import ColumnProfile, profile_column
 from rewards.sql.query import SqlTooComplex
 from rewards.sql.repair.scopes import Catalog
 from rewards.sql.repair.text import FAULTS, Draft, Span, Text, apply_edits, function_name, span_of
 from rewards.sql.repair.translation.contents import UNKNOWN, Content, read_content
 from rewards.sql.repair.translation.engines import ENGINES
 from rewards.sql.repair.translation.trees import find_origin, only_result
+from rewards.sql.schema import Column, Table
 from rewards.sql.syntax import MAX_CHARS
 
 _OPENING = (TokenType.L_PAREN, TokenType.L_BRACKET, TokenType.L_BRACE)
 _CLOSING = (TokenType.R_PAREN, TokenType.R_BRACKET, TokenType.R_BRACE)
 _OF_SAME_KIND = ("min", "max", "coalesce", "ifnull")
 """Functions whose result is of the kind of their first argument."""
+
+
+def _unwrap(node: exp.Expr) -> exp.Expr:
+    if isinstance(node, exp.Paren | exp.Alias):
+        return _unwrap(node.this)
+    if isinstance(node, exp.Subquery) and (result := only_result(node)) is not None:
+        return _unwrap(result)
+    if function_name(node) in _OF_SAME_KIND and node.expressions:
+        return _unwrap(node.expressions[0])
+    return node
 
 
 class Editor:
@@ -40,18 +52,35 @@ class Editor:
         self._catalog, self._probe = catalog, probe
         self._edits: dict[Span, str] = {}
         self._changes: list[str] = []
+        self._dates: set[int] = set()
 
     def content(self, node: exp.Expr) -> Content:
         """What a column holds, also behind min, max, brackets or a subquery."""
-        if isinstance(node, exp.Paren | exp.Alias):
-            return self.content(node.this)
-        if isinstance(node, exp.Subquery) and (result := only_result(node)) is not None:
-            return self.content(result)
-        if function_name(node) in _OF_SAME_KIND and node.expressions:
-            return self.content(node.expressions[0])
-        if isinstance(node, exp.Column) and (origin := find_origin(node, self._catalog, self._text)):
-            return read_content(*origin, self._probe)
-        return UNKNOWN
+        if id(_unwrap(node)) in self._dates:
+            return Content(kind="date" if self.engine.calendar else "text date")
+        origin = self._find_origin(node)
+        return read_content(*origin, self._probe) if origin else UNKNOWN
+
+    def profile(self, node: exp.Expr) -> ColumnProfile | None:
+        """Returns the profile of the same column as `content`; None also for a date type, which needs no sample."""
+        origin = self._find_origin(node)
+        if origin is None or read_content(*origin, self._probe).kind == "date":
+            return None
+        return profile_column(*origin, self._probe)
+
+    def mark_date(self, node: exp.Expr) -> None:
+        """Notes that an edit has made a date of it. That the query ran with the stored cells then shows nothing."""
+        self._dates.add(id(node))
+        self.failed = True
+
+    def drop_argument(self, literal: exp.Expr) -> None:
+        """Removes a literal that is not the first argument of its call."""
+        if span := self.locate(literal):
+            self._edits[self._tokens[self._place_of(span[0]) - 1].start, span[1]] = ""
+
+    def _find_origin(self, node: exp.Expr) -> tuple[Table, Column] | None:
+        column = _unwrap(node)
+        return find_origin(column, self._catalog, self._text) if isinstance(column, exp.Column) else None
 
     def read(self, span: Span) -> str:
         start, end = span

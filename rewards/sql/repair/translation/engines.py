@@ -6,9 +6,10 @@ An engine that is not in ENGINES only gets its names quoted, and what its own `D
 import re
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import reduce
 
 from rewards.quoting import quote_text
-from rewards.sql.repair.translation.notation import Notation
+from rewards.tables.notation import Notation, read_size
 
 _NUMBER = "'^-?[0-9]*[.]?[0-9]+$'"
 _TO_CHAR = {"%Y": "YYYY", "%m": "MM", "%d": "DD", "%H": "HH24", "%M": "MI", "%S": "SS", "%j": "DDD"}
@@ -49,6 +50,32 @@ class Engine:
     """The number of a text in this notation; NULL for a text without digits."""
     is_strict: bool
     """It refuses to compare or calculate with values of different types."""
+    has_only: Callable[[str, str], str] = lambda cell, characters: f"ltrim({cell}, {quote_text(characters)}) = ''"
+    """Whether a text has no other characters than these."""
+
+    def write_number(self, cell: str, notation: Notation) -> str:
+        """Returns `number`, with the parts of a notation that all engines read in the same way."""
+        digits = cell
+        for word in (*notation.units, *notation.sizes):
+            if "." in word:  # as in kr., where it is no decimal mark
+                digits = _remove(digits, word)
+        if notation.has_trailing_minus:
+            digits = _remove(digits, "-")
+        factors = [self.number(digits, notation)]
+        if notation.has_trailing_minus:
+            factors.append(f"CASE WHEN {cell} LIKE '%-%' THEN -1 ELSE 1 END")
+        if notation.sizes:
+            bare = reduce(_remove, (unit for unit in notation.units if len(unit) > 1), cell)  # DKK has a K too
+            sizes = (f"WHEN {bare} LIKE {quote_text(f'%{word}%')} THEN {read_size(word)}" for word in notation.sizes)
+            factors.append(f"CASE {' '.join(sizes)} ELSE 1 END")
+        number = factors[0] if len(factors) == 1 else f"({' * '.join(factors)})"
+        if notation.has_remarks:
+            return f"CASE WHEN {self.has_only(cell, notation.characters)} THEN {number} END"
+        return number
+
+
+def _remove(cell: str, text: str) -> str:
+    return f"replace({cell}, {quote_text(text)}, '')"
 
 
 def _shift_standard(moment: str, count: int, unit: str) -> str:
@@ -104,7 +131,7 @@ def _number_sqlite(cell: str, notation: Notation) -> str:
     kept = _replace_signs(cell, notation)
     for sign in dict.fromkeys((*notation.units, *notation.signs, thousands)):
         if sign != "−":
-            kept = f"replace({kept}, {quote_text(sign)}, '')"
+            kept = _remove(kept, sign)
     if notation.mark == ",":
         kept = f"replace({kept}, ',', '.')"
     return f"CASE WHEN {cell} GLOB '*[0-9]*' THEN CAST({kept} AS REAL) END"
@@ -174,6 +201,7 @@ ENGINES = {
         whole_division="DIV",
         truncate="TRUNCATE({}, 0)",
         number=_number_mysql,
+        has_only=lambda cell, characters: f"{cell} REGEXP {quote_text(f'^[{characters}]*$')}",
         is_strict=False,
     ),
 }

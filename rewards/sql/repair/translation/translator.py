@@ -10,7 +10,7 @@ from rewards.sql.probe import Probe
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.scopes import Catalog
 from rewards.sql.repair.text import FAULTS, Draft
-from rewards.sql.repair.translation import amounts, comparisons, dates, extremes, strictness
+from rewards.sql.repair.translation import amounts, comparisons, dates, extremes, stored_dates, strictness
 from rewards.sql.repair.translation.editor import Editor
 from rewards.sql.repair.translation.engines import ENGINES
 
@@ -50,6 +50,7 @@ def translate_query(sql: str, execution: Execution, catalog: Catalog, probe: Pro
 def _apply_rules(sql: str, execution: Execution, catalog: Catalog, probe: Probe) -> Draft:
     try:
         editor = Editor(sql, execution, catalog, probe)
+        stored_dates.read_stored_dates(editor)
         for node in reversed(list(editor.tree.dfs())):
             for rule in RULES:
                 rule(node, editor)

@@ -1,5 +1,7 @@
 """What the rules ask of a syntax tree: where a column comes from, and what an expression is used for."""
 
+import re
+
 from sqlglot import exp
 
 from rewards.sql.repair.scopes import Catalog, Source, named_query, outer_sources, owners, sources_of
@@ -13,6 +15,7 @@ OF_NUMBERS = frozenset(
     "sum total avg median round abs ceil ceiling floor stddev stddev_pop stddev_samp variance".split()
 )
 """Functions that take a number, and give one."""
+NUMBER_TYPE = re.compile("INT|REAL|FLOAT|DOUBLE|DECIMAL|NUMERIC")
 MOST_LEVELS = 4
 """Subqueries through which a column is followed. A recursive one has no end."""
 
@@ -76,6 +79,26 @@ def find_result(name: exp.Expr, select: exp.Select) -> exp.Expr | None:
     if isinstance(name, exp.Column) and not name.table:
         return next((one.unalias() for one in select.expressions if fold(one.alias) == fold(name.name)), None)
     return None
+
+
+def is_alias(column: exp.Column) -> bool:
+    """As in SELECT sum(price) AS price ... HAVING price > 5."""
+    select = column.parent_select
+    clause = column.find_ancestor(exp.Having, exp.Order, exp.Anonymous, exp.Select)
+    if select is None or not isinstance(clause, exp.Having | exp.Order):
+        return False
+    result = find_result(column, select)
+    return result is not None and not isinstance(result, exp.Column)
+
+
+def find_sorted_column(key: exp.Ordered) -> tuple[exp.Column | None, exp.Select | None]:
+    """Returns the column that a key of ORDER BY names, also by an alias or a number, and the SELECT that it sorts."""
+    owner = key.parent.parent if key.parent else None
+    if isinstance(owner, exp.SetOperation | exp.Subquery):  # its keys must be results, and no expressions
+        return None, None
+    select = owner if isinstance(owner, exp.Select) else None
+    column = (select and find_result(key.this, select)) or key.this
+    return column if isinstance(column, exp.Column) else None, select
 
 
 def find_origin(column: exp.Column, catalog: Catalog, text: Text, levels: int = 0) -> tuple[Table, Column] | None:

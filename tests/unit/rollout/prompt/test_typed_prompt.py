@@ -9,9 +9,11 @@ from conf.load import load
 from conf.schema.prompt_command import PromptCommand
 from conf.shipped import START
 from records.model_folder import read_shipped
+from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.reader import Reader
 from rollout.described import DescribedColumn
+from rollout.prompt.profiled import open_schemas
 from rollout.prompt.whole import MessageWriter
 from rollout.short.replies import compile_reply
 from rollout.typed import MOST_WHOLE, write_kind
@@ -48,6 +50,21 @@ def test_every_engine_shows_the_same_kinds_and_quotes_and_runs_a_reply_with_them
     with ExecutorPool(1) as pool:
         budget = read_shipped(START).budget
         assert Reader(database=task.databases[0], pool=pool, budget=budget).rows(sql) == ((52.75,),)
+
+
+@pytest.mark.parametrize(
+    ("is_shipped", "line"),
+    [
+        (True, "# late: depot ('Gate', 'Mill', 'Yard'), hired date, fee real"),
+        (False, "# late: depot ('Gate', 'Mill'), hired ('May 2, 2025'), fee ('SGD 5')"),
+    ],
+)
+def test_a_shipped_model_sees_the_profile_and_a_trained_one_keeps_its_prompt(tmp_path, is_shipped, line):
+    file = tmp_path / "late.csv"
+    depots = ["Mill", "Gate"] * 600 + ["Yard"] * 600
+    file.write_text("depot,hired,fee\n" + "".join(f'{depot},"May 2, 2025",SGD 5\n' for depot in depots))
+    task = SqlTask(id="1", db_id="late", question="fees", gold_sqls=(), databases=(str(file),), dialect="duckdb")
+    assert open_schemas(TYPED, is_shipped=is_shipped).text(task, "typed") == line
 
 
 def test_questions_about_a_small_database_share_its_schema_as_a_prefix(tmp_path):

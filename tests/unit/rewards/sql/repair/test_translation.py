@@ -11,7 +11,7 @@ from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.repair import repair_query
-from rewards.sql.repair.translation.notation import read_notation
+from rewards.tables.notation import read_notation
 from tests.support.databases.repair import write_database
 
 NOW = "2026-03-31 15:00:00"

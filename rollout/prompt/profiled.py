@@ -1,0 +1,63 @@
+"""Describes a database by the profiles of its columns, for a shipped model that has not learned it.
+
+A trained model keeps the description of its training, which comes from the first rows (schema.py).
+"""
+
+from dataclasses import fields
+
+from conf.schema.reward import OFFICIAL_BUDGET
+from conf.schema.rollout import PromptConfig
+from rewards.carriers import SqlTask
+from rewards.sql.examples import drawn, literal
+from rewards.sql.probe import Probe
+from rewards.sql.profile import ColumnProfile, profile_column
+from rewards.sql.query import Query
+from rollout.described import Described, DescribedColumn
+from rollout.linking.spelling import share_sample
+from rollout.prompt.schema import SchemaReader
+from rollout.typed import Kind, ProfiledColumn, find_kind
+
+_OF_MANY_VALUES: dict[str, Kind] = {"number": "int", "amount": "real"}
+
+
+def open_schemas(config: PromptConfig, *, is_shipped: bool) -> SchemaReader:
+    """Returns the reader for a model's prompts. Only schema_format=typed has a place for what a profile says."""
+    reader = ProfiledSchemas if is_shipped and config.schema_format == "typed" else SchemaReader
+    return reader(config.example_values)
+
+
+class ProfiledSchemas(SchemaReader):
+    """Shows a date in any stored form as a date, and a category with the values of the whole table."""
+
+    def _describe(self, task: SqlTask) -> Described:
+        mentions = share_sample()  # the hint needs its executors anyway
+        query = Query(database=task.databases[0], sql="", budget=OFFICIAL_BUDGET, dialect=task.dialect)
+        probe = Probe(query=query, executors=mentions.executors)
+        tables = probe.dialect.schema(query.database).tables
+        stored = {(table.name, column.name): (table, column) for table in tables for column in table.columns}
+        described = []
+        for column in super()._describe(task):
+            if not column.view:
+                column = self._apply(profile_column(*stored[column.table, column.name], probe), column, probe)
+            described.append(column)
+        return tuple(described)
+
+    def _apply(self, profile: ColumnProfile, column: DescribedColumn, probe: Probe) -> ProfiledColumn:
+        own = {field.name: getattr(column, field.name) for field in fields(column)}
+        if len(column.examples) < self._example_values:
+            literals = (literal(value, probe.dialect.quote_text) for value in profile.values)
+            own["examples"] = drawn((*column.examples, *filter(None, literals)), self._example_values)
+        return ProfiledColumn(**own, kind=_choose_kind(profile, DescribedColumn(**own)))
+
+
+def _choose_kind(profile: ColumnProfile, column: DescribedColumn) -> Kind:
+    by_examples = find_kind(column)
+    if profile.kind == "date":
+        return "date"
+    if profile.is_text and (profile.kind == "amount" or profile.kind == "number" and profile.unread):
+        return "real"
+    if profile.kind == "identifier" and by_examples in ("int", "real"):
+        return "other"
+    if by_examples == "category" and profile.kind != "empty" and not profile.values:
+        return _OF_MANY_VALUES.get(profile.kind, "other")
+    return by_examples
