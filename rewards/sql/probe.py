@@ -15,7 +15,7 @@ class Probe:
     query: Query
     executors: ExecutorPool
     question: str = ""
-    """For a repair: what the query is to answer, with one turn on each line and the latest first."""
+    """For a repair: the question, its evidence and the earlier turns from the latest on, each on one line."""
 
     @property
     def dialect(self) -> Dialect:

@@ -6,11 +6,15 @@ from dataclasses import dataclass, replace
 
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.completion import LEADING_SPACE
+from rewards.sql.equality import is_trivial
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key, read_keys
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rewards.sql.repair.facts import Facts
+from rewards.sql.repair.periods.asked import AskedPeriod
+from rewards.sql.repair.periods.null_bounds import find_null_bound
+from rewards.sql.repair.periods.rewrite import find_asked_period, rewrite_period
 from rewards.sql.repair.scopes import Catalog, Unconnected, Unmendable
 from rewards.sql.repair.selects import rewrite_query, selects_of
 from rewards.sql.repair.spelling import respell
@@ -32,7 +36,7 @@ class Repair:
     changes: tuple[str, ...]
     """What was changed, in words for the user; at least one. They contain names and texts of the query and database."""
     is_guess: bool = True
-    """False if it is the same query in the words of its engine (translation/)."""
+    """False if it is the same query in the words of its engine (translation/), or with the asked period (periods/)."""
     untranslated: str | None = None
     """For a translated query: its text before that, with all other changes. It may not run, but it shows the meaning
     without the casts and patterns of the translation."""
@@ -54,7 +58,10 @@ class Repaired:
     repairs: tuple[Repair, ...] = ()
     """At most one. Empty if the query needs no repair, if none runs, or if one could answer another question."""
     unfinished: Repair | None = None
-    """A translation that exceeds a limit. It stands for the query all the same, whose own result would be wrong."""
+    """A translation that exceeds a limit, or the failure of a query with a bound that is NULL. It stands for the query
+    all the same, whose own result would be wrong."""
+    is_empty_period: bool = False
+    """The query has the asked period, and finds nothing only because of it. So its empty result is an answer."""
 
     @property
     def sql(self) -> str:
@@ -84,7 +91,7 @@ class Repaired:
 def write_request(task: SqlTask) -> str:
     """Returns the `question` for the repair of a task's query: its own, then its evidence, then the earlier ones."""
     turns = (task.question, task.evidence, *(question for question, _ in reversed(task.earlier)))
-    return "\n".join(" ".join(turn.split()) for turn in turns if turn)
+    return "\n".join(" ".join(turn.split()) for turn in turns).rstrip("\n")
 
 
 def repair_query(
@@ -94,10 +101,12 @@ def repair_query(
     execution: Execution | None = None,
     seen: Sequence[Key] = (),
     question: str = "",
+    known: Sequence[str] = (),
 ) -> Repaired:
     """Executes a query, unless its `execution` is given, and repairs it if it fails, returns no row, or is misread by
     its engine. A query that is too slow or forbidden stays as it is. Tables are also joined along the keys `seen` in
-    gold queries. Only `question` can show that `day > '2024'` is to begin with 2025. Thread-safe.
+    gold queries. Only `question` can show that `day > '2024'` is to begin with 2025. The query also gets the period
+    that `question` names, unless the user's `known` questions have taught such periods. Thread-safe.
 
     Raises DatabaseUnreadable if the database or an executor fails during the repair, and QuorumError for a semantic
     model beside the database that does not fit it.
@@ -114,10 +123,17 @@ def repair_query(
     sql = query.sql.lstrip(LEADING_SPACE)  # as the parser does, whose positions the edits use
 
     repair = None
-    if _fails(before) and (quoted := quote_names(sql, catalog)).changes:
+    quoted = quote_names(sql, catalog) if _fails(before) else Draft(sql=sql)
+    if quoted.changes:
         repair = _repair(quoted, probe.run([quoted.sql])[0], catalog, probe, seen)
     # A keyword may have been taken for a name.
     repair = repair or _repair(Draft(sql=sql), before, catalog, probe, seen)
+    if asked := find_asked_period(probe, known):
+        repair, is_empty_period = _set_period(asked, quoted, repair, catalog, probe, seen)
+        untouched = replace(untouched, is_empty_period=is_empty_period)
+    if repair is not None and (bound := find_null_bound(repair.sql, probe)):
+        failure = Execution(status="error", error_kind="runtime", error=f"the date {bound} is NULL")
+        repair = replace(repair, execution=failure, changes=(*repair.changes, f"rejected {bound}, which is NULL"))
     if repair is None or not repair.changes:
         return untouched
     if repair.execution.status == "ok":
@@ -141,6 +157,34 @@ def _repair(draft: Draft, execution: Execution, catalog: Catalog, probe: Probe, 
     if _is_empty(translated.execution) and (respelled := _respell(draft, catalog, probe)):
         return respelled
     return replace(translated, is_guess=False)
+
+
+def _set_period(
+    asked: AskedPeriod, written: Draft, repair: Repair | None, catalog: Catalog, probe: Probe, seen: Sequence[Key]
+) -> tuple[Repair | None, bool]:
+    """Returns the repair with the asked period, and whether only that period leaves its result empty. `repair` is None
+    if nothing has mended the `written` query.
+    """
+
+    def run(draft: Draft) -> Repair | None:
+        return _repair(draft, probe.run([draft.sql])[0], catalog, probe, seen)
+
+    draft = written if repair is None else Draft(sql=repair.untranslated or repair.sql, changes=repair.changes)
+    rewrite = rewrite_period(draft.sql, asked, catalog, probe, failed=repair is None)
+    if rewrite is None:
+        return repair, False
+    if repair is None or rewrite.verdict != "right":
+        dated = run(Draft(sql=rewrite.sql, changes=(*draft.changes, rewrite.change)))
+        if dated is None:
+            return repair, False
+        is_same = repair is not None and repair.execution.rows == dated.execution.rows
+        if repair is None or rewrite.verdict == "wrong" or not is_same or is_trivial(dated.execution):
+            is_guess = dated.is_guess or rewrite.is_guess or (repair is not None and repair.is_guess)
+            repair = replace(dated, is_guess=is_guess, changes=tuple(dict.fromkeys(dated.changes)))
+    if repair.execution.status != "ok" or not is_trivial(repair.execution):
+        return repair, False
+    ever = run(Draft(sql=rewrite.without_period))
+    return repair, ever is not None and (ever.execution.error_kind == "too_large" or not is_trivial(ever.execution))
 
 
 def _translate(draft: Draft, execution: Execution, catalog: Catalog, probe: Probe) -> Repair:

@@ -6,8 +6,8 @@ from contextlib import closing
 
 from sqlglot import exp
 
+from rewards.sql.repair.periods.bounds import count_months, read_bounds
 from rewards.sql.repair.text import function_name
-from rewards.sql.repair.translation.asked_periods import count_months, read_bounds
 from rewards.sql.repair.translation.dates import MOST_MODIFIERS, is_now, read_format, write_moment
 from rewards.sql.repair.translation.editor import Editor
 from rewards.sql.repair.translation.trees import ORDERINGS, find_user, list_compared
