@@ -31,11 +31,16 @@ hooks:
   - docs/hooks/repository.py
   - docs/hooks/navigation.py
   - docs/hooks/diagrams.py
+  - docs/hooks/ranking.py
 
 plugins:
   - search:
       # A search for max_staleness also finds pipeline.max_staleness=0.
       separator: '[\s\-,:=()/.]+'
+      # Stop words stay in the index, or "no reward" would find only "node".
+      pipeline: []
+      # With the default of 1,000, one word in a title outranks a section that has all the words.
+      fields: {title: {boost: 10}}
   - mkdocstrings:
       handlers:
         python:
