@@ -45,6 +45,11 @@ _ASKS_FOR_AMOUNT = re.compile(r"\bhow (?:many|much)\b(?: (\w+))?")
 _AGGREGATES = frozenset(("count", "sum", "avg", "total"))
 
 
+def is_everyday(word: str) -> bool:
+    """Whether a word of `Wording.words` fits any database."""
+    return any(word[:STEM] in stems for stems in (OPERATIONS, _CONTENTS, _PERIODS, _MANNERS))
+
+
 def fits_any_database(question: str, answer: VotedAnswer) -> bool:
     """Whether a question that names nothing in the database may still be about it.
 

@@ -1,0 +1,11 @@
+"""Checks a query against its question and against what the columns hold, for a model without known questions.
+
+Each check mends one kind of fault in the syntax tree (draft.py), and says what was wrong. The mended query is only a
+further candidate. The checks read English (phrases.py), and leave alone a query with a set operation, a window or a
+derived table. They also leave alone a question with evidence or a term of the glossary, which define their own measures.
+"""
+
+from selection.meaning.data_checks.checker import check_against_data
+from selection.meaning.data_checks.contents import Contents
+
+__all__ = ["Contents", "check_against_data"]

@@ -1,0 +1,42 @@
+"""Applies the checks to one query, in their order."""
+
+from collections.abc import Callable, Iterator
+
+from selection.meaning.conflict import Comparison, Conflict
+from selection.meaning.data_checks import averages, counts, fan_out, filters, groups, measures, rankings, thresholds
+from selection.meaning.data_checks.contents import Contents
+from selection.meaning.data_checks.draft import Draft, open_draft
+
+CHECKS: tuple[tuple[str, Callable[[Draft], Iterator[str]]], ...] = (
+    ("unstored", filters.complete_names),
+    ("dropped", filters.add_dropped_values),
+    ("threshold", thresholds.compare_with_zero),
+    ("threshold", thresholds.copy_number),
+    ("group", groups.show_subject),
+    ("group", groups.group_as_asked),
+    ("measure", measures.stop_multiplying_totals),
+    ("measure", measures.take_asked_measure),
+    ("measure", measures.add_listed_measures),
+    ("ranking", rankings.rank_totals),
+    ("threshold", thresholds.compare_totals),
+    ("count", counts.count_asked_things),
+    ("fan-out", fan_out.add_rows_once),
+    ("average", averages.average_over_things),
+    ("ranking", rankings.skip_missing_item),
+    ("ranking", rankings.show_amounts),
+    ("group", groups.list_once),
+)
+"""Each sees the query as those before it have left it, and finds nothing in a query that it has mended."""
+
+
+def check_against_data(pair: Comparison, contents: Contents) -> list[Conflict]:
+    """Returns the conflicts of a query. The edits of each end them all. Raises DatabaseUnreadable."""
+    has_evidence = len(pair.wording.words) > pair.wording.asked
+    draft = None if has_evidence else open_draft(pair, contents)
+    if draft is None:
+        return []
+    faults = {fault: kind for kind, check in CHECKS for fault in check(draft)}
+    if not faults:
+        return []
+    edits = dict.fromkeys(range(len(pair.query.tokens)), "") | {0: draft.write(draft.tree)}
+    return [Conflict(kind=kind, sentence=f"the query {fault}", edits=edits) for fault, kind in faults.items()]

@@ -1,0 +1,89 @@
+"""Counts what a question counts, where a row is not one such thing."""
+
+from collections.abc import Iterator
+
+from sqlglot import exp
+
+from rewards.sql.repair.text import function_name
+from selection.meaning.data_checks.draft import Draft
+from selection.meaning.data_checks.fields import Field
+from selection.meaning.data_checks.filters import list_used_words
+from selection.meaning.data_checks.measures import find_quantity
+from selection.meaning.data_checks.terms import MONEY, QUANTITIES, ROWS
+
+
+def count_asked_things(draft: Draft) -> Iterator[str]:
+    """An order of several lines counts once, and a line of three pieces counts as three of them."""
+    phrase, calls = draft.phrases.counted, draft.list_calls()
+    if not phrase or len({draft.write(call) for call in calls}) != 1:
+        return
+    call = calls[0]
+    argument = call.expressions[0]
+    field = draft.resolve(argument)
+    if function_name(call) == "count" and (field or isinstance(argument, exp.Star)):
+        fault, count = "counts rows", _write_count(draft, phrase)
+    elif function_name(call) == "sum" and field and draft.phrases.asks_for_count and _is_unasked_money(draft, field):
+        fault, count = f"adds up {field.name}", _write_count(draft, phrase) or "count(*)"
+    else:
+        return
+    if count:
+        for same in calls:
+            draft.replace(same, count)
+        yield f"{fault}, and not {draft.phrases.quote(phrase)}"
+
+
+def find_repeated_thing(draft: Draft, phrase: range) -> Field | None:
+    """Returns the column that tells apart the things of a phrase, if one of them has several rows."""
+    head = draft.phrases.terms[phrase[-1]]
+    fields = [field for field in draft.find_things(phrase) if head in field.terms[-1:] + field.thing[-1:]]
+    if head == "day" and not fields:
+        fields = [field for field in draft.fields if field.profile.kind == "date"]
+        fields = [field for field in fields if not (field.profile.date_form and field.profile.date_form.has_time)]
+    if len({field.thing for field in fields}) != 1:
+        return None
+    # A line's own id is named like its table, and says nothing if another column has the thing's name.
+    fields = [field for field in fields if head in field.terms] or fields
+    field = max(fields, key=lambda other: (other.profile.kind == "identifier", not other.is_primary_key))
+    is_fixed = any(isinstance(test, exp.EQ) and draft.resolve(test.this) in fields for test in draft.conditions)
+    if is_fixed or {*fields} & {*map(draft.resolve, draft.groups)} or field.profile.kind == "amount":
+        return None
+    return field if draft.contents.repeats(field) else None
+
+
+def _is_unasked_money(draft: Draft, field: Field) -> bool:
+    is_certain = (
+        field.is_money and field.profile.kind == "amount" and field.terms[-1] not in ("amount", "total", "valu")
+    )
+    return is_certain and not draft.is_named(field)
+
+
+def _write_count(draft: Draft, phrase: range) -> str:
+    """'' if rows are what is counted, or if that is not known."""
+    phrases = draft.phrases
+    terms = phrases.list_terms(phrase)
+    head = terms[-1]
+    if head == "item" and not ROWS.isdisjoint(terms):
+        return ""
+    is_goods = head == "item" or draft.pair.words[phrase[-1]] in list_used_words(draft)
+    is_traded = is_goods and phrases.is_about_trade
+    if not phrases.asks_for_distinct and (is_traded or (head in QUANTITIES and not _names_label(draft, phrase))):
+        quantity = find_quantity(draft.fields)
+        return f"sum({quantity[0].sql})" if quantity else ""
+
+    is_table = any(field.table_terms[-1:] == (head,) for field in draft.fields)
+    field = find_repeated_thing(draft, phrase)
+    if field is None:
+        return ""
+    if not phrases.asks_for_distinct and field.profile.kind != "identifier":
+        is_filtered = field in draft.list_fields(*draft.conditions)
+        is_event = field.profile.kind == "date" and head not in ("day", "dat")
+        if is_table or is_filtered or is_event or head in MONEY or not {*field.thing} <= {*terms, "dat"}:
+            return ""
+        if field.is_measure:
+            return f"sum({field.sql})" if field.name.lower().endswith("s") else ""
+    return f"count(DISTINCT {field.sql})"
+
+
+def _names_label(draft: Draft, phrase: range) -> bool:
+    """As "business units" does."""
+    return len(phrase) > 1 and any(len(field.thing) > 1 and field.holds_texts for field in draft.find_things(phrase))

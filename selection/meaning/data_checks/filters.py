@@ -1,0 +1,179 @@
+"""Filters by the stored texts that a question names, whole or in part."""
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from typing import NamedTuple
+
+from sqlglot import exp
+
+from selection.everyday import is_everyday
+from selection.meaning.data_checks.draft import Draft
+from selection.meaning.data_checks.fields import Field
+from selection.meaning.data_checks.terms import MONEY, TRADING, split_name
+from selection.wording import text_key
+
+LEAST_LETTERS = 3
+_PREPOSITIONS = frozenset("at in for from with to on via".split())
+_ASKS_FOR_NULL = frozenset("missing blank empty null unknown still yet open".split())
+
+
+class Match(NamedTuple):
+    field: Field
+    texts: Sequence[str]
+
+
+def complete_names(draft: Draft) -> Iterator[str]:
+    """A text that its column lacks may be a part of stored texts, or stand in another column."""
+    for test in list(draft.tree.find_all(exp.EQ, exp.NEQ)):
+        field, text = draft.resolve(test.this), test.expression.name
+        words = text_key(text).split()
+        if test.parent_select is not draft.tree or field is None or not test.expression.is_string:
+            continue
+        is_said = {*words} <= {*draft.pair.words} and sum(map(str.isalpha, text)) >= LEAST_LETTERS
+        if not is_said or not _is_unstored(draft, field, text):
+            continue
+        if match := _find_whole(draft, words, field) or _search(draft, words, [field]) or _search(draft, words):
+            draft.replace(test, _write_test(draft, match, negated=isinstance(test, exp.NEQ)))
+            yield f"looks for {text!r} in {field.name}, while {_describe(match)}"
+
+
+def add_dropped_values(draft: Draft) -> Iterator[str]:
+    """Words that the query does not use, and that name stored texts, become a condition."""
+    if draft.tree.find(exp.Case, exp.Subquery, exp.Exists, exp.Or, exp.Filter):
+        return  # the value may belong to only a part of such a query
+    negations = draft.pair.list_cues("negation")
+    for phrase, match in _find_unused(draft):
+        negated = any(0 <= phrase.start - cue.end <= 1 for cue in negations)
+        if negations and not negated and not draft.tree.find(exp.Not, exp.NEQ, exp.Is):
+            continue
+        kept = [condition for condition in draft.conditions if not _is_invented(draft, condition)]
+        if rivals := [condition for condition in kept if match.field in draft.list_fields(condition)]:
+            is_listed = not {"and", "or", "vs", "versus"}.isdisjoint(draft.pair.words)
+            if negated or not is_listed or not isinstance(rivals[0], exp.EQ | exp.In):
+                continue
+            kept.remove(rivals[0])
+            match = Match(match.field, [*_list_texts(rivals[0]), *match.texts])
+        draft.set_conditions(kept)
+        draft.add_condition(_write_test(draft, match, negated=negated))
+        yield f"does not use {draft.phrases.quote(phrase)}, while {_describe(match)}"
+
+
+def list_used_words(draft: Draft) -> set[str]:
+    """Returns the words of the query's texts and numbers."""
+    return {word for text in _list_texts(draft.tree) for word in text_key(text).split()}
+
+
+def _list_texts(node: exp.Expr) -> list[str]:
+    return [literal.name for literal in node.find_all(exp.Literal)]
+
+
+def _find_unused(draft: Draft) -> Iterator[tuple[range, Match]]:
+    """Whole texts come first. Each is judged by the query as it is by then."""
+    pair = draft.pair
+    for value in pair.values:
+        words = value.value.split()
+        is_unused = value.kind == "text" and not list_used_words(draft).issuperset(words)
+        if is_unused and not all(map(is_everyday, words)) and (match := _find_whole(draft, words)):
+            is_one_of_all = match.field in draft.shown and match.field.profile.distinct <= 2
+            if not is_one_of_all and not _is_grouping(draft, value.places):
+                yield value.places, match
+    for phrase in _list_free_phrases(draft):
+        words = pair.words[phrase.start : phrase.stop]
+        is_unused = list_used_words(draft).isdisjoint(words)
+        if is_unused and _stands_like_value(draft, phrase) and (match := _search(draft, words)):
+            yield phrase, match
+
+
+def _is_grouping(draft: Draft, phrase: range) -> bool:
+    return bool(draft.groups) and draft.phrases.groupings == [phrase]
+
+
+def _list_free_phrases(draft: Draft) -> Iterator[range]:
+    """The runs of words that have no other job in the question."""
+    pair, phrases = draft.pair, draft.phrases
+    names = (*pair.names.of_table, *pair.names.written)
+    known = {term for name in names for term in split_name(name, phrases.said)} | MONEY | TRADING
+    taken = pair.in_texts | phrases.in_cues | phrases.in_numbers
+
+    def is_free(place: int) -> bool:
+        word = pair.words[place]
+        is_explained = place in taken or phrases.terms[place] in known or is_everyday(word)
+        return len(word) >= LEAST_LETTERS and not is_explained and not pair.wording.is_filler(place)
+
+    for are_free, run in groupby(range(len(pair.words)), is_free):
+        places = list(run)
+        if are_free:
+            yield range(places[0], places[-1] + 1)
+
+
+def _stands_like_value(draft: Draft, phrase: range) -> bool:
+    """Long texts have almost any single word by chance, as 'Employee Relations' has that of "how many employees"."""
+    pair, phrases, start = draft.pair, draft.phrases, phrase.start
+    if _is_grouping(draft, phrase):
+        return False
+    is_capitalised = start > 0 and pair.wording.written(start, start + 1)[0].isupper()
+    is_traded = start in phrases.counted and phrases.is_about_trade
+    if len(phrase) > 1 or is_capitalised or is_traded:
+        return True
+    before = pair.word(start - 2 if pair.word(start - 1) == "the" else start - 1)
+    return before in _PREPOSITIONS and (phrases.is_about_trade or before == "from" or not phrases.is_plural(start))
+
+
+def _find_whole(draft: Draft, words: Sequence[str], preferred: Field | None = None) -> Match | None:
+    """Among the texts that the value index has found."""
+    declared = draft.pair.names.declared
+    values = [value for value in draft.pair.values if value.value == " ".join(words)]
+    stored = {declared[column]: text for value in values for column, text in value.stored.items()}
+    matches = [Match(field, [text]) for field in draft.fields if (text := stored.get((field.table.name, field.name)))]
+    return _choose(draft, [match for match in matches if match.field is preferred] or matches)
+
+
+def _search(draft: Draft, words: Sequence[str], fields: Sequence[Field] = ()) -> Match | None:
+    matches = []
+    for field in fields or draft.fields:
+        if field.holds_texts and (texts := draft.contents.find_texts(field, words)):
+            whole = [text for text in texts if text_key(text) == " ".join(words)]
+            matches.append(Match(field, whole or texts))
+    return _choose(draft, matches)
+
+
+def _choose(draft: Draft, matches: Sequence[Match]) -> Match | None:
+    """Prefers a column that has no job yet, then one that the question names, then the one with the fewest values."""
+    used = draft.list_fields(draft.tree)
+
+    def rank(match: Match) -> tuple[bool, bool, int]:
+        return match.field in used, not draft.is_named(match.field), match.field.profile.distinct
+
+    return min(matches, key=rank, default=None)
+
+
+def _is_unstored(draft: Draft, field: Field, text: str) -> bool:
+    if not field.holds_texts:
+        return field.profile.kind != "date" and not field.profile.is_text
+    return text not in field.profile.values and draft.contents.lacks(field, f"= {draft.dialect.quote_text(text)}")
+
+
+def _is_invented(draft: Draft, condition: exp.Expr) -> bool:
+    """Whether the model has written a condition in place of the value that it did not find."""
+    field, pair = draft.resolve(condition.this), draft.pair
+    if field is None:
+        return False
+    if isinstance(condition, exp.Is):
+        is_asked = pair.list_cues("negation") or not _ASKS_FOR_NULL.isdisjoint(pair.words)
+        return not is_asked and draft.contents.lacks(field, "IS NULL")
+    if not isinstance(condition, exp.EQ) or not condition.expression.is_string:
+        return False
+    text = condition.expression.name
+    return not {*text_key(text).split()} <= {*pair.words} and _is_unstored(draft, field, text)
+
+
+def _write_test(draft: Draft, match: Match, *, negated: bool) -> str:
+    column, quote = match.field.sql, draft.dialect.quote_text
+    if len(match.texts) == 1:
+        return f"{column} {'<>' if negated else '='} {quote(match.texts[0])}"
+    return f"{column} {'NOT IN' if negated else 'IN'} ({', '.join(map(quote, match.texts))})"
+
+
+def _describe(match: Match) -> str:
+    others = f" and {len(match.texts) - 2} more" if len(match.texts) > 2 else ""
+    return f"{match.field.name} has {', '.join(map(repr, match.texts[:2]))}{others}"

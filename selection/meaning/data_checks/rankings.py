@@ -1,0 +1,123 @@
+"""Ranks things by their totals, each thing once and with its amount."""
+
+from collections.abc import Iterator
+
+from sqlglot import exp
+
+from rewards.sql.repair.text import function_name
+from selection.meaning.data_checks.draft import Draft
+from selection.meaning.data_checks.fan_out import list_repeated_sources
+from selection.meaning.data_checks.fields import Field
+from selection.meaning.data_checks.terms import LABELS, QUANTITIES, TURNOVER
+
+_ONE_ROW = frozenset("single one individual expensive recent".split())
+
+
+def rank_totals(draft: Draft) -> Iterator[str]:
+    """Sorted rows repeat an item, and the item of the largest row need not have the largest total."""
+    if draft.groups or draft.list_calls() or (ranking := _read_ranking(draft)) is None:
+        return
+    key, is_high, test = ranking
+    measures, labels = draft.list_fields(key), list_labels(draft, key)
+    if not labels or not measures or not all(field.is_measure for field in measures):
+        return
+    count = draft.limit or _find_asked_rows(draft)
+    if asks_for_total(draft, measures):
+        function = "sum"
+    elif count > 1 and all(field.is_per_unit for field in measures):
+        function = "max" if is_high else "min"
+    else:
+        return
+
+    amount = f"{function}({draft.write(key)})"
+    for output in draft.outputs:
+        if output == key:
+            draft.replace(output, amount)
+    if test is not None:
+        draft.remove_condition(test)
+    draft.group_by(labels)
+    draft.tree.set("distinct", None)
+    order = exp.Ordered(this=draft.parse(amount), desc=is_high, nulls_first=False)
+    draft.tree.set("order", exp.Order(expressions=[order]))
+    draft.tree.limit(count, copy=False)
+    yield f"ranks single rows, though a {labels[0].name} has several"
+
+
+def skip_missing_item(draft: Draft) -> Iterator[str]:
+    """All rows without a customer are not the best customer."""
+    field = draft.resolve(draft.outputs[0]) if draft.limit and len(draft.groups) == 1 else None
+    if field is None or draft.resolve(draft.groups[0]) is not field or draft.contents.lacks(field, "IS NULL"):
+        return
+    if any(row[0] is None for row in draft.contents.read_rows(draft.write(draft.tree))):
+        draft.add_condition(f"{field.sql} IS NOT NULL")
+        yield f"ranks the rows without a {field.name} as one"
+
+
+def show_amounts(draft: Draft) -> Iterator[str]:
+    """A ranking of several things shows what they are ranked by."""
+    key = draft.sort_key
+    if key is None or draft.limit < 2 or key in draft.outputs or draft.tree.args.get("distinct"):
+        return
+    if len(draft.shown) < len(draft.outputs) or {"top", "bottom"}.isdisjoint(draft.pair.words):
+        return
+    field = draft.resolve(key)
+    if key in draft.list_calls() or (field and field.is_measure and field not in draft.shown):
+        draft.tree.append("expressions", key.copy())
+        yield "does not show the amounts of its ranking"
+
+
+def list_labels(draft: Draft, measure: exp.Expr) -> list[Field]:
+    """Returns the outputs beside a measure, if they stand for the question's subject and have several rows each."""
+    outputs = [output for output in draft.outputs if output != measure]
+    labels = [field for output in outputs if (field := draft.resolve(output))]
+    if len(labels) < len(outputs) or not any(_is_subject(draft, field) for field in labels):
+        return []
+    repeated = list_repeated_sources(draft) - {field.source for field in draft.list_fields(measure)}
+    return labels if all(field.source in repeated or draft.contents.repeats(field) for field in labels) else []
+
+
+def asks_for_total(draft: Draft, measures: list[Field]) -> bool:
+    """Whether a question is about all rows of a thing: its "sales", and not its "largest sale" or its price."""
+    pair, phrases = draft.pair, draft.phrases
+    if not _ONE_ROW.isdisjoint(pair.words) or any(cue.sense == "avg" for cue in pair.cues):
+        return False
+    if all(field.is_per_unit for field in measures):
+        return "total" in phrases.said
+    terms = {
+        term for place, term in enumerate(phrases.terms) if pair.words[place] != "sale" or phrases.is_plural(place)
+    }
+    if not terms.isdisjoint(TURNOVER | {"total"}):
+        return True
+    is_additive = any(field.is_named_total or field.is_quantity for field in measures)
+    is_counted = any(term in field.terms for field in measures for term in phrases.list_terms(phrases.counted))
+    is_ranked = bool(draft.limit) and not terms.isdisjoint(QUANTITIES | {"by", "best"})
+    takes_most = any(pair.word(cue.start) in ("most", "least") for cue in pair.list_cues("extreme"))
+    return is_counted or (is_additive and (is_ranked or takes_most))
+
+
+def _is_subject(draft: Draft, field: Field) -> bool:
+    terms = {*draft.phrases.list_terms(draft.phrases.subject)}
+    if field.profile.kind == "date":
+        return not terms.isdisjoint(("day", "dat"))
+    if draft.pair.word(0) == "who" or ("item" in terms and LABELS.issuperset(field.terms)):
+        return True
+    return not terms.isdisjoint(field.thing + field.table_terms if draft.joins else field.thing)
+
+
+def _read_ranking(draft: Draft) -> tuple[exp.Expr, bool, exp.Expr | None] | None:
+    """The key, whether its highest wins, and the condition if it is written as `key = (SELECT max(key) ...)`."""
+    if draft.sort_key is not None and draft.limit:
+        return draft.sort_key, bool(draft.tree.args["order"].expressions[0].args.get("desc")), None
+    for test in draft.conditions:
+        if isinstance(test, exp.EQ) and isinstance(test.expression, exp.Subquery):
+            inner = test.expression.this
+            function = function_name(inner.expressions[0]) if inner.expressions else ""
+            loses_filter = inner.args.get("where") and len(draft.conditions) == 1
+            if function in ("min", "max") and not loses_filter:
+                return test.this, function == "max", test
+    return None
+
+
+def _find_asked_rows(draft: Draft) -> int:
+    numbers = [value for value in draft.pair.values if value.kind == "number" and value.value.isdecimal()]
+    return next((int(value.value) for value in numbers if value.end == draft.phrases.subject.start), 1)
