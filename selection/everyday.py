@@ -3,11 +3,14 @@ database all the same: "What were our sales last year?"
 """
 
 import re
+from typing import TYPE_CHECKING
 
 from rewards.sql.dialect import dialect_named
-from selection.answer import VotedAnswer
 from selection.lookup.vocabulary import LEAST_LETTERS, STEM
 from selection.wording import MONTHS, Wording, text_key
+
+if TYPE_CHECKING:
+    from selection.answer import VotedAnswer
 
 
 def _list_stems(words: str) -> frozenset[str]:
@@ -50,7 +53,7 @@ def is_everyday(word: str) -> bool:
     return any(word[:STEM] in stems for stems in (OPERATIONS, _CONTENTS, _PERIODS, _MANNERS))
 
 
-def fits_any_database(question: str, answer: VotedAnswer) -> bool:
+def fits_any_database(question: str, answer: "VotedAnswer") -> bool:
     """Whether a question that names nothing in the database may still be about it.
 
     It has only everyday words, and asks for a measure or an amount. Or it asks how much "we" did in other words, and
@@ -75,7 +78,7 @@ def fits_any_database(question: str, answer: VotedAnswer) -> bool:
     return is_own and has_synonym and (names_content or amount is not None) and _works_out_amount(answer)
 
 
-def _works_out_amount(answer: VotedAnswer) -> bool:
+def _works_out_amount(answer: "VotedAnswer") -> bool:
     tokens = dialect_named(answer.dialect).lex(answer.plain_sql) or ()
     has_aggregate = any(token.kind == "word" and token.text.lower() in _AGGREGATES for token in tokens)
     return has_aggregate and any(cell for row in answer.execution.rows for cell in row)
