@@ -3,12 +3,14 @@
 import os
 
 ANSWERING = "smollm2_135m_sql_business"
-"""The one that answers where the user names no model."""
+PARTNER = "smollm2_135m_sql_grpo"
+PAIR = f"{ANSWERING}+{PARTNER}"
+"""Where the user names no model, these two propose queries (selection/untrained.py)."""
 START, LARGER_START = "smollm2_135m_sql_v2", "smollm2_360m_sql"
 """New projects start from one of these (operate/new/size.py)."""
 EXPERIMENTS = {
     ANSWERING: "one_database_typed",
-    "smollm2_135m_sql_grpo": "one_database_v2",
+    PARTNER: "one_database_v2",
     START: "one_database_v2",
     "smollm2_135m_sql": "one_database",
     LARGER_START: "one_database_v2",

@@ -40,7 +40,8 @@ class Answering:
 
         with listening(Lines(say)):
             model = open_model(source, checkpoint, name, served=server is not None, timeout=timeout, fallback=fallback)
-        self._asker = self._opened.enter_context(closing(Asker(model, open_sampler(model, seed=seed, server=server))))
+        sampler = open_sampler(model, seed=seed, server=server)
+        self._asker = self._opened.enter_context(closing(Asker(model, sampler, seed=seed)))
         self._model = model
         if model.project and feedback:
             from operate.feedback.desk import Desk
@@ -106,6 +107,7 @@ def _answer(voted: "VotedAnswer") -> Answer:
         reasons=voted.trust.reasons,
         similar=tuple((one.question, one.sql) for one in voted.trust.similar),
         author=voted.trust.author,
+        model=voted.trust.model,
         cost_usd=voted.trust.cost_usd,
         formatted_sql=format_query(voted.sql, voted.dialect),
         meaning=tell_meaning(voted.sql, voted.dialect),

@@ -10,7 +10,7 @@ from typing import Literal, Self, TypeAlias
 from conf.arguments import LONGEST_TIMEOUT_S
 from conf.errors import ConfigError
 from conf.server_address import SERVERS, refuse_server_address
-from conf.shipped import ANSWERING
+from conf.shipped import PAIR
 from quorum._child import Holder
 from quorum._settings import plain_value, working_directory
 from quorum.results import Answer, NoAnswer, Run
@@ -98,7 +98,7 @@ class Model:
 
 
 def load(
-    model: Place | Run = ANSWERING,
+    model: Place | Run = PAIR,
     *,
     checkpoint: str | int | None = None,
     name: str | None = None,
@@ -112,7 +112,7 @@ def load(
 
     Args:
         model: a project, a run or its folder, an exported folder, a name on the hub, or the URL of an endpoint. The
-            default comes with Quorum, and has not learned your database.
+            default is two models that come with Quorum, and have not learned your database.
         checkpoint: of a run: "last", "best" or a step. None: the best, or the last if none was evaluated.
         name: the model of an endpoint that has several.
         server: the address of a `quorum serve` with this model, which then samples instead of an engine here.

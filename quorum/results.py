@@ -106,6 +106,8 @@ class Answer:
     """The "answer" that you have given for this question, and its "date". Unless `declined`, the query gives it."""
     truncated: bool = False
     """The result is too large, and `rows` has only its first rows."""
+    model: str | None = None
+    """The name of the model that wrote the query; None for a verified query, and for one from retrieval."""
 
 
 class NoAnswer(QuorumError):

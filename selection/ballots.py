@@ -1,7 +1,7 @@
 """Executes the queries that compete for one question: the model's, with their repairs, and the look-up's."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from conf.schema.reward import BudgetConfig
 from rewards.carriers import Execution, SqlTask
@@ -36,6 +36,10 @@ class Entry:
     """For a query of the look-up: of the question to the known one, from 0 to 1."""
     amends: int | None = None
     """The place of the entry that it was made from, to end a conflict with the question. It has that one's source."""
+    fault: str = ""
+    """Why that entry was amended, if for no conflict."""
+    model: str = ""
+    """The name of the model that wrote it."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -73,23 +77,27 @@ def cast_ballots(
     executors: ExecutorPool,
     repair: bool,
     seen: Sequence[Key] = (),
+    repaired: dict[str, Repaired] | None = None,
 ) -> list[Ballot]:
     """The ballots in the order of the entries. Only the model's queries are repaired, also along the keys `seen` in
-    gold queries, and none that finds rows and is also the look-up's. Raises DatabaseUnreadable if the database or an
-    executor is lost.
+    gold queries, and none that finds rows and is also the look-up's. `repaired` keeps the model's queries for a later
+    call about the same question. Raises DatabaseUnreadable if the database or an executor is lost.
     """
-    sqls = dict.fromkeys(one.sql for one in entries if one.sql)
+    repaired = {} if repaired is None else repaired
+    sqls = dict.fromkeys(one.sql for one in entries if one.sql and one.sql not in repaired)
     queries = [Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect) for sql in sqls]
     executions = dict(zip(sqls, executors.run(queries), strict=True))
+    executions |= {sql: earlier.before for sql, earlier in repaired.items()}
     if lost := next((one for one in executions.values() if one.lost), None):
         raise DatabaseUnreadable(f"a query could not be run: {lost.error}")
     # The user's queries say what is right in their project, also where a translation would read them in another way.
     own = {_list_words(one.sql, task) for one in entries if one.known is not None and executions[one.sql].rows}
     written = [one.sql for one in entries if one.known is None and one.sql]
     written = [sql for sql in written if not (own and executions[sql].rows and _list_words(sql, task) in own)]
-    repaired: dict[str, Repaired] = {
+    known = [one.known for one in entries if one.known is not None]
+    repaired |= {
         query.sql: repair_query(
-            query, executors, execution=executions[query.sql], seen=seen, question=write_request(task)
+            query, executors, execution=executions[query.sql], seen=seen, question=write_request(task), known=known
         )
         for query in queries
         if repair and query.sql in written
@@ -106,6 +114,9 @@ def cast_ballots(
         task=task,
         logprobs=[entries[place].logprob for place, _ in cast],
     )
+    # "No order yesterday" must not lose against the orders of another day.
+    empty_periods = {own.digest for (_, one), own in zip(cast, candidates, strict=True) if one.is_empty_period}
+    candidates = [replace(own, trivial=False) if own.digest in empty_periods else own for own in candidates]
     return [
         Ballot(
             place=place,

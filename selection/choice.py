@@ -10,6 +10,7 @@ from rewards.acts import act_of
 from rewards.carriers import SqlTask
 from rewards.components.format import extract
 from rewards.prose import find_query
+from rewards.sql.completion import extract_sql
 from rewards.sql.executor import ExecutorPool
 from rollout.semantic.language import compile_completion, explain_failure
 from rollout.short.learned import seen_joins
@@ -19,11 +20,15 @@ from selection.candidate import Context
 from selection.carried import Carried
 from selection.confidence.chance import Signs, list_signs
 from selection.confidence.trust import Trust
+from selection.inquiry import Inquiry
 from selection.lookup import Proposal
 from selection.meaning.review import Review
 from selection.replies import Sampled
+from selection.untrained import rank_options
 from selection.voters import VOTERS, weigh_results
 from selection.weighing import GUESS_MARGIN, SIGNALS, Option, best_place, list_options
+
+_REFUSED = "the question cannot be put to the model"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -52,7 +57,7 @@ def choose(
     Raises DatabaseUnreadable if the database or an executor is lost.
     """
     if sampled.refusal:
-        return Choice(answer=NoAnswer(f"the question cannot be put to the model: {sampled.refusal}"))
+        return Choice(answer=NoAnswer(f"{_REFUSED}: {sampled.refusal}"))
     written = _read_replies(task, sampled, carried)
     if declined := _find_act(written):
         return Choice(answer=declined)
@@ -76,10 +81,61 @@ def choose(
     if winner is None:
         return Choice(answer=_explain_no_answer(task, sampled, ballots, carried), ballots=ballots)
     answer = _build_answer(task, winner, ballots, signs, candidates=len(written))
-    if review and winner.entry.amends is not None:
-        ended = "; ".join(conflict.sentence for conflict in review.find_conflicts(entries[winner.entry.amends].sql))
-        answer = replace(answer, notes=(*answer.notes, visible(f"{AMENDED}: {ended}")))
+    if review:
+        answer = _note_amendment(answer, winner, entries, review)
     return Choice(answer=answer, ballots=ballots, options=options)
+
+
+def choose_untrained(inquiry: Inquiry, replies: Sequence[Sampled], carried: Carried, *, amend: bool) -> Choice:
+    """Chooses among the replies of one model or two, and prefers a query that passes the checks. With `amend`, a query
+    with a conflict gets a twin without it. The best option comes first. Raises DatabaseUnreadable.
+    """
+    task, review, probe = inquiry.task, inquiry.review, inquiry.probe
+    assert review is not None
+    prompted = [sampled for sampled in replies if not sampled.refusal]
+    if not prompted:
+        return Choice(answer=NoAnswer(f"{_REFUSED}: {replies[0].refusal}"))
+    written = [entry for sampled in prompted for entry in _read_replies(task, sampled, carried)]
+    if declined := _find_act(written):
+        return Choice(answer=declined)
+
+    entries = written + _amend_entries(written, review) if amend else list(written)
+    if amend and carried.prompt.language == "short":
+        entries += _relist_entries(written, prompted, task, review)
+    ballots = cast_ballots(
+        entries,
+        task=task,
+        budget=probe.query.budget,
+        executors=probe.executors,
+        repair=carried.repair,
+        repaired=inquiry.repaired,
+    )
+    options = rank_options(_list_reviewed(ballots, task, review, lookup_leads=False), ballots, inquiry)
+    if not options:
+        completions = tuple(completion for sampled in prompted for completion in sampled.completions)
+        failure = _explain_no_answer(task, Sampled(completions=completions), ballots, carried)
+        return Choice(answer=failure, ballots=ballots)
+    winner = options[0].ballot
+    answer = _build_answer(task, winner, ballots, {}, candidates=len(written))
+    return Choice(answer=_note_amendment(answer, winner, entries, review), ballots=ballots, options=options)
+
+
+def _relist_entries(written: Sequence[Entry], replies: Sequence[Sampled], task: SqlTask, review: Review) -> list[Entry]:
+    from selection.table_lists import relist_tables  # only the short form needs its imports
+
+    texts = [sampled.opened + completion.text for sampled in replies for completion in sampled.completions]
+    twins = []
+    for place, (entry, text) in enumerate(zip(written, texts, strict=True)):
+        for relisted in relist_tables(extract_sql(text, thinking=True).sql or "", task, review.names):
+            twins.append(replace(entry, sql=relisted.sql, amends=place, fault=relisted.fault))
+    return twins
+
+
+def _note_amendment(answer: VotedAnswer, winner: Ballot, entries: Sequence[Entry], review: Review) -> VotedAnswer:
+    if winner.entry.amends is None:
+        return answer
+    ended = "; ".join(conflict.sentence for conflict in review.find_conflicts(entries[winner.entry.amends].sql))
+    return replace(answer, notes=(*answer.notes, visible(f"{AMENDED}: {winner.entry.fault or ended}")))
 
 
 def list_model_ballots(ballots: Sequence[Ballot]) -> list[Ballot]:
@@ -115,7 +171,7 @@ def _read_replies(task: SqlTask, sampled: Sampled, carried: Carried) -> list[Ent
         sql = compile_completion(text, task, carried.prompt.language, carried.prompt.database)
         if not sql:
             sql = find_query(extract(text, carried.format).sql or "")
-        entries.append(Entry(sql=sql, logprob=completion.logprob, distinct=sampled.distinct))
+        entries.append(Entry(sql=sql, logprob=completion.logprob, distinct=sampled.distinct, model=sampled.model))
     return entries
 
 
@@ -219,6 +275,6 @@ def _build_answer(
         untranslated=winner.untranslated,
         notes=tuple(notes),
         dialect=task.dialect,
-        trust=Trust(author="model" if known is None else "lookup"),
+        trust=Trust(author="model" if known is None else "lookup", model=winner.entry.model or None),
         signs=signs,
     )

@@ -39,7 +39,10 @@ def choose_first_rows(choice: Choice, probe: Probe) -> VotedAnswer | None:
     if ballot is None:
         return None
     answer = run_first_rows(ballot.candidate.sql, "model" if ballot.entry.known is None else "lookup", probe)
-    if answer is None or not ballot.changes:
+    if answer is None:
+        return None
+    answer = replace(answer, trust=replace(answer.trust, model=ballot.entry.model or None))
+    if not ballot.changes:
         return answer
     return replace(
         answer,

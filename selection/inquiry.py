@@ -6,13 +6,16 @@ from functools import cached_property
 from conf.schema.learned import read_learned
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.probe import Probe
+from rewards.sql.repair import Repaired
 from rewards.sql.schema import DatabaseSchema
 from rollout.short.learned import describe_difference, lacks_tables
+from rollout.typed import MOST_WHOLE
 from selection.carried import Carried
 from selection.confidence.doubts import Doubts, find_doubts
 from selection.confidence.stored import describe_ranges, find_lost_column
 from selection.lookup import LOOKUP, NO_LOOKUP, Lookup
-from selection.meaning.review import Review
+from selection.meaning.review import Review, learn_usage
+from selection.named_values import NamedValues
 
 
 class Inquiry:
@@ -20,17 +23,31 @@ class Inquiry:
     never waits for the look-up to learn. All raise DatabaseUnreadable.
     """
 
-    def __init__(self, task: SqlTask, carried: Carried, lookup: Lookup | None, probe: Probe) -> None:
+    def __init__(
+        self, task: SqlTask, carried: Carried, lookup: Lookup | None, probe: Probe, values: NamedValues | None = None
+    ) -> None:
         self.task, self.probe = task, probe
-        self._carried, self._lookup = carried, lookup
+        self.repaired: dict[str, Repaired] = {}
+        """The queries that have run, so that a second model's turn does not run them again."""
+        self._carried, self._lookup, self._values = carried, lookup, values
         self._learned = read_learned(carried.prompt.database) if carried.prompt.database else None
 
     @cached_property
     def review(self) -> Review | None:
-        """None without known questions, and for a follow-up, whose words are not all that it says."""
-        if self._lookup is None or not self._lookup.known or self.task.earlier:
+        """None if nothing finds its values, and for a follow-up, whose words are not all that it says."""
+        if self.task.earlier:
             return None
-        return Review(self.task, self._lookup, self.probe)
+        if self._lookup is not None and self._lookup.known:
+            return Review(self.task, self._lookup, self.probe)
+        if self._values is None or self._carried.weights is not None:
+            return None
+        names = learn_usage(NO_LOOKUP, self.task).names
+        return Review(self.task, NO_LOOKUP, self.probe, self._values.find(self.task, names))
+
+    @property
+    def is_large_database(self) -> bool:
+        """Whether it has too many columns for a prompt with the whole schema."""
+        return sum(len(table.columns) for table in self._schema.tables) > MOST_WHOLE
 
     @cached_property
     def is_other_database(self) -> bool:

@@ -4,7 +4,8 @@
 2. `gather`: any other is read once (inquiry.py), and the look-up proposes queries. The surer it is, the fewer replies
    the model adds.
 3. `choose`: queries that conflict with the question get an amended twin (meaning/). All are executed, and the best
-   result answers (choice.py). Large tables may call for a second look (first_rows.py, late_values.py).
+   result answers (choice.py). Large tables may call for a second look (first_rows.py, late_values.py). A model
+   that has not learned the database may have a partner, whose queries then compete too (untrained.py).
 4. `rate`: the checks and the confidence say how sure that answer is (confidence/).
 5. `settle`: the user's verdicts have the last word, and what a person should not be shown is declined (declining.py).
 
@@ -17,15 +18,15 @@ from dataclasses import dataclass, replace
 from typing import Protocol
 
 from conf.schema.reward import BudgetConfig
-from conf.schema.rollout import SamplingConfig
 from conf.terminal import visible
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
+from rewards.sql.repair.translation.unread import describe_unread
 from selection.answer import FROM_LOOKUP, NoAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.carried import Carried
-from selection.choice import Choice, choose
+from selection.choice import Choice, choose, choose_untrained
 from selection.confidence.doubts import Doubts
 from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_verified
 from selection.confidence.trust import Trust
@@ -34,8 +35,10 @@ from selection.first_rows import choose_first_rows, find_oversized, keep_warning
 from selection.inquiry import Inquiry
 from selection.late_values import SAMPLING_LINKERS, describe_partial_search, replace_invented_text
 from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
-from selection.replies import Sampled, Sampler, find_candidates
+from selection.named_values import NamedValues
+from selection.replies import Proposer, Sampled, Sampler
 from selection.today import describe_periods
+from selection.untrained import LAST_SAMPLES, is_settled
 from selection.weighing import PROPOSALS, REWORDED, count_replies
 
 Run = Callable[[Sequence[str]], list[Execution]]
@@ -71,6 +74,8 @@ class Gathered:
     sampled: Sampled
     count: int
     """The replies that the model was asked for; 0 if the look-up answers alone."""
+    reserve: Proposer | None = None
+    """The model of a pair that has not been asked yet."""
 
     @property
     def task(self) -> SqlTask:
@@ -93,6 +98,14 @@ class Answerer:
     """The limits of the queries for a question."""
     knows_only_names: bool = False
     """The model knows no other words than those of the database, as the shipped ones do. A larger one may."""
+    name: str = ""
+    """The model's, for its answers."""
+    is_untrained: bool = False
+    """No run of the user's has set its voter, so the checks have a say in the choice."""
+    values: NamedValues | None = None
+    """Lets the checks run without known questions."""
+    partner: Proposer | None = None
+    """A second untrained model, which is the better one on large databases."""
 
     def answer_each(self, tasks: Sequence[SqlTask], n: int | None = None) -> Iterator[VotedAnswer | NoAnswer]:
         """The answers in order. The model writes for all the questions at once.
@@ -160,28 +173,37 @@ class Answerer:
         proposed = [self._propose(inquiry) for inquiry in inquiries]
         counts = [self._count_for(*pair, n) for pair in zip(inquiries, proposed, strict=True)]
         search = n is None and self.carried.takes_likeliest
+        turns = [self._order_models(inquiry, n) for inquiry in inquiries]
+        requests = [(first, count) for (first, _), count in zip(turns, counts, strict=True)]
 
         replies = [Sampled()] * len(tasks)
-        for count in dict.fromkeys(counts):
+        for proposer, count in dict.fromkeys(requests):
             if count == 0:
                 continue
-            places = [place for place, own in enumerate(counts) if own == count]
-            written = self._sample([tasks[place] for place in places], count, search=search)
+            places = [place for place, own in enumerate(requests) if own == (proposer, count)]
+            written = proposer.write([tasks[place] for place in places], count, search=search)
             for place, sampled in zip(places, written, strict=True):
                 replies[place] = sampled
 
         return [
-            Gathered(inquiry=inquiry, proposals=proposals, sampled=sampled, count=count)
-            for inquiry, proposals, sampled, count in zip(inquiries, proposed, replies, counts, strict=True)
+            Gathered(inquiry=inquiry, proposals=proposals, sampled=sampled, count=count, reserve=reserve)
+            for inquiry, proposals, sampled, count, (_, reserve) in zip(
+                inquiries, proposed, replies, counts, turns, strict=True
+            )
         ]
 
     def choose(self, gathered: Gathered) -> tuple[Gathered, Choice]:
         """The choice, and what has competed in the end."""
         choice = self._choose_once(gathered)
+        if gathered.reserve and not is_settled(choice.options):
+            [second] = gathered.reserve.write([gathered.task], gathered.count, search=True)
+            choice = self._choose_once(gathered, second)
         nothing_ran = isinstance(choice.answer, NoAnswer) and not isinstance(choice.answer, ReplyWithoutQuery)
         if nothing_ran and gathered.sampled.distinct and not find_oversized(choice.ballots, gathered.inquiry.probe):
             # Samples cost more than the likeliest replies, but one of them may still run.
-            [sampled] = self._sample([gathered.task], gathered.count, search=False)
+            count = LAST_SAMPLES if gathered.reserve else gathered.count
+            first, _ = self._order_models(gathered.inquiry, None)
+            [sampled] = first.write([gathered.task], count, search=False)
             gathered = replace(gathered, sampled=sampled)
             choice = self._choose_once(gathered)
         return gathered, choice
@@ -202,6 +224,8 @@ class Answerer:
         hasty = not sampled.distinct and answer.candidates < self._count_for(inquiry, gathered.proposals)
         trust = rate_answer(answer, doubts, confidence, objection=objection, hasty=hasty)
         trust = replace(trust, reasons=trust.reasons + inquiry.explain_nothing(answer.plain_sql, answer.execution))
+        unread = describe_unread(answer.sql, answer.plain_sql, inquiry.probe)
+        trust = replace(trust, reasons=(*trust.reasons, *map(visible, unread)))
         if self.carried.confidence and self.lookup and not inquiry.is_measured:
             trust = replace(trust, basis="no confidence is measured for a follow-up, or for another database")
         return _add_notes(replace(answer, trust=trust, doubts=doubts), notes)
@@ -235,7 +259,7 @@ class Answerer:
 
     def read(self, task: SqlTask) -> Inquiry:
         """The question as this answerer's look-up reads it."""
-        return Inquiry(task, self.carried, self.lookup, self._open_probe(task))
+        return Inquiry(task, self.carried, self.lookup, self._open_probe(task), self.values)
 
     def _open_probe(self, task: SqlTask) -> Probe:
         query = Query(database=task.databases[0], sql="", budget=self.budget(task), dialect=task.dialect)
@@ -257,20 +281,27 @@ class Answerer:
 
     def _count_for(self, inquiry: Inquiry, proposals: Sequence[Proposal], n: int | None = None) -> int:
         """A proposal that conflicts with the question does not spare the model its replies."""
-        if review := inquiry.review:
+        if proposals and (review := inquiry.review):
             proposals = [proposal for proposal in proposals[:1] if not review.find_conflicts(proposal.sql)]
         return self.count_replies(proposals, n)
 
-    def _sample(self, tasks: Sequence[SqlTask], count: int, *, search: bool) -> list[Sampled]:
-        sampling = self.carried.sampling
-        if count == 1:
-            greedy = SamplingConfig(temperature=0.0, max_tokens=sampling.max_tokens)
-            return self.sampler.sample(tasks, n=1, sampling=greedy)
-        if search:
-            return find_candidates(self.sampler, tasks, n=count, sampling=sampling)
-        return self.sampler.sample(tasks, n=count, sampling=sampling)
+    @property
+    def _proposer(self) -> Proposer:
+        return Proposer(name=self.name, sampler=self.sampler, sampling=self.carried.sampling)
 
-    def _choose_once(self, gathered: Gathered) -> Choice:
+    def _order_models(self, inquiry: Inquiry, n: int | None) -> tuple[Proposer, Proposer | None]:
+        """The model that is asked first, and the other. `n` counts one model's samples, and the checks that choose
+        between two models cannot read a follow-up.
+        """
+        if self.partner is None:
+            return self._proposer, None
+        first, second = (self.partner, self._proposer) if inquiry.is_large_database else (self._proposer, self.partner)
+        return first, None if n or inquiry.task.earlier else second
+
+    def _choose_once(self, gathered: Gathered, *more: Sampled) -> Choice:
+        if self.is_untrained and gathered.inquiry.review:
+            amend = self.knows_only_names and self.carried.repair  # a larger model knows better than the checks
+            return choose_untrained(gathered.inquiry, [gathered.sampled, *more], self.carried, amend=amend)
         return choose(
             gathered.task,
             gathered.sampled,

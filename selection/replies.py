@@ -1,7 +1,7 @@
 """How the loop is handed a model's replies. `quorum ask` and a run's fit each bring a sampler of their own."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Protocol, runtime_checkable
 
 from conf.schema.rollout import SamplingConfig
@@ -25,6 +25,8 @@ class Sampled:
     """Why the question has no prompt, and so no completions."""
     distinct: bool = False
     """The completions are the likeliest replies, and no samples."""
+    model: str = ""
+    """The name of the model that wrote them."""
 
 
 class Sampler(Protocol):
@@ -52,3 +54,25 @@ def find_candidates(sampler: Sampler, tasks: Sequence[SqlTask], *, n: int, sampl
     """The likeliest replies for each task, or else `n` samples. Raises QuorumError."""
     write = sampler.search if isinstance(sampler, SearchingSampler) else sampler.sample
     return write(tasks, n=n, sampling=sampling)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Proposer:
+    """A model that writes candidates. Its name tells it from another."""
+
+    name: str
+    sampler: Sampler = field(compare=False)
+    sampling: SamplingConfig = field(compare=False)
+
+    def write(self, tasks: Sequence[SqlTask], count: int, *, search: bool) -> list[Sampled]:
+        """Returns `count` samples for each task, or with `search` the likeliest replies. A count of 1 gives the greedy
+        reply. Raises QuorumError.
+        """
+        if count == 1:
+            greedy = SamplingConfig(temperature=0.0, max_tokens=self.sampling.max_tokens)
+            written = self.sampler.sample(tasks, n=1, sampling=greedy)
+        elif search:
+            written = find_candidates(self.sampler, tasks, n=count, sampling=self.sampling)
+        else:
+            written = self.sampler.sample(tasks, n=count, sampling=self.sampling)
+        return [replace(sampled, model=self.name) for sampled in written]

@@ -7,7 +7,7 @@ keeps the question as training data if so. A trained agent plays one episode ins
 --server the candidates come from `quorum serve RUN`; queries still run here. QUORUM_ENGINE=vllm answers with vLLM,
 and weights that are not rounded. QUORUM_ENGINE=cpu answers on the CPU, which leaves the GPU to a training.
 
-Without RUN, the model that comes with Quorum answers. It needs no training, but has not learned your database.
+Without RUN, two models that come with Quorum answer. They need no training, but have not learned your database.
 
 Examples:
   quorum ask --db shop.sqlite "how many lamps are there?"
@@ -72,6 +72,7 @@ def show(answer: VotedAnswer, console: Console) -> None:
     below = []
     if answer.candidates > 1 and answer.trust.confidence is None:
         below += [f"{answer.agreeing} of {answer.candidates} candidates agree on this result; {answer.ran} ran"]
+    below += answer.trust.credit
     below += [visible(_repair_note(answer), lines=True)] if answer.repaired else []
     below += map(visible, answer.trust.offer)
     lines += [""] * bool(below) + below
@@ -84,7 +85,7 @@ def _repair_note(answer: VotedAnswer) -> str:
 
 
 def _open_asker(model: AskedModel, arguments: argparse.Namespace) -> Asker:
-    return Asker(model, open_sampler(model, seed=arguments.seed, server=arguments.server))
+    return Asker(model, open_sampler(model, seed=arguments.seed, server=arguments.server), seed=arguments.seed)
 
 
 def _question(arguments: argparse.Namespace) -> Question:

@@ -11,8 +11,9 @@ from pathlib import Path
 from conf.errors import QuorumError
 from conf.lengths import check_length
 from conf.shipped import is_shipped
+from conf.terminal import say, visible
 from operate.ask.databases import locate_database
-from operate.ask.engine import choose_engine, needs_vllm, open_vllm
+from operate.ask.engine import choose_engine, find_quick_obstacle, needs_vllm, open_vllm
 from operate.ask.fallback import Fallback
 from operate.ask.journal import EXPORTED, Journal
 from operate.ask.model import AskedModel
@@ -27,7 +28,8 @@ from selection.answer import NoAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.confidence.trust import SIMILAR
 from selection.lookup import Lookup
 from selection.loop import Answerer
-from selection.replies import Sampler
+from selection.named_values import NamedValues
+from selection.replies import Proposer, Sampler
 
 QUESTIONS_AT_ONCE = 8
 """Questions that are sampled together. Their answers arrive together too."""
@@ -90,6 +92,19 @@ def open_sampler(
     return LateSampler(model, lambda: engine)
 
 
+def open_partner(model: AskedModel, *, seed: int = 0) -> Proposer | None:
+    """Returns the second model of a pair, which loads with its first question. Says why, if it cannot run here.
+    Raises QuorumError.
+    """
+    if (partner := model.partner) is None:
+        return None
+    obstacle = "vLLM was asked for" if needs_vllm(partner) else find_quick_obstacle(partner)
+    if obstacle is not None:
+        say(visible(f"{model.name} answers without {partner.name}, which needs Quorum's own engine: {obstacle}"))
+        return None
+    return Proposer(name=partner.name, sampler=open_sampler(partner, seed=seed), sampling=partner.carried.sampling)
+
+
 def check_single_turn(model: AskedModel) -> None:
     """Raises QuorumError for an agent."""
     if model.is_agent:
@@ -100,8 +115,8 @@ def check_single_turn(model: AskedModel) -> None:
 
 
 class Asker:
-    """Answers questions with one model. Close it to end its executors and to free the model. Threads may share it if
-    they may share the sampler.
+    """Answers questions with one model, and its partner if it has one. Close it to end its executors and to free the
+    models. Threads may share it if they may share the sampler.
     """
 
     def __init__(
@@ -110,14 +125,17 @@ class Asker:
         sampler: Sampler,
         verified: VerifiedQuestions | None = None,
         fallback: Fallback | None = None,
+        *,
+        seed: int = 0,
     ) -> None:
         """Without `verified`, those of the model and its run count. `fallback` is the model's, if others share it; it
-        is not closed. Raises QuorumError for an agent, and for a damaged look-up.
+        is not closed. `seed` is for its partner. Raises QuorumError for an agent, and for a damaged look-up.
         """
         check_single_turn(model)
         self._model, self._sampler = model, sampler
         lookup = (verified.lookup if verified else None) or model.read_lookup()
         self._verified = verified or VerifiedQuestions(lookup, model.read_data(), model.read_other_data())
+        self._partner, self._values = open_partner(model, seed=seed), NamedValues()
         self._executors = ExecutorPool(model.executors)
         self._answerer = Answerer(
             carried=model.carried,
@@ -127,6 +145,10 @@ class Asker:
             executors=self._executors,
             budget=model.budget,
             knows_only_names=is_shipped(model.name),
+            name=model.name,
+            is_untrained=lookup is None and (is_shipped(model.name) or model.plain or model.partner is not None),
+            values=self._values,
+            partner=self._partner,
         )
         self._new_lines = NewLines(lookup, self._verified) if lookup else None
         if model.folder:
@@ -174,6 +196,10 @@ class Asker:
         answerer = self._with_repair(False)
         [gathered] = answerer.gather([task], n=1)  # the model is asked even if the question is verified
         answerer.answer(gathered)
+        if self._partner:
+            own = Proposer(name=self._model.name, sampler=self._sampler, sampling=self._model.carried.sampling)
+            other = self._partner if gathered.sampled.model == own.name else own
+            other.write([task], 1, search=False)
 
     def close(self) -> None:
         if self._own_fallback:
@@ -181,6 +207,9 @@ class Asker:
         self._executors.close()
         if isinstance(self._sampler, Loading):
             self._sampler.close()
+        if self._partner and isinstance(self._partner.sampler, Loading):
+            self._partner.sampler.close()
+        self._values.close()
 
     def _choose_lookup(self, task: SqlTask) -> Lookup | None:
         """The model's, with the new lines if they matter for this question."""

@@ -45,6 +45,16 @@ def needs_vllm(model: AskedModel) -> bool:
 
 def choose_engine(model: AskedModel, *, seed: int) -> "QuickEngine | LocalEngine | EngineProcess":
     """The engine for a model on a CPU. Says why, if it is not the quick one. Raises QuorumError."""
+    if (obstacle := find_quick_obstacle(model)) is not None:
+        say(visible(f"{model.name} answers through vLLM, which is slower: {obstacle}"))
+        return open_vllm(model, seed=seed)
+    engine = QuickEngine(model, seed=seed)
+    engine.start_early()
+    return engine
+
+
+def find_quick_obstacle(model: AskedModel) -> str | None:
+    """Returns why the quick engine cannot run the model here, or None if it can. Raises QuorumError."""
     from rollout.cpu.compiler import NotCompiled
     from rollout.native.engine import find_obstacle  # it imports numpy
     from rollout.native.library import load_library
@@ -56,12 +66,7 @@ def choose_engine(model: AskedModel, *, seed: int) -> "QuickEngine | LocalEngine
             load_library()
         except NotCompiled as error:
             obstacle = str(error)
-    if obstacle is not None:
-        say(visible(f"{model.name} answers through vLLM, which is slower: {obstacle}"))
-        return open_vllm(model, seed=seed)
-    engine = QuickEngine(model, seed=seed)
-    engine.start_early()
-    return engine
+    return obstacle
 
 
 def open_vllm(model: AskedModel, *, seed: int) -> "LocalEngine | EngineProcess":

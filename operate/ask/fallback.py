@@ -73,7 +73,7 @@ class Fallback:
         if ran.status != "ok":
             return _add_reason(unsure, f"the fallback's query failed: {ran.error}")
         basis = f"the small model was unsure, so the fallback {self._config.name} wrote this query"
-        trust = Trust(basis=basis, similar=unsure.similar, author="fallback", cost_usd=cost)
+        trust = Trust(basis=basis, similar=unsure.similar, author="fallback", model=self._config.name, cost_usd=cost)
         notes = describe_periods(sql, probe)
         return VotedAnswer(
             sql=sql, execution=ran, agreeing=1, ran=1, candidates=1, notes=notes, dialect=task.dialect, trust=trust

@@ -97,6 +97,8 @@ class Rating(BaseModel):
     """For an unsure answer: the nearest verified questions."""
     author: Author
     """Who wrote the query."""
+    model: str | None = None
+    """The name of the model that wrote the query; null for a verified query, and for one from retrieval."""
     cost_usd: float
     """What the fallback's reply has cost."""
     declined: str | None

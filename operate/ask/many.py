@@ -103,6 +103,7 @@ def trust_json(trust: Trust) -> Json:
         "reasons": json_value(trust.reasons),
         "similar": [{"question": one.question, "sql": one.sql} for one in trust.similar],
         "author": trust.author,
+        "model": json_value(trust.model),
         "cost_usd": trust.cost_usd,
         "declined": trust.declined and json_value(trust.declined.sentence),
         "accepted": trust.accepted and asdict(trust.accepted),

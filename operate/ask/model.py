@@ -19,7 +19,7 @@ from conf.schema.endpoint import EndpointConfig
 from conf.schema.learner import PretrainedModel
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
-from conf.shipped import ANSWERING, is_shipped
+from conf.shipped import ANSWERING, PAIR, PARTNER, is_shipped
 from conf.terminal import say
 from operate.ask.endpoint import open_endpoint, read_fallback
 from operate.ask.project import find_named_project, read_project_data
@@ -79,6 +79,8 @@ class AskedModel:
     """Which of the project's models it is."""
     replaceable: bool = False
     """The process outlives it, so closing it must free all of its memory."""
+    partner: "AskedModel | None" = None
+    """A second model that proposes queries, if the user has named none."""
 
     @property
     def policy(self) -> Path:
@@ -139,6 +141,11 @@ def open_model(
     server has the weights, so it does not matter here which checkpoint is taken. `fallback`: the settings of an
     endpoint, with its address as `api`. Raises QuorumError.
     """
+    if source == PAIR:
+        first = open_model(ANSWERING, checkpoint, name, served=served, timeout=timeout, fallback=fallback)
+        # It runs in Quorum's own engine, since a process has room for only one of vLLM's.
+        partner = None if served else replace(_open_folder(PARTNER), accelerator="cpu", engine=ENGINES["cpu"])
+        return replace(first, partner=partner)
     larger = read_fallback(fallback) if fallback else None
     hosted = source.startswith(("http://", "https://"))
     if name is not None and not hosted:
@@ -167,12 +174,12 @@ def open_model(
 
 
 def choose_source(named: str | None, *, has_database: bool) -> str:
-    """RUN of a command line, or without one the model that comes with Quorum. Raises QuorumError."""
+    """RUN of a command line, or without one the two models that come with Quorum. Raises QuorumError."""
     if named is not None:
         return named
     if not has_database:
         raise ConfigError("a project is required, or a database with --db FILE")
-    return ANSWERING
+    return PAIR
 
 
 def open_named(arguments: Namespace, *, served: bool = False) -> AskedModel:

@@ -115,6 +115,7 @@ def reply_lines(reply: Reply, *, width: int, guess: bool = False) -> Iterator[st
     yield from _result_lines(reply.result, width)
     if reply.shown_agreement:
         yield "{0} of {2} candidates agree on this result; {1} ran".format(*reply.shown_agreement)
+    yield from reply.trust.credit
     if reply.written_sql is not None:
         yield f"this query was repaired ({'; '.join(reply.changes)}); the model wrote: {reply.written_sql}"
     yield from (*reply.notes, *map(visible, reply.trust.offer))

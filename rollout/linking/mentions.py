@@ -62,12 +62,12 @@ class Mentions:
         """
         self._least, self._rows, self._similar, self._clock = least, rows, similar, clock
         self._folder = Path(mkdtemp(prefix="quorum-values-"))
-        self._pool = ExecutorPool(2 if rows else 1)  # the first question waits for a sample
+        self.executors = ExecutorPool(2 if rows else 1)  # the first question waits for a sample
         self._indexes: dict[str, _Built] = {}
         self._numbers = count()
         self._lock = threading.Lock()
         self._search = lru_cache(maxsize=4096)(lambda index, question: index.search([question], postings))
-        self.close = weakref.finalize(self, _release, self._pool, self._indexes, self._folder)
+        self.close = weakref.finalize(self, _release, self.executors, self._indexes, self._folder)
 
     def find(self, database: str, question: str, *, least: float | None = None) -> Sequence[Match]:
         """The likely values, the best first. `least` is another lowest score. Raises QuorumError."""
@@ -75,11 +75,17 @@ class Mentions:
         with self._lock:
             return tuple(match for match in self._search(self._index(database), question) if match.score >= least)
 
+    def expire(self) -> None:
+        """Lets the next search in each database look whether that has changed."""
+        with self._lock:
+            for built in self._indexes.values():
+                built.trusted_until = self._clock()
+
     def _index(self, database: str) -> ValueIndex:
         known, began = self._indexes.get(database), self._clock()
         if known is not None and began < known.trusted_until:
             return known.index
-        reader = Reader(database=database, pool=self._pool, budget=OFFICIAL_BUDGET)
+        reader = Reader(database=database, pool=self.executors, budget=OFFICIAL_BUDGET)
         stamp = _read_stamp(reader)  # before the values, so that a write in between counts as a change
         if known is not None and stamp == known.stamp:
             known.trusted_until = began + FRESH_S

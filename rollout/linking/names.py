@@ -17,11 +17,10 @@ from rewards.carriers import SqlTask
 from rollout.described import Described, DescribedColumn, Quoted, foreign_keys
 from rollout.linking.alignment import Numbers
 from rollout.linking.features import OUTPUTS
-from rollout.linking.mentions import Mentions
 from rollout.linking.near_values import find_near_values, find_other_holders
 from rollout.linking.roles import ROLES
 from rollout.linking.selector import FEW, MOST_VALUES, WORTH_NAMING, Selector
-from rollout.linking.spelling import PART, ROWS
+from rollout.linking.spelling import PART, share_sample
 
 LIKELY_TABLE = 0.5
 """Least probability of a table in the first line."""
@@ -33,9 +32,6 @@ COMPARED = 0.4
 """From this probability of a condition on, a column shows examples if the question names none of its values."""
 EXAMPLE_CHARS = 24
 """Most characters of a column's examples together."""
-POSTINGS = 2_000
-"""As in values.py, but fewer: on a large database the search is most of a prompt's time, which a short training lacks.
-A misspelt name has rare trigrams, and these are searched first."""
 _WHERE = 2 + ROLES.index("where")
 
 
@@ -52,7 +48,7 @@ class MoreNames:
     """Keeps what it has read of each database. `weights` is the setting prompt.selector. Raises QuorumError."""
 
     def __init__(self, weights: str) -> None:
-        self._mentions = Mentions(rows=ROWS, postings=POSTINGS)
+        self._mentions = share_sample()
         self._selector = Selector(weights, self._mentions)
 
     def hint(self, task: SqlTask, columns: Described, quoted: Quoted) -> str:

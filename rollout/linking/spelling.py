@@ -5,6 +5,9 @@
 A policy copies a value from its prompt. So a text that the question spells as it is stored needs no hint.
 """
 
+import os
+from weakref import WeakValueDictionary
+
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.examples import literal
@@ -19,6 +22,23 @@ ROWS = 50_000
 WHOLE, PART = 0.7, 0.35
 """Least score of a mention, and of one that has a word of its own, as "Lima" for 'Lima, Peru'."""
 MOST_TEXTS, MOST_COLUMNS = 3, 2
+POSTINGS = 2_000
+"""As in values.py, but fewer: on a large database the search is most of a prompt's time, which a short training lacks.
+A misspelt name has rare trigrams, and these are searched first."""
+_SHARED: WeakValueDictionary[int, Mentions] = WeakValueDictionary()
+"""By process, since a forked one cannot use its parent's executors."""
+
+
+def share_sample() -> Mentions:
+    """Returns the index of the first ROWS rows that two models' hints and the checks of an answer all search.
+
+    It lives as long as a caller holds it. A new caller sees the databases as they are now.
+    """
+    mentions = _SHARED.get(os.getpid())
+    if mentions is None:
+        mentions = _SHARED[os.getpid()] = Mentions(rows=ROWS, postings=POSTINGS)
+    mentions.expire()
+    return mentions
 
 
 class Spellings:

@@ -25,7 +25,7 @@ def expand(reply: str, catalog: Catalog, graph: JoinGraph) -> str:
     """Raises NotShort with the reason why the reply stands for no query."""
     reply = _requote(reply, catalog)
     pieces = Pieces(reply, catalog.dialect.name)
-    lists = list(_find_lists(pieces.all))
+    lists = list(find_lists(pieces.all))
     if lists:
         # With commas it can be parsed, and every name keeps its place.
         text = reply
@@ -56,7 +56,7 @@ def _requote(reply: str, catalog: Catalog) -> str:
     return _QUOTED.sub(lambda found: found["other"] or identifier(found["name"].replace("``", "`")), reply)
 
 
-def _find_lists(pieces: Sequence[Piece]) -> Iterator[tuple[Span, list[Piece]]]:
+def find_lists(pieces: Sequence[Piece]) -> Iterator[tuple[Span, list[Piece]]]:
     """Each FROM with several tables and AND between them: where the tables stand, and these words."""
     for place, piece in enumerate(pieces):
         if piece.word != "from" or (place and pieces[place - 1].word == "distinct"):  # IS DISTINCT FROM

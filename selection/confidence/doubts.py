@@ -104,8 +104,8 @@ def _list_quoted(texts: Sequence[str]) -> str:
 
 
 def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | None = None) -> Doubts:
-    """For the query of `probe`. A look-up without known questions finds no unknown words, and no missed texts. `review`
-    is that of the question, if it has one already. Raises DatabaseUnreadable.
+    """For the query of `probe`. A look-up without known questions finds no unknown words, and needs `review`,
+    that of the question, for missed texts and conflicts. Raises DatabaseUnreadable.
     """
     schema = probe.dialect.schema(probe.query.database)
     tokens = probe.dialect.lex(probe.query.sql) or []
@@ -114,7 +114,7 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
     literal_words = _collect_words(literal.text for literal in literals)
     name_words = _collect_words(token.text for token in tokens if token.kind in ("word", "quoted"))
 
-    values = lookup.find_values(task)
+    values = review.values if review else lookup.find_values(task)
     unused = [value for value in values if _is_missed(value, literal_words | name_words)]
     wording = Wording(task.question, task.evidence)
     missed = [value.written for value in unused if not is_in_other_unit(value, wording, literals)]

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from typing import Literal
 
+from conf.shipped import SHIPPED
 from selection.confidence.chance import Certainty
 from selection.confidence.declined import Accepted, Declined
 from selection.lookup import KnownQuestion
@@ -31,6 +32,8 @@ class Trust:
     """For an unsure answer: the nearest verified questions."""
     author: Author = "model"
     """Who wrote the query."""
+    model: str | None = None
+    """The name of the model that wrote it; None for the user's query, and for one from retrieval."""
     cost_usd: float = 0.0
     """What the fallback's reply has cost."""
     declined: Declined | None = None
@@ -53,6 +56,11 @@ class Trust:
     def lines(self) -> list[str]:
         """What a terminal shows above the query."""
         return [self.headline, *(f"  - {reason}" for reason in self.reasons)]
+
+    @property
+    def credit(self) -> list[str]:
+        """The line that names a shipped model. Any other is the one that the user has named."""
+        return [f"{self.model} wrote the query"] if self.model in SHIPPED else []
 
     @property
     def offer(self) -> list[str]:

@@ -16,12 +16,13 @@ from selection.lookup.literals import Literal
 from selection.lookup.tree import parse_parts
 from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.cues import find_cues
+from selection.meaning.data_checks import Contents, check_against_data
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.precedents import learn_precedents
 from selection.meaning.swaps import find_swap
 from selection.meaning.traits import list_terms, read_traits
 from selection.meaning.usage import Usage
-from selection.wording import Wording, text_key
+from selection.wording import Mention, Wording, text_key
 
 MOST_STEPS = 3
 """Changes of one query."""
@@ -58,19 +59,22 @@ class Review:
     'SELECT MIN(age) FROM dog'
     """
 
-    def __init__(self, task: SqlTask, lookup: Lookup, probe: Probe) -> None:
+    def __init__(self, task: SqlTask, lookup: Lookup, probe: Probe, values: Sequence[Mention] | None = None) -> None:
+        """`values` are those that the question names, if the look-up has no known questions to find them by."""
         self._task, self._lookup, self._probe = task, lookup, probe
         self._usage = learn_usage(lookup, task)
+        self.names = self._usage.names
         self._terms = find_terms(task)
         self._wording = Wording(task.question, " ".join([task.evidence, *self._terms.values()]))
-        self._values = lookup.find_values(task)
+        self.values = lookup.find_values(task) if values is None else values
+        self._contents = Contents(probe)
         self._reviewed: dict[str, tuple[Outline, list[Conflict]]] = {}
 
     @property
     def plain_task(self) -> SqlTask:
         """With its values as queries write them, such as 2000 for 2k, and with the meanings of its terms."""
         question = self._task.question
-        for value in self._values:
+        for value in self.values:
             if value.kind == "text" and text_key(value.written) != value.value:
                 question = question.replace(value.written, next(iter(value.stored.values())))
             elif value.kind == "number" and value.written[0].isdigit() and value.written[-1].isalpha():
@@ -81,7 +85,7 @@ class Review:
     def familiar_task(self) -> SqlTask:
         """For the look-up, which knows no synonyms: with the known questions' words for its extremes and aggregates."""
         wording, question = self._wording, self._task.question
-        in_values = {place for value in self._values for place in value.places}
+        in_values = {place for value in self.values for place in value.places}
         for cue in find_cues(wording.words[: wording.asked], in_values):
             if usual := self._usage.reword(wording, cue):
                 question = re.sub(rf"\b{re.escape(wording.written(cue.start, cue.end))}\b", usual, question, count=1)
@@ -94,16 +98,16 @@ class Review:
     def find_departures(self, sql: str) -> Sequence[str]:
         """Where question and query leave the ways of the known ones. None for a known query of this very question."""
         query, _ = self._review(sql)
-        if not query.tokens or self._lookup.has_line(self._task, sql):
+        if not query.tokens or not self._lookup.known or self._lookup.has_line(self._task, sql):
             return []
-        return self._compare_with_known(Comparison(self._wording, self._values, query))
+        return self._compare_with_known(Comparison(self._wording, self.values, query))
 
     def find_swap(self, sql: str) -> tuple[str, str] | None:
         """Two values that the query could have exchanged. None for a known query of this very question."""
         query, _ = self._review(sql)
-        if not query.tokens or self._lookup.has_line(self._task, sql):
+        if not query.tokens or not self._lookup.known or self._lookup.has_line(self._task, sql):
             return None
-        return find_swap(Comparison(self._wording, self._values, query), self._usage, self._probe)
+        return find_swap(Comparison(self._wording, self.values, query), self._usage, self._probe)
 
     def amend(self, sql: str) -> str | None:
         """The query with fewer conflicts; None if it has none, or if no change is known to end one."""
@@ -119,10 +123,12 @@ class Review:
 
     def _review(self, sql: str) -> tuple[Outline, list[Conflict]]:
         if sql not in self._reviewed:
-            pair = Comparison(self._wording, self._values, Outline(sql, self._usage.names))
+            pair = Comparison(self._wording, self.values, Outline(sql, self._usage.names))
             conflicts = []
             if pair.query.tokens and not self._lookup.has_line(self._task, sql):
                 conflicts = [*self._usage.find_conflicts(pair), *self._check_terms(pair), *self._check_patterns(pair)]
+                if not self._lookup.known:
+                    conflicts = [*check_against_data(pair, self._contents), *conflicts]
             self._reviewed[sql] = pair.query, conflicts
         return self._reviewed[sql]
 

@@ -35,7 +35,7 @@ from tests.support.answering.shop_chat import COUNT, carrying, said, write_shop
 MARKED = "How many <b>sales</b> are there?"
 WRITTEN = {
     "How many sales are there?": COUNT,
-    "How many customers are there?": COUNT,
+    "How many customers are there?": "SELECT count(*) + 1 FROM customer",
     "What is the average price of the sales?": "SELECT sum(price) * 1.0 / count(*) FROM sale",
     "How many sales are there in each city?": "SELECT count(*), city FROM sale GROUP BY city",
     "How many sales are there for each item?": "SELECT item FROM sale GROUP BY item",

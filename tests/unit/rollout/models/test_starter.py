@@ -14,7 +14,7 @@ from conf.load import load
 from conf.schema.learner import PretrainedModel
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
-from conf.shipped import ANSWERING, EXPERIMENTS, LARGER_START, START
+from conf.shipped import ANSWERING, EXPERIMENTS, LARGER_START, PAIR, START
 from operate.ask.__main__ import _tell_model_from_question
 from operate.ask.model import choose_source, open_model
 from operate.export.__main__ import main as export_main
@@ -211,9 +211,9 @@ def test_the_sum_has_the_same_bits_on_every_processor(tmp_path):
 @pytest.mark.parametrize(
     ("words", "model", "question"),
     [
-        (["--db", "shop.sqlite", "How many lamps cost 3/4?"], ANSWERING, "How many lamps cost 3/4?"),
-        (["lamps?", "--table", "shop.csv"], ANSWERING, "lamps?"),
-        (["--db", "shop.sqlite", "--questions", "asked.txt"], ANSWERING, None),
+        (["--db", "shop.sqlite", "How many lamps cost 3/4?"], PAIR, "How many lamps cost 3/4?"),
+        (["lamps?", "--table", "shop.csv"], PAIR, "lamps?"),
+        (["--db", "shop.sqlite", "--questions", "asked.txt"], PAIR, None),
         (["mine", "--db", "shop.sqlite", "--questions", "asked.txt"], "mine", None),
         (["mine", "--db", "shop.sqlite", "lamps?"], "mine", "lamps?"),
         (["runs/typo", "--db", "shop.sqlite"], "runs/typo", None),
