@@ -15,7 +15,7 @@ from selection.answer import NoAnswer, VotedAnswer
 from selection.change_requests import asks_for_change
 from selection.confidence.chance import SIGNS, estimate_chance
 from selection.confidence.declined import Declined
-from selection.everyday import OPERATIONS, fits_any_database
+from selection.everyday import OPERATIONS, fits_any_database, list_implied_stems
 from selection.lookup import Lookup
 from selection.lookup.vocabulary import LEAST_LETTERS, STEM
 from selection.wording import Wording, text_key
@@ -139,6 +139,8 @@ def count_words(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup) -
         if len(word) >= LEAST_LETTERS and word.isalpha() and not wording.is_filler(place)
     }
     names |= {word[:STEM] for word in wording.words if _is_form_of(word, names)}
+    if not lookup.known:
+        names |= list_implied_stems(names)
     others = stems - names - values
     if not lookup.known:
         unknown = others - {word[:STEM] for word in text_key(task.evidence).split()}

@@ -45,12 +45,22 @@ _MANNERS = _list_stems(
 """Words that go with a measure, and say nothing alone."""
 _OWN = frozenset(("we", "our"))
 _ASKS_FOR_AMOUNT = re.compile(r"\bhow (?:many|much)\b(?: (\w+))?")
+_GROUPED_BY = re.compile(r"\b(?:by|per) (\w+)")
+_IMPLIED = {
+    _list_stems("salary wage payroll employee staff"): _list_stems("employee staff worker people headcount earn"),
+    _list_stems("item sku stock product quantity"): _list_stems("item product goods"),
+}
 _AGGREGATES = frozenset(("count", "sum", "avg", "total"))
 
 
 def is_everyday(word: str) -> bool:
     """Whether a word of `Wording.words` fits any database."""
     return any(word[:STEM] in stems for stems in (OPERATIONS, _CONTENTS, _PERIODS, _MANNERS))
+
+
+def list_implied_stems(name_stems: set[str]) -> set[str]:
+    """Returns the things that a database has by its names: a table of salaries has employees."""
+    return {stem for signs, implied in _IMPLIED.items() if signs & name_stems for stem in implied}
 
 
 def fits_any_database(question: str, answer: "VotedAnswer") -> bool:
@@ -75,7 +85,9 @@ def fits_any_database(question: str, answer: "VotedAnswer") -> bool:
         return names_content or asks_for_amount or is_own
     # One word may be the asker's own for a measure, but not for the things that are counted.
     has_synonym = len(others) == 1 and counted not in others
-    return is_own and has_synonym and (names_content or amount is not None) and _works_out_amount(answer)
+    is_breakdown = any(word[:STEM] in others for word in _GROUPED_BY.findall(" ".join(wording.words)))
+    is_about_us = is_own or (is_breakdown and len(answer.execution.columns) > 1)
+    return is_about_us and has_synonym and (names_content or amount is not None) and _works_out_amount(answer)
 
 
 def _works_out_amount(answer: "VotedAnswer") -> bool:

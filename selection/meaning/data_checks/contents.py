@@ -10,7 +10,7 @@ from selection.wording import text_key
 
 MOST_TEXTS = 200
 SAMPLED_ROWS = 5000
-MOST_DISTINCT = 0.9
+MOST_DISTINCT = 0.75
 """Share of different names above which equal ones are namesakes, and no repeats of one thing."""
 LEAST_TELLING = 5
 LEAST_DIVISIBLE = 0.9

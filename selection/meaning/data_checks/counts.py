@@ -76,12 +76,25 @@ def _write_count(draft: Draft, phrase: range) -> str:
         return ""
     if not phrases.asks_for_distinct and field.profile.kind != "identifier":
         is_filtered = field in draft.list_fields(*draft.conditions)
-        is_event = field.profile.kind == "date" and head not in ("day", "dat")
-        if is_table or is_filtered or is_event or head in MONEY or not {*field.thing} <= {*terms, "dat"}:
+        if (
+            is_table
+            or is_filtered
+            or _may_be_row(draft, field, head)
+            or head in MONEY
+            or not {*field.thing} <= {*terms, "dat"}
+        ):
             return ""
         if field.is_measure:
             return f"sum({field.sql})" if field.name.lower().endswith("s") else ""
     return f"count(DISTINCT {field.sql})"
+
+
+def _may_be_row(draft: Draft, field: Field, head: str) -> bool:
+    """Whether a column tells the kind of each row, as tour does beside tour_date: "how many tours" then counts rows."""
+    has_date = any(head in other.terms and other.profile.kind == "date" for other in draft.fields)
+    is_narrowed = bool(draft.conditions or draft.groups)
+    is_kind = head == "item" or "titl" in field.terms or field.profile.distinct <= 2
+    return (has_date and head not in ("day", "dat")) or (is_narrowed and is_kind)
 
 
 def _names_label(draft: Draft, phrase: range) -> bool:

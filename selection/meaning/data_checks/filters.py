@@ -7,6 +7,7 @@ from typing import NamedTuple
 from sqlglot import exp
 
 from selection.everyday import is_everyday
+from selection.lookup.vocabulary import STEM
 from selection.meaning.data_checks.draft import Draft
 from selection.meaning.data_checks.fields import Field
 from selection.meaning.data_checks.terms import MONEY, TRADING, split_name
@@ -74,8 +75,10 @@ def _find_unused(draft: Draft) -> Iterator[tuple[range, Match]]:
         words = value.value.split()
         is_unused = value.kind == "text" and not list_used_words(draft).issuperset(words)
         if is_unused and not all(map(is_everyday, words)) and (match := _find_whole(draft, words)):
-            is_one_of_all = match.field in draft.shown and match.field.profile.distinct <= 2
-            if not is_one_of_all and not _is_grouping(draft, value.places):
+            is_one_of_all = match.field in draft.shown and (match.field.profile.distinct <= 2 or not draft.groups)
+            # "Delivered in May" is served by a delivery_date.
+            is_served = any(name[:STEM] == value.value[:STEM] for name in pair.query.name_stems) and len(words) == 1
+            if not is_one_of_all and not is_served and not _is_grouping(draft, value.places):
                 yield value.places, match
     for phrase in _list_free_phrases(draft):
         words = pair.words[phrase.start : phrase.stop]

@@ -1,6 +1,7 @@
 """Calculates with the measure that a question asks for: the column that it names, or else money or a quantity."""
 
 from collections.abc import Iterator, Sequence
+from itertools import pairwise
 
 from sqlglot import exp
 
@@ -12,6 +13,8 @@ from selection.meaning.data_checks.terms import PRICES, QUANTITIES, TURNOVER, li
 Measure = Sequence[Field]
 """One column, or the factors of a product. It is empty if there is none."""
 _ASKS_FOR_MONEY = TURNOVER | list_terms("value worth")
+_DURATIONS = list_terms("time hours minutes long")
+_STOCK = list_terms("stock hand reorder available per")
 _SIDE_AMOUNTS = list_terms("tax vat discount shipping freight tip refund commission insurance")
 
 
@@ -70,7 +73,7 @@ def add_listed_measures(draft: Draft) -> Iterator[str]:
 
 
 def find_quantity(fields: Sequence[Field]) -> Measure:
-    quantities = [field for field in fields if field.is_quantity]
+    quantities = [field for field in fields if _STOCK.isdisjoint(field.terms) and field.is_quantity]
     return quantities if len(quantities) == 1 else ()
 
 
@@ -78,6 +81,9 @@ def find_turnover(draft: Draft, fields: Sequence[Field]) -> Measure:
     """Returns the money of a row: its total, or else its quantity times its price, or else its only amount."""
     money = [field for field in fields if _SIDE_AMOUNTS.isdisjoint(field.terms) and field.is_money]
     totals = [field for field in money if field.is_named_total or field.profile.factors]
+    quantity = find_quantity(fields)
+    if not quantity:  # each row is one sale, so its sale_price is its total
+        totals = [field for field in money if field in totals or not TURNOVER.isdisjoint(field.terms)]
     if len(totals) > 1:
         totals = [field for field in totals if not TURNOVER.isdisjoint(field.terms)] or totals
     if totals:
@@ -85,7 +91,6 @@ def find_turnover(draft: Draft, fields: Sequence[Field]) -> Measure:
     prices = [field for field in money if field.is_per_unit] or money
     if len(prices) != 1:
         return ()
-    quantity = find_quantity(fields)
     if not quantity or draft.contents.includes_factor(prices[0], quantity[0]):
         return prices
     return [*quantity, *prices] if prices[0].is_per_unit else ()
@@ -130,7 +135,7 @@ def _choose_measure(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
     if not old:
         return find_turnover(draft, draft.fields) if asks_for_money or "much" in said or said & PRICES else ()
 
-    adds_prices = len(old) == 1 and old[0].is_per_unit and is_summed
+    adds_prices = len(old) == 1 and old[0].is_per_unit and is_summed and bool(find_quantity(draft.fields))
     lacks_money = not any(field.is_money or field.profile.kind == "amount" for field in old)
     if (asks_for_money and adds_prices) or (lacks_money and (asks_for_money or "cost" in said)):
         return find_turnover(draft, draft.fields)
@@ -145,4 +150,9 @@ def _list_measure_terms(draft: Draft) -> set[str]:
         if {*field.terms} <= {*terms}:
             for term in {*field.terms}:
                 terms.remove(term)
-    return draft.phrases.said.intersection(terms)
+    said = draft.phrases.said.intersection(terms)
+    if ("per", "unit") in pairwise(draft.pair.words):
+        said.discard("unit")
+    if not said.isdisjoint(_DURATIONS):
+        said.discard("spend")
+    return said
