@@ -15,6 +15,15 @@ NO_IDS = frozenset(
     "valid void".split()
 )
 """Words that only happen to end like an id, unlike `pid` or `custid`."""
+ABBREVIATIONS = dict(
+    pair.split("=")
+    for pair in (
+        "addr=address amt=amount avg=average cust=customer dept=department desc=description dob=date_of_birth "
+        "emp=employee fname=first_name firstname=first_name hrs=hours lname=last_name lastname=last_name max=maximum "
+        "min=minimum num=number pct=percentage qty=quantity"
+    ).split()
+)
+"""In the names of columns."""
 _SINGULARS = {many: one for one, many in IRREGULAR_PLURALS.items()}
 _WORD = re.compile(r"\d+(?:[.,]\d+)*|[^\W\d_]+")
 _WHOLE_WORD = re.compile(r"[^\W_]+")

@@ -12,7 +12,7 @@ from typing import Literal
 
 from rewards.sql.schema import write_parts
 from rewards.tables.notation import read_notation
-from rollout.described import Described, DescribedColumn, Quoted
+from rollout.described import Described, DescribedColumn, Quoted, RenamedColumn
 
 Kind = Literal["date", "real", "int", "category", "pattern", "other"]
 """pattern: a text that looks like a date, but is not written as date functions read it."""
@@ -33,7 +33,7 @@ _FLAGS = {"0", "1", "false", "true"}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class ProfiledColumn(DescribedColumn):
+class ProfiledColumn(RenamedColumn):
     """A column whose kind comes from its profile (rollout/prompt/profiled.py)."""
 
     kind: Kind

@@ -6,21 +6,13 @@ from dataclasses import dataclass
 from functools import cache, lru_cache
 from typing import TYPE_CHECKING
 
-from rewards.words import UNCOUNTED, singular, spoken
+from rewards.words import ABBREVIATIONS, UNCOUNTED, singular, spoken
 
 if TYPE_CHECKING:
     from pluralizer import Pluralizer
 
 SHORTEST_NOUN = 3
 """Shorter words are abbreviations, such as id."""
-_SHORT = dict(
-    pair.split("=")
-    for pair in (
-        "addr=address amt=amount avg=average cust=customer dept=department desc=description dob=date_of_birth "
-        "emp=employee fname=first_name firstname=first_name hrs=hours lname=last_name lastname=last_name max=maximum "
-        "min=minimum num=number pct=percentage qty=quantity"
-    ).split()
-)
 _UNITS = frozenset(
     "cm mm km m ft mi inches meters metres miles kg kgs g mg lb lbs grams tons ml sqm sqft km2 m2 kmh mph ms sec secs "
     "seconds mins kw kwh kb mb gb usd eur gbp chf".split()
@@ -101,7 +93,7 @@ def say_name(name: str) -> str:
     words = re.findall(r"[^\W_]+", spoken(name))
     if len(words) > 1 and words[0] in ("tbl", "ref", "dim", "fact", "d"):
         del words[0]
-    return " ".join(_SHORT.get(word, word) for word in words).replace("_", " ") or name
+    return " ".join(ABBREVIATIONS.get(word, word) for word in words).replace("_", " ") or name
 
 
 def split_unit(words: str) -> tuple[str, str]:

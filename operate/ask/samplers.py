@@ -102,7 +102,15 @@ class TokenSampler:
         rendered = [self._render(task) for task in tasks]
         ids = [prompt_ids for prompt_ids, one in rendered if not one.refusal]
         groups = iter(complete(ids) if ids else ())
-        return [one if one.refusal else replace(one, completions=next(groups)) for _, one in rendered]
+        return [
+            one if one.refusal else replace(one, completions=self._restore_names(next(groups), task))
+            for task, (_, one) in zip(tasks, rendered, strict=True)
+        ]
+
+    def _restore_names(self, completions: Sequence[Completion], task: SqlTask) -> tuple[Completion, ...]:
+        with self._rendering:
+            renderer = self._renderer.current(task)
+            return tuple(replace(one, text=renderer.restore_names(one.text, task)) for one in completions)
 
     def _render(self, task: SqlTask) -> tuple[tuple[int, ...], Sampled]:
         """The tokens of the prompt, and all that is known before the completions."""

@@ -113,7 +113,8 @@ def find_text_form(texts: Sequence[str], order: str | None = None) -> DateForm |
     layouts = {text: layout for text in others if (layout := _find_layout(text))}
     if not texts or len(others) - len(layouts) > (1 - LEAST_READ) * len(texts):
         return None
-    if not layouts:
+    is_nearly_iso = len(others) <= (1 - LEAST_READ) * len(texts) and set(layouts.values()) == {"%Y-%m-%d"}
+    if not layouts or is_nearly_iso:
         return DateForm(storage="iso", has_time=any(":" in text for text in texts))
     layouts = {text: layout for text in texts if (layout := _find_layout(text))}
     if any("%B" in layout for layout in layouts.values()):  # May is a whole name too

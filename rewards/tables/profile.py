@@ -37,7 +37,9 @@ _LIKE_DATE = re.compile(
 _LIKE_NUMBER = re.compile(r"(?:[^\w#]{1,3}|[A-Z]{1,3}\.? |\D{1,4}(?=\d+[.,]\d))?\d[\d.,' ]*[^\d\s]{0,8}")
 _ID_WORDS = frozenset("id key code no nr num number ref reference sku zip zipcode postcode phone ean upc isbn".split())
 _JOINED_ID = re.compile(r".{3,}(?:number|code|key)|(?:order|customer|cust|user|product|invoice|item|emp)(?:id|no)")
-_TIME_WORD = re.compile(r".*(?:date|time|stamp|datum).*|at|on|ts|dt|day|when|epoch|unix|utc|dob|start|end|due|since")
+_TIME_WORD = re.compile(
+    r"(?!lifetime|overtime).*(?:date|time|stamp|datum).*|at|on|ts|dt|day|when|epoch|unix|utc|dob|start|end|due|since"
+)
 _EVENT_WORD = re.compile(
     r"(?:creat|modifi|order|plac|shipp|open|clos|join|post|publish|start|end)ed|login|seen|expires"
 )
@@ -71,6 +73,8 @@ class ColumnProfile:
     """Different values among those."""
     is_text: bool = False
     """Cells are stored as texts."""
+    has_gaps: bool = False
+    """For dates: some texts are none, such as n/a."""
     has_padding: bool = False
     """Some texts have spaces around them."""
     sorts_as_numbers: bool = False
@@ -148,7 +152,9 @@ def _judge_texts(profile: ColumnProfile, name: str, values: Sequence[object], se
     words = [text for text in written if not _DIGIT.search(text)]
     if not all(map(str.isdigit, texts)) and (form := find_text_form(texts, settings.dates)):
         read = ISO_DATE.fullmatch if form.is_standard else form.read
-        unread = [text for text in texts if not read(text)] + words
+        dates = dict.fromkeys(filter(read, texts))
+        unread = [text for text in written if text not in dates]
+        profile = replace(profile, example=next(iter(dates), texts[0]), has_gaps=len(dates) < len(values))
         return replace(profile, kind="date", date_form=form, unread=tuple(unread[:MOST_UNREAD]))
 
     amounts = list(filter(AMOUNT.fullmatch, texts))

@@ -3,19 +3,22 @@
 A trained model keeps the description of its training, which comes from the first rows (schema.py).
 """
 
-from dataclasses import fields
+from dataclasses import fields, replace
 
 from conf.schema.reward import OFFICIAL_BUDGET
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_of
 from rewards.sql.examples import drawn, literal
+from rewards.sql.glossary import file_beside
 from rewards.sql.probe import Probe
 from rewards.sql.profile import ColumnProfile, profile_column
 from rewards.sql.query import Query
 from rollout.described import Described, DescribedColumn
 from rollout.linking.spelling import share_sample
+from rollout.prompt.plain_names import choose_plain_names
 from rollout.prompt.schema import SchemaReader
-from rollout.typed import Kind, ProfiledColumn, find_kind
+from rollout.typed import Kind, ProfiledColumn, find_kind, is_shown_whole
 
 _OF_MANY_VALUES: dict[str, Kind] = {"number": "int", "amount": "real"}
 
@@ -28,6 +31,21 @@ def open_schemas(config: PromptConfig, *, is_shipped: bool) -> SchemaReader:
 
 class ProfiledSchemas(SchemaReader):
     """Shows a date in any stored form as a date, and a category with the values of the whole table."""
+
+    def __init__(self, example_values: int) -> None:
+        super().__init__(example_values)
+        self._renamed: dict[str, Described] = {}
+
+    def read(self, task: SqlTask) -> Described:
+        """Odd names become plain ones, unless evidence, a glossary or an earlier query may quote them."""
+        columns, database = super().read(task), task.databases[0]
+        if task.evidence or task.earlier or not is_shown_whole(columns) or file_beside(database):
+            return columns
+        if database not in self._renamed:
+            names = choose_plain_names(columns, dialect_of(task).quoted)
+            renamed = (one if one.view else replace(one, name=names.get(one.name, one.name)) for one in columns)
+            self._renamed[database] = tuple(renamed)
+        return self._renamed[database]
 
     def _describe(self, task: SqlTask) -> Described:
         mentions = share_sample()  # the hint needs its executors anyway
@@ -47,7 +65,7 @@ class ProfiledSchemas(SchemaReader):
         if len(column.examples) < self._example_values:
             literals = (literal(value, probe.dialect.quote_text) for value in profile.values)
             own["examples"] = drawn((*column.examples, *filter(None, literals)), self._example_values)
-        return ProfiledColumn(**own, kind=_choose_kind(profile, DescribedColumn(**own)))
+        return ProfiledColumn(**own, original=column, kind=_choose_kind(profile, DescribedColumn(**own)))
 
 
 def _choose_kind(profile: ColumnProfile, column: DescribedColumn) -> Kind:

@@ -23,6 +23,7 @@ from rollout.prompt.chat import Chat, ChatTokenizer, Tools, check_calls, fit_tok
 from rollout.prompt.cut import find_named, least_relevant_first, least_relevant_tables_first, protect_named
 from rollout.prompt.messages import TEMPLATES, TemplateUnfit
 from rollout.prompt.parsers import VllmParser
+from rollout.prompt.plain_names import restore_names
 from rollout.prompt.rows import RowReader
 from rollout.prompt.schema import SERIALISERS, SchemaReader, Schemas
 from rollout.prompt.tokens import ControlTokenInData, TextEncoder
@@ -92,6 +93,10 @@ class PromptRenderer:
         except (TemplateUnfit, ControlTokenInData) as error:
             # Some templates refuse certain questions alone.
             raise type(error)(f"task {task.id}: {error}") from error
+
+    def restore_names(self, reply: str, task: SqlTask) -> str:
+        """Returns a reply with the stored names, where the task's prompt shows others. Raises DatabaseUnreadable."""
+        return reply if task.messages else restore_names(reply, self._schemas.read(task), dialect_of(task).quoted)
 
     def _as_given(self, task: SqlTask) -> Prompt:
         prompt, limit = self._prompt(task, ()), self._config.max_tokens

@@ -66,6 +66,8 @@ def sort_as_number(node: exp.Expr, editor: Editor) -> None:
         _sort_distinct(key, column, select, editor)
     else:
         _convert(key, editor.written(source), content, editor)
+        if (profile := editor.profile(column)) and profile.unread:
+            editor.sort_nulls_last(node)
 
 
 def _sort_distinct(key: Span, column: exp.Column, select: exp.Select, editor: Editor) -> None:

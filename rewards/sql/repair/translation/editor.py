@@ -73,6 +73,11 @@ class Editor:
         self._dates.add(id(node))
         self.failed = True
 
+    def sort_nulls_last(self, key: exp.Ordered) -> None:
+        """Keeps a cell that an edit reads as NULL from being the earliest or the cheapest."""
+        if self.dialect.sorts_null_first(descending=bool(key.args.get("desc"))):
+            self.wrap(self.locate(key.this), "{} IS NULL, {}")
+
     def drop_argument(self, literal: exp.Expr) -> None:
         """Removes a literal that is not the first argument of its call."""
         if span := self.locate(literal):

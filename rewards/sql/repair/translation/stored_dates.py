@@ -27,7 +27,7 @@ _DATE_FUNCTIONS = frozenset(
     "monthname date_trunc date_part datediff date_diff date_format date_add date_sub timestampdiff last_day".split()
 )
 _EXTREMES = ("min", "max")
-_ISO_START = re.compile(r"[12][0-9]{3}(?:-[0-9]{2}(?:-[0-9]{2}(?:[ T][0-9:.]+)?)?)?")
+_ISO_START = re.compile(r"[12][0-9]{3}(?:-[0-9]{2}(?:-[0-9]{2}(?:[ T][0-9]{2}[0-9:.]*)?)?)?")
 _ISO_PATTERN = re.compile(r"[12][0-9]{3}(?:%|-.*)|%[12][0-9]{3}-[0-9]{2}.*|____-.*")
 _ISO_CUTS = (["1", "4"], ["1", "7"], ["6", "2"])
 """The arguments of substr for the year, the year with the month, and the month."""
@@ -73,7 +73,7 @@ def is_iso_date(node: exp.Expr) -> bool:
 
 
 def _may_be_date(column: exp.Column, editor: Editor) -> bool:
-    """Spares the sample of a table whose columns are only shown, grouped, summed, joined or tested for a text."""
+    """Spares the sample of a table whose columns are only shown, grouped, summed or tested for a text."""
     _, user = find_user(column)
     if isinstance(user, exp.Group) or function_name(user) in ("sum", "avg", "count"):
         return False
@@ -202,3 +202,5 @@ def _sort_by_date(key: exp.Ordered, editor: Editor) -> None:
         for result in select.expressions:
             if result.unalias() == column:
                 _convert(result.unalias(), column, profile, editor)
+    elif profile.has_gaps:
+        editor.sort_nulls_last(key)

@@ -96,7 +96,8 @@ def _find_misreading(profile: ColumnProfile, use: Use) -> str:
 def _describe_reading(name: str, profile: ColumnProfile, probe: Probe) -> str:
     form, database = profile.date_form, probe.query.database
     if form and form.is_ambiguous:
-        sentence = f"the order of day and month in {name} is ambiguous: {profile.example!r} was read with the {_FIRST[form.order]} first"
+        guess = f"{profile.example!r} was read with the {_FIRST[form.order]} first"
+        sentence = f"the order of day and month in {name} is ambiguous: {guess}"
         if database.lower().endswith(TABLE_SUFFIXES):
             return f"{sentence}; to decide it, {advise(Path(database), 'dates: dmy', 'dates: mdy')}"
         return sentence

@@ -10,9 +10,11 @@ from conf.schema.prompt_command import PromptCommand
 from conf.shipped import START
 from records.model_folder import read_shipped
 from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.reader import Reader
 from rollout.described import DescribedColumn
+from rollout.prompt.plain_names import restore_names
 from rollout.prompt.profiled import open_schemas
 from rollout.prompt.whole import MessageWriter
 from rollout.short.replies import compile_reply
@@ -65,6 +67,19 @@ def test_a_shipped_model_sees_the_profile_and_a_trained_one_keeps_its_prompt(tmp
     file.write_text("depot,hired,fee\n" + "".join(f'{depot},"May 2, 2025",SGD 5\n' for depot in depots))
     task = SqlTask(id="1", db_id="late", question="fees", gold_sqls=(), databases=(str(file),), dialect="duckdb")
     assert open_schemas(TYPED, is_shipped=is_shipped).text(task, "typed") == line
+
+
+def test_odd_headers_are_shown_plainly_and_a_reply_gets_them_back(tmp_path):
+    file = tmp_path / "sale.csv"
+    headers = ["ORDER_DT", "Total (£)", "Fee (net)", "Fee (gross)", "QTY", "Quantity", "GROUP", "HireDate", "SALE"]
+    file.write_text(",".join(headers) + "\n2025-03-01,1,2,3,4,5,6,7,8\n", encoding="utf-8")
+    task = SqlTask(id="1", db_id="sale", question="total", gold_sqls=(), databases=(str(file),), dialect="duckdb")
+    schemas = open_schemas(TYPED, is_shipped=True)
+    columns = schemas.read(task)
+    assert [column.name for column in columns] == ["order_date", "total", "fee_net", "fee_gross", *headers[4:]]
+    restored = restore_names("SELECT total( sale.total), 'total', `order_date`", columns, dialect_of(task).quoted)
+    assert restored == """SELECT total( sale."Total (£)"), 'total', ORDER_DT"""
+    assert [column.name for column in schemas.read(replace(task, evidence="ORDER_DT is the day"))] == headers
 
 
 def test_questions_about_a_small_database_share_its_schema_as_a_prefix(tmp_path):

@@ -12,13 +12,27 @@ DATE_AND_NUMBER = "compared the year of"
 """The gold compares a date with a number. For SQLite every text is greater than every number, so all rows pass."""
 YEAR_AND_NUMBER = "read the text of strftime() as a number"
 """The gold compares the text of a year with a number, so no row passes. BIRD's own review has rejected these."""
+DATES_AS_TEXTS = "as dates"
+"""The gold sorts or compares dates such as '28-AUG-2011' by the alphabet."""
+WORD_AS_ZERO = "as numbers"
+"""The gold's average counts a text without digits as 0."""
 WRONG_GOLDS = {
+    "spider_train": {
+        **{f"train_spider-{number}": WORD_AS_ZERO for number in (2225, 2226)},
+        **{f"train_spider-{number}": DATES_AS_TEXTS for number in (2406, 2407, 3259, 3260, 3529, 3530)},
+    },
+    "spider_syn": {f"train-{number}": DATES_AS_TEXTS for number in (1357, 1850, 1851, 2078, 2079)},
     "spider_dev": {f"dev-{number}": OTHER_CASE for number in (554, 754, 786)},
     "cosql": {
         "cosql_train-4297": OTHER_CASE,
         **{f"cosql_train-{number}": DATE_AND_NUMBER for number in (3124, 4835, 4836)},
+        **{f"cosql_train-{number}": DATES_AS_TEXTS for number in (1568, 1569, 1570, 1882, 1953, 4723)},
     },
-    "bird_train": {f"train_rejected-{number}": YEAR_AND_NUMBER for number in (360, 866, 878, 1390)},
+    "bird_train": {
+        "train-2692": DATES_AS_TEXTS,
+        "train_rejected-241": DATE_AND_NUMBER,
+        **{f"train_rejected-{number}": YEAR_AND_NUMBER for number in (360, 866, 878, 1390)},
+    },
 }
 
 

@@ -160,6 +160,11 @@ def test_the_latest_date_is_not_the_last_in_the_alphabet(shop):
     assert shop.answer("SELECT id FROM sale WHERE us > '09/03/2025'") == ["6"]
 
 
+def test_a_missing_date_is_neither_the_earliest_nor_the_latest(shop):
+    assert shop.answer("SELECT id FROM gaps ORDER BY us LIMIT 1") == ["1"]
+    assert shop.answer("SELECT id FROM gaps ORDER BY us DESC LIMIT 1") == ["6"]
+
+
 def test_milliseconds_are_not_taken_for_seconds(shop):
     assert shop.answer("SELECT date(paid_at, 'unixepoch') FROM sale WHERE id = 2") == ["2025-03-01"]
 
