@@ -12,6 +12,11 @@ UNITS = ("year", "quarter", "month", "week", "day", "hour", "minute", "second")
 _SHIFT = re.compile(rf"([+-]?[0-9]{{1,9}}) ({'|'.join(UNITS)})s?")
 _STARTS = {"%Y-01-01": "year", "%Y-%m-01": "month"}
 """Formats that give the first day of a period."""
+_SQLITE_STARTS = {
+    ("'weekday 0'", "'-6 days'"): "week",
+    ("'start of month'", "((1 - STRFTIME('%m', 'now')) % 3) || ' months'"): "quarter",
+}
+_MYSQL_QUARTER = ("date_add", "MAKEDATE(YEAR(NOW()), 1)", "INTERVAL (QUARTER(NOW()) - 1) QUARTER")
 _SAME_DAY: Step = (0, "same day")
 """From the start of a month back to the day of the month at which the moves have begun."""
 
@@ -20,7 +25,7 @@ def read_moment(node: exp.Expr, modifiers: tuple[exp.Expr, ...] = ()) -> list[St
     """The steps that lead from now to a moment; None if it does not follow from the clock alone."""
     name, given = split_call(node := strip_casts(node))
     if modifiers:
-        return _add_steps(read_moment(node), [_read_modifier(one) for one in modifiers])
+        return _add_steps(read_moment(node), _read_modifiers(modifiers))
     if isinstance(node, exp.CurrentDate | exp.CurrentTimestamp | exp.Localtimestamp) or name in (
         "now",
         "today",
@@ -47,11 +52,22 @@ def _read_sum(node: exp.Expr) -> list[Step] | None:
         name, given = "date_add" if isinstance(node, exp.Add) else "date_sub", [node.this, node.expression]
     if name not in ("date_add", "date_sub") or len(given) != 2:
         return None
+    if start := _read_mysql_start(name, *given):
+        return start
     steps = _add_steps(read_moment(given[0]), [_read_interval(given[1], -1 if name == "date_sub" else 1)])
     if steps is None or steps[-1] != _SAME_DAY:
         return steps
     # Repair moves by months from the first day and then adds the days again, since SQLite lets a short month overflow.
     return [*steps[:-3], steps[-2]] if steps[-3:-2] == [(None, "month")] else None
+
+
+def _read_mysql_start(name: str, moment: exp.Expr, interval: exp.Expr) -> list[Step] | None:
+    """MySQL has no date_trunc, so a week and a quarter begin after some arithmetic."""
+    if not isinstance(interval, exp.Interval) or interval.this is None:
+        return None
+    if name == "date_sub" and interval.text("unit") == "DAY" and split_call(interval.this) == ("weekday", [moment]):
+        return _add_steps(read_moment(moment), [(None, "week")])
+    return [(None, "quarter")] if (name, moment.sql(), interval.sql()) == _MYSQL_QUARTER else None
 
 
 def _read_interval(node: exp.Expr, sign: int) -> Step | None:
@@ -80,6 +96,16 @@ def _read_days_of_month(days: exp.Expr) -> Step | None:
 def _add_steps(steps: list[Step] | None, more: list[Step | None]) -> list[Step] | None:
     known = [step for step in more if step is not None]
     return None if steps is None or len(known) < len(more) else [*steps, *known]
+
+
+def _read_modifiers(modifiers: tuple[exp.Expr, ...]) -> list[Step | None]:
+    steps: list[Step | None] = []
+    for place, modifier in enumerate(modifiers):
+        if place and (unit := _SQLITE_STARTS.get((modifiers[place - 1].sql(), modifier.sql("sqlite")))):
+            steps[-1] = None, unit
+        else:
+            steps.append(_read_modifier(modifier))
+    return steps
 
 
 def _read_modifier(modifier: exp.Expr) -> Step | None:

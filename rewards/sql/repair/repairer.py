@@ -177,7 +177,7 @@ def _set_period(
         dated = run(Draft(sql=rewrite.sql, changes=(*draft.changes, rewrite.change)))
         if dated is None:
             return repair, False
-        is_same = repair is not None and repair.execution.rows == dated.execution.rows
+        is_same = repair is not None and Counter(repair.execution.rows) == Counter(dated.execution.rows)
         if repair is None or rewrite.verdict == "wrong" or not is_same or is_trivial(dated.execution):
             is_guess = dated.is_guess or rewrite.is_guess or (repair is not None and repair.is_guess)
             repair = replace(dated, is_guess=is_guess, changes=tuple(dict.fromkeys(dated.changes)))

@@ -35,6 +35,8 @@ SETS = {
 """(files of questions, folder of databases). Without a folder, each question names its file."""
 HELD_OUT = "superhero"
 """No rule is tuned on this database of BIRD."""
+BUDGET = OFFICIAL_BUDGET.model_copy(update={"clock": "2026-07-01 12:00:00"})
+"""Chinook's gold query for "last year" was written in that year, and names 2025."""
 _NO_ROWS = Execution(status="ok")
 
 
@@ -79,7 +81,7 @@ def find_changed_result(task: SqlTask, pool: ExecutorPool) -> Repaired | None:
     A query without rows gets every repair that a running one can get. So a gold is only executed if its text would
     change then.
     """
-    query = Query(database=task.databases[0], sql=task.gold_sqls[0], budget=OFFICIAL_BUDGET, dialect=task.dialect)
+    query = Query(database=task.databases[0], sql=task.gold_sqls[0], budget=BUDGET, dialect=task.dialect)
     question = write_request(task)
     if not repair_query(query, pool, execution=_NO_ROWS, question=question).changes:
         return None

@@ -4,11 +4,14 @@ import math
 from types import SimpleNamespace
 
 import pytest
+from sqlglot import exp
 
 from conf.schema.reward import BudgetConfig
+from operate.ask.meaning_moments import read_moment, say_moment
 from operate.ask.samplers import as_completion
 from operate.ask.verified import VerifiedQuestions
 from rewards.carriers import SqlTask
+from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
 from selection.carried import Carried
 from selection.lookup import KnownQuestion, Lookup
@@ -72,6 +75,27 @@ def test_an_answer_that_reads_the_clock_names_its_period(ask, condition, count, 
     assert answer.execution.rows == ((count,),)
     assert answer.notes == (f"today is 2026-03-10, so the period meant {period}",)
     assert answer.trust.reasons == ()
+
+
+@pytest.mark.parametrize(
+    ("words", "days", "start"),
+    [
+        ("last week", "from 2026-03-02 and up to 2026-03-08", "this week"),
+        ("last quarter", "from 2025-10-01 and up to 2025-12-31", "this quarter"),
+    ],
+)
+def test_a_computed_period_is_shown_with_its_dates(ask, words, days, start):
+    answer = ask(f"How many orders {words}?", f"{COUNT} WHERE placed = date('now')")
+    assert answer.notes == (f"today is 2026-03-10, so the period meant is {days}",)
+    first_day = dialect_named(answer.dialect).parse(answer.sql).find(exp.Between).args["low"]
+    assert say_moment(read_moment(first_day)).endswith(f"before the start of {start}")
+
+
+@pytest.mark.parametrize("weights", [None, {"model": 1.0, "empty": -5.0}])
+def test_an_empty_period_does_not_lose_against_a_query_with_rows(ask, weights):
+    weight = "SELECT sum(weight) FROM orders WHERE placed = "
+    replies = (f"{weight} date('now', '-1 day')", 0.5), (f"{weight} (SELECT max(placed) FROM orders)", 0.3)
+    assert ask("Total weight yesterday", *replies, weights=weights).execution.rows == ((None,),)
 
 
 def test_only_a_query_that_reads_the_clock_names_the_day(ask):

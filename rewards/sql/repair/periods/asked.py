@@ -49,6 +49,7 @@ _UNREAD = re.compile(
       | morning|afternoon|evening|night|noon|midnight|o'clock|[0-9]+\ ?[ap]m|[0-9]+:[0-9]+|[0-9]+(?:st|nd|rd|th)
       | (?:first|second|third|last|final|same|previous|next|following|[0-9]+)\ (?:\w+\ )?(?:{UNIT}|hour|period|time)s?
       | (?:{UNIT})s?\ (?:before|after|earlier|later|ending|starting|[0-9]+)|week\ of|ago|as\ (?:of|at)|early|mid
+      | christmas|easter|thanksgiving|holidays?|eve|(?:business|working)\ (?:day|hour)s?
       | vs|versus|compared?|exclusive|excluded|beg[aiu]ns?|ahead|weekends?|weekdays|(?:{"|".join(WEEKDAYS)})s?
     )\b
     | \b(?:[0-9]{{1,2}}\ (?:and|to)|(?<!later\ )(?<!earlier\ )than|least|late|fall(?:\ of)?)\ @
@@ -68,6 +69,8 @@ class AskedPeriod:
     units: frozenset[str]
     is_clear: bool
     """The words can be nothing but a period."""
+    has_cue: bool
+    """A known word such as "in" or "since" stands before them. Another word may be one of these in another language."""
 
     @property
     def period(self) -> Period:
@@ -117,6 +120,7 @@ def read_period(question: str, today: date) -> AskedPeriod | None:
         readings=tuple(replace(reading, weekdays=weekdays) for reading in readings),
         units=frozenset(mention.read().unit for mention in mentions) | ({"weekday"} if weekdays else set()),
         is_clear=not is_ambiguous or has_time_cue is not None,
+        has_cue=not mentions or read_cue(strip_fillers(gaps[0])) is not None,
     )
 
 

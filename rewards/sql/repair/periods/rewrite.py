@@ -18,13 +18,13 @@ from rewards.sql.repair.facts import Facts
 from rewards.sql.repair.periods.asked import AskedPeriod, read_period
 from rewards.sql.repair.periods.columns import DateColumn, choose_column
 from rewards.sql.repair.periods.conditions import Verdict, judge_condition
-from rewards.sql.repair.periods.mentions import UNIT, find_mentions
+from rewards.sql.repair.periods.mentions import UNIT, find_mentions, list_counts
 from rewards.sql.repair.periods.writing import describe_period, write_condition
 from rewards.sql.repair.scopes import Catalog, sources_of
 from rewards.sql.repair.text import Text, function_name
 from rewards.sql.repair.translation.dates import FUNCTIONS, is_now
 from rewards.sql.repair.translation.engines import ENGINES
-from rewards.sql.repair.translation.trees import find_origin
+from rewards.sql.repair.translation.trees import ORDERINGS, find_origin
 from rewards.sql.schema import fold
 from rewards.words import split_words
 
@@ -36,6 +36,7 @@ _NO_RANGE = re.compile(
 )
 """With these words, the right query may test other days than the named ones: "not seen since May", "valid today"."""
 _SHARE = re.compile(r"\b(?:share|percent\w*|proportion|fraction|ratio)\b|%", re.IGNORECASE)
+_ELAPSED = frozenset("age ago since recency tenure elapsed".split())
 _LINKS = frozenset("the of in on at to and or a last this".split())
 
 
@@ -173,6 +174,8 @@ class _Rewriter:
         origin = find_origin(columns[0], self._catalog, self._text)
         if origin is None:
             return self._failed and (_has_calendar_word(columns[0].name) or any(map(_is_clock, test.walk())))
+        if isinstance(test, ORDERINGS) and test.left is columns[0] and test.right.is_int:
+            return self._takes_length_for_amount(columns[0].name, int(test.right.to_py()))
         if not isinstance(test, exp.EQ) or test.left is not columns[0] or not test.right.is_string:
             return False
         table, stored = origin
@@ -181,6 +184,13 @@ class _Rewriter:
             return False
         facts = Facts(catalog=self._catalog, keys=(), seen=(), probe=self._probe)
         return self._asked.is_clear and not facts.stores(table, fold(stored.name), test.right.name)
+
+    def _takes_length_for_amount(self, column: str, number: int) -> bool:
+        """Such as `total >= 2` for "the past two weeks"."""
+        if not self._asked.period.reads_clock or _has_calendar_word(column) or _ELAPSED & set(split_words(column)):
+            return False
+        is_said_once = list_counts(self._question.lower()).count(number) == 1
+        return number > 1 and is_said_once and number in list_counts(self._asked.words)
 
     def _finds_period_elsewhere(self, tests: Sequence[exp.Expr]) -> bool:
         """Such as `year = 2024`, `paper = 'USA Today'` or a column sales_ytd."""
@@ -203,8 +213,13 @@ class _Rewriter:
         return not numbers or any(number in condition.sql() for number in numbers)
 
     def _may_mean_other_days(self, condition: exp.Expr) -> bool:
-        """A single bound can describe a state at that time, which a range cannot."""
-        is_bound = isinstance(condition, exp.GT | exp.GTE | exp.LT | exp.LTE)
+        """A single bound can describe a state at that time. An unknown word before a date can be "since", and one
+        before a year can be a month.
+        """
+        is_bound = isinstance(condition, ORDERINGS)
+        asked = self._asked
+        if not asked.has_cue and not asked.period.reads_clock and (is_bound or asked.words.isdigit()):
+            return True
         is_turned = condition.find(exp.Not, exp.NEQ, exp.Or, exp.In) is not None
         return (is_bound or is_turned) and _NO_RANGE.search(self._question) is not None
 

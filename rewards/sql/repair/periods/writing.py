@@ -44,7 +44,7 @@ def describe_period(period: Period, today: date) -> str:
     if period.reads_clock:
         return "counted from today"
     form = "%d %B" if period.is_yearly else "%Y-%m-%d"
-    ends = {"from": period.first, "up to": period.last}
+    ends = {"on": period.first} if period.first == period.last else {"from": period.first, "up to": period.last}
     words = " ".join(f"{word} {day.resolve(today):{form}}" for word, day in ends.items() if day)
     return f"{words} of every year" if period.is_yearly else words or "of every week"
 
