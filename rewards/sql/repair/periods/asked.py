@@ -17,7 +17,7 @@ START, END = 0, 1
 Edges = tuple[int | None, int | None]
 """The edge of a stretch at which the asked time opens, and that at which it closes."""
 WITHIN: Edges = (START, END)
-_FILLER = re.compile(r"""\b(?:the|years?|months?|of|calendar)\b|['"(),]""")
+_FILLER = re.compile(r"""\b(?:the|(?<!by )(?:years?|months?)|of|calendar)\b|['"(),]""")
 _LATER = "after|(?:later|newer|greater|more recent(?:ly)?) than|post-?|past|beyond|following"
 _EARLIER = "before|(?:earlier|older|less) than|prior to|pre-?"
 _UNTIL = "until|till|through|thru|up to"
@@ -57,6 +57,10 @@ _UNREAD = re.compile(
     re.VERBOSE,
 )
 """Words that change what a period means. @ stands for what has been read."""
+_UNCLEAR_CUE = re.compile(
+    r"\b(?:by|post|past|following|(?<!up )to|(?:go\w*|went|c[oa]m\w+|put) through|add\w* up to|look\w* after)$"
+)
+"""These may set no bound: "ranked by 2024 sales", "what did we post last week"."""
 _AMBIGUOUS = re.compile(rf"{YEAR}|(?:{MONTH})[.]?|[qh][1-4]|\w+ half")
 """Also an amount, a name or a code, unless a word such as "in" stands before it."""
 
@@ -110,6 +114,8 @@ def read_period(question: str, today: date) -> AskedPeriod | None:
         readings = _list_readings(mentions, gaps, today) if mentions else [Period()]
     except ValueError:
         return None
+    if len(mentions) == 1 and strip_fillers(gaps[0]).endswith("from") and not readings[0].reads_clock:
+        readings += [replace(reading, last=None) for reading in readings]  # "from 2024" can also mean "since"
 
     day_words = on_days[0] if on_days else ""
     weekdays = frozenset(day for name in re.findall(_DAY_NAME, day_words) for day in _DAYS_OF_WEEK[name])
@@ -126,6 +132,9 @@ def read_period(question: str, today: date) -> AskedPeriod | None:
 
 def _list_readings(mentions: Sequence[Mention], gaps: Sequence[str], today: date) -> list[Period]:
     """Raises ValueError for words that make no period."""
+    before = strip_fillers(gaps[0])
+    if _UNCLEAR_CUE.search(before) and not before.endswith("prior to"):
+        raise ValueError("the word before the stretch may belong to a verb")
     stretches = [mention.read() for mention in mentions]
     if not any(stretch.lacks_year for stretch in stretches):
         first, *others = stretches

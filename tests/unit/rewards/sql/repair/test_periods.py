@@ -139,6 +139,8 @@ def test_a_stored_query_follows_the_clock(mend, words, later, days):
         ("Orders in January 2025", "placed BETWEEN '2025-01-01' AND '2025-01-31'"),
         ("Bestellungen seit 2025-03-01", "placed >= '2025-03-01'"),
         ("Orders in Febuary 2025", "strftime('%Y-%m', placed) = '2025-02'"),
+        ("Orders by month this year", "strftime('%Y', placed) = strftime('%Y', 'now')"),
+        ("Orders from May 2025", "placed >= '2025-05-01'"),
         ("Orders in 2025", "tax_year = 2025"),
         ("Orders of USA Today", "paper = 'USA Today'"),
         ("Orders not shipped since 2025", "shipped < '2025-01-01'"),
@@ -182,6 +184,8 @@ def test_an_empty_result_is_an_answer_if_only_the_period_causes_it(mend):
         "except on weekends",
         "in the same month last year",
         "by weekday",
+        "ranked by 2024 sales",
+        "that went through last week",
     ],
 )
 def test_words_that_are_not_wholly_understood_give_no_period(words):
