@@ -14,6 +14,8 @@ MOST_FORMATS = 8
 LEAST_READ = 0.9
 """The share of a column's different texts that a form must read."""
 ISO_DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[ T][0-9]{2}:.*)?")
+_STRICT_ISO = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[ T][0-9]{2}:[0-9:.]+ ?(?:Z|[-+][0-9]{2}:[0-9]{2})?)?")
+"""SQLite reads these, but none that ends in UTC, +00 or PM."""
 _WEEKDAYS = "monday tuesday wednesday thursday friday saturday sunday".split()
 _WORDS = {
     **dict.fromkeys(MONTHS, "%B"),
@@ -24,7 +26,7 @@ _WORDS = {
 }
 _CLOCK = re.compile(
     r"(?<![0-9])(?<![0-9]{2}[+-])[0-9]{1,2}:[0-9]{2}(?P<seconds>:[0-9]{2}(?P<fraction>\.[0-9]{1,6})?)?"
-    r"(?:(?P<gap> ?)[AaPp][Mm])?(?P<zone> ?(?:Z|UTC|GMT|[A-Z]{2,3}T)?(?:[-+][0-9]{2}:?[0-9]{2})?)"
+    r"(?:(?P<gap> ?)[AaPp][Mm])?(?P<zone> ?(?:Z|UTC|GMT|[A-Z]{2,3}T)?(?:[-+][0-9]{2}(?::?[0-9]{2})?)?)"
 )
 _NUMBER = "#"
 _LAYOUT = re.compile(
@@ -37,8 +39,8 @@ _DIGIT_RUNS = {1: _NUMBER, 2: _NUMBER, 4: "%Y", 8: "%Y%m%d", 14: "%Y%m%d%H%M%S"}
 _SHAPE = str.maketrans("123456789", "000000000")
 _VERSION = re.compile(r"(?:0\.00?|00\.0)\.00?")
 """The shape of 1.2.10, which is no date."""
-_OFFSET = re.compile("[-+]00:?00$")
-_SINGLE_DIGIT = re.compile("(?<![0-9])[0-9](?![0-9])")
+_OFFSET = re.compile("[-+]00(?::?00)?$")
+_SINGLE_DIGIT = re.compile("(?<![0-9])(?<!:[0-9]{2}[.])[0-9](?![0-9])")
 _UNIX_SECONDS = (3e8, 4.2e9)
 """From 1979 to 2103."""
 _COMPACT_YEARS = range(1900, 2101)
@@ -77,8 +79,9 @@ class DateForm:
     def sorts_by_time(self) -> bool:
         if self.storage != "formatted":
             return True
-        fields = "".join(re.findall("%(.)", "".join(self.formats)))
-        return self.is_padded and "YmdHMSf".startswith(fields)
+        fields = ("".join(re.findall("%(.)", one)) for one in self.formats)
+        has_one_start = len({one.partition("%d")[0] for one in self.formats}) == 1
+        return self.is_padded and has_one_start and all(map("YmdHMSf".startswith, fields))
 
     def read(self, cell: object) -> datetime | None:
         """Returns the moment of a cell, without its time zone; None if it has another form."""
@@ -109,13 +112,17 @@ def find_number_form(numbers: Sequence[float]) -> DateForm | None:
 
 def find_text_form(texts: Sequence[str], order: str | None = None) -> DateForm | None:
     """Returns the form that reads nearly all texts. `order` decides where several orders of day and month fit."""
-    others = [text for text in texts if not ISO_DATE.fullmatch(text)]
-    layouts = {text: layout for text in others if (layout := _find_layout(text))}
-    if not texts or len(others) - len(layouts) > (1 - LEAST_READ) * len(texts):
-        return None
-    is_nearly_iso = len(others) <= (1 - LEAST_READ) * len(texts) and set(layouts.values()) == {"%Y-%m-%d"}
-    if not layouts or is_nearly_iso:
+    others = [text for text in texts if not _STRICT_ISO.fullmatch(text)]
+    layouts = set(filter(None, map(_find_layout, others)))
+    has_few_others = len(others) <= (1 - LEAST_READ) * len(texts)
+    if layouts and not (has_few_others and layouts == {"%Y-%m-%d"}) and (form := _find_formats(texts, order)):
+        return form
+    if texts and len(list(filter(ISO_DATE.fullmatch, texts))) >= LEAST_READ * len(texts):
         return DateForm(storage="iso", has_time=any(":" in text for text in texts))
+    return None
+
+
+def _find_formats(texts: Sequence[str], order: str | None) -> DateForm | None:
     layouts = {text: layout for text in texts if (layout := _find_layout(text))}
     if any("%B" in layout for layout in layouts.values()):  # May is a whole name too
         layouts = {text: own.replace("%b", "%B") if "may" in text.lower() else own for text, own in layouts.items()}
@@ -156,7 +163,7 @@ def _read_shape(shape: str) -> str:
     day = shape.replace(clock[0].rstrip(), "@", 1) if clock else shape
     day = re.sub("[A-Za-z]+", lambda word: _WORDS.get(word[0].lower(), word[0]), day)
     day = re.sub("0+", lambda run: _DIGIT_RUNS.get(len(run[0]), "?"), day)
-    if not _LAYOUT.fullmatch(day) or day.count("%Y") > 1 or day.count("@") > 1:
+    if not _LAYOUT.fullmatch(day) or day.count("%Y") > 1 or day.count("@") + day.count("%H") > 1:
         return ""
     if re.search("%[Bb]", day):
         day = day.replace(_NUMBER, "%d", 1).replace(_NUMBER, "%y")

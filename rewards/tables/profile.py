@@ -45,7 +45,7 @@ _EVENT_WORD = re.compile(
 )
 _LEAST_DATES = 10
 """So many different numbers are hardly all of the form YYYYMMDD by chance."""
-_LEAST_SERIALS = 12
+_LEAST_SERIALS, _LEAST_SAMPLED_SERIALS = 12, 200
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -197,12 +197,12 @@ def _is_serial(numbers: Sequence[float]) -> bool:
     if len(distinct) < _LEAST_SERIALS or distinct[0] < 0 or 1800 <= distinct[0] <= distinct[-1] <= 2100:
         return False
     span = distinct[-1] - distinct[0] + 1
-    if span <= 1.2 * len(distinct) and distinct[0] >= max(100, 2 * span):
+    is_dense = span <= 1.2 * len(distinct)
+    if is_dense and distinct[0] >= min(1000, max(400, 5 * span)):  # heights and scores begin lower
         return True
     if distinct[0] <= 1 and distinct[-1] <= 53:  # months, days and weeks
         return False
-    # A measure by which the rows are sorted has wide gaps at its ends.
-    quarter = len(distinct) // 4
-    is_even = 0.42 <= (distinct[-quarter] - distinct[quarter]) / span <= 0.6
-    has_odd = any(number % 5 for number in distinct)
-    return is_even and has_odd and list(numbers) in (sorted(numbers), sorted(numbers, reverse=True))
+    # A sample of serial numbers has gaps, but even ones, unlike a measure by which the rows are sorted.
+    errors = (abs((number - distinct[0]) / span - place / len(distinct)) for place, number in enumerate(distinct))
+    is_even = is_dense or (len(distinct) >= _LEAST_SAMPLED_SERIALS and max(errors) < 0.08)
+    return is_even and list(numbers) in (sorted(numbers), sorted(numbers, reverse=True))

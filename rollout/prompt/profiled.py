@@ -14,6 +14,7 @@ from rewards.sql.glossary import file_beside
 from rewards.sql.probe import Probe
 from rewards.sql.profile import ColumnProfile, profile_column
 from rewards.sql.query import Query
+from rewards.tables.profile import profile_cells
 from rollout.described import Described, DescribedColumn
 from rollout.linking.spelling import share_sample
 from rollout.prompt.plain_names import choose_plain_names
@@ -53,9 +54,9 @@ class ProfiledSchemas(SchemaReader):
         probe = Probe(query=query, executors=mentions.executors)
         tables = probe.dialect.schema(query.database).tables
         stored = {(table.name, column.name): (table, column) for table in tables for column in table.columns}
-        described = []
-        for column in super()._describe(task):
-            if not column.view:
+        columns, described = super()._describe(task), []
+        for column in columns:
+            if not column.view and (is_shown_whole(columns) or _has_odd_form(column)):
                 column = self._apply(profile_column(*stored[column.table, column.name], probe), column, probe)
             described.append(column)
         return tuple(described)
@@ -66,6 +67,14 @@ class ProfiledSchemas(SchemaReader):
             literals = (literal(value, probe.dialect.quote_text) for value in profile.values)
             own["examples"] = drawn((*column.examples, *filter(None, literals)), self._example_values)
         return ProfiledColumn(**own, original=column, kind=_choose_kind(profile, DescribedColumn(**own)))
+
+
+def _has_odd_form(column: DescribedColumn) -> bool:
+    """Whether its examples are dates or amounts that repair must read. A large database samples only such columns."""
+    profile = profile_cells(column.name, [example.strip("'") for example in column.examples])
+    if profile.date_form:
+        return not profile.date_form.is_standard
+    return profile.notation is not None and not profile.notation.is_plain
 
 
 def _choose_kind(profile: ColumnProfile, column: DescribedColumn) -> Kind:

@@ -4,9 +4,13 @@ The SQL uses only the engine's own functions, so that it also runs outside of Qu
 """
 
 import re
+import string
 from collections.abc import Callable, Sequence
 
+from sqlglot import exp
+
 from rewards.quoting import quote_text
+from rewards.sql.repair.text import function_name
 from rewards.tables.dates import MONTHS, DateForm
 from rewards.tables.profile import ColumnProfile
 
@@ -65,6 +69,27 @@ def write_date(column: str, profile: ColumnProfile, engine: str, *, with_time: b
     if with_time:
         return moment
     return f"date({moment})" if engine == "sqlite" else f"CAST({moment} AS DATE)"
+
+
+def restore_date(node: exp.Expr) -> exp.Expr:
+    """Returns the column in place of an expression that `write_date` has written, for describing a query in words."""
+    if not _is_date_reader(node):
+        return node
+    columns = set(node.find_all(exp.Column))
+    return columns.pop() if len(columns) == 1 else node
+
+
+def _is_date_reader(node: exp.Expr) -> bool:
+    name = function_name(node)
+    if isinstance(node, exp.Case):
+        return not node.args.get("default") and all(_is_date_reader(one.args["true"]) for one in node.args["ifs"])
+    if isinstance(node, exp.DPipe):
+        return node.sql().lower().count(" || '-' || substr") == 2
+    if isinstance(node, exp.Add):
+        return isinstance(node.left, exp.Cast) and node.left.name.startswith("1970-01-01")
+    if name == "datetime":
+        return [argument.name for argument in node.expressions[1:]] == ["unixepoch"]
+    return name in ("try_strptime", "to_timestamp", "str_to_date")
 
 
 def _read_unix(cell: str, form: DateForm, engine: str, *, is_text: bool) -> str:
@@ -136,7 +161,7 @@ def _write_glob(part: str, widths: dict[str, int]) -> str:
 
 
 def _assemble(cell: str, parts: Sequence[str], widths: dict[str, int], *, with_time: bool) -> str:
-    """printf takes the number with which a text begins."""
+    """Joins the fields to an ISO text. printf would be several times slower, because the sandbox checks each call."""
     sizes = [widths.get(part, 0) if part.startswith("%") else len(part) for part in parts]
     fields = {}
     for place, part in enumerate(parts):
@@ -144,13 +169,22 @@ def _assemble(cell: str, parts: Sequence[str], widths: dict[str, int], *, with_t
             length = 3 if part == "%B" else widths.get(part, 2)
             fields[part[1]] = f"substr({_locate(cell, parts, sizes, place)}, {length})"
 
-    year = fields.get("Y") or f"1969 + ({fields['y']} + 31) % 100"
-    month = fields.get("m") or f"(instr('{_MONTH_NAMES}', lower({fields.get('b') or fields['B']})) + 2) / 3"
-    day = f"{year}, {month}, {fields.get('d', 1)}"
+    for letter in fields.keys() & set("mdH"):
+        if f"%{letter}" not in widths:
+            fields[letter] = _pad(fields[letter])
+    year = fields.get("Y") or f"(1969 + ({fields['y']} + 31) % 100)"
+    month = fields.get("m") or _pad(f"(instr('{_MONTH_NAMES}', lower({fields.get('b') or fields['B']})) + 2) / 3")
+    day = " || '-' || ".join((year, month, fields.get("d", "'01'")))
     if not with_time or "M" not in fields:
-        return f"printf('%d-%02d-%02d', {day})"
-    hour = fields.get("H") or f"{fields['I']} % 12 + 12 * ({cell} LIKE '%pm%')"
-    return f"printf('%d-%02d-%02d %02d:%02d:%02d', {day}, {hour}, {fields['M']}, {fields.get('S', 0)})"
+        return day
+    hour = fields.get("H") or _pad(f"{fields['I']} % 12 + 12 * ({cell} LIKE '%pm%')")
+    time = " || ':' || ".join(filter(None, (hour, fields["M"], fields.get("S"))))
+    return f"{day} || ' ' || {time}"
+
+
+def _pad(number: str) -> str:
+    """Returns two digits. A sum takes the number with which a text begins."""
+    return f"substr(100 + {number}, 2, 2)"
 
 
 def _locate(cell: str, parts: Sequence[str], sizes: Sequence[int], place: int) -> str:
@@ -161,6 +195,10 @@ def _locate(cell: str, parts: Sequence[str], sizes: Sequence[int], place: int) -
         return f"{cell}, -{sum(sizes[place:])}"
     varying = max(before for before in range(place) if not sizes[before])
     separator = parts[varying + 1]
+    if separator.startswith("%"):  # as in 3Mar2025
+        skipped = string.ascii_letters if parts[varying] == "%B" else string.digits
+        rest = f"ltrim(substr({_locate(cell, parts, sizes, varying)}), '{skipped}')"
+        return f"{rest}, {1 + sum(sizes[varying + 1 : place])}"
     is_first = not separator.isalpha() and not any(separator in part for part in parts[:varying])
     rest = cell if is_first else f"substr({_locate(cell, parts, sizes, varying)})"
     return f"{rest}, instr({rest}, {quote_text(separator)}) + {sum(sizes[varying + 1 : place])}"

@@ -56,7 +56,7 @@ class Editor:
 
     def content(self, node: exp.Expr) -> Content:
         """What a column holds, also behind min, max, brackets or a subquery."""
-        if id(_unwrap(node)) in self._dates:
+        if self.is_marked_date(_unwrap(node)):
             return Content(kind="date" if self.engine.calendar else "text date")
         origin = self._find_origin(node)
         return read_content(*origin, self._probe) if origin else UNKNOWN
@@ -72,6 +72,9 @@ class Editor:
         """Notes that an edit has made a date of it. That the query ran with the stored cells then shows nothing."""
         self._dates.add(id(node))
         self.failed = True
+
+    def is_marked_date(self, node: exp.Expr) -> bool:
+        return id(node) in self._dates
 
     def sort_nulls_last(self, key: exp.Ordered) -> None:
         """Keeps a cell that an edit reads as NULL from being the earliest or the cheapest."""

@@ -7,6 +7,7 @@ digits. Such keys sort as the numbers do, and are cut off again.
 from sqlglot import exp
 
 from rewards.sql.repair.text import function_name
+from rewards.sql.repair.translation.date_readers import restore_date
 from rewards.sql.repair.translation.editor import Editor
 from rewards.sql.repair.translation.trees import find_result
 
@@ -69,8 +70,8 @@ def _reads_table(node: exp.Expr) -> bool:
 
 
 def restore_extremes(tree: exp.Expr) -> exp.Expr:
-    """Returns a copy of a translated query with plain `min` and `max`, for describing it in words."""
-    return tree.transform(_restore_extreme)
+    """Returns a copy of a translated query with plain `min`, `max` and dates, for describing it in words."""
+    return tree.transform(_restore_extreme).transform(restore_date, copy=False)
 
 
 def _restore_extreme(node: exp.Expr) -> exp.Expr:

@@ -47,6 +47,16 @@ def read_stored_dates(editor: Editor) -> None:
         _sort_by_date(key, editor)
 
 
+def drop_date_call(node: exp.Expr, editor: Editor) -> None:
+    """date() adds nothing to a column that has just been read as a day."""
+    if _is_bare_date_call(node) and editor.is_marked_date(node.expressions[0]) and (span := editor.locate(node)):
+        editor.replace(span, editor.read(editor.locate_arguments(node)[0]))
+
+
+def _is_bare_date_call(node: exp.Expr | None) -> bool:
+    return node is not None and function_name(node) == "date" and len(node.expressions) == 1
+
+
 def is_taken_for_date(node: exp.Expr) -> bool:
     """Whether a date function or a cast to a date takes the expression."""
     node, user = find_user(node)
@@ -178,6 +188,8 @@ def _convert(place: exp.Expr, column: exp.Column, profile: ColumnProfile, editor
 
 
 def _needs_only_day(node: exp.Expr) -> bool:
+    if _is_bare_date_call(node.parent):
+        return True
     others = list_compared(node)
     return bool(others) and all(is_iso_date(one) and one.is_string and ":" not in one.name for one in others)
 

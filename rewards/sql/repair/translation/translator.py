@@ -16,6 +16,7 @@ from rewards.sql.repair.translation.engines import ENGINES
 
 RULES: tuple[Callable[[exp.Expr, Editor], None], ...] = (
     dates.translate_call,
+    stored_dates.drop_date_call,
     dates.count_with_period,
     dates.divide_periods,
     dates.cut_days,

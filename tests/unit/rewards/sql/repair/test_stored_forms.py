@@ -6,6 +6,7 @@ import duckdb
 import pytest
 
 from conf.schema.reward import BudgetConfig
+from operate.ask.meaning import describe_query
 from rewards.answers.amounts import read_amount
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import engine_of
@@ -35,6 +36,8 @@ TIMES = {
     "european": "%d-%m-%Y %H:%M",
     "spelt_timed": "%a, %b %-d, %Y at %-I:%M%P",
     "mail": "%a, %d %b %Y %H:%M:%S GMT",
+    "warehouse": "%Y-%m-%d %H:%M:%S UTC",
+    "dumped": "%Y-%m-%d %H:%M:%S.%f+01",
     "ctime": "%a %b %d %H:%M:%S %Y",
     "zoned": "%d/%b/%Y:%H:%M:%S -0500",
 }
@@ -163,6 +166,13 @@ def test_the_latest_date_is_not_the_last_in_the_alphabet(shop):
 def test_a_missing_date_is_neither_the_earliest_nor_the_latest(shop):
     assert shop.answer("SELECT id FROM gaps ORDER BY us LIMIT 1") == ["1"]
     assert shop.answer("SELECT id FROM gaps ORDER BY us DESC LIMIT 1") == ["6"]
+
+
+def test_the_words_for_a_query_leave_the_reading_out(shop):
+    sql, engine = "SELECT count(*) FROM sale WHERE date(spelt) = '2025-05-02'", engine_of(shop.path)
+    words = describe_query(shop.repair(sql).sql, engine)
+    assert "spelt" in words
+    assert "(" not in words
 
 
 def test_milliseconds_are_not_taken_for_seconds(shop):
