@@ -6,6 +6,8 @@ the peak of all processes of a run.
 
 `--measures adapters` is for a model of billions of weights, and is not among the default ones. Both train adapters of
 rank 8 on bfloat16 weights, with one group of 8 completions a step, which is what fits into 24 GiB with older code.
+
+`--measures finer_small` times the GRPO of that recipe on the demo databases. It needs no `--data`.
 """
 
 import argparse
@@ -40,6 +42,10 @@ ADAPTERS = (
     *("checkpoint.every=0", "checkpoint.last=false", "checkpoint.best=false"),
 )
 """Every group is trained, so that both sides do the same work whatever they sample."""
+FINER_SMALL = (
+    *("experiment=finer_small", "model=pretrained", "sft.enabled=false", "pipeline.minutes=null"),
+    *("evaluation.before=false", "evaluation.after=false", "checkpoint.every=0", "checkpoint.last=false"),
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -59,7 +65,9 @@ class Side:
 
     def run(self, module: str, *settings: str) -> None:
         """Raises RunFailed."""
-        common = (f"data.root={quoted(str(self.given.data))}", f"model.path={quoted(str(self.given.model))}")
+        common = [f"model.path={quoted(str(self.given.model))}"]
+        if FINER_SMALL[0] not in settings:
+            common.append(f"data.root={quoted(str(self.given.data))}")
         log, variables = self.folder.with_suffix(".log"), os.environ | {"PYTHONPATH": str(self.checkout)}
         command = [sys.executable, "-P", "-m", module, *common, *settings]
         if run_process(command, name=self.folder.name, log=log, timeout_s=TIMEOUT_S, environment=variables):
@@ -79,6 +87,10 @@ def grpo(side: Side, more: Sequence[str] = ()) -> Speed:
 
 def adapters(side: Side) -> Speed:
     return _rate_of_steps(side.train("trainer", f"pipeline.steps={side.given.steps + 1}", recipe=ADAPTERS))
+
+
+def finer_small(side: Side) -> Speed:
+    return _rate_of_steps(side.train("trainer", f"pipeline.steps={side.given.steps + 1}", recipe=FINER_SMALL))
 
 
 def _rate_of_steps(rows: Sequence[dict[str, float]]) -> Speed:
@@ -124,6 +136,7 @@ MEASURES: dict[str, Callable[[Side], Speed]] = {
     "sft": sft,
     "candidates": candidates,
     "adapters": adapters,
+    "finer_small": finer_small,
 }
 
 
@@ -165,17 +178,19 @@ def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m measure.checkouts", description=__doc__)
     parser.add_argument("other", metavar="OTHER", type=folder, help="the other checkout")
     parser.add_argument("--model", type=folder, required=True, help="the folder of a model after the recipe's SFT")
-    parser.add_argument("--data", type=folder, required=True, help="Spider, with the files of `quorum data spider`")
+    parser.add_argument("--data", type=folder, help="Spider, with the files of `quorum data spider`")
     parser.add_argument("--output", type=folder, required=True, help="a new folder for the runs and speeds.json")
-    parser.add_argument(
-        "--measures", nargs="+", choices=MEASURES, default=[name for name in MEASURES if name != "adapters"]
-    )
+    parser.add_argument("--measures", nargs="+", choices=MEASURES, default=["grpo", *VARIANTS, "sft", "candidates"])
     parser.add_argument("--steps", type=int, default=8, help="counted steps of a training (default: 8)")
     parser.add_argument("--questions", type=int, default=48, help="questions of the benchmark (default: 48)")
     parser.add_argument("--rounds", type=int, default=1)
     given = parser.parse_args()
     given.measures = [name for name in MEASURES if name in given.measures]
-    needed = (given.other / "trainer/__main__.py", given.model / "config.json", given.data / "train_rows.json")
+    needed = [given.other / "trainer/__main__.py", given.model / "config.json"]
+    if given.data is not None:
+        needed.append(given.data / "train_rows.json")
+    elif given.measures != ["finer_small"]:
+        parser.error("these measures need --data")
     for file in needed:
         if not file.is_file():
             parser.error(f"{file} does not exist")
