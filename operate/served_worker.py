@@ -5,11 +5,13 @@ token and rewinds the request's generator, which only a GPU's generator can do. 
 during that step, so there is nothing to rewind, and its samples do not depend on how its prompt was split.
 """
 
+from pathlib import Path
 from typing import Any
 
 from conf.notice import warn
 from rollout.cpu import decoder
 from rollout.cpu.worker import CpuWorker
+from rollout.vllm_backend import is_large
 
 
 class SeededCpuWorker(CpuWorker):
@@ -36,6 +38,6 @@ class FusedCpuWorker(SeededCpuWorker):
     def compile_or_warm_up_model(self) -> Any:
         """The kernel needs the key-value cache, which exists by now."""
         times = super().compile_or_warm_up_model()
-        if slower := decoder.install(self):
+        if slower := decoder.install(self, may_round=is_large(Path(self.model_config.model))):
             warn(slower)
         return times

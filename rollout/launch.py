@@ -10,7 +10,7 @@ import shutil
 import zlib
 from typing import Any
 
-from conf.schema.rollout import EngineConfig, RolloutConfig
+from conf.schema.rollout import ROUNDED_DIFFERENCE, EngineConfig, RolloutConfig
 from conf.schema.stages import ClusterConfig
 from rollout.placement import on_reserved_device
 from rollout.port import EngineSpec, PortFactory
@@ -74,6 +74,7 @@ def ray_workers(
         in_flight=config.in_flight,
         sleeps=config.sleep and cluster.accelerator == "gpu" and cluster.colocate,
         drops_weights=drops_weights,
+        exact=(config.max_logprob_difference or ROUNDED_DIFFERENCE) < ROUNDED_DIFFERENCE,
         version=version,
         log_file=None,
         structure=structure,

@@ -44,6 +44,8 @@ class EngineSpec:
     """Whether it sleeps without saving its weights. Each update must then have all weights, and be replayable."""
     answers: bool = False
     """Whether it answers a user's questions, so that its steps have few rows."""
+    exact: bool = False
+    """Whether float32 weights must not be rounded."""
     version: int = 0
     """Policy version of the weights in the folder."""
     log_file: str | None = None

@@ -34,7 +34,9 @@ class Scheduler(Protocol):
         """Drops groups. Unknown ids are ignored."""
 
     def clear_cache(self) -> bool:
-        """Forgets all keys and values, also those of unfinished completions. Returns whether the cache is empty."""
+        """Forgets all keys and values, also those of unfinished completions. Returns whether the cache is empty,
+        and its memory should go back to the system.
+        """
 
     def step(self) -> list[tuple[str, list[Sampled]]]:
         """Runs one pass. Returns the groups that it finished, as (id, completions by index)."""

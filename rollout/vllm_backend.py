@@ -162,7 +162,8 @@ def _speed_up(engine: Any, spec: EngineSpec) -> list[str | None]:
     cache.install(_cache_manager(engine))
     if not _fuses(spec):
         return []
-    faults: list[str | None] = engine.collective_rpc(decoder.install, args=(spec.engine.threads,))
+    rounds = not spec.exact and may_round(spec.engine, Path(spec.model))
+    faults: list[str | None] = engine.collective_rpc(decoder.install, args=(spec.engine.threads, rounds))
     share_weights(engine, Path(spec.model))
     return faults
 
@@ -202,7 +203,7 @@ def choose_scheduler(engine: Any, spec: EngineSpec, collector: Collector, stop: 
 
         (passes,) = engine.collective_rpc(decoder.find_passes)
         if passes is not None:
-            drafts = drafting.Drafting(stop) if _is_large(spec) else None
+            drafts = drafting.Drafting(stop, rounded=passes.rounds_weights) if is_large(Path(spec.model)) else None
             return scheduler.BranchScheduler(passes, spec.engine, stop=stop, seed=spec.seed, drafting=drafts)
     return VllmScheduler(engine, collector, stop=stop, structure=spec.structure)
 
@@ -211,8 +212,14 @@ def _schedules(spec: EngineSpec) -> bool:
     return _fuses(spec) and spec.engine.prefix_caching and spec.structure is None
 
 
-def _is_large(spec: EngineSpec) -> bool:
-    return sum(file.stat().st_size for file in Path(spec.model).glob("*.safetensors")) > SMALL_POLICY
+def is_large(model: Path) -> bool:
+    """Whether the model in a folder is larger than SMALL_POLICY."""
+    return sum(file.stat().st_size for file in model.glob("*.safetensors")) > SMALL_POLICY
+
+
+def may_round(config: EngineConfig, model: Path) -> bool:
+    """Whether an engine on a CPU may multiply this model's float32 weights as integers (rollout/cpu/rounded.py)."""
+    return config.dtype == "float32" and config.fused_decoding and is_large(model)
 
 
 def _describe_processor(spec: EngineSpec) -> str | None:
@@ -224,7 +231,7 @@ def _describe_processor(spec: EngineSpec) -> str | None:
         emulates = f"{lacks}, so bfloat16 saves memory and costs time: dtype=auto chooses float32"
         return None if _fuses(spec) else emulates
     slower = f"{lacks}: the engines compute in float32, which is slower than bfloat16 with them"
-    return slower if _is_large(spec) else None
+    return slower if is_large(Path(spec.model)) else None
 
 
 def weights_changed(engine: Any, spec: EngineSpec, names: Sequence[str]) -> None:

@@ -13,7 +13,6 @@ from rollout.replayed_lengths import ReplayedLengths, read_lengths
 from trainer.batch.advantage import component_weights
 from trainer.batch.batcher import Batcher
 from trainer.data import PreparedData
-from trainer.learner.agreement import difference_limit
 from trainer.pipeline.buffer import GroupBuffer
 from trainer.pipeline.conversations import Conversations
 from trainer.pipeline.fresh import FreshCheck
@@ -93,7 +92,7 @@ class Assembly:
             sampling=config.rollout.sampling,
             updates=config.algo.updates_per_step,
             workers=config.rollout.workers,
-            limit=difference_limit(config.rollout, config.learner, config.cluster.accelerator),
+            limit=self.services.difference_limit,
         )
 
     def _episodes(self) -> Episodes:

@@ -25,6 +25,7 @@ from rollout.pool import RolloutPool
 from rollout.port import PortFactory
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.token_audit import TokenAudit
+from rollout.vllm_backend import may_round
 from rollout.weights.transport import choose_transport, drops_weights, sends_adapters, sends_in_place, transfer_backend
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.kept import find_kept
@@ -47,6 +48,8 @@ class Services:
     """Scores candidates in evaluations. It only uses execution, and has no memory of traces that could change."""
     learner: LearnerGroup
     policy: LearnerPolicy
+    difference_limit: float
+    """Largest mean difference between the log-probabilities of these engines and this learner, nats."""
     multi_turn: MultiTurn | None = None
     """The environment of episodes; None: the first completion is the answer."""
     audit: TokenAudit | None = None
@@ -116,6 +119,7 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
             verdicts=verdicts,
             learner=learner,
             policy=LearnerPolicy(learner, pool, engines_sleep=config.engines_sleep, shares_gpu=config.shares_gpu),
+            difference_limit=_choose_difference_limit(config, folder),
             multi_turn=multi_turn,
             audit=TokenAudit(load_tokenizer(policy), thinking=config.prompt.thinking) if multi_turn else None,
         )
@@ -265,7 +269,7 @@ def _learner_spec(config: TrainConfig, folder: str, reference: str) -> LearnerSp
         accelerator=config.cluster.accelerator,
         sender=weight_sender(config),
         adapter_base=reference if sends_adapters(config) else None,
-        max_logprob_difference=difference_limit(config.rollout, config.learner, config.cluster.accelerator),
+        max_logprob_difference=_choose_difference_limit(config, folder),
         seed=config.seed,
         beside_engines=config.pipeline.max_staleness > 0,
         bfloat16_base=config.bfloat16_base,
@@ -273,6 +277,11 @@ def _learner_spec(config: TrainConfig, folder: str, reference: str) -> LearnerSp
         pass_limit=SavedLimit(config, "GRPO").read(),
         expandable_segments=can_expand_segments(config),
     )
+
+
+def _choose_difference_limit(config: TrainConfig, folder: str) -> float:
+    rounded = may_round(config.rollout.engine, Path(folder))
+    return difference_limit(config.rollout, config.learner, config.cluster.accelerator, rounded=rounded)
 
 
 def can_expand_segments(config: TrainConfig) -> bool:

@@ -20,6 +20,9 @@ from conf.schema.learned import check_learned
 from conf.schema.selector import read_selector
 from conf.schema.wording import check_wording, find_doubts, places_in, read_wording
 
+ROUNDED_DIFFERENCE = 1e-2
+"""The default of rollout.max_logprob_difference for an engine that rounds float32 weights, nats."""
+
 
 class SamplingConfig(Section):
     """How completions are sampled."""
@@ -69,8 +72,8 @@ class EngineConfig(Section):
         Needs(".tensor_parallel_size=1", off=False),
     ] = True
     """CPU only: run each forward pass of a Qwen2, Llama or SmolLM3 model as one call of a kernel of this project. It
-    needs enforce_eager=true and a C compiler, with OpenMP for several threads. false, and bfloat16 on a processor with
-    AMX: vLLM's own forward pass."""
+    needs enforce_eager=true and a C compiler, with OpenMP for several threads. It rounds float32 weights to 13 bits if
+    the model's files exceed 64 MiB. false, and bfloat16 on a processor with AMX: vLLM's own forward pass."""
 
     def check_step(self, max_model_len: int, name: str) -> None:
         """Raises ValueError when a step has too few tokens for all sequences, which vLLM would refuse. `name` is the
@@ -114,7 +117,8 @@ class RolloutConfig(Section):
     max_logprob_difference: PositiveFloat | None = None
     """Largest accepted mean difference between the log-probabilities of engine and learner, nats. A batch above it is
     refused ("stale or wrong weights"), and the run goes back to its last checkpoint. null: 1e-3 if both compute in
-    float32 (1e-2 on a GPU), 0.1 if one of them uses bfloat16."""
+    float32 (1e-2 on a GPU, or if engine.fused_decoding rounds the weights), 0.1 if one of them uses bfloat16. With a
+    value below 1e-2, the engine does not round float32 weights."""
     start_timeout_s: PositiveFloat = 600.0
     """Longest wait for an engine to start, seconds."""
     group_timeout_s: PositiveFloat = 600.0

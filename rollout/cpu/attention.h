@@ -33,9 +33,7 @@ static void attend_to(const float *queries, long count, struct cache cache, cons
         }
     }
     for (long q = 0; q < count; q++) {
-        highest[q] = LOWEST;
-        for (int lane = 0; lane < LANES; lane++)
-            highest[q] = lanes[q][lane] > highest[q] ? lanes[q][lane] : highest[q];
+        highest[q] = find_top_lane(lanes[q]);
         lanes[q] = (vec){0};
     }
     memset(summed, 0, count * cache.width * sizeof(float));
@@ -54,11 +52,8 @@ static void attend_to(const float *queries, long count, struct cache cache, cons
         for (long d = 0; d < cache.width; d += TILE)
             products(count, VECS, scores + t, stride, values + d, cache.width, held, summed + d, cache.width, 1);
     }
-    for (long q = 0; q < count; q++) {
-        total[q] = 0;
-        for (int lane = 0; lane < LANES; lane++)
-            total[q] += lanes[q][lane];
-    }
+    for (long q = 0; q < count; q++)
+        total[q] = sum_lanes(lanes[q]);
 }
 
 /* The rows of a batch and their blocks. */
@@ -78,68 +73,58 @@ struct heads {
     float scaling;
 };
 
-/* Floats that each thread of `attend` needs. */
+/* Floats that a call of `attend_group` needs. */
 static long attention_scratch(struct heads heads, const struct rows *rows)
 {
     return CHUNK * (rows->longest + 3 * heads.width + 4);
 }
 
-/* Of panels [features, TILE] that hold a row of the batch in each column: where this one's first feature is. */
-INLINE long place(long row, long features) { return row / TILE * TILE * features + row % TILE; }
+#ifdef ROUNDED
+enum { PANEL_ROWS = 1 };
+#else
+enum { PANEL_ROWS = TILE };
+#endif
 
-/* `attend` for every `threads`-th pair of a group and a key head, from number `thread` on. */
-static void attend_heads(struct heads heads, long thread, long threads, const struct rows *b, float *panels,
-                         long features, struct cache cache, float *scratch)
+/* Of panels [features, PANEL_ROWS] that hold a row of the batch in each column: where this one's first feature is. */
+INLINE long place(long row, long features) { return row / PANEL_ROWS * PANEL_ROWS * features + row % PANEL_ROWS; }
+
+/* Replaces the queries that the panels begin with by what they attend to, for one pair of a group and a key head.
+   `cache` is [blocks, key heads, (keys, values)]. */
+static void attend_group(struct heads heads, const struct rows *b, long pair, float *panels, long features,
+                         struct cache cache, float *scratch)
 {
+    const long g = pair / heads.keys, head = pair % heads.keys;
     const long repeats = heads.queries / heads.keys, width = heads.width;
     const long at_once = repeats < CHUNK ? CHUNK / repeats : 1;
     float *scores = scratch, *queries = scores + CHUNK * b->longest, *summed = queries + CHUNK * width;
     float *own = summed + CHUNK * width, *highest = own + CHUNK * width, *total = highest + CHUNK;
     float *own_highest = total + CHUNK, *own_total = own_highest + CHUNK;
-    for (long g = 0; g < b->groups; g++) {
-        const long *group = b->order + b->starts[g], members = b->starts[g + 1] - b->starts[g];
-        const long prefix = b->shared[g] * cache.size;
-        for (long head = 0; head < heads.keys; head++) {
-            if ((g * heads.keys + head) % threads != thread)
-                continue;
-            struct cache of_head = cache;
-            of_head.head += head * 2 * cache.size * width;
-            for (long begin = 0; begin < members; begin += at_once) {
-                const long taken = members - begin < at_once ? members - begin : at_once;
-                for (long i = 0; i < taken * repeats; i++) {
-                    const long of_query = (head * repeats + i % repeats) * width;
-                    const float *from = panels + place(group[begin + i / repeats], features) + of_query * TILE;
-                    for (long d = 0; d < width; d++)
-                        queries[i * width + d] = from[d * TILE] * heads.scaling;
-                }
-                attend_to(queries, taken * repeats, of_head, b->table + group[begin] * b->table_stride, prefix, scores,
-                          b->longest, highest, total, summed);
-                for (long i = 0; i < taken; i++) {
-                    const long row = group[begin + i];
-                    attend_to(queries + i * repeats * width, repeats, of_head,
-                              b->table + row * b->table_stride + b->shared[g], b->lengths[row] - prefix, scores,
-                              b->longest, own_highest, own_total, own);
-                    for (long r = 0; r < repeats; r++) {
-                        const long q = i * repeats + r;
-                        const float top = fmaxf(highest[q], own_highest[r]);
-                        const float first = expf(highest[q] - top), second = expf(own_highest[r] - top);
-                        const float whole = first * total[q] + second * own_total[r];
-                        float *to = panels + place(row, features) + (head * repeats + r) * width * TILE;
-                        for (long d = 0; d < width; d++)
-                            to[d * TILE] = (first * summed[q * width + d] + second * own[r * width + d]) / whole;
-                    }
-                }
+    const long *group = b->order + b->starts[g], members = b->starts[g + 1] - b->starts[g];
+    const long prefix = b->shared[g] * cache.size;
+    cache.head += head * 2 * cache.size * width;
+    for (long begin = 0; begin < members; begin += at_once) {
+        const long taken = least(members - begin, at_once);
+        for (long i = 0; i < taken * repeats; i++) {
+            const long of_query = (head * repeats + i % repeats) * width;
+            const float *from = panels + place(group[begin + i / repeats], features) + of_query * PANEL_ROWS;
+            for (long d = 0; d < width; d++)
+                queries[i * width + d] = from[d * PANEL_ROWS] * heads.scaling;
+        }
+        attend_to(queries, taken * repeats, cache, b->table + group[begin] * b->table_stride, prefix, scores, b->longest,
+                  highest, total, summed);
+        for (long i = 0; i < taken; i++) {
+            const long row = group[begin + i];
+            attend_to(queries + i * repeats * width, repeats, cache, b->table + row * b->table_stride + b->shared[g],
+                      b->lengths[row] - prefix, scores, b->longest, own_highest, own_total, own);
+            for (long r = 0; r < repeats; r++) {
+                const long q = i * repeats + r;
+                const float top = fmaxf(highest[q], own_highest[r]);
+                const float first = expf(highest[q] - top), second = expf(own_highest[r] - top);
+                const float whole = first * total[q] + second * own_total[r];
+                float *to = panels + place(row, features) + (head * repeats + r) * width * PANEL_ROWS;
+                for (long d = 0; d < width; d++)
+                    to[d * PANEL_ROWS] = (first * summed[q * width + d] + second * own[r * width + d]) / whole;
             }
         }
     }
-}
-
-/* Replaces the queries that panels [features, TILE] begin with by what they attend to. `cache` is [blocks, key heads,
-   (keys, values)]. */
-static void attend(struct heads heads, const struct rows *b, float *panels, long features, struct cache cache,
-                   float *scratch, long threads)
-{
-#pragma omp parallel for num_threads(threads)
-    for (long part = 0; part < threads; part++)
-        attend_heads(heads, part, threads, b, panels, features, cache, scratch + part * attention_scratch(heads, b));
 }

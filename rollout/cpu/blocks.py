@@ -37,7 +37,8 @@ class BlockPool:
         """Forgets all contents and all users."""
         self._first: dict[str, Block] = {}
         self._idle: OrderedDict[Block, None] = OrderedDict()
-        self._touched = 0
+        self.touched = 0
+        """The number of blocks that have been used."""
 
     def find(self, text: str) -> tuple[list[Block], int]:
         """The blocks that hold the longest known beginning of `text`, and its length. Use them only to `fork`."""
@@ -99,15 +100,15 @@ class BlockPool:
 
     @property
     def _free(self) -> int:
-        return self._count - self._touched + len(self._idle)
+        return self._count - self.touched + len(self._idle)
 
     def _take_number(self) -> int:
         """Untouched blocks go in the order of their addresses: scattered ones would bring back every large page of the
         cache (memory.py).
         """
-        if self._touched < self._count:
-            self._touched += 1
-            return self._touched - 1
+        if self.touched < self._count:
+            self.touched += 1
+            return self.touched - 1
         block, _ = self._idle.popitem(last=False)
         for key in block.keys:
             if block.index.get(key) is block:

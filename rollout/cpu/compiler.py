@@ -15,6 +15,8 @@ from rollout.errors import EngineStartFailed
 SOURCE = Path(__file__).with_name("decoder.c")
 BFLOAT16, PORTABLE = "-DBFLOAT16", "-DPORTABLE"
 """Flags: the kernel for bfloat16, and that kernel without the processor's instructions for it."""
+ROUNDED = ("-DROUNDED", "-pthread")
+"""Flags of the kernel that rounds float32 weights to integers."""
 
 
 class NotCompiled(EngineStartFailed):

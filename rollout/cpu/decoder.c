@@ -1,28 +1,26 @@
-/* The forward pass of a Qwen2, a Llama or a SmolLM3 for the new tokens of a batch, a row each, over vLLM's weights
-   and its paged cache. The batch is held in panels of TILE of its rows, [features, TILE]: norms, rotations and products
-   run over rows of the batch, weights are used as they lie, and what a panel needs stays in the cache.
+/* The forward pass of a Qwen2, a Llama or a SmolLM3 for the new tokens of a batch, a row each, over vLLM's paged cache.
 
-   Compiled with BFLOAT16, weights, keys, values and the inputs of linear layers are bfloat16. Sums, the residual
-   stream, norms, softmax and logits are always float32. Compiled with OpenMP, threads share the products and the heads of
-   keys. */
+   By default it multiplies vLLM's own weights in float32 (panels.h). Compiled with BFLOAT16, weights, keys, values and
+   the inputs of linear layers are bfloat16. Compiled with ROUNDED, it multiplies a copy of float32 weights as integers
+   (rounded.h). Sums, the residual stream, norms, softmax and logits are always float32. */
 
 #include "attention.h"
 #include "draw.h"
-#include "linear.h"
 
-const int stored_bytes = sizeof(stored);
+const int stored_bytes = sizeof(stored), rounds_weights = PANEL_ROWS == 1;
 
 struct layer {
     const stored *input_norm, *qkv_bias, *post_norm;
     stored *cache; /* [blocks, key heads, (keys, values)] */
     long rotates;  /* 0: it has no rotary embedding */
-    struct matrix qkv, out, gate_up, down;
+    const struct matrix *qkv, *out, *gate_up, *down;
 };
 
 struct model {
     const struct layer *layers;
     const stored *norm;  /* the last one */
     const float *angles; /* [positions, width]: cosines, then sines, of half a head's features */
+    struct pool *pool;   /* the threads of rounded.h */
     long count, hidden, intermediate, block_stride, size, threads;
     struct heads heads;
     float epsilon;
@@ -37,144 +35,23 @@ struct step {
     float *hidden;          /* [count, hidden]: embeddings, and then the result */
 };
 
-/* to = x w / sqrt(mean(x^2) + epsilon), of each column of a panel [features, TILE]. */
-static void rms_norm(const float *x, const stored *w, long features, float epsilon, float *to)
+/* Puts a token's keys, and the values that follow them, into a slot of the cache. Their features are `apart`. */
+INLINE void store_token(const struct model *m, const float *key, const long apart, long slot, stored *cache)
 {
-    for (long t = 0; t < TILE; t += LANES) {
-        vec sum = {0}, scale = {0};
-        for (long f = 0; f < features; f++) {
-            const vec value = load(x + f * TILE + t);
-            sum += value * value;
-        }
-        for (int lane = 0; lane < LANES; lane++)
-            scale[lane] = 1.0f / sqrtf(sum[lane] / features + epsilon);
-        for (long f = 0; f < features; f++)
-            store(to + f * TILE + t, load(x + f * TILE + t) * scale * widen(w[f]));
-    }
-}
-
-/* Turns each of `heads` heads of a panel [heads * width, TILE] by its columns' angles [width, TILE]. */
-static void rope(float *x, long heads, long width, const float *angles)
-{
-    const long half = width / 2 * TILE;
-    for (; heads; heads--, x += 2 * half)
-        for (long i = 0; i < half; i += LANES) {
-            const vec a = load(x + i), b = load(x + half + i), cosine = load(angles + i), sine = load(angles + half + i);
-            store(x + i, a * cosine - b * sine);
-            store(x + half + i, b * cosine + a * sine);
+    const long width = m->heads.width, size = m->size, token = slot % size;
+    const float *value = key + m->heads.keys * width * apart;
+    stored *head = cache + slot / size * m->block_stride;
+    for (long h = 0; h < m->heads.keys; h++, head += 2 * size * width)
+        for (long f = 0; f < width; f++, key += apart, value += apart) {
+            head[f * size + token] = narrow(*key);
+            head[(size + token) * width + f] = narrow(*value);
         }
 }
-
-/* gate = gate / (1 + e^-gate) * up, `count` of each. */
-static void silu_and_mul(float *gate, const float *up, long count)
-{
-    for (long i = 0; i < count; i += LANES) {
-        const vec x = load(gate + i), e = exponential(-maximum(x, -x));
-        const vec above = (vec)(((ivec)x & (x >= 0)) | ((ivec)(x * e) & (x < 0)));
-        store(gate + i, above / (1.0f + e) * load(up + i));
-    }
-}
-
-/* Puts new keys and values into the cache. `keys` are those of the first panel [features, TILE]; values follow them. */
-static void write_cache(const struct model *m, const struct step *s, const float *keys, long features, stored *cache)
-{
-    const long width = m->heads.width, size = m->size;
-    for (long w = 0; w < s->writes; w++) {
-        const float *key = keys + place(s->sources[w], features), *value = key + m->heads.keys * width * TILE;
-        const long token = s->slots[w] % size;
-        stored *head = cache + s->slots[w] / size * m->block_stride;
-        for (long h = 0; h < m->heads.keys; h++, head += 2 * size * width)
-            for (long f = 0; f < width; f++, key += TILE, value += TILE) {
-                head[f * size + token] = narrow(*key);
-                head[(size + token) * width + f] = narrow(*value);
-            }
-    }
-}
-
-/* What a pass keeps for all panels, and for the GROUP that is being computed. */
-struct buffers {
-    float *stream, *qkv, *angles; /* all: [hidden, TILE], [projected, TILE], [width, TILE] */
-    float *normed, *gate, *spare; /* a group: [hidden, TILE], [2 intermediate, TILE]; that of an operand */
-};
 
 INLINE long count_projected(const struct model *m) { return (m->heads.queries + 2 * m->heads.keys) * m->heads.width; }
 
-/* The norm of the `rows` of the stream that begin with panel `first`. */
-static struct operand norm_rows(const struct model *m, const stored *w, const struct buffers *b, long first, long rows)
-{
-    const long panel = m->hidden * TILE;
-    for (long p = 0; p * TILE < rows; p++)
-        rms_norm(b->stream + (first + p) * panel, w, m->hidden, m->epsilon, b->normed + p * panel);
-    return (struct operand){b->normed, panel, rows, b->spare};
-}
-
-/* Their queries, keys and values. */
-static void project_heads(const struct model *m, const struct layer *layer, const struct buffers *b, long first, long rows)
-{
-    const long projected = count_projected(m), width = m->heads.width;
-    float *qkv = b->qkv + first * projected * TILE;
-    for (long p = 0; p * TILE < rows; p++)
-        for (long f = 0; f < projected; f++)
-            for (long r = 0; r < TILE; r++)
-                qkv[(p * projected + f) * TILE + r] = widen(layer->qkv_bias[f]);
-    linear(&layer->qkv, projected, m->hidden, norm_rows(m, layer->input_norm, b, first, rows), qkv, m->threads);
-    for (long p = 0; layer->rotates && p * TILE < rows; p++)
-        rope(qkv + p * projected * TILE, m->heads.queries + m->heads.keys, width, b->angles + (first + p) * width * TILE);
-}
-
-/* Adds to their stream what they have attended to, and then the MLP. */
-static void finish_layer(const struct model *m, const struct layer *layer, const struct buffers *b, long first, long rows)
-{
-    const long hidden = m->hidden, intermediate = m->intermediate, projected = count_projected(m);
-    const long panels = (rows + TILE - 1) / TILE, both = 2 * intermediate * TILE;
-    float *stream = b->stream + first * hidden * TILE;
-    const struct operand attended = {b->qkv + first * projected * TILE, projected * TILE, rows, b->spare};
-    linear(&layer->out, hidden, m->heads.queries * m->heads.width, attended, stream, m->threads);
-#pragma omp parallel for num_threads(m->threads)
-    for (long half = 0; half < 2 * panels; half++)
-        memset(b->gate + half * intermediate * TILE, 0, intermediate * TILE * sizeof(float));
-    linear(&layer->gate_up, 2 * intermediate, hidden, norm_rows(m, layer->post_norm, b, first, rows), b->gate, m->threads);
-#pragma omp parallel for num_threads(m->threads) collapse(2)
-    for (long p = 0; p < panels; p++)
-        for (long f = 0; f < intermediate; f++)
-            silu_and_mul(b->gate + p * both + f * TILE, b->gate + p * both + (intermediate + f) * TILE, TILE);
-    linear(&layer->down, hidden, intermediate, (struct operand){b->gate, both, rows, b->spare}, stream, m->threads);
-}
-
-/* Returns 0, or 1 without memory. */
-int decode(const struct model *m, const struct step *s)
-{
-    const long hidden = m->hidden, width = m->heads.width, projected = count_projected(m);
-    const long panels = (s->count + TILE - 1) / TILE, group = least(panels, GROUP);
-    const long kept = panels * (hidden + projected + width) * TILE, passing = group * (hidden + 2 * m->intermediate) * TILE;
-    const long spare = TILE * (hidden + projected + m->intermediate + LINE);
-    const long floats = kept + passing + spare + m->threads * attention_scratch(m->heads, &s->rows);
-    struct buffers b = {aligned_alloc(sizeof(vec), (floats / LANES + 1) * sizeof(vec))};
-    if (!b.stream)
-        return 1;
-    b.qkv = b.stream + panels * hidden * TILE, b.angles = b.qkv + panels * projected * TILE;
-    b.normed = b.stream + kept, b.gate = b.normed + group * hidden * TILE, b.spare = b.normed + passing;
-    for (long c = 0; c < panels * TILE; c++) {
-        const long row = c < s->count ? c : 0; /* columns of no row have the first one's inputs */
-        for (long f = 0; f < hidden; f++)
-            b.stream[place(c, hidden) + f * TILE] = s->hidden[row * hidden + f];
-        for (long f = 0; f < width; f++)
-            b.angles[place(c, width) + f * TILE] = m->angles[s->positions[row] * width + f];
-    }
-    for (const struct layer *layer = m->layers; layer < m->layers + m->count; layer++) {
-        for (long p = 0; p < panels; p += GROUP)
-            project_heads(m, layer, &b, p, least(GROUP * TILE, s->count - p * TILE));
-        write_cache(m, s, b.qkv + m->heads.queries * width * TILE, projected, layer->cache);
-        const struct cache cache = {layer->cache, m->block_stride, m->size, width};
-        attend(m->heads, &s->rows, b.qkv, projected, cache, b.spare + spare, m->threads);
-        for (long p = 0; p < panels; p += GROUP)
-            finish_layer(m, layer, &b, p, least(GROUP * TILE, s->count - p * TILE));
-    }
-    for (long p = 0; p < panels; p++)
-        rms_norm(b.stream + p * hidden * TILE, m->norm, hidden, m->epsilon, b.stream + p * hidden * TILE);
-    for (long r = 0; r < s->count; r++)
-        for (long f = 0; f < hidden; f++)
-            s->hidden[r * hidden + f] = b.stream[place(r, hidden) + f * TILE];
-    free(b.stream);
-    return 0;
-}
+#ifdef ROUNDED
+#include "rounded.h"
+#else
+#include "panels.h"
+#endif

@@ -37,6 +37,7 @@ from rollout.cpu import adapting, smollm3
 from rollout.cpu.kernel import CHUNK, TILE, Kernel, Layer, Matrix, Model, Rows, distinct, project
 from rollout.cpu.loading import load_kernel
 from rollout.cpu.passes import Passes
+from rollout.cpu.rounded import GROUP, RoundedHead
 from rollout.weights.handle import SharedMemoryHandle
 from rollout.weights.receiver import copy_tensors
 from rollout.weights.transport import SHARED_BYTES
@@ -60,14 +61,16 @@ def keep_weights() -> None:
     _custom_ops._supports_onednn = False
 
 
-def install(worker: Any, threads: int = 1) -> str | None:
+def install(worker: Any, threads: int = 1, may_round: bool = False) -> str | None:
     """Gives a worker's model the kernel, if the model is supported. Returns a sentence if it is supported and gets
-    slower code all the same. An argument of vLLM's `collective_rpc`.
+    slower code all the same. `may_round`: float32 weights may be rounded (rounded.py). An argument of vLLM's
+    `collective_rpc`.
     """
     model: Any = getattr(worker.model_runner.model, "model", None)
     if not _serves(model):
         return None
-    library, note = load_kernel(model.norm.weight.dtype, flags=("-fopenmp",) if threads > 1 else ())
+    flags = ("-fopenmp",) if threads > 1 else ()
+    library, note = load_kernel(model.norm.weight.dtype, flags=flags, rounded=may_round and _can_round(model))
     if library is not None:
         _DECODERS[worker] = Decoder(library, worker.model_runner, threads)
     return note
@@ -107,6 +110,13 @@ def _serves(model: Any) -> bool:
     if kind is None or not all(type(layer) is kind and _serves_layer(layer) for layer in model.layers):
         return False
     return any(map(_rotates, model.layers))
+
+
+def _can_round(model: Any) -> bool:
+    layer = model.layers[0]
+    linears = (layer.self_attn.qkv_proj, layer.self_attn.o_proj, layer.mlp.down_proj)
+    has_instructions = torch.backends.cpu.get_cpu_capability() in ("AVX2", "AVX512")
+    return has_instructions and all(linear.weight.shape[1] % GROUP == 0 for linear in linears)
 
 
 def _rotates(layer: Any) -> bool:
@@ -156,7 +166,8 @@ class Decoder:
         # A weight update copies into the tensors that there are: vLLM keeps their addresses, as CUDA graphs hold them.
         self._kernel = Kernel(library, _model(model), threads)
         self._threads = threads
-        self._head = Matrix(library, runner.model.lm_head.weight)
+        pool, head = self._kernel.pool, runner.model.lm_head.weight
+        self._head = Matrix(library, head) if pool is None else RoundedHead(pool, head)
         self._dtype = self._head.weight.dtype
         model.forward, runner.model.lm_head.cpu_linear = self.forward, self._project
 
@@ -186,14 +197,27 @@ class Decoder:
 
     def make_passes(self) -> Passes:
         model, vocabulary = self._runner.model, self._runner.model_config.get_vocab_size()
+        processor = model.logits_processor
+        has_plain_logits = processor.scale == 1 and processor.soft_cap is None and len(self._head.weight) == vocabulary
 
-        def head(hidden: torch.Tensor) -> Any:
+        def embed(tokens: torch.Tensor) -> Any:
+            if self._kernel.pool is None:
+                return self._embed(tokens)
+            # torch's threads would go on spinning beside those of the pool.
+            return torch.from_numpy(model.model.embed_tokens.weight.detach().numpy()[tokens.numpy()])
+
+        def head(hidden: torch.Tensor, temperatures: Sequence[float]) -> Any:
+            if isinstance(self._head, RoundedHead) and has_plain_logits:
+                return self._head.screen(hidden, temperatures)
             return model.compute_logits(hidden.to(self._dtype))
 
-        return Passes(self._library, self._kernel, embed=self._embed, head=head, vocabulary=vocabulary)
+        return Passes(self._library, self._kernel, embed=embed, head=head, vocabulary=vocabulary)
 
     def _project(self, hidden: torch.Tensor, weight: torch.Tensor, bias: torch.Tensor | None) -> torch.Tensor:
         assert weight.data_ptr() == self._head.weight.data_ptr()
+        if isinstance(self._head, RoundedHead):
+            logits = self._head.project(hidden)
+            return logits if bias is None else logits + bias
         return project(self._library, hidden, self._head, bias, self._threads)
 
     def forward(

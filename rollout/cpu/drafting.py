@@ -10,8 +10,8 @@ from collections.abc import Collection, Sequence
 
 from rollout.drafts import Drafter
 
-FREE_ROWS = 5
-"""A pass of this many rows takes no longer than one of a single row."""
+FREE_ROWS, ROUNDED_FREE_ROWS = 5, 8
+"""A pass of this many rows takes no longer than one of a single row. The second number is for rounded weights."""
 PASS_ROWS = 3
 """A pass costs as much as this many rows, besides its own."""
 CAUTION = 0.9
@@ -28,9 +28,10 @@ KEPT_TOKENS = 30_000
 class Drafting:
     """Drafts from an engine's own finished completions, and from the prompt."""
 
-    def __init__(self, stop: Collection[int]) -> None:
+    def __init__(self, stop: Collection[int], *, rounded: bool = False) -> None:
         """`stop`: the tokens that end a completion. Nothing follows them, so no draft has one."""
         self._stop = stop
+        self._free_rows = ROUNDED_FREE_ROWS if rounded else FREE_ROWS
         self._replies: deque[Sequence[int]] = deque()
         self._tokens = 0
         self._drafter = Drafter()
@@ -61,7 +62,7 @@ class Drafting:
 
         for at in range(len(texts)):
             guess(at, 1.0)
-        while guesses and -guesses[0][0] >= (LEAST_CHANCE if rows < FREE_ROWS else worthwhile):
+        while guesses and -guesses[0][0] >= (LEAST_CHANCE if rows < self._free_rows else worthwhile):
             negated, at, token = heapq.heappop(guesses)
             drafts[at] += chr(token)
             rows += 1

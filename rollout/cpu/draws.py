@@ -12,10 +12,10 @@ import numpy as np
 import torch
 
 from conf.schema.rollout import SamplingConfig
+from rollout.cpu.rounded import ThreadPool
 
 GREEDY = 1e-5
 """Below this temperature the likeliest token is taken, as in vLLM."""
-_MOST_LANES = 16
 
 
 class Draw(NamedTuple):
@@ -30,13 +30,15 @@ class Draw(NamedTuple):
 
 class _Draws(ctypes.Structure):
     _fields_ = [
-        *((name, ctypes.c_void_p) for name in ("logits", "temperatures", "places", "counts", "seeds")),
-        *((name, ctypes.c_void_p) for name in ("tokens", "logprobs", "cumulative")),
+        *((name, ctypes.c_void_p) for name in ("logits", "temperatures", "places", "starts", "seeds")),
+        *((name, ctypes.c_void_p) for name in ("tokens", "logprobs")),
         *((name, ctypes.c_long) for name in ("rows", "stride", "vocabulary")),
     ]
 
 
-def draw_tokens(library: ctypes.CDLL, logits: torch.Tensor, draws: Sequence[Draw]) -> tuple[list[int], list[float]]:
+def draw_tokens(
+    library: ctypes.CDLL, logits: torch.Tensor, draws: Sequence[Draw], pool: ThreadPool | None = None
+) -> tuple[list[int], list[float]]:
     """A token for each seed, row by row, and its log-probability after temperature, top-k and top-p, nats. It may
     overwrite `logits`, [rows, V] float32.
     """
@@ -50,14 +52,17 @@ def draw_tokens(library: ctypes.CDLL, logits: torch.Tensor, draws: Sequence[Draw
     arrays: tuple[np.ndarray, ...] = (
         np.array(temperatures, np.float64),
         np.array([one.place for one in draws], np.int64),
-        np.array([len(one.seeds) for one in draws], np.int64),
+        np.cumsum([0, *(len(draw.seeds) for draw in draws)], dtype=np.int64),
         seeds,
         tokens,
         logprobs,
-        np.empty(logits.shape[1] + _MOST_LANES, np.float64),
     )
     addresses = (array.ctypes.data for array in arrays)
-    library.draw(ctypes.byref(_Draws(logits.data_ptr(), *addresses, len(logits), logits.stride(0), logits.shape[1])))
+    arguments = ctypes.byref(_Draws(logits.data_ptr(), *addresses, len(logits), logits.stride(0), logits.shape[1]))
+    if pool is None:
+        library.draw(arguments)
+    else:
+        library.draw_in_threads(pool.address, arguments)
     return tokens.tolist(), logprobs.tolist()
 
 

@@ -1,7 +1,7 @@
 """Calls decoder.c with tensors."""
 
 import ctypes
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -9,6 +9,7 @@ import torch
 
 from rollout.cpu.compiler import SOURCE as SOURCE
 from rollout.cpu.compiler import compile_kernel as compile_kernel
+from rollout.cpu.rounded import RoundedMatrix, ThreadPool, rounds_weights
 
 TILE, CHUNK = 32, 32
 """Limits in the C sources: head sizes and block sizes are multiples of the first number, and a key head has at most the
@@ -28,7 +29,7 @@ class _Adapter(ctypes.Structure):
 
 
 class _Matrix(ctypes.Structure):
-    _fields_ = [*_fields(pointers="plain strips", longs="adapted"), ("adapters", _Adapter * MOST_ADAPTERS)]
+    _fields_ = [*_fields(pointers="plain", longs="adapted"), ("adapters", _Adapter * MOST_ADAPTERS)]
 
 
 _VECTORS = ("input_norm", "qkv_bias", "post_norm", "cache")
@@ -36,7 +37,7 @@ _MATRICES = ("qkv", "out", "gate_up", "down")
 
 
 class _Layer(ctypes.Structure):
-    _fields_ = [*_fields(pointers=" ".join(_VECTORS), longs="rotates"), *((name, _Matrix) for name in _MATRICES)]
+    _fields_ = [*_fields(pointers=" ".join(_VECTORS), longs="rotates"), *_fields(pointers=" ".join(_MATRICES))]
 
 
 class _Heads(ctypes.Structure):
@@ -45,7 +46,7 @@ class _Heads(ctypes.Structure):
 
 class _Model(ctypes.Structure):
     _fields_ = [
-        *_fields(pointers="layers norm angles", longs="count hidden intermediate block_stride size threads"),
+        *_fields(pointers="layers norm angles pool", longs="count hidden intermediate block_stride size threads"),
         ("heads", _Heads),
         *_fields(floats="epsilon"),
     ]
@@ -167,18 +168,14 @@ def stored_dtype(library: ctypes.CDLL) -> torch.dtype:
 
 
 class Matrix:
-    """Weights [out, in] for the kernel. Those in float32 get a copy in half the bytes where that loses nothing
-    (halves.h).
-    """
+    """Weights [out, in] that the kernel multiplies as they lie."""
 
-    def __init__(self, library: ctypes.CDLL, weight: torch.Tensor, place: _Matrix | None = None) -> None:
-        """`place`: where the kernel looks for them."""
+    def __init__(self, library: ctypes.CDLL, weight: torch.Tensor) -> None:
         assert weight.is_contiguous()
         assert weight.dtype == stored_dtype(library)
         assert weight.dtype == torch.float32 or weight.shape[1] % 2 == 0, "bfloat16 is multiplied in pairs"
-        self._library, self.weight = library, weight
-        self.place = _Matrix() if place is None else place
-        self._strips: torch.Tensor | None = None
+        self.weight = weight
+        self.place = _Matrix()
         self._adapters: Sequence[Adapter] = ()
         self.reload()
 
@@ -199,29 +196,22 @@ class Matrix:
     def reload(self) -> None:
         """Must be called after the weights have changed or moved."""
         self.place.plain = self.weight.data_ptr()
-        if self.weight.dtype != torch.float32:
-            return
-        strips = torch.empty(self.weight.numel() // 2, dtype=torch.int32) if self._strips is None else self._strips
-        w, to = (ctypes.c_void_p(tensor.data_ptr()) for tensor in (self.weight, strips))
-        exact = self._library.halve(w, *map(ctypes.c_long, self.weight.shape), to)
-        self._strips = strips if exact else None
-        self.place.strips = strips.data_ptr() if exact else None
 
 
 class Kernel:
     """The forward pass of one model. It uses the tensors at their addresses at the time of construction."""
 
     def __init__(self, library: ctypes.CDLL, model: Model, threads: int = 1) -> None:
-        """`threads` has an effect on a library that was compiled with OpenMP."""
+        """`threads` has an effect on a library that was compiled with OpenMP or for rounded weights."""
         self._decode = library.decode
         self.model = model
         dtype = stored_dtype(library)
-        self._layers = (_Layer * len(model.layers))(*(_layer(layer, dtype) for layer in model.layers))
-        self.matrices = [
-            {name: Matrix(library, getattr(layer, name), getattr(place, name)) for name in _MATRICES}
-            for layer, place in zip(model.layers, self._layers, strict=True)
-        ]
+        self.pool = ThreadPool(library, threads) if rounds_weights(library) else None
+        """None if the weights are not rounded."""
+        self.matrices = [_make_matrices(library, layer, self.pool) for layer in model.layers]
         """Of each layer, by their names in `Layer`."""
+        layers = [_layer(layer, matrices, dtype) for layer, matrices in zip(model.layers, self.matrices, strict=True)]
+        self._layers = (_Layer * len(layers))(*layers)
         cache = model.layers[0].cache
         _, key_heads, self._size, kept = cache.shape
         width = model.angles.shape[1]
@@ -235,6 +225,7 @@ class Kernel:
             layers=ctypes.addressof(self._layers),
             norm=model.norm.data_ptr(),
             angles=model.angles.data_ptr(),
+            pool=self.pool.address if self.pool else None,
             count=len(model.layers),
             hidden=len(model.norm),
             intermediate=model.layers[0].down.shape[1],
@@ -316,7 +307,19 @@ def distinct(keys: Sequence[Hashable]) -> tuple[torch.Tensor, torch.Tensor]:
     return torch.from_numpy(firsts), torch.from_numpy(sources)
 
 
-def _layer(layer: Layer, dtype: torch.dtype) -> _Layer:
+def _make_matrices(library: ctypes.CDLL, layer: Layer, pool: ThreadPool | None) -> dict[str, Matrix | RoundedMatrix]:
+    if pool is None:
+        return {name: Matrix(library, getattr(layer, name)) for name in _MATRICES}
+    return {
+        "qkv": RoundedMatrix(pool, layer.qkv, bias=layer.qkv_bias),
+        "out": RoundedMatrix(pool, layer.out),
+        "gate_up": RoundedMatrix(pool, layer.gate_up, gated=True),
+        "down": RoundedMatrix(pool, layer.down),
+    }
+
+
+def _layer(layer: Layer, matrices: Mapping[str, Matrix | RoundedMatrix], dtype: torch.dtype) -> _Layer:
     tensors = [getattr(layer, name) for name in _VECTORS]
     assert all(tensor.is_contiguous() and tensor.dtype == dtype for tensor in tensors)
-    return _Layer(*(tensor.data_ptr() for tensor in tensors), layer.rotates)
+    places = [ctypes.addressof(matrices[name].place) for name in _MATRICES]
+    return _Layer(*(tensor.data_ptr() for tensor in tensors), layer.rotates, *places)

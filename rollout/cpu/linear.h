@@ -14,9 +14,8 @@ struct adapter {
 };
 
 struct matrix {
-    const stored *plain;    /* [out, in] */
-    const uint32_t *strips; /* the same in half the bytes (halves.h), or NULL */
-    long adapted;           /* the number of its adapters */
+    const stored *plain; /* [out, in] */
+    long adapted;        /* the number of its adapters */
     struct adapter adapters[MOST_ADAPTERS];
 };
 
@@ -27,10 +26,8 @@ struct operand {
     float *spare; /* [TILE, depth + LINE], for `prepare` */
 };
 
-INLINE long least(long a, long b) { return a < b ? a : b; }
-
 #ifndef BFLOAT16
-#include "halves.h"
+#include "floats.h"
 #elif defined(__AVX512BF16__) && !defined(PORTABLE)
 #include "pairs.h"
 #else
@@ -77,7 +74,7 @@ static void add_adapter(const struct adapter *adapter, long depth, const float *
 /* The rows of a matrix from `first` on, without adapters. */
 INLINE struct matrix skip_features(const struct matrix *w, long first, long depth)
 {
-    return (struct matrix){w->plain + first * depth, w->strips ? w->strips + first * depth / 2 : NULL};
+    return (struct matrix){w->plain + first * depth};
 }
 
 /* y += w x, of up to GROUP panels. Those of y [features, TILE] follow each other. It may overwrite x. One thread adds

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 import torch
 
 from conf.processor import multiplies_bfloat16
-from rollout.cpu.compiler import BFLOAT16, PORTABLE, compile_kernel
+from rollout.cpu.compiler import BFLOAT16, PORTABLE, ROUNDED, compile_kernel
 from rollout.cpu.kernel import Matrix, project
 from rollout.errors import EngineStartFailed
 
@@ -18,12 +18,14 @@ _OTHERWISE = "the engines take vLLM's slower forward pass"
 
 
 def load_kernel(
-    dtype: torch.dtype, compiler: str = "cc", flags: Sequence[str] = ()
+    dtype: torch.dtype, compiler: str = "cc", flags: Sequence[str] = (), *, rounded: bool = False
 ) -> tuple[ctypes.CDLL | None, str | None]:
-    """The kernel for weights of `dtype`, or None. And a sentence, if the processor could run a faster one."""
+    """The kernel for weights of `dtype`, or None. And a sentence, if the processor could run a faster one.
+    `rounded`: float32 weights are multiplied as integers.
+    """
     try:
         if dtype == torch.float32:
-            return compile_kernel(compiler, flags=flags), None
+            return compile_kernel(compiler, flags=ROUNDED if rounded else flags), None
         return _load_bfloat16(compiler, (BFLOAT16, *flags))
     except EngineStartFailed as error:
         return None, f"{_OTHERWISE}: {error}"

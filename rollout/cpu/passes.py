@@ -7,7 +7,7 @@ from typing import NamedTuple
 import numpy as np
 import torch
 
-from rollout.cpu.draws import Draw, draw_tokens
+from rollout.cpu.draws import GREEDY, Draw, draw_tokens
 from rollout.cpu.kernel import Kernel, Rows
 
 
@@ -33,15 +33,17 @@ class Passes:
         kernel: Kernel,
         *,
         embed: Callable[[torch.Tensor], torch.Tensor],
-        head: Callable[[torch.Tensor], torch.Tensor],
+        head: Callable[[torch.Tensor, Sequence[float]], torch.Tensor],
         vocabulary: int,
     ) -> None:
-        """`embed`: tokens [N] -> [N, H]. `head`: [N, H] float32 -> logits [N, `vocabulary`]."""
+        """`embed`: tokens [N] -> [N, H]. `head`: [N, H] float32, their temperatures -> logits [N, `vocabulary`]."""
         self._library, self._kernel, self._embed, self._head = library, kernel, embed, head
         self._caches = [layer.cache.view(torch.uint8).numpy() for layer in kernel.model.layers]
         self.vocabulary = vocabulary
+        self.rounds_weights = kernel.pool is not None
         self.blocks, _, self.block_size, _ = self._caches[0].shape
         """Of the cache, and the tokens in one."""
+        self.block_bytes = sum(cache[0].nbytes for cache in self._caches)
 
     def copy_block(self, source: int, target: int) -> None:
         for cache in self._caches:
@@ -69,5 +71,9 @@ class Passes:
         hidden = self._embed(torch.from_numpy(tokens)).float()
         self._kernel.decode(rows, hidden)
         drawn = places >= (ends - np.array([len(span.draws) for span in spans]))[owners]
-        logits = self._head(hidden[torch.from_numpy(drawn)]).float()
-        return draw_tokens(self._library, logits, [draw for span in spans for draw in span.draws])
+        draws = [draw for span in spans for draw in span.draws]
+        # A greedy token gets its log-probability at temperature 1.
+        temperatures = [draw.sampling.temperature if draw.sampling.temperature >= GREEDY else 1.0 for draw in draws]
+        # numpy selects the rows, because torch's threads would then spin beside the kernel's.
+        logits = self._head(torch.from_numpy(hidden.numpy()[drawn]), temperatures).float()
+        return draw_tokens(self._library, logits, draws, self._kernel.pool)

@@ -27,6 +27,8 @@ WORTH_WAITING = 8
 """A prompt waits one pass for another that is about to compute this many of its tokens."""
 PROMPT_END = 4
 """Tokens of a prompt that drafts learn with a completion, to know how completions begin."""
+KEPT_BYTES = 2**28
+"""With rounded weights, a step is so short that new pages for its cache would slow it. So it keeps this many."""
 
 
 class BranchScheduler:
@@ -81,8 +83,9 @@ class BranchScheduler:
     def clear_cache(self) -> bool:
         while self._running:
             self._suspend(self._running.pop())
+        used_bytes = self._pool.touched * self._passes.block_bytes
         self._pool.clear()
-        return True
+        return not self._passes.rounds_weights or used_bytes > KEPT_BYTES
 
     def step(self) -> list[tuple[str, list[Sampled]]]:
         if self._make_room():

@@ -27,6 +27,8 @@ static const float LOWEST = -3.0e38f;
 
 #define INLINE static inline __attribute__((always_inline))
 
+INLINE long least(long a, long b) { return a < b ? a : b; }
+
 INLINE vec load(const float *from) { return *(const vec *)from; }
 INLINE void store(float *to, vec value) { *(vec *)to = value; }
 
@@ -47,6 +49,14 @@ INLINE vec load_widened(const uint16_t *from)
 #else
 #define IN_REGISTER(vector)
 #endif
+
+INLINE float add_lanes(vec values)
+{
+    float sum = 0;
+    for (int lane = 0; lane < LANES; lane++)
+        sum += values[lane];
+    return sum;
+}
 
 /* The sum of a vector's lanes, by halves. */
 INLINE float sum_lanes(vec lanes)
@@ -98,6 +108,28 @@ INLINE vec maximum(vec a, vec b)
 {
     const ivec of_b = b > a;
     return (vec)(((ivec)b & of_b) | ((ivec)a & ~of_b));
+}
+
+INLINE float find_top_lane(vec values)
+{
+    float tops[LANES];
+    store(tops, values);
+#pragma GCC unroll 4
+    for (int half = LANES / 2; half; half /= 2)
+        for (int lane = 0; lane < half; lane++)
+            tops[lane] = tops[half + lane] > tops[lane] ? tops[half + lane] : tops[lane];
+    return tops[0];
+}
+
+/* Added to a small float, it leaves the nearest integer in the lowest bits. */
+static const float ROUNDER = 12582912.0f;
+
+INLINE int16_t round_small(float value)
+{
+    int32_t bits;
+    value += ROUNDER;
+    memcpy(&bits, &value, sizeof bits);
+    return (int16_t)bits;
 }
 
 /* e^x for x <= 0: 2^n e^r with the polynomial of Cephes' expf (Moshier). */
@@ -162,6 +194,8 @@ INLINE void products(long rows, const int vecs, const float *a, long a_stride, c
         if (v < vecs)
             product(BLOCK, 1, a, a_stride, b + v * LANES, b_stride, depth, c + v * LANES, c_stride, add);
     }
+    for (; rows >= 3; rows -= 3, a += 3 * a_stride, c += 3 * c_stride)
+        product(3, vecs, a, a_stride, b, b_stride, depth, c, c_stride, add);
     for (; rows >= 2; rows -= 2, a += 2 * a_stride, c += 2 * c_stride)
         product(2, vecs, a, a_stride, b, b_stride, depth, c, c_stride, add);
     if (rows)

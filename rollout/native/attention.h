@@ -39,22 +39,6 @@ static void trace_path(struct path *path, const int32_t *parents, int32_t slot)
     path->block_count = count;
 }
 
-INLINE float add_lanes(vec values)
-{
-    float sum = 0;
-    for (int lane = 0; lane < LANES; lane++)
-        sum += values[lane];
-    return sum;
-}
-
-INLINE float find_top_lane(vec values)
-{
-    float top = values[0];
-    for (int lane = 1; lane < LANES; lane++)
-        top = values[lane] > top ? values[lane] : top;
-    return top;
-}
-
 /* scores [heads, block_count * LANES] */
 INLINE void score_keys(const int heads, const struct head *head, const struct path *path, const float *queries,
                        float *scores)

@@ -3,8 +3,8 @@
 
 #include "../cpu/vectors.h"
 
-#include "pool.h"
-#include "products.h"
+#include "../cpu/integers.h"
+#include "../cpu/pool.h"
 #include "attention.h"
 #include "output.h"
 #include "weights.h"
@@ -69,20 +69,6 @@ static struct head find_head(const struct pass *pass, long key_head)
     const long size = pass->model->head_size, padded = round_up(size, SPAN * LANES);
     const long before = (pass->layer * pass->model->key_heads + key_head) * pass->cache->slots;
     return (struct head){pass->cache->keys + before * size, pass->cache->values + before * padded, size, padded};
-}
-
-static void normalise(const float *from, const float *weights, long count, float epsilon, float *to)
-{
-    vec squares = {0};
-    long i = 0;
-    for (; i + LANES <= count; i += LANES)
-        squares += load(from + i) * load(from + i);
-    float sum = add_lanes(squares);
-    for (; i < count; i++)
-        sum += from[i] * from[i];
-    const float scale = 1 / sqrtf(sum / count + epsilon);
-    for (i = 0; i < count; i++)
-        to[i] = from[i] * scale * weights[i];
 }
 
 /* A task: a row's embedding, the cosines and sines of its position, and its path. */

@@ -22,13 +22,6 @@ struct reading {
     atomic_int *outcome;
 };
 
-INLINE float from_bits(uint32_t bits)
-{
-    float value;
-    memcpy(&value, &bits, sizeof value);
-    return value;
-}
-
 INLINE float widen_float16(uint16_t half)
 {
     const uint32_t sign = (uint32_t)(half & 0x8000) << 16, rest = (uint32_t)(half & 0x7fff) << 13;
@@ -49,28 +42,6 @@ static void widen_row(const struct source *source, const void *from, float *rest
             to[i] = from_bits((uint32_t)halves[i] << 16);
     for (long i = 0; i < width; i++)
         to[i] -= source->shift[i];
-}
-
-/* Returns whether all weights are finite. */
-static int quantise_output(const struct matrix *matrix, long output, const float *weights)
-{
-    struct group *group = matrix->groups + output / COLUMNS * matrix->depth;
-    for (long g = 0; g < matrix->depth; g++, group++, weights += GROUP) {
-        const float largest = find_largest(weights, GROUP), exact = largest / MOST_WEIGHT;
-        if (!isfinite(largest))
-            return 0;
-        uint32_t bits;
-        memcpy(&bits, &exact, sizeof bits);
-        const uint16_t scale = (bits + 0xffff) >> 16; /* rounded up, so that the largest weight still fits */
-        const float inverse = largest > 1e-30f ? 1 / from_bits((uint32_t)scale << 16) : 0;
-        int16_t rounded[GROUP];
-        for (int i = 0; i < GROUP; i++)
-            rounded[i] = round_small(weights[i] * inverse);
-        for (int pair = 0; pair < GROUP / 2; pair++)
-            memcpy(group->weights[pair][output % COLUMNS], rounded + 2 * pair, 2 * sizeof *rounded);
-        group->scales[output % COLUMNS] = scale;
-    }
-    return 1;
 }
 
 static int read_exactly(int file, char *to, long bytes, long offset)

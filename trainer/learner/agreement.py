@@ -11,7 +11,7 @@ import math
 from typing import TYPE_CHECKING, Literal
 
 from conf.schema.learner import LearnerConfig
-from conf.schema.rollout import RolloutConfig
+from conf.schema.rollout import ROUNDED_DIFFERENCE, RolloutConfig
 from trainer.learner.spec import WrongWeights
 
 if TYPE_CHECKING:
@@ -31,13 +31,19 @@ wrong weights are some nats away. So this limit only finds large errors, and tra
 the trained version."""
 
 
-def difference_limit(rollout: RolloutConfig, learner: LearnerConfig, accelerator: Literal["cpu", "gpu"]) -> float:
-    """rollout.max_logprob_difference, or the limit for the less precise of the two number formats, nats a token."""
+def difference_limit(
+    rollout: RolloutConfig, learner: LearnerConfig, accelerator: Literal["cpu", "gpu"], *, rounded: bool = False
+) -> float:
+    """rollout.max_logprob_difference, or the limit for the less precise of the two number formats, nats a token.
+    `rounded`: an engine on a CPU may round its float32 weights.
+    """
     if rollout.max_logprob_difference is not None:
         return rollout.max_logprob_difference
     if "bfloat16" in (rollout.engine.dtype, learner.dtype):
         return BFLOAT16
-    return FLOAT32 if accelerator == "cpu" else FLOAT32_GPU
+    if accelerator == "gpu":
+        return FLOAT32_GPU
+    return ROUNDED_DIFFERENCE if rounded else FLOAT32
 
 
 def check_difference(difference: float, limit: float, *, of: str) -> None:

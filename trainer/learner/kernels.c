@@ -8,16 +8,9 @@ static const float NEGLIGIBLE = -40.0f;
 /* e^x for x <= 0, and 0 where a sum with 1 would round it away: its products would be subnormal, which is slow. */
 INLINE vec decay(vec x) { return (vec)((ivec)exponential(x) & ~(x < NEGLIGIBLE)); }
 
-INLINE float add_lanes(vec lanes)
-{
-    float sum = 0;
-    for (int lane = 0; lane < LANES; lane++)
-        sum += lanes[lane];
-    return sum;
-}
-
 #include "attention/tree.h"
 #include "products.h"
+#include "screened.h"
 
 /* out = hidden weight scale, with scale [rows] = 1 / sqrt(mean(hidden^2) + epsilon). */
 void normalise(const float *hidden, const float *weight, float *out, float *scale, long rows, long width, double epsilon,

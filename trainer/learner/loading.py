@@ -5,9 +5,11 @@ import torch
 from trainer.learner.frozen import freeze
 from trainer.learner.fused import fuse
 from trainer.learner.policy import Policy, add_adapters, load_model
+from trainer.learner.reference import WithoutAdapters
 from trainer.learner.spec import LearnerSpec
 from trainer.learner.storage import keep_base_narrow, narrow_frozen
 from trainer.learner.truncation import Truncation
+from trainer.loss.objective import Objective
 
 
 def load_trained(spec: LearnerSpec) -> Policy:
@@ -30,6 +32,18 @@ def load_trained(spec: LearnerSpec) -> Policy:
 def load_reference(spec: LearnerSpec) -> Policy:
     """The policy of the KL term. Raises PolicyNotLoadable."""
     return _load(spec, spec.reference or spec.policy, narrow=False).eval().requires_grad_(False)
+
+
+def screen_output_layers(spec: LearnerSpec, policy: Policy, reference: Policy | WithoutAdapters | None) -> None:
+    """Speeds up a frozen output layer. The reference follows the policy, so that equal weights give a KL of 0."""
+    if Objective(spec.algo).needs_entropy_gradient:
+        return
+    is_whole = spec.learner.zero_stage < 3
+    is_frozen = not policy.language_model.get_output_embeddings().weight.requires_grad
+    if spec.fused and not spec.autocast and is_whole and is_frozen:
+        policy.screen_logits()
+        if isinstance(reference, Policy):
+            reference.screen_logits()
 
 
 def _load(spec: LearnerSpec, folder: str, *, narrow: bool) -> Policy:

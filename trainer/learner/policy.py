@@ -27,11 +27,13 @@ from transformers.utils import logging
 
 from conf.errors import first_line
 from conf.schema.learner import LoraConfig
+from rollout.cpu.screen import Screen
 from rollout.weights.merging import add_product
 from trainer.learner.attention import flash, prefix
 from trainer.learner.layers import LayerOutput, LowerOutputs, predict_hidden, runs_layers
-from trainer.learner.logprobs import logits_of, token_logprobs
+from trainer.learner.logprobs import PRODUCTS, logits_of, token_logprobs
 from trainer.learner.packing import PackedBatch
+from trainer.learner.screened import build_screen, screened_logprobs
 from trainer.learner.spec import PolicyNotLoadable
 from trainer.learner.truncation import WHOLE, Truncation
 
@@ -69,6 +71,14 @@ class Policy(nn.Module):
         self._truncation = truncation
         self.lower: LowerOutputs | None = None
         """Set by a caller whose sequences come again."""
+        self._screen: Screen | None = None
+
+    def screen_logits(self) -> None:
+        """Speeds up a frozen output layer where screened.py serves it. The entropy then has no gradient. Call it when
+        the weights are in their final place, and not for passes under autocast.
+        """
+        if self._logits == PRODUCTS and self._truncation == WHOLE:
+            self._screen = build_screen(self.language_model.get_output_embeddings().weight)
 
     def forward(self, batch: PackedBatch, lower: LayerOutput | None = None) -> tuple[torch.Tensor, torch.Tensor]:
         """`lower`: the output of the frozen first layers for this batch, if the caller has it."""
@@ -77,8 +87,12 @@ class Policy(nn.Module):
     def score_targets(self, hidden: torch.Tensor, batch: PackedBatch) -> tuple[torch.Tensor, torch.Tensor]:
         """The result of `forward`, from the last hidden states [U, H]."""
         weight = self.language_model.get_output_embeddings().weight
-        settings: dict[str, Any] = {"temperature": self._temperature, "chunk": self._chunk, "transform": self._logits}
-        logp, entropy = token_logprobs(hidden, weight, batch.targets, truncation=self._truncation, **settings)
+        settings: dict[str, Any] = {"temperature": self._temperature, "chunk": self._chunk}
+        if self._screen is not None:
+            logp, entropy = screened_logprobs(hidden, self._screen, batch.targets, **settings)
+        else:
+            settings |= {"transform": self._logits, "truncation": self._truncation}
+            logp, entropy = token_logprobs(hidden, weight, batch.targets, **settings)
         if batch.source is None:
             return logp, entropy
         return logp.index_select(0, batch.source), entropy.index_select(0, batch.source)

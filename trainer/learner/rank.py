@@ -26,7 +26,7 @@ from trainer.learner.agreement import check_weights
 from trainer.learner.backend import can_drop_gradients, drop_gradients, start_engine
 from trainer.learner.cached_reference import CachedReference, can_cache, count_shared_layers
 from trainer.learner.exactness import check_model
-from trainer.learner.loading import load_reference, load_trained
+from trainer.learner.loading import load_reference, load_trained, screen_output_layers
 from trainer.learner.memory import diagnose_passes, read_peak, run_if_it_fits, simulate_later_step
 from trainer.learner.metrics import combine_metrics
 from trainer.learner.packing import PackedBatch
@@ -90,6 +90,7 @@ class LearnerRank:
             self._reference = WithoutAdapters(self.policy)
         elif spec.algo.kl.coefficient > 0:
             self._reference = load_reference(spec).to(spec.device)
+        screen_output_layers(spec, self.policy, self._reference)
         self._cached_reference = self._cache_reference()
         self._passes = Passes(spec, self._engine)
         self._sender = spec.sender() if spec.sender is not None and self._rank == 0 else None
@@ -300,6 +301,7 @@ class LearnerRank:
         """Continues from the files of `save`. Raises LearnerError when they are incomplete or of another learner."""
         self._clear_cache()
         self._progress = load_state(folder, self._engine, self._spec, rank=self._rank, world_size=self._world)
+        screen_output_layers(self._spec, self.policy, self._reference)
         dist.barrier()
 
     def close(self) -> None:

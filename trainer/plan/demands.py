@@ -168,10 +168,10 @@ def worker_demands(config: TrainConfig, shape: ModelShape, machine: Machine) -> 
         )
     else:
         parts = ()
-        # The kernel keeps unchanged float32 weights in half the bytes too (rollout/cpu/halves.h).
-        halves = 2.0 * shape.parameters * (engine.fused_decoding and engine.dtype == "float32")
+        # The kernel keeps a rounded copy of float32 weights, in half the bytes (rollout/cpu/rounded.py).
+        rounded = 2.0 * shape.parameters * (engine.fused_decoding and engine.dtype == "float32")
         used = min(engine.kv_cache_gib * GIB, _cached_tokens(config) * kv_bytes_per_token(shape, rollout.weight_bytes))
-        own = weights + halves - count_shared(config, shape)
+        own = weights + rounded - count_shared(config, shape)
         host = (process, ("weights", own), ("cache", used), (SPARE, engine.kv_cache_gib * GIB - used))
         remedy = "lower rollout.engine.kv_cache_gib or rollout.workers"
     wide, width = engine.tensor_parallel_size > 1, "rollout.engine.tensor_parallel_size"

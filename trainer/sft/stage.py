@@ -134,6 +134,8 @@ def train(
         torch.set_num_threads(config.sft.threads)
     if config.learner.dtype == "bfloat16" and not adapts:
         narrow_frozen(policy, exact=on_cpu)
+    if on_cpu and config.learner.dtype == "float32":
+        policy.screen_logits()
     try:
         return fine_tune(
             policy,

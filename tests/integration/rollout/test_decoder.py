@@ -121,21 +121,6 @@ def test_the_output_layer_is_a_linear_map(library: ctypes.CDLL, rows: int, biase
     torch.testing.assert_close(found.double(), hidden.double() @ weight.double().T + bias, rtol=0, atol=2e-5)
 
 
-@pytest.mark.parametrize("rows", [1, 5, 7, 11, 15, 16, 17, 27, 33, 47])
-def test_weights_in_half_the_bytes_give_the_same_products(library: ctypes.CDLL, rows: int) -> None:
-    torch.manual_seed(0)
-    hidden, weight = torch.randn(rows, HIDDEN), torch.randn(224, HIDDEN).bfloat16().float()
-    hidden = torch.cat([hidden, hidden[:1]])
-    matrix = Matrix(library, weight)
-    for last, halved in ((1.0, True), (-2.5, True), (1.0 + 2**-20, False), (0.5, True)):
-        weight[-1, -1] = last
-        matrix.reload()
-        assert bool(matrix.place.strips) is halved
-        found = project(library, hidden, matrix, None)
-        torch.testing.assert_close(found.double(), hidden.double() @ weight.double().T, rtol=0, atol=2e-5)
-    assert not Matrix(library, weight[:-1]).place.strips
-
-
 @torch.no_grad()
 def test_a_prompt_is_a_row_for_each_token_and_a_copy_gets_its_keys_and_values(library: ctypes.CDLL) -> None:
     model, text = policy(9, 3, "llama"), torch.arange(40) * 7 % VOCABULARY

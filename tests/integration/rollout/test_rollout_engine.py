@@ -145,10 +145,9 @@ async def sampling_is_right(pool: RolloutPool, model: PreTrainedModel) -> None:
     assert greedy[0].completions[0].token_ids[0] == best
 
 
-async def halved_weights_follow_whole_and_partial_updates(
+async def weights_follow_whole_and_partial_updates(
     pool: RolloutPool, model: PreTrainedModel, sender: SharedMemorySender
 ) -> None:
-    """Weights that bfloat16 holds exactly get a copy in the kernel, which must never be an old one."""
     for seed, (part, exact) in enumerate(
         [("", True), ("mlp", True), ("self_attn", False), ("embed", True), ("", False)]
     ):
@@ -483,7 +482,7 @@ def test_log_probabilities_equal_the_learners_before_and_after_every_update(
             worker = psutil.Process(await find_worker().pid.remote())
             await a_killed_worker_comes_back_with_the_newest_weights(pool, model, worker)
             assert len(worker_processes()) == 1
-            await halved_weights_follow_whole_and_partial_updates(pool, model, sender)
+            await weights_follow_whole_and_partial_updates(pool, model, sender)
             await equal_beginnings_and_late_prompts_share_a_step(pool, model)
         finally:
             await pool.close()

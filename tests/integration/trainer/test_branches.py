@@ -72,7 +72,9 @@ class Sampler:
                 return super().run(spans)
 
         embed = self.model.embed_tokens
-        passes = Counted(library, kernel, embed=embed, head=lambda hidden: hidden @ self._head, vocabulary=VOCABULARY)
+        passes = Counted(
+            library, kernel, embed=embed, head=lambda hidden, _: hidden @ self._head, vocabulary=VOCABULARY
+        )
         self.scheduler = BranchScheduler(passes, EngineConfig(**settings), stop=stop, seed=0, drafting=drafts)
 
     def sample(self, prompts: dict[str, tuple[int, ...]], n: int, **sampling: Any) -> Groups:
@@ -232,3 +234,12 @@ def test_a_draft_must_be_surer_the_more_sequences_run(monkeypatch: pytest.Monkey
     assert drafts.propose([text], [2], 1) == [spell_tokens([4, 5])]
     assert 0 < len(drafts.propose([text] * 10, [9] * 10, 10)[0]) < 3
     assert drafts.propose([text] * 25, [9] * 25, 25) == [""] * 25
+
+
+def test_draws_follow_a_distribution_over_many_ranges_of_tokens(library: ctypes.CDLL) -> None:
+    expected, draws = torch.zeros(1300), 50_000
+    expected[[255, 256, 300, 1023, 1299]] = torch.tensor([0.1, 0.2, 0.05, 0.4, 0.25])
+    tokens, logprobs = draw_tokens(library, expected.log()[None], [Draw(SamplingConfig(), 0, range(draws))])
+    error = (torch.tensor(tokens).bincount(minlength=1300) / draws - expected).abs()
+    assert (error <= 5 * (expected * (1 - expected) / draws).sqrt()).all()
+    torch.testing.assert_close(torch.tensor(logprobs), expected.log()[tokens])

@@ -18,13 +18,13 @@ KINDS = {
 }
 
 
-def policy(heads: int, key_heads: int, kind: str = "qwen2", hidden: int = HIDDEN) -> Policy:
+def policy(heads: int, key_heads: int, kind: str = "qwen2", hidden: int = HIDDEN, inner: int = INNER) -> Policy:
     torch.manual_seed(0)
     model_type, config_type = KINDS[kind]
     shape = config_type(
         vocab_size=VOCABULARY,
         hidden_size=hidden,
-        intermediate_size=INNER,
+        intermediate_size=inner,
         num_hidden_layers=2,
         num_attention_heads=heads,
         num_key_value_heads=key_heads,

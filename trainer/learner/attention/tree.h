@@ -118,14 +118,12 @@ static void soften(float *scores, long seen, long columns)
     vec highest = load(scores), total = {0};
     for (long i = LANES; i < columns; i += LANES)
         highest = maximum(highest, load(scores + i));
-    float top = highest[0];
-    for (int lane = 1; lane < LANES; lane++)
-        top = highest[lane] > top ? highest[lane] : top;
+    const float top = find_top_lane(highest);
     for (long i = 0; i < columns; i += LANES) {
         store(scores + i, decay(load(scores + i) - top));
         total += load(scores + i);
     }
-    const float share = 1 / add_lanes(total);
+    const float share = 1 / sum_lanes(total);
     for (long i = 0; i < columns; i += LANES)
         store(scores + i, load(scores + i) * share);
 }
@@ -136,7 +134,7 @@ static void soften_back(const float *weights, float *gradient, long columns)
     vec lanes = {0};
     for (long i = 0; i < columns; i += LANES)
         lanes += load(weights + i) * load(gradient + i);
-    const float mean = add_lanes(lanes);
+    const float mean = sum_lanes(lanes);
     for (long i = 0; i < columns; i += LANES)
         store(gradient + i, load(weights + i) * (load(gradient + i) - mean));
 }

@@ -95,6 +95,6 @@ def test_the_watch_hears_of_the_learner_and_of_the_way_of_its_weights(lost) -> N
     of_learner = isinstance(lost, LearnerLost)
     learner = SimpleNamespace(watch=lambda: _lost(lost) if of_learner else _for_ever())
     policy = SimpleNamespace(resend=lambda: _for_ever() if of_learner else _lost(lost))
-    engines = Services(pool=None, rewards=None, verdicts=None, learner=learner, policy=policy)
+    engines = Services(pool=None, rewards=None, verdicts=None, learner=learner, policy=policy, difference_limit=0.1)
     with pytest.raises(type(lost), match=str(lost)):
         asyncio.run(engines.watch())

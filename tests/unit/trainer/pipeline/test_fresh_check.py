@@ -142,6 +142,7 @@ def test_the_limit_is_what_the_coarser_precision_needs(
     rollout = RolloutConfig.model_validate({"engine": {"dtype": engine}})
     config = LearnerConfig.model_validate({"dtype": learner})
     assert difference_limit(rollout, config, accelerator) == limit
+    assert difference_limit(rollout, config, accelerator, rounded=True) == max(limit, 0.01)
     own = rollout.model_copy(update={"max_logprob_difference": 0.5})
     assert difference_limit(own, config, accelerator) == 0.5
 

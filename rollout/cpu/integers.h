@@ -159,15 +159,19 @@ INLINE float find_largest(const float *values, long count)
     return largest;
 }
 
-/* Added to a small float, it leaves the nearest integer in the lowest bits. */
-static const float ROUNDER = 12582912.0f;
-
-INLINE int16_t round_small(float value)
+/* The RMS norm of one row, times `weights`. */
+static void normalise(const float *from, const float *weights, long count, float epsilon, float *to)
 {
-    int32_t bits;
-    value += ROUNDER;
-    memcpy(&bits, &value, sizeof bits);
-    return (int16_t)bits;
+    vec squares = {0};
+    long i = 0;
+    for (; i + LANES <= count; i += LANES)
+        squares += load(from + i) * load(from + i);
+    float sum = add_lanes(squares);
+    for (; i < count; i++)
+        sum += from[i] * from[i];
+    const float scale = 1 / sqrtf(sum / count + epsilon);
+    for (i = 0; i < count; i++)
+        to[i] = from[i] * scale * weights[i];
 }
 
 /* A value that is not finite goes into its group's scale, and from there into all results of the row. */
@@ -181,6 +185,35 @@ static void quantise_row(const struct inputs *inputs, long row, const float *res
         for (int i = 0; i < GROUP; i++)
             levels[i] = round_small(values[g * GROUP + i] * inverse);
     }
+}
+
+INLINE float from_bits(uint32_t bits)
+{
+    float value;
+    memcpy(&value, &bits, sizeof value);
+    return value;
+}
+
+/* Returns whether all weights are finite. */
+static int quantise_output(const struct matrix *matrix, long output, const float *weights)
+{
+    struct group *group = matrix->groups + output / COLUMNS * matrix->depth;
+    for (long g = 0; g < matrix->depth; g++, group++, weights += GROUP) {
+        const float largest = find_largest(weights, GROUP), exact = largest / MOST_WEIGHT;
+        if (!isfinite(largest))
+            return 0;
+        uint32_t bits;
+        memcpy(&bits, &exact, sizeof bits);
+        const uint16_t scale = (bits + 0xffff) >> 16; /* rounded up, so that the largest weight still fits */
+        const float inverse = largest > 1e-30f ? 1 / from_bits((uint32_t)scale << 16) : 0;
+        int16_t rounded[GROUP];
+        for (int i = 0; i < GROUP; i++)
+            rounded[i] = round_small(weights[i] * inverse);
+        for (int pair = 0; pair < GROUP / 2; pair++)
+            memcpy(group->weights[pair][output % COLUMNS], rounded + 2 * pair, 2 * sizeof *rounded);
+        group->scales[output % COLUMNS] = scale;
+    }
+    return 1;
 }
 
 /* sums [rows, 2] = some rows times one tile. Meanwhile it fetches from `ahead`, `pace` bytes for each group. */
