@@ -110,7 +110,7 @@ def choose_untrained(inquiry: Inquiry, replies: Sequence[Sampled], carried: Carr
         repair=carried.repair,
         repaired=inquiry.repaired,
     )
-    options = rank_options(_list_reviewed(ballots, task, review, lookup_leads=False), ballots, inquiry)
+    options = rank_options(_list_reviewed(ballots, task, review, lookup_leads=False), inquiry, prompted[0].model)
     if not options:
         completions = tuple(completion for sampled in prompted for completion in sampled.completions)
         failure = _explain_no_answer(task, Sampled(completions=completions), ballots, carried)

@@ -11,9 +11,10 @@ from rewards.sql.schema import DatabaseSchema
 from rollout.short.learned import describe_difference, lacks_tables
 from rollout.typed import MOST_WHOLE
 from selection.carried import Carried
-from selection.confidence.doubts import Doubts, find_doubts
+from selection.confidence.doubts import Doubts, find_doubts, find_missed
 from selection.confidence.stored import describe_ranges, find_lost_column
 from selection.lookup import LOOKUP, NO_LOOKUP, Lookup
+from selection.meaning.outline import Outline
 from selection.meaning.review import Review, learn_usage
 from selection.named_values import NamedValues
 
@@ -78,6 +79,13 @@ class Inquiry:
     def find_doubts(self, sql: str) -> Doubts:
         """What speaks against a query as the answer."""
         return find_doubts(self.task, self._lookup or NO_LOOKUP, self._probe_for(sql), self.review)
+
+    def find_missed(self, sql: str) -> list[str]:
+        """The values of a question that stands alone, and that the query lacks. It runs no query."""
+        if self.review is None:
+            return []
+        query = Outline(sql, self.review.names)
+        return find_missed(self.task, self.review.values, query.tokens, query.literals)
 
     def explain_nothing(self, sql: str, execution: Execution) -> tuple[str, ...]:
         """For a result without rows, or with only NULL and zeros: the values that lie outside of the stored ones."""

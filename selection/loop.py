@@ -38,7 +38,7 @@ from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verifie
 from selection.named_values import NamedValues
 from selection.replies import Proposer, Sampled, Sampler
 from selection.today import describe_periods
-from selection.untrained import LAST_SAMPLES, is_settled
+from selection.untrained import LAST_SAMPLES, is_settled, rate_agreement
 from selection.weighing import PROPOSALS, REWORDED, count_replies
 
 Run = Callable[[Sequence[str]], list[Execution]]
@@ -195,7 +195,7 @@ class Answerer:
     def choose(self, gathered: Gathered) -> tuple[Gathered, Choice]:
         """The choice, and what has competed in the end."""
         choice = self._choose_once(gathered)
-        if gathered.reserve and not is_settled(choice.options):
+        if gathered.reserve and not is_settled(choice.options, gathered.inquiry):
             [second] = gathered.reserve.write([gathered.task], gathered.count, search=True)
             choice = self._choose_once(gathered, second)
         nothing_ran = isinstance(choice.answer, NoAnswer) and not isinstance(choice.answer, ReplyWithoutQuery)
@@ -226,6 +226,8 @@ class Answerer:
         trust = replace(trust, reasons=trust.reasons + inquiry.explain_nothing(answer.plain_sql, answer.execution))
         unread = describe_unread(answer.sql, answer.plain_sql, inquiry.probe)
         trust = replace(trust, reasons=(*trust.reasons, *map(visible, unread)))
+        if self.is_untrained and choice.options and answer.sql == choice.options[0].ballot.candidate.sql:
+            trust = rate_agreement(trust, choice.options, inquiry)
         if self.carried.confidence and self.lookup and not inquiry.is_measured:
             trust = replace(trust, basis="no confidence is measured for a follow-up, or for another database")
         return _add_notes(replace(answer, trust=trust, doubts=doubts), notes)

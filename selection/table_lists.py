@@ -8,8 +8,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from rewards.carriers import SqlTask
-from rollout.short.expand import BETWEEN_TABLES, find_lists
-from rollout.short.replies import compile_reply, find_fault
+from rewards.sql.repair.scopes import Catalog
+from rollout.short.expand import BETWEEN_TABLES, expand, find_lists
+from rollout.short.graph import JoinGraph
+from rollout.short.learned import read_graph
+from rollout.short.replies import find_fault
 from rollout.short.tokens import NotShort, Pieces
 from selection.lookup.literals import bare
 from selection.meaning.outline import Names, stem, stem_name
@@ -38,7 +41,8 @@ def relist_tables(reply: str, task: SqlTask, names: Names) -> Iterator[Relisted]
     starts, ends = [start, *(word.end for word in between)], [*(word.start for word in between), end]
     listed = [reply[first:last].strip() for first, last in zip(starts, ends, strict=True)]
     used = {bare(piece.text) for piece in pieces if not start <= piece.start < end}
-    named = _list_named_tables(task, names)
+    said = set(map(stem, Wording(task.question, task.evidence).words))
+    named = {table for table in names.of_table if _is_named(table, said)}
 
     others: list[tuple[list[str], str]] = []
     for table in listed[1:]:  # the first has the rows that the query shows or counts
@@ -46,18 +50,34 @@ def relist_tables(reply: str, task: SqlTask, names: Names) -> Iterator[Relisted]
         if rest and bare(table) not in named and not _is_needed(table, rest, used, names):
             others.append((rest, f"the query joins {table}, from which it needs no column"))
     if fault := find_fault(reply, task, None):
+        others.append((listed, fault))
         for table in sorted(named.difference(map(bare, listed))):
             others.append(([*listed, names.dialect.quoted(table)], fault))
 
+    database, dialect = task.databases[0], names.dialect
+    catalog = Catalog(schema=dialect.schema(database), dialect=dialect)
+    graph = _drop_unnamed_roles(read_graph(None, database, dialect), said)
     for tables, reason in others:
         amended = reply[:start] + f" {BETWEEN_TABLES} ".join(tables) + reply[end:]
-        if find_fault(amended, task, None) is None:
-            yield Relisted(sql=compile_reply(amended, task, None), fault=reason)
+        try:
+            yield Relisted(sql=expand(amended, catalog, graph), fault=reason)
+        except NotShort:
+            continue
+        if tables == listed:  # they can be joined after all, and need no further table
+            return
 
 
-def _list_named_tables(task: SqlTask, names: Names) -> set[str]:
-    said = set(map(stem, Wording(task.question, task.evidence).words))
-    return {table for table in names.of_table if (words := stem_name(table)) and said.issuperset(words)}
+def _is_named(name: str, said: set[str]) -> bool:
+    words = stem_name(name)
+    return bool(words) and said.issuperset(words)
+
+
+def _drop_unnamed_roles(graph: JoinGraph, said: set[str]) -> JoinGraph:
+    """Beside sale.shop_id, a key such as sale.pickup_shop_id counts only if the question has a word of its role."""
+    roles = {key: set(stem_name(key.columns[0][0])).difference(stem_name(key.parent)) for key in graph.keys}
+    plain = {(key.child, key.parent) for key, role in roles.items() if not role}
+    kept = [key for key, role in roles.items() if not role or role & said or (key.child, key.parent) not in plain]
+    return JoinGraph(keys=tuple(kept))
 
 
 def _is_needed(table: str, rest: list[str], used: set[str], names: Names) -> bool:

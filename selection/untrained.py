@@ -2,30 +2,85 @@
 
 Where the user names no model, two propose queries. The database decides which is asked first, and the other is asked
 unless the first one's answer is likely and passes every check. No answer from here is ever called sure.
+
+The constants were chosen on model-written questions about public exports, and on BIRD's training questions about two
+large databases. Few answers depend on their exact values.
 """
 
 import math
 from collections.abc import Sequence
+from dataclasses import replace
 
-from selection.ballots import Ballot
+from conf.terminal import visible
+from selection.confidence.trust import Trust
 from selection.inquiry import Inquiry
-from selection.weighing import SIGNALS, Option
+from selection.weighing import GUESS_MARGIN, LEAST_MODEL, Option, Weights
 
-SETTLED = 0.7
-"""From this probability of a result without a finding on, the second model is not asked."""
+WEIGHTS: Weights = {
+    "empty": -4.0,
+    "zero": -2.5,
+    "repaired": -math.log(GUESS_MARGIN),
+    "amended": -0.4,
+    "missed_names": -0.5,
+    "unnamed_values": -0.8,
+}
+"""What the signals of weighing.py add to the log-probability of a result."""
+FINDING, UNUSED_NAME = -2.0, -0.5
+"""The same for a conflict or a dropped value, and for a name of the schema, which a question may have by chance."""
+SECOND_SHARE = 0.5
+"""What the probabilities of the model that is asked second count."""
+SETTLED, SETTLED_IF_LARGE = 0.85, 0.2
+"""From this probability of a result without a finding on, the second model is not asked. On a large database all
+probabilities are lower, and the second model is the slower one."""
+UNLIKELY = 0.15
+"""A result with less probability is doubted even on a large database, and without a second model's query."""
 LAST_SAMPLES = 4
 """Samples if no query of either model runs. More take most of an answer's time, and are seldom right."""
-_FINDINGS = ("empty", "zero", "repaired", "conflicts")
+AGREED = "two models give this result, but neither has learned this database"
 
 
-def is_settled(options: Sequence[Option]) -> bool:
-    """Whether a second model would seldom change this choice."""
-    if not options:
+def rank_options(options: Sequence[Option], inquiry: Inquiry, first_model: str) -> list[Option]:
+    """Returns the options, the best first. Raises DatabaseUnreadable."""
+
+    def score(option: Option) -> float:
+        own = option.chances.get(first_model, 0.0)
+        others = sum(option.chances.values()) - own
+        signals = sum(weight * option.signals[name] for name, weight in WEIGHTS.items())
+        return math.log(own + SECOND_SHARE * others + LEAST_MODEL) + signals + _weigh_findings(option, inquiry)
+
+    return sorted(options, key=score, reverse=True)
+
+
+def is_settled(ranked: Sequence[Option], inquiry: Inquiry) -> bool:
+    """Whether a second model would seldom change this choice. Raises DatabaseUnreadable."""
+    if not ranked:
         return False
-    signals = options[0].signals
-    return math.exp(signals["model"]) >= SETTLED and not any(signals[name] for name in _FINDINGS)
+    best = ranked[0]
+    if best.ballot.candidate.trivial or best.signals["repaired"] or _weigh_findings(best, inquiry) <= FINDING:
+        return False
+    return sum(best.chances.values()) >= (SETTLED_IF_LARGE if inquiry.is_large_database else SETTLED)
 
 
-def rank_options(options: Sequence[Option], ballots: Sequence[Ballot], inquiry: Inquiry) -> list[Option]:
-    """Returns the options, the best first."""
-    return sorted(options, key=lambda option: -sum(SIGNALS[name] * value for name, value in option.signals.items()))
+def rate_agreement(trust: Trust, ranked: Sequence[Option], inquiry: Inquiry) -> Trust:
+    """Returns the trust with what the models' probabilities say of the best option."""
+    best, *others = ranked
+    if len(best.chances) > 1:
+        return replace(trust, basis=AGREED)
+    [(model, chance)] = best.chances.items()
+    if not best.ballot.entry.distinct:  # a sample may be one of many spellings, or follow a long reasoning
+        return trust
+    rivals = [(other, option.ballot.plain_sql) for option in others for other in option.chances if other != model]
+    if rivals and chance < (UNLIKELY if inquiry.is_large_database else SETTLED):
+        reason = "{} gives another result, that of {}".format(*rivals[0])
+    elif chance < UNLIKELY and not trust.reasons:
+        reason = f"the model itself gives this query a probability of under {math.floor(100 * chance) + 1} %"
+    else:
+        return trust
+    return replace(trust, reasons=(*trust.reasons, visible(reason)))
+
+
+def _weigh_findings(option: Option, inquiry: Inquiry) -> float:
+    sql = option.ballot.plain_sql
+    conflicts = inquiry.review.find_conflicts(sql) if inquiry.review else ()
+    weight = sum(UNUSED_NAME if conflict.kind == "name" else FINDING for conflict in conflicts)
+    return weight + FINDING * len(inquiry.find_missed(sql))

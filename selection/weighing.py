@@ -7,7 +7,7 @@ run fits the weights on its held-out questions (selection/fitting.py).
 import math
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
@@ -79,6 +79,8 @@ class Option:
     signals: dict[str, float]
     likeness: float = 0.0
     """Of the question to the nearest known one whose query gives this result."""
+    chances: Mapping[str, float] = field(default_factory=dict)
+    """The probability that each model gives to this result, by the model's name."""
 
 
 def start_weights(lookup_leads: bool) -> Weights:
@@ -157,11 +159,11 @@ def list_options(
         first, cells = group[0], [cell for row in group[0].execution.rows for cell in row]
         # A query and its amendment may give the same result, and then count once.
         sources = {one.place if one.entry.amends is None else one.entry.amends: one for one in group}.values()
-        model = sum(chances[one.candidate.index] for one in sources if one.entry.known is None)
+        by_model = _sum_by_model(sources, chances)
         lookup = sum(chances[one.candidate.index] for one in sources if one.entry.known is not None)
-        empty = all(cell is None for cell in cells)
+        empty = first.candidate.trivial and all(cell is None for cell in cells)
         signals = {
-            "model": math.log(model + LEAST_MODEL),
+            "model": math.log(sum(by_model.values()) + LEAST_MODEL),
             "lookup": math.log(lookup + LEAST_LOOKUP),
             "empty": empty,
             "zero": first.candidate.trivial and not empty,
@@ -173,8 +175,17 @@ def list_options(
             "amended": first.entry.amends is not None,
         }
         numbers = {name: float(value) for name, value in signals.items()}
-        options.append(Option(ballot=first, signals=numbers, likeness=max(one.entry.likeness for one in group)))
+        likeness = max(one.entry.likeness for one in group)
+        options.append(Option(ballot=first, signals=numbers, likeness=likeness, chances=by_model))
     return options
+
+
+def _sum_by_model(ballots: Iterable[Ballot], chances: Mapping[int, float]) -> dict[str, float]:
+    sums: dict[str, float] = {}
+    for ballot in ballots:
+        if ballot.entry.known is None:
+            sums[ballot.entry.model] = sums.get(ballot.entry.model, 0.0) + chances[ballot.candidate.index]
+    return sums
 
 
 def best_place(options: Sequence[Mapping[str, float]], weights: Weights) -> int:

@@ -91,8 +91,9 @@ class Doubts:
             sentences.append(f"the query is that of {self.guessed_from!r}, and may not hold for other values")
         if self.swappable:
             sentences.append("{!r} and {!r} could stand in each other's place".format(*self.swappable))
-        if self.missed:
-            sentences.append(f"the query does not use {_list_quoted(self.missed)}")
+        told = " ".join(self.conflicts)
+        if missed := [value for value in self.missed if f"does not use {value!r}," not in told]:
+            sentences.append(f"the query does not use {_list_quoted(missed)}")
         if self.unknown:
             sentences.append(f"no known question and no name in the database has {_list_quoted(self.unknown[:MOST])}")
         # They are the vaguest, and mostly say again what another has said.
@@ -112,12 +113,9 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
     columns = Columns(schema)
     literals = find_literals(tokens, task.dialect, columns)
     literal_words = _collect_words(literal.text for literal in literals)
-    name_words = _collect_words(token.text for token in tokens if token.kind in ("word", "quoted"))
 
     values = review.values if review else lookup.find_values(task)
-    unused = [value for value in values if _is_missed(value, literal_words | name_words)]
-    wording = Wording(task.question, task.evidence)
-    missed = [value.written for value in unused if not is_in_other_unit(value, wording, literals)]
+    missed = find_missed(task, values, tokens, literals)
 
     vocabulary = lookup.vocabulary(schema)
     explained = literal_words | _collect_words([*(value.written for value in values), *find_terms(task)])
@@ -139,6 +137,17 @@ def find_doubts(task: SqlTask, lookup: Lookup, probe: Probe, review: Review | No
         departures=tuple(departures[:MOST]),
         respelt=tuple((value.written, min(value.stored.values())) for value in misspelt if value.written not in missed),
     )
+
+
+def find_missed(
+    task: SqlTask, values: Sequence[Mention], tokens: Sequence[Token], literals: Sequence[Literal]
+) -> list[str]:
+    """Returns the question's values that a query lacks, as they were typed."""
+    names = [token.text for token in tokens if token.kind in ("word", "quoted")]
+    query_words = _collect_words([*names, *(literal.text for literal in literals)])
+    unused = [value for value in values if _is_missed(value, query_words)]
+    wording = Wording(task.question, task.evidence)
+    return [value.written for value in unused if not is_in_other_unit(value, wording, literals)]
 
 
 def _collect_words(texts: Iterable[str]) -> set[str]:

@@ -17,6 +17,7 @@ from selection.lookup.tree import parse_parts
 from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.cues import find_cues
 from selection.meaning.data_checks import Contents, check_against_data
+from selection.meaning.excuses import is_excused
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.precedents import learn_precedents
 from selection.meaning.swaps import find_swap
@@ -128,6 +129,7 @@ class Review:
             if pair.query.tokens and not self._lookup.has_line(self._task, sql):
                 conflicts = [*self._usage.find_conflicts(pair), *self._check_terms(pair), *self._check_patterns(pair)]
                 if not self._lookup.known:
+                    conflicts = [conflict for conflict in conflicts if not is_excused(conflict, pair)]
                     conflicts = [*check_against_data(pair, self._contents), *conflicts]
             self._reviewed[sql] = pair.query, conflicts
         return self._reviewed[sql]

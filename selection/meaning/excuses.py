@@ -1,0 +1,33 @@
+"""Drops the conflicts that known questions would excuse (usage.py), for a model that has none."""
+
+from selection.meaning.conflict import Comparison, Conflict
+from selection.meaning.outline import stem
+from selection.wording import text_key
+
+
+def is_excused(conflict: Conflict, pair: Comparison) -> bool:
+    """Whether the word that the query seems to ignore has another job in the question."""
+    if conflict.word not in pair.stems:
+        return False
+    place = pair.stems.index(conflict.word)
+    if conflict.kind == "aggregate" and conflict.word == "number":
+        return _ends_shown_name(pair, place)
+    if conflict.kind != "name":
+        return False
+    is_cue = any(cue.start <= place < cue.end for cue in pair.cues)  # "not" has the stem of a column of notes
+    is_value = any(conflict.word in map(stem, text_key(literal.text).split()) for literal in pair.query.literals)
+    return is_cue or is_value or _names_rows(pair, conflict.word)
+
+
+def _ends_shown_name(pair: Comparison, place: int) -> bool:
+    """As in "the account number of Ann", which counts nothing."""
+    shown = pair.query.read_column(pair.query.output)
+    return bool(shown) and place > 0 and pair.stems[place - 1] in pair.names.stem_column(shown)
+
+
+def _names_rows(pair: Comparison, word: str) -> bool:
+    """A question about the orders in a table with an order_id needs no such column, unless orders have a table."""
+    names = pair.names
+    columns = (f"{table}.{name}" for table in pair.query.tables.values() for name in names.of_table[table])
+    identifiers = (column for column in columns if names.speak(column).endswith(" id") and column not in names.parents)
+    return any(names.stem_column(column) == (word,) for column in identifiers)

@@ -1,0 +1,191 @@
+"""Answers without training: the checks, and two models that both propose queries."""
+
+import math
+import sqlite3
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from conf.schema.rollout import PromptConfig
+from conf.shipped import ANSWERING, PAIR, PARTNER
+from operate.ask.asker import Question, open_partner, task_of
+from operate.ask.many import answer_json
+from operate.ask.model import AskedModel, open_model
+from operate.ask.samplers import as_completion
+from operate.ask.verified import VerifiedQuestions
+from rewards.sql.executor import ExecutorPool
+from rollout.linking.spelling import share_sample
+from rollout.typed import MOST_WHOLE
+from selection.carried import Carried
+from selection.loop import Answerer
+from selection.named_values import NamedValues
+from selection.replies import Proposer, Sampled
+from selection.untrained import AGREED, LAST_SAMPLES
+
+CLUB = """
+CREATE TABLE person (id INTEGER PRIMARY KEY, surname TEXT, town TEXT, age INT, code TEXT);
+CREATE TABLE team (id INTEGER PRIMARY KEY, title TEXT);
+CREATE TABLE coach (person_id REFERENCES person (id), team_id REFERENCES team (id));
+CREATE TABLE keeper (person_id REFERENCES person (id), team_id REFERENCES team (id));
+CREATE TABLE game (team_id REFERENCES team (id), guest_team_id REFERENCES team (id), goals INT);
+CREATE TABLE memo (body TEXT);
+INSERT INTO person VALUES (1, 'Ames', 'Old Mill', 30, 'GOT'), (2, 'Bell', 'Lima', 40, 'ID');
+INSERT INTO person VALUES (3, 'Town', 'Lima', 50, 'X');
+INSERT INTO team VALUES (1, 'Otters'), (2, 'Herons');
+INSERT INTO coach VALUES (1, 1);
+INSERT INTO keeper VALUES (2, 1);
+INSERT INTO game VALUES (1, 2, 7), (2, 1, 4);
+"""
+CARRIED = Carried(prompt=PromptConfig(template="bare", language="short", thinking=False))
+MODEL = AskedModel(name=ANSWERING, carried=CARRIED)
+ALL = "SELECT count(*) FROM person"
+IN_LIMA = f"{ALL} WHERE town = 'Lima'"
+ABOUT_LIMA = "How many persons are in lima?"
+
+
+class Writer:
+    """A model with fixed replies, each with its probability."""
+
+    def __init__(self, replies):
+        self.completions = tuple(as_completion(sql, "stop", [math.log(chance)]) for sql, chance in replies.items())
+        self.calls = []
+
+    def search(self, tasks, *, n, sampling):
+        self.calls.append("search")
+        return [Sampled(completions=self.completions, distinct=True)]
+
+    def sample(self, tasks, *, n, sampling):
+        self.calls.append(n)
+        return [Sampled(completions=self.completions[:1] * n)]
+
+
+def write_database(file, script):
+    with closing(sqlite3.connect(file)) as connection:
+        connection.executescript(script)
+    return file
+
+
+@pytest.fixture(scope="module")
+def ask(tmp_path_factory):
+    club = write_database(tmp_path_factory.mktemp("club") / "club.sqlite", CLUB)
+
+    def ask(text, first, second=None, *, database=club, n=None, repair=True):
+        answerer = Answerer(
+            carried=CARRIED.model_copy(update={"repair": repair}),
+            sampler=first,
+            lookup=None,
+            verdicts=VerifiedQuestions(None, None),
+            executors=pool,
+            budget=MODEL.budget,
+            knows_only_names=True,
+            name=ANSWERING,
+            is_untrained=True,
+            values=values,
+            partner=second and Proposer(name=PARTNER, sampler=second, sampling=CARRIED.sampling),
+        )
+        return next(answerer.answer_each([task_of(MODEL, Question(text=text, database=database))], n))
+
+    with ExecutorPool(1) as pool, closing(NamedValues()) as values:
+        yield ask
+
+
+def test_a_dropped_value_is_named_once(ask):
+    [reason] = ask("How many persons are in Old Mill?", Writer({ALL: 0.9}), repair=False).trust.reasons
+    assert "'Old Mill'" in reason
+
+
+def test_a_word_that_is_stored_by_chance_is_no_dropped_value(ask):
+    answer = ask("Which town and ID has each person got?", Writer({"SELECT town, id FROM person": 0.9}))
+    assert (len(answer.execution.rows), answer.trust.reasons) == (3, ())
+
+
+def test_a_number_that_ends_a_name_is_not_counted(ask):
+    writer = Writer({"SELECT code FROM person WHERE surname = 'Ames'": 0.9})
+    answer = ask("What is the code number of Ames?", writer)
+    assert (answer.execution.rows, answer.trust.reasons) == ((("GOT",),), ())
+
+
+def test_a_candidate_that_passes_the_checks_beats_a_likelier_one(ask):
+    replies = {"SELECT max(age) FROM person": 0.6, "SELECT min(age) FROM person": 0.3}
+    assert ask("What is the lowest age?", Writer(replies), repair=False).execution.rows == ((30,),)
+
+
+def test_the_second_model_answers_where_the_first_drops_a_value_and_is_named(ask):
+    answer = ask(ABOUT_LIMA, Writer({ALL: 0.9}), Writer({IN_LIMA: 0.8}), repair=False)
+    found = answer_json(Question(text=ABOUT_LIMA, database=Path("club")), answer)
+    assert (found["rows"], found["model"]) == ([[2]], PARTNER)
+    assert answer.trust.credit == [f"{PARTNER} wrote the query"]
+
+
+def test_the_database_decides_which_model_answers_a_clear_question_alone(ask, tmp_path):
+    columns = ", ".join(f"c{number} INT" for number in range(MOST_WHOLE))
+    large = write_database(tmp_path / "large.sqlite", f"{CLUB} CREATE TABLE wide ({columns});")
+    first, second = Writer({IN_LIMA: 0.95}), Writer({IN_LIMA: 0.95})
+    assert ask(ABOUT_LIMA, first, second).trust.model == ANSWERING
+    assert ask(ABOUT_LIMA, first, second, database=large).trust.model == PARTNER
+    assert first.calls == second.calls == ["search"]
+
+
+def test_agreement_is_told_but_is_never_sure(ask):
+    trust = ask(ABOUT_LIMA, Writer({IN_LIMA: 0.1}), Writer({IN_LIMA: 0.99})).trust
+    assert (trust.certainty, trust.confidence, trust.basis, trust.reasons) == ("unsure", None, AGREED, ())
+
+
+def test_an_unlikely_result_shows_the_other_models_query(ask):
+    other = "SELECT town FROM person"
+    answer = ask("List the persons", Writer({"SELECT surname FROM person": 0.1}), Writer({other: 0.1}))
+    assert answer.trust.reasons == (f"{PARTNER} gives another result, that of {other}",)
+
+
+def test_few_samples_follow_if_nothing_runs(ask):
+    first, second = Writer({"SELECT nothing": 0.9}), Writer({"SELECT nobody": 0.9})
+    assert "no query that runs" in ask(ABOUT_LIMA, first, second).sentence
+    assert (first.calls, second.calls) == (["search", LAST_SAMPLES], ["search"])
+
+
+def test_a_number_of_samples_is_that_of_one_model(ask):
+    second = Writer({IN_LIMA: 0.9})
+    assert ask(ABOUT_LIMA, Writer({ALL: 0.1}), second, n=5).candidates == 5
+    assert second.calls == []
+
+
+@pytest.mark.parametrize(
+    ("question", "reply", "value"),
+    [
+        ("Who is the coach of the Otters?", "SELECT surname FROM person AND team WHERE title = 'Otters'", "Ames"),
+        ("Who is the keeper of the Otters?", "SELECT surname FROM person AND team WHERE title = 'Otters'", "Bell"),
+        ("What is the age of Bell?", "SELECT age FROM person AND memo WHERE surname = 'Bell'", 40),
+        ("Show the goals of the Otters", "SELECT goals FROM game AND team WHERE title = 'Otters'", 7),
+    ],
+)
+def test_the_question_decides_which_tables_are_joined(ask, question, reply, value):
+    answer = ask(question, Writer({reply: 0.9}))
+    assert answer.execution.rows == ((value,),)
+    assert answer.notes[-1].startswith("the query was amended")
+
+
+def test_a_role_that_the_question_names_is_not_passed_over(ask):
+    writer = Writer({"SELECT goals FROM game AND team WHERE title = 'Otters'": 0.9})
+    assert "can be joined" in ask("Show the goals with the Otters as guests", writer).sentence
+
+
+def test_only_the_default_has_a_partner(monkeypatch, capsys):
+    monkeypatch.setattr("operate.ask.model._open_folder", lambda source: replace(MODEL, name=source))
+    assert open_model(ANSWERING).partner is None
+    assert open_model(PAIR, served=True).partner is None
+    pair = open_model(PAIR)
+    assert (pair.name, pair.partner.name) == (ANSWERING, PARTNER)
+
+    monkeypatch.setenv("QUORUM_ENGINE", "vllm")
+    assert open_partner(pair) is None
+    assert f"answers without {PARTNER}" in capsys.readouterr().err
+
+
+def test_a_new_user_of_the_shared_index_sees_new_values(tmp_path):
+    club, first = write_database(tmp_path / "club.sqlite", CLUB), share_sample()
+    assert first.find(str(club), "Quito") == ()
+    write_database(club, "INSERT INTO memo VALUES ('Quito');")
+    assert share_sample() is first
+    assert [match.text for match in first.find(str(club), "Quito")] == ["Quito"]
