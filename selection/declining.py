@@ -18,6 +18,7 @@ from selection.confidence.declined import Declined
 from selection.everyday import OPERATIONS, fits_any_database, list_implied_stems
 from selection.lookup import Lookup
 from selection.lookup.vocabulary import LEAST_LETTERS, STEM
+from selection.meaning.data_checks.terms import make_term, split_name
 from selection.wording import Wording, text_key
 
 GREETING = Declined(kind="greeting", sentence="I answer questions about this database: ask me one.")
@@ -140,7 +141,7 @@ def count_words(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup) -
     }
     names |= {word[:STEM] for word in wording.words if _is_form_of(word, names)}
     if not lookup.known:
-        names |= list_implied_stems(names)
+        names |= list_implied_stems(names) | _list_hidden_names(task, wording)
     others = stems - names - values
     if not lookup.known:
         unknown = others - {word[:STEM] for word in text_key(task.evidence).split()}
@@ -196,6 +197,13 @@ def _spell_names(task: SqlTask) -> set[str]:
     tables = dialect_of(task).schema(task.databases[0]).tables
     names = [name for table in tables for name in (str(table.name), *(column.name for column in table.columns))]
     return set(map(text_key, [*names, *map(spoken, names)]))
+
+
+def _list_hidden_names(task: SqlTask, wording: Wording) -> set[str]:
+    """The stems of the question's words that a name abbreviates, or runs together with others, as ORDERDATE does."""
+    said = {make_term(word): word for word in wording.words}
+    terms = {term for name in _spell_names(task) for term in split_name(name, said)}
+    return {word[:STEM] for term, word in said.items() if term in terms}
 
 
 def _list_names(task: SqlTask) -> set[str]:

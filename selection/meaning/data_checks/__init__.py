@@ -2,7 +2,7 @@
 
 Each check mends one kind of fault in the syntax tree (draft.py), and says what was wrong. The mended query is only a
 further candidate. The checks read English (phrases.py), and leave alone a query with a set operation, a window or a
-derived table. They also leave alone a question with evidence or a term of the glossary, which define their own measures.
+derived table. They also skip a question with evidence or a term of the glossary, which define their own measures.
 """
 
 from selection.meaning.data_checks.checker import check_against_data

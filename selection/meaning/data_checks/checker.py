@@ -3,17 +3,36 @@
 from collections.abc import Callable, Iterator
 
 from selection.meaning.conflict import Comparison, Conflict
-from selection.meaning.data_checks import averages, counts, fan_out, filters, groups, measures, rankings, thresholds
+from selection.meaning.data_checks import (
+    averages,
+    counts,
+    fan_out,
+    filters,
+    groups,
+    joins,
+    measures,
+    rankings,
+    thresholds,
+    totals,
+)
 from selection.meaning.data_checks.contents import Contents
 from selection.meaning.data_checks.draft import Draft, open_draft
 
 CHECKS: tuple[tuple[str, Callable[[Draft], Iterator[str]]], ...] = (
+    ("measure", joins.join_facts),
+    ("measure", totals.add_up_money),
+    ("measure", totals.share_money),
+    ("dropped", joins.join_named_values),
     ("unstored", filters.complete_names),
     ("dropped", filters.add_dropped_values),
     ("threshold", thresholds.compare_with_zero),
     ("threshold", thresholds.copy_number),
+    ("measure", totals.add_up_rows),
     ("group", groups.show_subject),
     ("group", groups.group_as_asked),
+    ("group", groups.compare_sides),
+    ("group", groups.add_second_group),
+    ("ranking", rankings.rank_by_frequency),
     ("measure", measures.stop_multiplying_totals),
     ("measure", measures.take_asked_measure),
     ("measure", measures.add_listed_measures),
@@ -25,6 +44,7 @@ CHECKS: tuple[tuple[str, Callable[[Draft], Iterator[str]]], ...] = (
     ("ranking", rankings.skip_missing_item),
     ("ranking", rankings.show_amounts),
     ("group", groups.list_once),
+    ("threshold", thresholds.count_by_totals),
 )
 """Each sees the query as those before it have left it, and finds nothing in a query that it has mended."""
 

@@ -10,7 +10,7 @@ from selection.everyday import is_everyday
 from selection.lookup.vocabulary import STEM
 from selection.meaning.data_checks.draft import Draft
 from selection.meaning.data_checks.fields import Field
-from selection.meaning.data_checks.terms import MONEY, TRADING, split_name
+from selection.meaning.data_checks.terms import MONEY, TRADING, TURNOVER, split_name
 from selection.wording import text_key
 
 LEAST_LETTERS = 3
@@ -28,14 +28,19 @@ def complete_names(draft: Draft) -> Iterator[str]:
     for test in list(draft.tree.find_all(exp.EQ, exp.NEQ)):
         field, text = draft.resolve(test.this), test.expression.name
         words = text_key(text).split()
-        if test.parent_select is not draft.tree or field is None or not test.expression.is_string:
+        is_invented = isinstance(test.this, exp.Column) and test.this.name.lower() not in draft.pair.names.names
+        if test.parent_select is not draft.tree or not (field or is_invented) or not test.expression.is_string:
             continue
         is_said = {*words} <= {*draft.pair.words} and sum(map(str.isalpha, text)) >= LEAST_LETTERS
-        if not is_said or not _is_unstored(draft, field, text):
+        if not is_said or (field and not _is_unstored(draft, field, text)):
             continue
-        if match := _find_whole(draft, words, field) or _search(draft, words, [field]) or _search(draft, words):
+        if (
+            match := _find_whole(draft, words, field)
+            or search_texts(draft, words, [field] if field else ())
+            or search_texts(draft, words)
+        ):
             draft.replace(test, _write_test(draft, match, negated=isinstance(test, exp.NEQ)))
-            yield f"looks for {text!r} in {field.name}, while {_describe(match)}"
+            yield f"looks for {text!r} in {test.this.name}, while {_describe(match)}"
 
 
 def add_dropped_values(draft: Draft) -> Iterator[str]:
@@ -59,6 +64,19 @@ def add_dropped_values(draft: Draft) -> Iterator[str]:
         yield f"does not use {draft.phrases.quote(phrase)}, while {_describe(match)}"
 
 
+def list_sought_phrases(draft: Draft) -> list[range]:
+    """Returns the phrases that the query has as texts, or that stand where a value would."""
+    pair, used = draft.pair, list_used_words(draft)
+    texts = [value.places for value in pair.values if value.kind == "text"]
+    sought = []
+    for phrase in [*texts, *_list_free_phrases(draft)]:
+        words = pair.words[phrase.start : phrase.stop]
+        is_value = phrase in texts if used.issuperset(words) else _stands_like_value(draft, phrase)
+        if is_value and not all(map(is_everyday, words)):
+            sought.append(phrase)
+    return sought
+
+
 def list_used_words(draft: Draft) -> set[str]:
     """Returns the words of the query's texts and numbers."""
     return {word for text in _list_texts(draft.tree) for word in text_key(text).split()}
@@ -80,11 +98,24 @@ def _find_unused(draft: Draft) -> Iterator[tuple[range, Match]]:
             is_served = any(name[:STEM] == value.value[:STEM] for name in pair.query.name_stems) and len(words) == 1
             if not is_one_of_all and not is_served and not _is_grouping(draft, value.places):
                 yield value.places, match
+    yield from _find_kinds_in_names(draft)
     for phrase in _list_free_phrases(draft):
         words = pair.words[phrase.start : phrase.stop]
         is_unused = list_used_words(draft).isdisjoint(words)
-        if is_unused and _stands_like_value(draft, phrase) and (match := _search(draft, words)):
+        if is_unused and _stands_like_value(draft, phrase) and (match := search_texts(draft, words)):
             yield phrase, match
+
+
+def _find_kinds_in_names(draft: Draft) -> Iterator[tuple[range, Match]]:
+    """The value index skips the words of names, but a column such as Debit/Credit is named after its values."""
+    for field in draft.fields:
+        places = [place for place, term in enumerate(draft.phrases.terms) if term in field.terms]
+        if len(places) != 1 or len(field.terms) < 2 or field in draft.list_fields(draft.tree):
+            continue
+        [place] = places
+        texts = [text for text in map(str, field.profile.values) if text_key(text) == draft.pair.words[place]]
+        if texts and field.holds_texts and draft.pair.stems[place] not in draft.pair.query.name_stems:
+            yield range(place, place + 1), Match(field, texts)
 
 
 def _is_grouping(draft: Draft, phrase: range) -> bool:
@@ -116,7 +147,8 @@ def _stands_like_value(draft: Draft, phrase: range) -> bool:
         return False
     is_capitalised = start > 0 and pair.wording.written(start, start + 1)[0].isupper()
     is_traded = start in phrases.counted and phrases.is_about_trade
-    if len(phrase) > 1 or is_capitalised or is_traded:
+    is_sold = not (TURNOVER | {"sold"}).isdisjoint(phrases.terms[phrase.stop : phrase.stop + 1])
+    if len(phrase) > 1 or is_capitalised or is_traded or is_sold:
         return True
     before = pair.word(start - 2 if pair.word(start - 1) == "the" else start - 1)
     return before in _PREPOSITIONS and (phrases.is_about_trade or before == "from" or not phrases.is_plural(start))
@@ -131,7 +163,8 @@ def _find_whole(draft: Draft, words: Sequence[str], preferred: Field | None = No
     return _choose(draft, [match for match in matches if match.field is preferred] or matches)
 
 
-def _search(draft: Draft, words: Sequence[str], fields: Sequence[Field] = ()) -> Match | None:
+def search_texts(draft: Draft, words: Sequence[str], fields: Sequence[Field] = ()) -> Match | None:
+    """Returns the texts with these words in one of the fields, by default of the query's."""
     matches = []
     for field in fields or draft.fields:
         if field.holds_texts and (texts := draft.contents.find_texts(field, words)):

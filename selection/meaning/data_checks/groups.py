@@ -33,6 +33,36 @@ def group_as_asked(draft: Draft) -> Iterator[str]:
         yield f"has no row for each {new.name}"
 
 
+def compare_sides(draft: Draft) -> Iterator[str]:
+    """The "revenue of tea vs coffee" has a row for each."""
+    lists = [test for test in draft.conditions if isinstance(test, exp.In | exp.Or)]
+    fields = {*draft.list_fields(*lists)}
+    is_compared = not {"vs", "versus", "compare", "compared"}.isdisjoint(draft.pair.words)
+    if not is_compared or len(fields) != 1 or draft.groups or draft.outputs != draft.list_calls()[:1]:
+        return
+    [field] = fields
+    if field.holds_texts:
+        draft.tree.set("expressions", [draft.parse(field.sql), *draft.tree.expressions])
+        draft.group_by([field])
+        yield f"has no row for each {field.name}"
+
+
+def add_second_group(draft: Draft) -> Iterator[str]:
+    """An amount "by shop and item" has a row for each pair."""
+    if len(draft.phrases.groupings) != 1 or len(draft.groups) != 1 or draft.limit or len(draft.outputs) != 2:
+        return
+    [first] = draft.phrases.groupings
+    if draft.pair.word(first.stop) != "and" or draft.groups[0] != draft.outputs[0]:
+        return
+    if new := _find_unused_label(draft, draft.phrases.read_from(first.stop + 1)) or _find_unused_label(draft, first):
+        group, amount = draft.tree.expressions
+        if draft.sort_key is not None:  # it may name an output by its number
+            draft.tree.args["order"].expressions[0].set("this", draft.sort_key.copy())
+        draft.tree.set("expressions", [group, draft.parse(new.sql), amount])
+        draft.tree.args["group"].append("expressions", draft.parse(new.sql))
+        yield f"has no row for each {new.name}"
+
+
 def list_once(draft: Draft) -> Iterator[str]:
     """A list of the things in a column has each of them once."""
     if len(draft.outputs) != 1 or draft.tree.args.get("distinct") or draft.groups or draft.sort_key or draft.limit:
@@ -44,7 +74,7 @@ def list_once(draft: Draft) -> Iterator[str]:
     if not is_own_name and draft.contents.repeats(field):
         if draft.contents.read_rows(f"{draft.write(draft.tree)} GROUP BY 1 HAVING count(*) > 1 LIMIT 1"):
             draft.tree.set("distinct", exp.Distinct())
-            yield f"repeats a {field.name} for each of its rows"
+            yield f"repeats the {field.name} for each of its rows"
 
 
 def _is_agent(draft: Draft, phrase: range) -> bool:

@@ -15,7 +15,7 @@ Measure = Sequence[Field]
 _ASKS_FOR_MONEY = TURNOVER | list_terms("value worth")
 _DURATIONS = list_terms("time hours minutes long")
 _STOCK = list_terms("stock hand reorder available per")
-_SIDE_AMOUNTS = list_terms("tax vat discount shipping freight tip refund commission insurance")
+_SIDE_AMOUNTS = list_terms("tax vat discount disc shipping freight tip refund commission insurance")
 
 
 def stop_multiplying_totals(draft: Draft) -> Iterator[str]:
@@ -86,12 +86,15 @@ def find_turnover(draft: Draft, fields: Sequence[Field]) -> Measure:
         totals = [field for field in money if field in totals or not TURNOVER.isdisjoint(field.terms)]
     if len(totals) > 1:
         totals = [field for field in totals if not TURNOVER.isdisjoint(field.terms)] or totals
+        totals = [field for field in totals if "total" in field.terms or field.profile.factors] or totals
     if totals:
         return totals if len(totals) == 1 else ()
     prices = [field for field in money if field.is_per_unit] or money
     if len(prices) != 1:
         return ()
-    if not quantity or draft.contents.includes_factor(prices[0], quantity[0]):
+    if not quantity:  # among several tables, one with only a price may be a catalogue
+        return () if prices[0].is_per_unit and len(draft.pair.names.of_table) > 1 else prices
+    if draft.contents.includes_factor(prices[0], quantity[0]):
         return prices
     return [*quantity, *prices] if prices[0].is_per_unit else ()
 
@@ -112,7 +115,7 @@ def _list_measured(draft: Draft) -> list[exp.Expr]:
 
 def _choose_measure(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
     """`old` is empty if the query calculates with what is no measure, such as an identifier."""
-    said = _list_measure_terms(draft)
+    said = list_measure_terms(draft)
     asks_for_money = not _ASKS_FOR_MONEY.isdisjoint(said)
     asks_for_units = not QUANTITIES.isdisjoint(said) and not asks_for_money and PRICES.isdisjoint(said)
     used = draft.list_fields(draft.tree)
@@ -123,8 +126,8 @@ def _choose_measure(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
         return find_quantity(draft.fields)
 
     # The "order" of quantity_ordered does not make it the measure of "order value".
-    is_wrong_kind = asks_for_money and QUANTITIES.isdisjoint(said) and all(field.is_quantity for field in old)
-    if not is_wrong_kind and any(not said.isdisjoint(field.topic) for field in old):
+    skips_quantity = asks_for_money and QUANTITIES.isdisjoint(said)
+    if any(said & field.topic for field in old if not (skips_quantity and field.is_quantity)):
         return old
     unused = [field for field in named if field not in used]
     if len(unused) == 1:
@@ -135,6 +138,12 @@ def _choose_measure(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
     if not old:
         return find_turnover(draft, draft.fields) if asks_for_money or "much" in said or said & PRICES else ()
 
+    if len(old) == 2 and find_quantity(old) and (asks_for_money or "much" in said):
+        # A stored total has the discounts and the roundings that a product lacks.
+        stored = find_turnover(draft, [field for field in draft.fields if field.source == old[0].source])
+        if len(stored) == 1 and not TURNOVER.isdisjoint(stored[0].terms[-1:]) and not stored[0].profile.factors:
+            return stored if old[0].source == old[1].source else old
+
     adds_prices = len(old) == 1 and old[0].is_per_unit and is_summed and bool(find_quantity(draft.fields))
     lacks_money = not any(field.is_money or field.profile.kind == "amount" for field in old)
     if (asks_for_money and adds_prices) or (lacks_money and (asks_for_money or "cost" in said)):
@@ -142,7 +151,7 @@ def _choose_measure(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
     return old
 
 
-def _list_measure_terms(draft: Draft) -> set[str]:
+def list_measure_terms(draft: Draft) -> set[str]:
     """The question's terms, without those that name what is shown or filtered, as "sales" does in "by sales rep"."""
     terms = list(draft.phrases.terms)
     labels = [field for field in draft.list_fields(draft.tree) if len(field.terms) > 1 and not field.is_measure]

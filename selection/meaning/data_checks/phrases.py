@@ -62,8 +62,9 @@ class Phrases:
         cues = [cue for cue in pair.cues if cue.sense == "count"]
         cues = cues or [cue for cue in pair.cues if pair.word(cue.start) in ("most", "fewest", "total")]
         if not cues:
-            first = self.read_from(0)
-            return first if first and self.is_plural(first[-1]) and not pair.list_cues("comparison") else range(0)
+            bounds = {cue.end for cue in pair.list_cues("comparison")}
+            first = self.read_from(next((value.end for value in pair.values if value.start in bounds), 0))
+            return first if first and self.is_plural(first[-1]) else range(0)
         if len(cues) > 1:
             return range(0)
         [cue] = cues

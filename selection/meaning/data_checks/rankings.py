@@ -8,6 +8,7 @@ from rewards.sql.repair.text import function_name
 from selection.meaning.data_checks.draft import Draft
 from selection.meaning.data_checks.fan_out import list_repeated_sources
 from selection.meaning.data_checks.fields import Field
+from selection.meaning.data_checks.measures import find_quantity
 from selection.meaning.data_checks.terms import LABELS, QUANTITIES, TURNOVER
 
 _ONE_ROW = frozenset("single one individual expensive recent".split())
@@ -40,7 +41,28 @@ def rank_totals(draft: Draft) -> Iterator[str]:
     order = exp.Ordered(this=draft.parse(amount), desc=is_high, nulls_first=False)
     draft.tree.set("order", exp.Order(expressions=[order]))
     draft.tree.limit(count, copy=False)
-    yield f"ranks single rows, though a {labels[0].name} has several"
+    yield f"ranks single rows, though each {labels[0].name} may have several"
+
+
+def rank_by_frequency(draft: Draft) -> Iterator[str]:
+    """The best or most ordered item is not the last in the alphabet, nor that of the last order."""
+    key = draft.resolve(draft.sort_key)
+    if key is None or not draft.limit or draft.groups or len(draft.outputs) != 1 or not draft.shown:
+        return
+    cues = [draft.pair.word(cue.start) for cue in draft.pair.cues if cue.sense in ("high", "low")]
+    is_ranked = "best" in draft.pair.words or not {"most", "least", "fewest"}.isdisjoint(cues)
+    [label] = draft.shown
+    is_meaningless = key.profile.kind == "identifier" or (
+        key is label and key.holds_texts and draft.phrases.is_about_trade
+    )
+    if is_ranked and is_meaningless and _is_subject(draft, label) and draft.contents.repeats(label):
+        quantity = find_quantity(draft.fields) if draft.phrases.is_about_trade else ()
+        draft.replace(
+            draft.tree.args["order"].expressions[0].this, f"sum({quantity[0].sql})" if quantity else "count(*)"
+        )
+        draft.group_by([label])
+        draft.tree.set("distinct", None)
+        yield f"ranks by {key.name}, which is no amount"
 
 
 def skip_missing_item(draft: Draft) -> Iterator[str]:
@@ -50,7 +72,7 @@ def skip_missing_item(draft: Draft) -> Iterator[str]:
         return
     if any(row[0] is None for row in draft.contents.read_rows(draft.write(draft.tree))):
         draft.add_condition(f"{field.sql} IS NOT NULL")
-        yield f"ranks the rows without a {field.name} as one"
+        yield f"ranks the rows without {field.name} as one"
 
 
 def show_amounts(draft: Draft) -> Iterator[str]:
@@ -92,6 +114,8 @@ def asks_for_total(draft: Draft, measures: list[Field]) -> bool:
     is_counted = any(term in field.terms for field in measures for term in phrases.list_terms(phrases.counted))
     is_ranked = bool(draft.limit) and not terms.isdisjoint(QUANTITIES | {"by", "best"})
     takes_most = any(pair.word(cue.start) in ("most", "least") for cue in pair.list_cues("extreme"))
+    # Nothing but the thing itself is called large in "our biggest customer".
+    is_ranked = is_ranked or any(cue.end == phrases.subject.start for cue in pair.list_cues("extreme"))
     return is_counted or (is_additive and (is_ranked or takes_most))
 
 
@@ -99,7 +123,10 @@ def _is_subject(draft: Draft, field: Field) -> bool:
     terms = {*draft.phrases.list_terms(draft.phrases.subject)}
     if field.profile.kind == "date":
         return not terms.isdisjoint(("day", "dat"))
-    if draft.pair.word(0) == "who" or ("item" in terms and LABELS.issuperset(field.terms)):
+    is_unnamed = draft.pair.word(0) == "who" and not draft.find_things(draft.phrases.subject)
+    if (is_unnamed and draft.pair.word(draft.phrases.subject.start - 1) == "who") or (
+        "item" in terms and LABELS.issuperset(field.terms)
+    ):
         return True
     return not terms.isdisjoint(field.thing + field.table_terms if draft.joins else field.thing)
 

@@ -1,18 +1,17 @@
 """The English words by which questions and the names of columns speak of money, quantities and things."""
 
-from collections.abc import Container
+from collections.abc import Collection
 
-from rewards.words import singular, split_words
+from rewards.words import ABBREVIATIONS, singular, split_words
 from selection.meaning.outline import stem
 
 _SYNONYMS = {
     "spent": "spend",
-    "qty": "quantity",
-    "amt": "amount",
+    "taking": "revenue",  # its stem would be that of "take", and the next one's that of "rate"
+    "rating": "score",
     "client": "customer",
     "vendor": "supplier",
     "product": "item",
-    "dept": "department",
 }
 _LEAST_PART = 4
 """Letters of a word within a name that runs its words together."""
@@ -20,7 +19,7 @@ _LEAST_PART = 4
 
 def make_term(word: str) -> str:
     """Returns what the forms and the commonest synonyms of a word in lower case share."""
-    word = singular(word)
+    word = singular(ABBREVIATIONS.get(word, word))
     return stem(_SYNONYMS.get(word, word))
 
 
@@ -44,17 +43,27 @@ DISTINCT = list_terms("different distinct unique")
 _PARTS = LABELS | MONEY | TOTALS | PER_UNIT | QUANTITIES | ROWS | CALENDAR
 
 
-def split_name(name: str, said: Container[str]) -> tuple[str, ...]:
+def split_name(name: str, said: Collection[str]) -> tuple[str, ...]:
     """Returns the terms of a name. Words that run together are split into those of the question and of this file.
 
     >>> split_name("ORDERLINENUMBER", {"order"}), split_name("Country", {"count"})
     (('order', 'lin', 'number'), ('country',))
     """
     words = [word for word in split_words(name) if word not in ("of", "by", "to", "in", "the")]
+    words = [part for word in words for part in ABBREVIATIONS.get(word, word).split("_")]
+    if len(words) > 1:
+        words = [_spell_out(word, said) for word in words]
     return tuple(term for word in words for term in _split_word(word, said))
 
 
-def _split_word(word: str, said: Container[str]) -> tuple[str, ...]:
+def _spell_out(word: str, said: Collection[str]) -> str:
+    """The disc of disc_amt is the question's "discount"."""
+    if len(word) != _LEAST_PART or make_term(word) in said or make_term(word) in _PARTS:
+        return word
+    return min((term for term in said if term.startswith(word) and len(term) >= 2 * len(word)), default=word)
+
+
+def _split_word(word: str, said: Collection[str]) -> tuple[str, ...]:
     def is_known(part: str) -> bool:
         return make_term(part) in said or make_term(part) in _PARTS
 

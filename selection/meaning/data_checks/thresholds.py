@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from sqlglot import exp
 
+from selection.meaning.data_checks.counts import find_repeated_thing
 from selection.meaning.data_checks.draft import Draft
 from selection.meaning.data_checks.rankings import asks_for_total, list_labels
 
@@ -59,4 +60,28 @@ def compare_totals(draft: Draft) -> Iterator[str]:
         draft.replace(node, total)
     draft.group_by(labels)
     draft.tree.set("having", exp.Having(this=test))
-    yield f"compares single rows, though a {labels[0].name} has several"
+    yield f"compares single rows, though each {labels[0].name} may have several"
+
+
+def count_by_totals(draft: Draft) -> Iterator[str]:
+    """An order of several lines is "over 500" by its total. The query gets a derived table, so this check is last."""
+    tests = [test for test in draft.conditions if isinstance(test, _INEQUALITIES) and test.expression.is_number]
+    phrase, calls = draft.phrases.counted, draft.list_calls("count")
+    if len(tests) != 1 or not phrase or draft.groups or len(calls) != 1 or draft.outputs != calls:
+        return
+    [test] = tests
+    measure = draft.resolve(test.this)
+    is_about_one = not {"a", "an", "any", "single", "line", "item"}.isdisjoint(draft.pair.words)
+    if measure is None or not measure.is_named_total or is_about_one:
+        return
+    thing = find_repeated_thing(draft, phrase)
+    if thing is None or draft.list_fields(*calls) != [thing]:
+        return
+    draft.remove_condition(test)
+    draft.add_condition(f"{thing.sql} IS NOT NULL")
+    draft.replace(test.this, f"sum({measure.sql})")
+    draft.tree.set("expressions", [draft.parse(thing.sql)])
+    draft.group_by([thing])
+    draft.tree.set("having", exp.Having(this=test))
+    draft.tree = exp.select(draft.parse("count(*)")).from_(draft.tree.subquery("totals"))
+    yield f"compares single rows, though each {thing.name} may have several"

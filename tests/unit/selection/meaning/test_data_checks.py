@@ -22,10 +22,13 @@ INSERT INTO till VALUES
   (3, 'Mill Lane', NULL, 'Red Kite - Lamp', 7, 70, 2), (3, 'Mill Lane', NULL, 'Desk', 1, 50, 0),
   (4, 'Castle Row', 'Ann', 'Red Kite - Fan', 4, 80, 0), (4, 'Castle Row', 'Ann', 'Red Kite - Fan', 1, 20, 0),
   (5, 'Mill Lane', NULL, 'Red Kite - Lamp', 7, 70, 0), (5, 'Mill Lane', NULL, 'Red Kite - Fan', 1, 20, 0);
-CREATE TABLE bill (id INTEGER PRIMARY KEY, total INTEGER);
-INSERT INTO bill VALUES (1, 7000), (2, 400);
-CREATE TABLE course (id INTEGER PRIMARY KEY, bill_id INTEGER, dish VARCHAR(9), qty INTEGER, price INTEGER);
+CREATE TABLE bill (id INTEGER PRIMARY KEY, total INTEGER, room VARCHAR(9));
+INSERT INTO bill VALUES (1, 7000, 'Cellar'), (2, 400, 'Terrace');
+CREATE TABLE course (id INTEGER PRIMARY KEY, bill_id INTEGER, dish VARCHAR(9), qty INTEGER, price INTEGER,
+  FOREIGN KEY (bill_id) REFERENCES bill (id));
 INSERT INTO course VALUES (1, 1, 'soup', 5, 200), (2, 1, 'fish', 2, 3000), (3, 2, 'soup', 2, 200);
+CREATE TABLE journal (debit_credit VARCHAR(9), amount INTEGER);
+INSERT INTO journal VALUES ('Debit', 5), ('Credit', 7), ('Debit', 4);
 """
 LAMP, FAN = "Red Kite - Lamp", "Red Kite - Fan"
 VALUE, ROWS = "sum(line_value) FROM till", "count(*) FROM till"
@@ -37,6 +40,28 @@ WRONG = [
     ("our revenue", "sum(order_no) FROM till", [(450,)]),
     ("our revenue", "sum(revenue) FROM till", [(450,)]),
     ("revenue from soup", "sum(price) FROM course WHERE dish = 'soup'", [(1400,)]),
+    ("revenue of Ben", "sum(CASE WHEN clerk = 'Ben' THEN 1 ELSE 0 END) FROM till", [(60,)]),
+    ("value for Ben", "quantity FROM till WHERE clerk = 'Ben'", [(60,)]),
+    ("best selling item", "item FROM till ORDER BY order_no DESC LIMIT 1", [(LAMP,)]),
+    ("how many courses on the terrace", "count(id) FROM course", [(1,)]),
+    ("total debits", "sum(amount) FROM journal", [(9,)]),
+    ("desk revenue", "order_no FROM till WHERE item = 'Desk'", [(100,)]),
+    ("lamp revenue", f"{VALUE} WHERE product = 'Lamp'", [(210,)]),
+    ("courses per room", "room, count(*) FROM bill GROUP BY room", [("Cellar", 2), ("Terrace", 1)]),
+    ("how many orders were over 95", f"{ROWS} WHERE line_value > 95", [(2,)]),
+    ("shops with at least 2 orders", "shop FROM till GROUP BY shop HAVING count(*) >= 2", [("Mill Lane",)]),
+    ("our biggest shop", "shop FROM till ORDER BY line_value DESC LIMIT 1", [("Mill Lane",)]),
+    (
+        "what share of revenue is from Mill Lane",
+        "sum(CASE WHEN shop = 'Mill Lane' THEN 1 ELSE 0 END) / count(*) FROM till",
+        [(60,)],
+    ),
+    (
+        "revenue of Ben by shop and item",
+        f"shop, {VALUE} WHERE clerk = 'Ben' GROUP BY shop",
+        [("Mill Lane", FAN, 20), ("Mill Lane", LAMP, 40)],
+    ),
+    ("revenue of Ann vs Ben", f"{VALUE} WHERE clerk = 'Ann'", [("Ann", 180), ("Ben", 60)]),
     ("units sold", VALUE, [(30,)]),
     ("total quantity and discount", "sum(quantity) FROM till", [(30, 7)]),
     ("number of orders", ROWS, [(5,)]),
