@@ -53,6 +53,8 @@ def resolve_with_pip(arguments, folder):
     environment = {name: value for name, value in os.environ.items() if name != "PIP_FIND_LINKS"}
     environment["PIP_CONFIG_FILE"] = os.devnull
     options = ("--dry-run", "--ignore-installed", "--no-cache-dir", "--quiet", "--report", "report.json")
+    # From an index without metadata files, pip would otherwise download gigabytes of wheels to read their requirements.
+    options += ("--use-feature=fast-deps",)
     run(sys.executable, "-m", *arguments, *options, cwd=folder, env=environment)
     chosen = [package["metadata"] for package in json.loads((folder / "report.json").read_text())["install"]]
     return {package["name"].lower().replace("_", "-"): package["version"] for package in chosen}
