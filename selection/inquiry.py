@@ -8,12 +8,14 @@ from rewards.carriers import Execution, SqlTask
 from rewards.sql.probe import Probe
 from rewards.sql.repair import Repaired
 from rewards.sql.schema import DatabaseSchema
+from rewards.words import spoken
 from rollout.short.learned import describe_difference, lacks_tables
 from rollout.typed import MOST_WHOLE
 from selection.carried import Carried
 from selection.confidence.doubts import Doubts, find_doubts, find_missed
 from selection.confidence.stored import describe_ranges, find_lost_column
 from selection.lookup import LOOKUP, NO_LOOKUP, Lookup
+from selection.meaning.data_checks.terms import MONEY, list_terms
 from selection.meaning.outline import Outline
 from selection.meaning.review import Review, learn_usage
 from selection.named_values import NamedValues
@@ -49,6 +51,12 @@ class Inquiry:
     def is_large_database(self) -> bool:
         """Whether it has too many columns for a prompt with the whole schema."""
         return sum(len(table.columns) for table in self._schema.tables) > MOST_WHOLE
+
+    @cached_property
+    def suits_business_model(self) -> bool:
+        """Whether the database is small, or has a column that is named for money."""
+        names = (column.name for table in self._schema.tables for column in table.columns)
+        return not self.is_large_database or any(MONEY & list_terms(spoken(name)) for name in names)
 
     @cached_property
     def is_other_database(self) -> bool:

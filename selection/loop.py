@@ -105,7 +105,7 @@ class Answerer:
     values: NamedValues | None = None
     """Lets the checks run without known questions."""
     partner: Proposer | None = None
-    """A second untrained model, which is the better one on large databases."""
+    """A second untrained model, which is the better one on large databases that are not about business."""
 
     def answer_each(self, tasks: Sequence[SqlTask], n: int | None = None) -> Iterator[VotedAnswer | NoAnswer]:
         """The answers in order. The model writes for all the questions at once.
@@ -198,6 +198,8 @@ class Answerer:
         if gathered.reserve and not is_settled(choice.options, gathered.inquiry):
             [second] = gathered.reserve.write([gathered.task], gathered.count, search=True)
             choice = self._choose_once(gathered, second)
+            if gathered.inquiry.is_large_database:
+                return gathered, choice
         nothing_ran = isinstance(choice.answer, NoAnswer) and not isinstance(choice.answer, ReplyWithoutQuery)
         if nothing_ran and gathered.sampled.distinct and not find_oversized(choice.ballots, gathered.inquiry.probe):
             # Samples cost more than the likeliest replies, but one of them may still run.
@@ -297,7 +299,9 @@ class Answerer:
         """
         if self.partner is None:
             return self._proposer, None
-        first, second = (self.partner, self._proposer) if inquiry.is_large_database else (self._proposer, self.partner)
+        first, second = self._proposer, self.partner
+        if not inquiry.suits_business_model:
+            first, second = second, first
         return first, None if n or inquiry.task.earlier else second
 
     def _choose_once(self, gathered: Gathered, *more: Sampled) -> Choice:

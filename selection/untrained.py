@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from conf.terminal import visible
+from selection.confidence.rating import REPAIRED
 from selection.confidence.trust import Trust
 from selection.inquiry import Inquiry
 from selection.weighing import GUESS_MARGIN, LEAST_MODEL, Option, Weights
@@ -22,20 +23,20 @@ WEIGHTS: Weights = {
     "repaired": -math.log(GUESS_MARGIN),
     "amended": -0.4,
     "missed_names": -0.5,
-    "unnamed_values": -0.8,
+    "unnamed_values": -0.3,
 }
 """What the signals of weighing.py add to the log-probability of a result."""
 FINDING, UNUSED_NAME = -2.0, -0.5
 """The same for a conflict or a dropped value, and for a name of the schema, which a question may have by chance."""
-SECOND_SHARE = 0.5
+SECOND_SHARE = 0.4
 """What the probabilities of the model that is asked second count."""
-SETTLED, SETTLED_IF_LARGE = 0.85, 0.2
-"""From this probability of a result without a finding on, the second model is not asked. On a large database all
-probabilities are lower, and the second model is the slower one."""
+SETTLED, SETTLED_BY_PARTNER = 0.85, 0.2
+"""From this probability of a result without a finding on, the second model is not asked. Where the partner is asked
+first, the business model is slow and seldom knows better."""
 UNLIKELY = 0.15
 """A result with less probability is doubted even on a large database, and without a second model's query."""
 LAST_SAMPLES = 4
-"""Samples if no query of either model runs. More take most of an answer's time, and are seldom right."""
+"""Samples if no query of either model runs. A large database gets none: there they are slow, and hardly ever right."""
 AGREED = "two models give this result, but neither has learned this database"
 
 
@@ -58,17 +59,20 @@ def is_settled(ranked: Sequence[Option], inquiry: Inquiry) -> bool:
     best = ranked[0]
     if best.ballot.candidate.trivial or best.signals["repaired"] or _weigh_findings(best, inquiry) <= FINDING:
         return False
-    return sum(best.chances.values()) >= (SETTLED_IF_LARGE if inquiry.is_large_database else SETTLED)
+    return sum(best.chances.values()) >= (SETTLED if inquiry.suits_business_model else SETTLED_BY_PARTNER)
 
 
 def rate_agreement(trust: Trust, ranked: Sequence[Option], inquiry: Inquiry) -> Trust:
     """Returns the trust with what the models' probabilities say of the best option."""
     best, *others = ranked
+    if not best.signals["repaired"]:  # another candidate gives the result without a guess
+        trust = replace(trust, reasons=tuple(reason for reason in trust.reasons if reason != REPAIRED))
     if len(best.chances) > 1:
         return replace(trust, basis=AGREED)
     [(model, chance)] = best.chances.items()
     if not best.ballot.entry.distinct:  # a sample may be one of many spellings, or follow a long reasoning
         return trust
+    others = [option for option in others if not option.ballot.candidate.trivial]
     rivals = [(other, option.ballot.plain_sql) for option in others for other in option.chances if other != model]
     if rivals and chance < (UNLIKELY if inquiry.is_large_database else SETTLED):
         reason = "{} gives another result, that of {}".format(*rivals[0])

@@ -9,6 +9,7 @@ from selection.confidence.trust import Trust
 from selection.lookup import Verified
 
 DECLINED = "you have marked this question as one that the database cannot answer"
+REPAIRED = "the model's query had to be repaired"
 REJECTED = "you have called this query wrong"
 
 
@@ -48,7 +49,7 @@ def _describe_result(answer: VotedAnswer) -> tuple[str, ...]:
     if all(cell is None for row in answer.execution.rows for cell in row):
         reasons.append("the query finds nothing")
     if answer.is_guess:
-        reasons.append("the model's query had to be repaired")
+        reasons.append(REPAIRED)
     return tuple(reasons)
 
 

@@ -126,6 +126,8 @@ def test_the_database_decides_which_model_answers_a_clear_question_alone(ask, tm
     assert ask(ABOUT_LIMA, first, second).trust.model == ANSWERING
     assert ask(ABOUT_LIMA, first, second, database=large).trust.model == PARTNER
     assert first.calls == second.calls == ["search"]
+    firm = write_database(tmp_path / "firm.sqlite", f"{CLUB} CREATE TABLE wide ({columns}, UnitPrice REAL);")
+    assert ask(ABOUT_LIMA, first, second, database=firm).trust.model == ANSWERING
 
 
 def test_agreement_is_told_but_is_never_sure(ask):
