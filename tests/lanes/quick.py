@@ -8,7 +8,7 @@ QUICK_TRAININGS = {
     # These share one run, with SFT, GRPO on all weights, and a vote.
     "quick-training": ("integration/quorum/test_python_front.py", "integration/trainer/test_training_run.py"),
     "quick-resume": ("integration/trainer/test_adapter_run.py",),
-    "quick-ranks": ("integration/trainer/test_learner_ranks.py",),
+    "quick-ranks": ("integration/trainer/test_learner_ranks.py", "integration/rollout/test_weight_receiver.py"),
 }
 """Jobs with real Ray, vLLM and DeepSpeed."""
 QUICK_UNITS = {
@@ -49,6 +49,7 @@ QUICK_UNITS = {
         "unit/conf/test_configuration.py",
         "unit/rewards/components/atomic/test_atomic.py",
         "unit/rewards/components/memory/test_memory*.py",
+        "unit/rewards/components/test_format.py",
         "unit/rewards/functions/test_reward_functions.py",
         "unit/rewards/sql/sqlite/test_executor.py",
         "unit/rewards/sql/test_equality.py",

@@ -1,6 +1,7 @@
 """Voters: the published rule, its corrected defects, ties, and independence of the candidates' order."""
 
 import random
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -111,6 +112,12 @@ def test_log_probability_skips_what_did_not_run() -> None:
 def test_confidence_outweighs_a_larger_but_unlikely_group() -> None:
     assert chosen("confidence_weighted", make("aaabb", [-40.0, -40.0, -40.0, -1.0, -1.0])) == "b"
     assert chosen("confidence_weighted", make("aaabb")) == "a"
+
+
+def test_confidence_is_by_character_so_a_long_query_is_not_punished() -> None:
+    short, long = make("ab", [-2.0, -3.0])
+    assert chosen("confidence_weighted", [short, long]) == "a"
+    assert chosen("confidence_weighted", [short, replace(long, sql=f"{long.sql} FROM dog")]) == "b"
 
 
 def test_soft_vote_counts_near_misses() -> None:

@@ -208,10 +208,11 @@ def test_each_difference_has_its_own_line(place):
     assert [line.partition(" was ")[0] for line in lines[:2]] == ["prompt.thinking", "seed"]
 
 
-def test_ranks_count_where_each_keeps_its_own_share(place):
+@pytest.mark.parametrize("stage", [1, 2, 3])
+def test_ranks_count_where_each_keeps_its_own_share(place, stage):
     file = place.run / "checkpoints" / "step-000002" / "learner" / "state.json"
-    file.write_text(file.read_text().replace('"zero_stage": 0', '"zero_stage": 2'))
-    said = place.refused(ADAPTERS, "learner.zero_stage=2", "learner.ranks=2")
+    file.write_text(file.read_text().replace('"zero_stage": 0', f'"zero_stage": {stage}'))
+    said = place.refused(ADAPTERS, f"learner.zero_stage={stage}", "learner.ranks=2")
     assert "learner.ranks was 1 when the run began, and is 2" in said
 
 
