@@ -44,6 +44,9 @@ _SINGLE_DIGIT = re.compile("(?<![0-9])(?<!:[0-9]{2}[.])[0-9](?![0-9])")
 _UNIX_SECONDS = (3e8, 4.2e9)
 """From 1979 to 2103."""
 _COMPACT_YEARS = range(1900, 2101)
+EXCEL_EPOCH = 25569
+"""The number of 1970-01-01 in a spreadsheet."""
+_EXCEL_DAYS = (20_000, 60_000)
 _EPOCH = datetime(1970, 1, 1)
 
 
@@ -56,8 +59,9 @@ class DateForm:
     (('%A, %B %d, %Y',), '2025-05-02 00:00:00')
     """
 
-    storage: Literal["native", "iso", "formatted", "unix"]
-    """native: a date type of the engine. formatted: any other text, or a number such as 20250903."""
+    storage: Literal["native", "iso", "formatted", "unix", "excel"]
+    """native: a date type of the engine. formatted: any other text, or a number such as 20250903. excel: days
+    since 1900."""
     has_time: bool = False
     formats: tuple[str, ...] = ()
     """For formatted dates: those of strptime, the longest first."""
@@ -89,6 +93,8 @@ class DateForm:
         with suppress(ValueError, OverflowError):
             if self.storage == "unix":
                 return _EPOCH + timedelta(seconds=float(text) / self.ticks_per_s)
+            if self.storage == "excel":
+                return _EPOCH + timedelta(days=float(text) - EXCEL_EPOCH)
             if self.is_standard:
                 return datetime.fromisoformat(text).replace(tzinfo=None)
         return next(filter(None, (_parse(text, one) for one in self.formats)), None)
@@ -107,6 +113,13 @@ def find_number_form(numbers: Sequence[float]) -> DateForm | None:
         if least // year_size in _COMPACT_YEARS and most // year_size in _COMPACT_YEARS:
             if all(number % 1 == 0 and _parse(str(int(number)), strptime) for number in filled):
                 return DateForm(storage="formatted", formats=(strptime,), has_time="%H" in strptime)
+    return None
+
+
+def find_excel_form(numbers: Sequence[float]) -> DateForm | None:
+    """Like `find_number_form`, for a column that is called a date. Salaries lie in the same range."""
+    if any(numbers) and all(_EXCEL_DAYS[0] <= number <= _EXCEL_DAYS[1] for number in numbers if number):
+        return DateForm(storage="excel", has_time=any(number % 1 for number in numbers))
     return None
 
 

@@ -12,7 +12,7 @@ from decimal import Decimal
 from math import isfinite
 from typing import Literal
 
-from rewards.tables.dates import ISO_DATE, DateForm, find_number_form, find_text_form
+from rewards.tables.dates import ISO_DATE, DateForm, find_excel_form, find_number_form, find_text_form
 from rewards.tables.forms import MISSING
 from rewards.tables.notation import AMOUNT, Notation, read_notation
 from rewards.tables.settings import TableSettings
@@ -40,6 +40,8 @@ _JOINED_ID = re.compile(r".{3,}(?:number|code|key)|(?:order|customer|cust|user|p
 _TIME_WORD = re.compile(
     r"(?!lifetime|overtime).*(?:date|time|stamp|datum).*|at|on|ts|dt|day|when|epoch|unix|utc|dob|start|end|due|since"
 )
+_DATE_NAME = re.compile(r"(?<!to )\b(?:date|datetime|datum|dt)$|^date\b|^day$")
+"""Sales to date are no date."""
 _EVENT_WORD = re.compile(
     r"(?:creat|modifi|order|plac|shipp|open|clos|join|post|publish|start|end)ed|login|seen|expires"
 )
@@ -135,6 +137,8 @@ def _judge_numbers(profile: ColumnProfile, name: str, numbers: Sequence[float]) 
     if set(numbers) == {0, 1} or isinstance(profile.example, bool):
         return replace(profile, kind="category")
     form = find_number_form(numbers)
+    if form is None and _DATE_NAME.search(" ".join(split_words(name))):
+        form = find_excel_form(numbers)
     if form is not None:
         is_named = any(_TIME_WORD.fullmatch(word) or _EVENT_WORD.fullmatch(word) for word in split_words(name))
         is_evident = form.storage == "formatted" and len(numbers) >= _LEAST_DATES and not _names_identifier(name)

@@ -29,7 +29,7 @@ def write_plain_name(name: str) -> str:
     >>> [write_plain_name(name) for name in ("ORDER_DT", "Invoice #", "Unit.Price", "QUANTITYORDERED")]
     ['order_date', 'invoice_number', 'unit_price', 'quantity_ordered']
     """
-    words = []
+    words: list[str] = []
     for word in split_words(name.replace("#", " number ").replace("%", " percent ")):
         parts = list(filter(None, _PART.split(word)))
         words += parts if min(map(len, parts)) >= _LEAST_PART else [word]

@@ -11,7 +11,7 @@ from sqlglot import exp
 
 from rewards.quoting import quote_text
 from rewards.sql.repair.text import function_name
-from rewards.tables.dates import MONTHS, DateForm
+from rewards.tables.dates import EXCEL_EPOCH, MONTHS, DateForm
 from rewards.tables.profile import ColumnProfile
 
 _PART = re.compile("%.|[^%]+")
@@ -54,7 +54,7 @@ def write_date(column: str, profile: ColumnProfile, engine: str, *, with_time: b
     form = profile.date_form
     assert form is not None
     cell = f"trim({column})" if profile.has_padding else column
-    if form.storage == "unix":
+    if form.storage in ("unix", "excel"):
         moment = _read_unix(cell, form, engine, is_text=profile.is_text)
     elif engine == "sqlite":
         moment = _read_sqlite(cell, form, with_time=with_time)
@@ -94,9 +94,14 @@ def _is_date_reader(node: exp.Expr) -> bool:
 
 def _read_unix(cell: str, form: DateForm, engine: str, *, is_text: bool) -> str:
     if is_text:
-        casts = {"duckdb": "TRY_CAST({} AS DOUBLE)", "postgres": "CAST(substring({} FROM '^[0-9]+') AS BIGINT)"}
+        casts = {
+            "duckdb": "TRY_CAST({} AS DOUBLE)",
+            "postgres": "CAST(substring({} FROM '^[0-9]+[.]?[0-9]*') AS NUMERIC)",
+        }
         cell = casts.get(engine, "{} + 0").format(cell)
     cell = f"nullif({cell}, 0)"
+    if form.storage == "excel":
+        cell = f"round(({cell} - {EXCEL_EPOCH}) * 86400.0)"
     return _FROM_UNIX[engine].format(cell if form.ticks_per_s == 1 else f"{cell} / {form.ticks_per_s}")
 
 
@@ -162,6 +167,8 @@ def _write_glob(part: str, widths: dict[str, int]) -> str:
 
 def _assemble(cell: str, parts: Sequence[str], widths: dict[str, int], *, with_time: bool) -> str:
     """Joins the fields to an ISO text. printf would be several times slower, because the sandbox checks each call."""
+    if "%m%d" in "".join(parts):
+        widths = widths | {"%m": 2, "%d": 2}
     sizes = [widths.get(part, 0) if part.startswith("%") else len(part) for part in parts]
     fields = {}
     for place, part in enumerate(parts):

@@ -18,6 +18,7 @@ from rewards.tables.profile import profile_cells
         ("score", [row**2 for row in range(50)], "number"),
         ("revenue", [1_700_000_000, 1_200_000_000], "number"),
         ("lifetime_value", [1_700_000_000, 1_200_000_000], "number"),
+        ("paid_to_date", [45_741, 45_933], "number"),
         ("created", [1_700_000_000, 1_200_000_000], "date"),
         ("booked", list(range(20250101, 20250120)), "date"),
         ("version", ["1.2.10", "3.4.11"], "text"),

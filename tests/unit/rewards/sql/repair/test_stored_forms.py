@@ -38,12 +38,14 @@ TIMES = {
     "mail": "%a, %d %b %Y %H:%M:%S GMT",
     "warehouse": "%Y-%m-%d %H:%M:%S UTC",
     "dumped": "%Y-%m-%d %H:%M:%S.%f+01",
+    "compact_timed": "%Y%m%d %-H:%M",
     "ctime": "%a %b %d %H:%M:%S %Y",
     "zoned": "%d/%b/%Y:%H:%M:%S -0500",
 }
 _moments = [datetime.fromisoformat(moment).replace(tzinfo=UTC) for moment in MOMENTS]
 DATES = {name: [moment.strftime(form) for moment in _moments] for name, form in (DAYS | TIMES).items()} | {
     "date_key": [int(f"{moment:%Y%m%d}") for moment in _moments],
+    "sheet_date": [(moment - datetime(1899, 12, 30, tzinfo=UTC)).days for moment in _moments],
     "created": [int(moment.timestamp()) for moment in _moments],
     "paid_at": [int(moment.timestamp()) * 1000 for moment in _moments],
     "text_ts": [str(int(moment.timestamp())) for moment in _moments],
