@@ -6,7 +6,8 @@ prompt, what the training will need, and the next commands. A question has `sql`
 Without --questions, both training and validation use synthetic questions.
 
 It chooses the devices, the starting model and the recipe that suit --minutes and this machine, or the GPU of
---gpu-memory, and says why. It reads the model's tokenizer, but not its weights. A folder with content is never changed.
+--gpu-memory, and says why. On a CPU, two shipped models compete on some of your questions, unless --model names one.
+A folder with content is never changed.
 
 Examples:
   quorum new shop --db shop.sqlite --questions questions.csv

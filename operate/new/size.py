@@ -105,15 +105,7 @@ def forecast_starts(small: TrainConfig, large: TrainConfig, policy: Path, probe:
     """From the settings of one project with either start. Both have the tokenizer in `policy`, and the same prompts.
     Raises QuorumError.
     """
-    tasks = load_tasks(small.data)
-    search_s = 60 * small.sft.search_minutes * can_search(small, tasks)
-    # The search may find a query for each line that has only an answer.
-    tasks = replace(tasks, sft=(*tasks.sft, *list_open_tasks(small, tasks)))
-    if not tasks.sft:
-        raise QuorumError("SFT has no example to learn from")
-    # Only SFT's tokens are needed, and each prompt takes time.
-    brief = small.model_copy(update={"pipeline": small.pipeline.model_copy(update={"steps": 1})})
-    tokens = count_tokens(brief, replace(tasks, heldout=()), open_tokenizer(policy))
+    tasks, tokens, search_s = _count_work(small, policy)
     core, probed, shape = probe.result(), shape_of(large.model), shape_of(small.model)
     return Starts(
         small=_forecast(START, small, _scale(core, probed, shape), tasks, tokens, search_s),
@@ -121,6 +113,30 @@ def forecast_starts(small: TrainConfig, large: TrainConfig, policy: Path, probe:
         enough=ENOUGH_IF_NEW if _has_new_shapes(tasks) else ENOUGH_IF_KNOWN,
         obstacle=_find_obstacle(large),
     )
+
+
+def describe_start(name: str, config: TrainConfig, policy: Path, probe: Future[Core], minutes: float) -> str:
+    """Says what the minutes give from a start that has prompts of its own."""
+    core = _scale(probe.result(), shape_of(read_choice(LARGER_START)), shape_of(config.model))
+    try:
+        start = _forecast(name, config, core, *_count_work(config, policy))
+    except QuorumError as error:
+        return f"warning: SFT's time is unknown: {error}"
+    return f"Starting model: {minutes:g} minutes give {start.describe(minutes)}."
+
+
+def _count_work(config: TrainConfig, policy: Path) -> tuple[TaskSet, Tokens, float]:
+    """Returns the tasks, their tokens, and the seconds of the search for queries. Raises QuorumError."""
+    tasks = load_tasks(config.data)
+    search_s = 60 * config.sft.search_minutes * can_search(config, tasks)
+    # The search may find a query for each line that has only an answer.
+    tasks = replace(tasks, sft=(*tasks.sft, *list_open_tasks(config, tasks)))
+    if not tasks.sft:
+        raise QuorumError("SFT has no example to learn from")
+    # Only SFT's tokens are needed, and each prompt takes time.
+    brief = config.model_copy(update={"pipeline": config.pipeline.model_copy(update={"steps": 1})})
+    tokens = count_tokens(brief, replace(tasks, heldout=()), open_tokenizer(policy))
+    return tasks, tokens, search_s
 
 
 def _has_new_shapes(tasks: TaskSet) -> bool:

@@ -1,13 +1,14 @@
 """The steps of `quorum new`, from the questions to the lines that it prints."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
 from conf.errors import QuorumError
-from conf.shipped import LARGER_START, START
+from conf.schema.root import TrainConfig
+from conf.shipped import ANSWERING, LARGER_START, START
 from curation.folders import fill_folder
 from operate.new.answers import review_answers
 from operate.new.choice import choose_recipe, describe_choice, find_devices, find_shape
@@ -25,7 +26,9 @@ from operate.new.questions import (
     split_questions,
 )
 from operate.new.report import describe_database, describe_next, describe_questions
-from operate.new.size import begin_probe, forecast_starts
+from operate.new.size import begin_probe, describe_start, forecast_starts
+from operate.new.trial import choose_questions, try_starts
+from rewards.carriers import SqlTask
 from trainer.plan.minutes import Core
 
 
@@ -84,13 +87,15 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
     if made:
         project.write_grown(made)
         project.write_settings(recipe, grown=True)
-    progress.begin("estimating time and memory")
     outlook: list[str] = []
     if probe is not None:
-        project, outlook = _choose_start(project, recipe, policy, probe, grown=bool(made))
+        progress.begin("comparing the starting models")
+        tasks = choose_questions([one.task for one in heldout], [one.task for one in train]) if file else []
+        project, outlook = _choose_start(project, recipe, policy, probe, tasks, grown=bool(made))
         project.write_settings(recipe, grown=bool(made))
         config = project.read_settings()
-        own = open_model(config)
+        own, renderer = open_model(config), open_renderer(config, policy)
+    progress.begin("estimating time and memory")
     yield from describe_questions(project, found, len(train), len(heldout), len(made))
     yield from (*remarks, *([stand_in] if stand_in else []))
     yield from ("", *describe_prompt(renderer.render(train[0].task)), *describe_cut(prompts, found, config), "")
@@ -104,16 +109,36 @@ def _fill(project: Project, file: Path | None, columns: Mapping[str, str], progr
 
 
 def _choose_start(
-    project: Project, recipe: Recipe, policy: Path, probe: Future[Core], *, grown: bool
+    project: Project, recipe: Recipe, policy: Path, probe: Future[Core], tasks: Sequence[SqlTask], *, grown: bool
 ) -> tuple[Project, list[str]]:
-    """The project with the start for its minutes, and the lines that say why. It overwrites the settings."""
-    configs = []
-    for name in (START, LARGER_START):
+    """The project with its start, and the lines that say why. The minutes choose a model of general SQL, which then
+    competes with that of business questions on `tasks`. It overwrites the settings.
+    """
+
+    def configure(name: str) -> TrainConfig:
         replace(project, model=name).write_settings(recipe, grown=grown)
-        configs.append(project.read_settings())
+        return project.read_settings()
+
+    small, large = configure(START), configure(LARGER_START)
     try:
-        starts = forecast_starts(configs[0], configs[1], policy, probe)
+        starts = forecast_starts(small, large, policy, probe)
     except QuorumError as error:
         return project, [f"warning: SFT's time is unknown, so the project has the smaller starting model: {error}"]
     minutes = project.minutes or recipe.minutes
-    return replace(project, model=starts.best_in(minutes).name), starts.describe(minutes)
+    general = starts.best_in(minutes).name
+    winner, why = _find_winner(general, tasks, small)
+    if winner == general:
+        return replace(project, model=general), [why, *starts.describe(minutes)]
+    outlook = describe_start(winner, configure(winner), policy, probe, minutes)
+    return replace(project, model=winner), [why, outlook]
+
+
+def _find_winner(general: str, tasks: Sequence[SqlTask], config: TrainConfig) -> tuple[str, str]:
+    """Returns the better start, and the sentence that says why."""
+    if not tasks:
+        return ANSWERING, "Without questions of yours, the project keeps what the default of `quorum ask` knows."
+    try:
+        trial = try_starts(general, tasks, config)
+    except QuorumError as error:
+        return general, f"warning: {general} could not be compared with {ANSWERING} on your questions: {error}"
+    return trial.winner, trial.describe()

@@ -7,10 +7,11 @@ from pathlib import Path
 import pytest
 
 from conf.errors import QuorumError
-from conf.shipped import LARGER_START, START
+from conf.shipped import ANSWERING, LARGER_START, START
 from operate.new.__main__ import main
 from operate.new.project import Project
 from operate.new.size import Start, Starts
+from operate.new.trial import Trial
 from tests.support.databases.dogs import write_dogs
 from trainer.plan.minutes import Core
 from trainer.sft.base_model import train_tokenizer
@@ -25,7 +26,10 @@ SMALL_BASE, LARGE_BASE = (f"HuggingFaceTB/SmolLM2-{size}-Instruct" for size in (
 
 @pytest.fixture
 def new(tmp_path, monkeypatch, capsys):
-    """Runs the command on one core of this speed. Returns the project's settings and the text."""
+    """Runs the command on one core of this speed. Returns the project's settings and the text.
+
+    `lead`: by so many questions the model of general SQL wins the trial, which needs weights (test_new_trial.py).
+    """
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("operate.new.progress.QUIET_S", 3600)
     monkeypatch.setattr("operate.new.choice.visible_devices", lambda: ())
@@ -37,13 +41,19 @@ def new(tmp_path, monkeypatch, capsys):
     train_tokenizer(LINES, 300, 2048).save_pretrained("model")
     Path("model/config.json").write_text(json.dumps(SHAPE))
 
-    def run(layer_s, *arguments, folder="shop"):
+    def run(layer_s, *arguments, folder="shop", lead=1):
+        def try_starts(rival, tasks, _):
+            if lead is None:
+                raise QuorumError("no compiler")
+            return Trial(right={ANSWERING: 5, rival: 5 + lead}, asked=len(tasks))
+
         def probe(*_):
             if layer_s is None:
                 raise QuorumError("the probe of this machine failed")
             return Core(layer_s=layer_s, logits_s=4 * layer_s, bytes_per_s=1e10, import_s=1.0)
 
         monkeypatch.setattr("operate.new.size.probe_core", probe)
+        monkeypatch.setattr("operate.new.start.try_starts", try_starts)
         given = [folder, "--db", "dogs.sqlite", "--questions", "asked.csv", *arguments]
         monkeypatch.setattr(sys, "argv", ["quorum new", *given])
         code, said = main(), "".join(capsys.readouterr())
@@ -83,6 +93,22 @@ def test_queries_of_ever_new_shapes_get_the_larger_start_from_fewer_steps(new):
     config, said = new(SLOW, folder="varied")
     assert config.model.path == LARGE_BASE
     assert 20 <= int(said.partition("14 minutes give about ")[2].split()[0]) < 75
+
+
+@pytest.mark.parametrize(("lead", "why"), [(-1, "starts from the better"), (0, "A tie keeps")])
+def test_the_business_model_starts_with_its_own_prompt_unless_it_loses_the_trial(new, lead, why):
+    config, said = new(QUICK, lead=lead)
+    assert (config.model.starter, config.prompt.schema_format) == ("smollm2_135m_business", "typed")
+    assert f"Trial: of 18 of your questions, {ANSWERING} gets 5, and {LARGER_START} gets {5 + lead} right" in said
+    assert why in said
+    assert f"14 minutes give all steps of SFT from {ANSWERING}" in said
+    assert "# dog: " in said
+
+
+def test_a_trial_that_fails_is_told_and_loses_no_project(new):
+    config, said = new(QUICK, lead=None)
+    assert config.model.path == LARGE_BASE
+    assert f"could not be compared with {ANSWERING} on your questions: no compiler" in said
 
 
 def test_a_named_model_stays_and_gets_the_minutes(new):
