@@ -116,7 +116,7 @@ def cast_ballots(
     )
     # "No order yesterday" must not lose against the orders of another day.
     empty_periods = {own.digest for (_, one), own in zip(cast, candidates, strict=True) if one.is_empty_period}
-    candidates = [replace(own, trivial=False) if own.digest in empty_periods else own for own in candidates]
+    candidates = tuple(replace(own, trivial=False) if own.digest in empty_periods else own for own in candidates)
     return [
         Ballot(
             place=place,

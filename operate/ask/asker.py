@@ -137,6 +137,8 @@ class Asker:
         self._verified = verified or VerifiedQuestions(lookup, model.read_data(), model.read_other_data())
         self._partner, self._values = open_partner(model, seed=seed), NamedValues()
         self._executors = ExecutorPool(model.executors)
+        is_untrained = lookup is None and (is_shipped(model.name) or model.plain or model.partner is not None)
+        has_index = model.carried.prompt.linking in ("more_names", "typed")  # so the checks cost it nothing
         self._answerer = Answerer(
             carried=model.carried,
             sampler=sampler,
@@ -146,8 +148,8 @@ class Asker:
             budget=model.budget,
             knows_only_names=is_shipped(model.name),
             name=model.name,
-            is_untrained=lookup is None and (is_shipped(model.name) or model.plain or model.partner is not None),
-            values=self._values,
+            is_untrained=is_untrained,
+            values=self._values if is_untrained or has_index else None,
             partner=self._partner,
         )
         self._new_lines = NewLines(lookup, self._verified) if lookup else None

@@ -9,7 +9,7 @@ from tokenizers import Tokenizer
 
 from conf.load import load
 from conf.schema.prompt_command import PromptCommand
-from conf.shipped import ANSWERING
+from conf.shipped import ANSWERING, PAIR
 from operate.ask.asker import Asker, Question, open_sampler, task_of
 from operate.ask.model import open_model
 from operate.ask.samplers import TokenSampler
@@ -29,7 +29,7 @@ SALES = [
 
 @pytest.fixture(scope="module")
 def asker():
-    model = open_model(ANSWERING)
+    model = open_model(PAIR)
     with closing(Asker(model, open_sampler(model))) as opened:
         yield opened
 
