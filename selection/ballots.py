@@ -30,6 +30,8 @@ class Entry:
     """The completion is one of the likeliest replies, and so no other entry repeats it."""
     known: str | None = None
     """For a query of the look-up: the known question that it comes from."""
+    known_sql: str = ""
+    """The query of that question."""
     probability: float = 0.0
     """For a query of the look-up: its estimate of being right."""
     likeness: float = 0.0
@@ -94,7 +96,7 @@ def cast_ballots(
     own = {_list_words(one.sql, task) for one in entries if one.known is not None and executions[one.sql].rows}
     written = [one.sql for one in entries if one.known is None and one.sql]
     written = [sql for sql in written if not (own and executions[sql].rows and _list_words(sql, task) in own)]
-    known = [one.known for one in entries if one.known is not None]
+    known = [(one.known, one.known_sql) for one in entries if one.known is not None]
     repaired |= {
         query.sql: repair_query(
             query, executors, execution=executions[query.sql], seen=seen, question=write_request(task), known=known

@@ -177,7 +177,11 @@ def _read_replies(task: SqlTask, sampled: Sampled, carried: Carried) -> list[Ent
 
 def _enter_proposal(proposal: Proposal) -> Entry:
     return Entry(
-        sql=proposal.sql, known=proposal.known.question, probability=proposal.probability, likeness=proposal.likeness
+        sql=proposal.sql,
+        known=proposal.known.question,
+        known_sql=proposal.known.sql,
+        probability=proposal.probability,
+        likeness=proposal.likeness,
     )
 
 

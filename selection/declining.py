@@ -83,9 +83,11 @@ def decline(answer: VotedAnswer | NoAnswer, declined: Declined) -> VotedAnswer |
     return answer
 
 
-def find_objection(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup | None) -> Declined | None:
+def find_objection(
+    task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup | None, *, knows_business: bool = False
+) -> Declined | None:
     """Why the answer should not be shown. `lookup` is None for a model that may know other words than the known
-    questions have. Raises DatabaseUnreadable.
+    questions have. `knows_business`: it knew everyday business words before its training. Raises DatabaseUnreadable.
     """
     if answer.trust.certainty == "verified":
         return None
@@ -99,7 +101,8 @@ def find_objection(task: SqlTask, answer: VotedAnswer | NoAnswer, lookup: Lookup
     if lookup is None or task.earlier or is_misspelled:
         return None
     objection = judge_words(count_words(task, answer, lookup), answer, known=len(lookup.known))
-    if not lookup.known and isinstance(answer, VotedAnswer) and fits_any_database(task.question, answer):
+    knows_everyday_words = not lookup.known or (knows_business and answer.trust.author == "model")
+    if knows_everyday_words and isinstance(answer, VotedAnswer) and fits_any_database(task.question, answer):
         return None
     if objection == SUBJECT and _may_be_right(task.question, answer):
         return HOPELESS  # which does not call the subject a foreign one

@@ -239,7 +239,9 @@ class Answerer:
         answer = self.obey(task, answer)
         if answer.trust.declined or answer.trust.accepted or isinstance(answer, ReplyWithoutQuery):
             return answer
-        objection = find_objection(task, answer, NO_LOOKUP if self.knows_only_names else self.lookup)
+        lookup = NO_LOOKUP if self.knows_only_names else self.lookup
+        knows_business = self.carried.prompt.linking == "typed"  # the prompt of that starting model
+        objection = find_objection(task, answer, lookup, knows_business=knows_business)
         return decline(answer, objection) if objection else answer
 
     def obey(self, task: SqlTask, answer: VotedAnswer | NoAnswer) -> VotedAnswer | NoAnswer:

@@ -31,6 +31,11 @@ from operate.new.trial import choose_questions, try_starts
 from rewards.carriers import SqlTask
 from trainer.plan.minutes import Core
 
+NO_TRIAL = (
+    "Without questions of yours, the start is the model of business questions. Training on synthetic questions alone "
+    "can make it worse at those: compare it with `quorum ask --db`."
+)
+
 
 def start_project(
     project: Project, questions: Path | None, columns: Mapping[str, str], progress: Progress
@@ -136,7 +141,7 @@ def _choose_start(
 def _find_winner(general: str, tasks: Sequence[SqlTask], config: TrainConfig) -> tuple[str, str]:
     """Returns the better start, and the sentence that says why."""
     if not tasks:
-        return ANSWERING, "Without questions of yours, the project keeps what the default of `quorum ask` knows."
+        return ANSWERING, NO_TRIAL
     try:
         trial = try_starts(general, tasks, config)
     except QuorumError as error:

@@ -46,7 +46,7 @@ class Trial:
     def describe(self) -> str:
         scores = ", and ".join(f"{name} gets {count}" for name, count in self.right.items())
         is_tie = len(set(self.right.values())) == 1
-        why = "A tie keeps what the default of `quorum ask` knows" if is_tie else "The project starts from the better"
+        why = "A tie keeps the model of business questions" if is_tie else "The project starts from the better"
         return f"Trial: of {self.asked} of your questions, {scores} right before any training. {why}."
 
 

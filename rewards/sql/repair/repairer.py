@@ -101,12 +101,12 @@ def repair_query(
     execution: Execution | None = None,
     seen: Sequence[Key] = (),
     question: str = "",
-    known: Sequence[str] = (),
+    known: Sequence[tuple[str, str]] = (),
 ) -> Repaired:
     """Executes a query, unless its `execution` is given, and repairs it if it fails, returns no row, or is misread by
     its engine. A query that is too slow or forbidden stays as it is. Tables are also joined along the keys `seen` in
     gold queries. Only `question` can show that `day > '2024'` is to begin with 2025. The query also gets the period
-    that `question` names, unless the user's `known` questions have taught such periods. Thread-safe.
+    that `question` names, unless the user's `known` questions and queries read it otherwise. Thread-safe.
 
     Raises DatabaseUnreadable if the database or an executor fails during the repair, and QuorumError for a semantic
     model beside the database that does not fit it.
@@ -128,7 +128,7 @@ def repair_query(
         repair = _repair(quoted, probe.run([quoted.sql])[0], catalog, probe, seen)
     # A keyword may have been taken for a name.
     repair = repair or _repair(Draft(sql=sql), before, catalog, probe, seen)
-    if asked := find_asked_period(probe, known):
+    if asked := find_asked_period(catalog, probe, known):
         repair, is_empty_period = _set_period(asked, quoted, repair, catalog, probe, seen)
         untouched = replace(untouched, is_empty_period=is_empty_period)
     if repair is not None and (bound := find_null_bound(repair.sql, probe)):

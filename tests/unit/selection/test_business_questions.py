@@ -7,6 +7,7 @@ import pytest
 from sqlglot import exp
 
 from conf.schema.reward import BudgetConfig
+from conf.schema.rollout import PromptConfig
 from operate.ask.meaning_moments import read_moment, say_moment
 from operate.ask.samplers import as_completion
 from operate.ask.verified import VerifiedQuestions
@@ -36,13 +37,13 @@ def ask(request, tmp_path_factory):
     """ask(question, reply, ...) -> the answer. A reply is a query, or a query with its probability."""
     database = write_database(tmp_path_factory.mktemp("shop"), request.param, SHOP)
 
-    def answer(question, *replies, known=(), weights=None, distinct=True):
+    def answer(question, *replies, known=(), weights=None, distinct=True, **prompt):
         pairs = [(reply, 0.9) if isinstance(reply, str) else reply for reply in replies]
         completions = tuple(as_completion(sql, "stop", [math.log(chance)]) for sql, chance in pairs)
         sampled = Sampled(completions=completions, distinct=distinct)
         lookup = Lookup(known, pool=pool) if known else None
         answerer = Answerer(
-            carried=Carried(weights=weights),
+            carried=Carried(weights=weights, prompt=PromptConfig(**prompt)),
             sampler=SimpleNamespace(sample=lambda tasks, **_: [sampled]),
             lookup=lookup,
             verdicts=VerifiedQuestions(lookup, None),
@@ -96,6 +97,12 @@ def test_an_empty_period_does_not_lose_against_a_query_with_rows(ask, weights):
     weight = "SELECT sum(weight) FROM orders WHERE placed = "
     replies = (f"{weight} date('now', '-1 day')", 0.5), (f"{weight} (SELECT max(placed) FROM orders)", 0.3)
     assert ask("Total weight yesterday", *replies, weights=weights).execution.rows == ((None,),)
+
+
+def test_a_model_that_started_from_business_questions_keeps_their_words(ask):
+    asked = "Revenue and turnover by year", f"SELECT {YEAR}, sum(fee) FROM orders GROUP BY 1"
+    assert ask(*asked, known=KNOWN).trust.declined
+    assert not ask(*asked, known=KNOWN, linking="typed", schema_format="typed").trust.declined
 
 
 def test_only_a_query_that_reads_the_clock_names_the_day(ask):

@@ -6,7 +6,7 @@ or finds the period in another column, such as one of years.
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime
 
 from sqlglot import exp
@@ -51,9 +51,10 @@ class Rewrite:
     is_guess: bool
 
 
-def find_asked_period(probe: Probe, known: Sequence[str] = ()) -> AskedPeriod | None:
+def find_asked_period(catalog: Catalog, probe: Probe, known: Sequence[tuple[str, str]] = ()) -> AskedPeriod | None:
     """Returns the period of the probe's question, unless something else may define it: the evidence, an earlier turn,
-    or one of the user's `known` questions with a period of the same unit, such as a quarter of their fiscal year.
+    or one of the user's `known` questions whose query reads the same unit in another way, as for a fiscal quarter.
+    Raises DatabaseUnreadable.
     """
     question, evidence, *earlier = f"{probe.question}\n".split("\n")
     today = _read_today(probe)
@@ -65,8 +66,15 @@ def find_asked_period(probe: Probe, known: Sequence[str] = ()) -> AskedPeriod | 
     is_whole = asked.period.reads_clock and asked.period.first and asked.period.last
     if not is_whole and any(any(find_mentions(turn.lower())) for turn in earlier):
         return None
-    taught = (read_period(other, today) for other in known)
-    return None if any(other and other.units & asked.units for other in taught) else asked
+    for known_question, sql in known:
+        taught = read_period(known_question, today)
+        if taught and taught.units & asked.units:
+            rewrite = rewrite_period(
+                sql.strip(), taught, catalog, replace(probe, question=known_question), failed=False
+            )
+            if rewrite is None or rewrite.verdict != "right":
+                return None
+    return asked
 
 
 def rewrite_period(sql: str, asked: AskedPeriod, catalog: Catalog, probe: Probe, *, failed: bool) -> Rewrite | None:

@@ -156,9 +156,10 @@ def test_a_query_that_may_be_right_stays(mend, question, where):
 
 
 def test_the_users_questions_define_the_periods_that_they_have_taught(mend):
+    autumn = f"{COUNT} WHERE date(placed) BETWEEN '2024-10-01' AND '2024-12-31'"
     fiscal = f"{COUNT} WHERE placed BETWEEN '2025-04-01' AND '2025-06-30'"
-    assert mend(fiscal, "Orders in Q1 2025", known=["Orders in Q3 2024"]).changes == ()
-    assert mend(fiscal, "Orders in Q1 2025", known=["Orders yesterday"]).execution.rows == ((90,),)
+    assert mend(fiscal, "Orders in Q1 2025", known=[("Orders in Q3 2024", autumn)]).changes == ()
+    assert mend(fiscal, "Orders in Q1 2025", known=[("Orders in Q4 2024", autumn)]).execution.rows == ((90,),)
 
 
 def test_a_bound_that_is_null_is_a_failure(mend):
