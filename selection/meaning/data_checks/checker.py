@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator
 
+from rewards.sql.query import ParseFailure
 from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.data_checks import (
     averages,
@@ -19,10 +20,12 @@ from selection.meaning.data_checks.contents import Contents
 from selection.meaning.data_checks.draft import Draft, open_draft
 
 CHECKS: tuple[tuple[str, Callable[[Draft], Iterator[str]]], ...] = (
+    ("measure", joins.join_summed_total),
     ("measure", joins.join_facts),
     ("measure", totals.add_up_money),
     ("measure", totals.share_money),
     ("dropped", joins.join_named_values),
+    ("unstored", filters.quote_ranges),
     ("unstored", filters.complete_names),
     ("dropped", filters.add_dropped_values),
     ("threshold", thresholds.compare_with_zero),
@@ -50,13 +53,19 @@ CHECKS: tuple[tuple[str, Callable[[Draft], Iterator[str]]], ...] = (
 
 
 def check_against_data(pair: Comparison, contents: Contents) -> list[Conflict]:
-    """Returns the conflicts of a query. The edits of each end them all. Raises DatabaseUnreadable."""
+    """Returns the conflicts of a query. The edits of each have all mends. Raises DatabaseUnreadable."""
     has_evidence = len(pair.wording.words) > pair.wording.asked
     draft = None if has_evidence else open_draft(pair, contents)
     if draft is None:
         return []
-    faults = {fault: kind for kind, check in CHECKS for fault in check(draft)}
+    try:
+        faults = {fault: kind for kind, check in CHECKS for fault in check(draft)}
+    except ParseFailure:  # a mend may exceed the parser's limits, as by a list of long texts
+        return []
     if not faults:
         return []
-    edits = dict.fromkeys(range(len(pair.query.tokens)), "") | {0: draft.write(draft.tree)}
+    mended = draft.write(draft.tree)
+    if {*faults.values()} == {"count"} and contents.have_same_rows(pair.query.sql, mended):
+        return []  # a thing that is repeated in its table need not be among the counted rows
+    edits = dict.fromkeys(range(len(pair.query.tokens)), "") | {0: mended}
     return [Conflict(kind=kind, sentence=f"the query {fault}", edits=edits) for fault, kind in faults.items()]

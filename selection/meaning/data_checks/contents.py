@@ -1,6 +1,7 @@
 """What the checks ask of the rows, beyond the profile of a column."""
 
 import re
+from collections import Counter
 from collections.abc import Sequence
 
 from rewards.carriers import Value
@@ -33,6 +34,11 @@ class Contents:
             [execution] = self.probe.run([sql])
             self._results[sql] = execution.rows if execution.status == "ok" else ()
         return self._results[sql]
+
+    def have_same_rows(self, sql: str, other_sql: str) -> bool:
+        """Whether two queries find something, and the same."""
+        rows = self.read_rows(sql)
+        return any(map(any, rows)) and Counter(rows) == Counter(self.read_rows(other_sql))
 
     def lacks(self, field: Field, test: str) -> bool:
         """Whether it is certain that no cell passes a test such as IS NULL."""

@@ -72,7 +72,7 @@ def _write_count(draft: Draft, phrase: range) -> str:
 
     is_table = any(field.table_terms[-1:] == (head,) for field in draft.fields)
     field = find_repeated_thing(draft, phrase)
-    if field is None:
+    if field is None or (is_table and _ends_key(field)):
         return ""
     if not phrases.asks_for_distinct and field.profile.kind != "identifier":
         is_filtered = field in draft.list_fields(*draft.conditions)
@@ -87,6 +87,11 @@ def _write_count(draft: Draft, phrase: range) -> str:
         if field.is_measure:
             return f"sum({field.sql})" if field.name.lower().endswith("s") else ""
     return f"count(DISTINCT {field.sql})"
+
+
+def _ends_key(field: Field) -> bool:
+    """Whether it only numbers rows within something else, as a flight's number does within its airline."""
+    return field.column in [column for column in field.table.columns if column.primary_key][1:]
 
 
 def _may_be_row(draft: Draft, field: Field, head: str) -> bool:

@@ -169,8 +169,13 @@ def open_draft(pair: Comparison, contents: Contents) -> Draft | None:
         tree = dialect.parse(pair.query.sql).copy()
     except ParseFailure:
         return None
-    if not isinstance(tree, exp.Select) or tree.find(exp.With, exp.Window, exp.SetOperation):
+    if not isinstance(tree, exp.Select) or not tree.expressions or tree.find(exp.With, exp.Window, exp.SetOperation):
         return None
+    quoted_texts = {literal.text for literal in pair.query.literals if pair.query.tokens[literal.at].kind == "quoted"}
+    for column in list(tree.find_all(exp.Column)):
+        if column.name in quoted_texts and not column.table:  # SQLite reads "Kiel" as a text
+            column.replace(exp.Literal.string(column.name))
+
     stored = {table.name.lower(): table for table in dialect.schema(contents.probe.query.database).tables}
     tables: dict[exp.Table, Table] = {}
     for clause in tree.find_all(exp.From, exp.Join):

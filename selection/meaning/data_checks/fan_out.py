@@ -10,11 +10,11 @@ from selection.meaning.data_checks.measures import find_turnover, write_measure
 
 
 def add_rows_once(draft: Draft) -> Iterator[str]:
-    """Drops the lines if nothing needs them, and otherwise adds up their own money."""
+    """Drops the lines if nothing needs them, or else adds up their own money. Without either, the fault stays."""
     for join, parent, child in _list_links(draft):
         calls = draft.list_calls("sum", "avg")
         summed = draft.list_fields(*calls)
-        totals = [field for field in summed if field.is_named_total]
+        totals = [field for field in summed if field.is_named_total and _is_booked(draft, field)]
         if not totals or any(field.source != parent.source for field in summed) or not draft.contents.repeats(child):
             continue
         is_read = sum(field.source == child.source for field in draft.list_fields(draft.tree)) > 1
@@ -28,14 +28,18 @@ def add_rows_once(draft: Draft) -> Iterator[str]:
             for column in [column for call in calls for column in call.find_all(exp.Column)]:
                 if draft.resolve(column) in totals:
                     draft.replace(column, write_measure(money))
-        else:
-            continue
         yield f"takes {totals[0].name} again for each row of {child.table.name}"
 
 
 def list_repeated_sources(draft: Draft) -> set[str]:
     """Returns the tables of the query whose rows a join may repeat."""
     return {parent.source for _, parent, _ in _list_links(draft)}
+
+
+def _is_booked(draft: Draft, total: Field) -> bool:
+    """Whether it belongs to an event. The amount of a tariff is due for each of its contracts."""
+    beside = (field for field in draft.fields if field.source == total.source)
+    return "total" in total.terms or any(field.profile.kind == "date" for field in beside)
 
 
 def _list_links(draft: Draft) -> Iterator[tuple[exp.Join, Field, Field]]:

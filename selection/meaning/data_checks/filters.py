@@ -23,6 +23,17 @@ class Match(NamedTuple):
     texts: Sequence[str]
 
 
+def quote_ranges(draft: Draft) -> Iterator[str]:
+    """Without its quotes, a stored band such as 25-34 is a subtraction."""
+    for test in list(draft.tree.find_all(exp.EQ)):
+        field = draft.resolve(test.this)
+        if field and isinstance(test.expression, exp.Sub):
+            text = draft.write(test.expression).replace(" ", "")
+            if text in field.profile.values:
+                draft.replace(test.expression, draft.dialect.quote_text(text))
+                yield f"calculates {text}, which is a text of {field.name}"
+
+
 def complete_names(draft: Draft) -> Iterator[str]:
     """A text that its column lacks may be a part of stored texts, or stand in another column."""
     for test in list(draft.tree.find_all(exp.EQ, exp.NEQ)):
@@ -50,6 +61,8 @@ def add_dropped_values(draft: Draft) -> Iterator[str]:
     negations = draft.pair.list_cues("negation")
     for phrase, match in _find_unused(draft):
         negated = any(0 <= phrase.start - cue.end <= 1 for cue in negations)
+        if _begins_other_name(draft, phrase, match):
+            continue
         if negations and not negated and not draft.tree.find(exp.Not, exp.NEQ, exp.Is):
             continue
         kept = [condition for condition in draft.conditions if not _is_invented(draft, condition)]
@@ -71,7 +84,8 @@ def list_sought_phrases(draft: Draft) -> list[range]:
     sought = []
     for phrase in [*texts, *_list_free_phrases(draft)]:
         words = pair.words[phrase.start : phrase.stop]
-        is_value = phrase in texts if used.issuperset(words) else _stands_like_value(draft, phrase)
+        is_literal = phrase in texts and phrase in pair.named.values()
+        is_value = is_literal if used.issuperset(words) else _stands_like_value(draft, phrase)
         if is_value and not all(map(is_everyday, words)):
             sought.append(phrase)
     return sought
@@ -101,7 +115,9 @@ def _find_unused(draft: Draft) -> Iterator[tuple[range, Match]]:
     yield from _find_kinds_in_names(draft)
     for phrase in _list_free_phrases(draft):
         words = pair.words[phrase.start : phrase.stop]
-        is_unused = list_used_words(draft).isdisjoint(words)
+        used = list_used_words(draft)
+        roots = tuple(word[:-1] for word in used if len(word) > LEAST_LETTERS)  # 'Italy' serves "Italian"
+        is_unused = not any(word in used or word.startswith(roots) for word in words)
         if is_unused and _stands_like_value(draft, phrase) and (match := search_texts(draft, words)):
             yield phrase, match
 
@@ -116,6 +132,15 @@ def _find_kinds_in_names(draft: Draft) -> Iterator[tuple[range, Match]]:
         texts = [text for text in map(str, field.profile.values) if text_key(text) == draft.pair.words[place]]
         if texts and field.holds_texts and draft.pair.stems[place] not in draft.pair.query.name_stems:
             yield range(place, place + 1), Match(field, texts)
+
+
+def _begins_other_name(draft: Draft, phrase: range, match: Match) -> bool:
+    """The "Bank of Spain" does not name 'West Bank'."""
+    pair, after = draft.pair, phrase.stop + 1
+    if pair.word(phrase.stop) != "of" or not pair.word(after) or after in pair.in_texts:
+        return False
+    is_name = pair.wording.written(after, after + 1).istitle() and not is_everyday(pair.word(after))
+    return is_name and not any(pair.word(after) in text_key(text) for text in match.texts)
 
 
 def _is_grouping(draft: Draft, phrase: range) -> bool:

@@ -86,6 +86,8 @@ def _is_agent(draft: Draft, phrase: range) -> bool:
 
 def _find_unused_label(draft: Draft, phrase: range) -> Field | None:
     """The column that a phrase names, unless the query has one with such a name. Keys to other tables do not count."""
+    while len(phrase) > 1 and phrase.start in draft.pair.in_texts:  # "the top Swedish cities"
+        phrase = phrase[1:]
     fields = draft.find_things(phrase)
     if not draft.pair.in_texts.isdisjoint(phrase) or {*fields} & {*draft.list_fields(draft.tree)}:
         return None

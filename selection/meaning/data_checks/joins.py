@@ -9,6 +9,7 @@ from selection.meaning.data_checks.draft import Draft
 from selection.meaning.data_checks.fields import Field
 from selection.meaning.data_checks.filters import list_sought_phrases, search_texts
 from selection.meaning.data_checks.measures import find_turnover
+from selection.meaning.data_checks.terms import TURNOVER, make_term
 from selection.meaning.data_checks.totals import lacks_money
 
 
@@ -31,6 +32,26 @@ def join_facts(draft: Draft) -> Iterator[str]:
         links = [link for link in _list_links(draft, to_many=True) if find_turnover(draft, link.fields)]
     elif is_absent and draft.outputs[-1] in draft.list_calls("count") and draft.outputs[-1].find(exp.Star):
         links = [link for link in _list_links(draft, to_many=True) if _identifies(link.fields, counted)]
+    else:
+        return
+    if len(links) == 1:
+        draft.join(links[0].inner, links[0].outer)
+        yield f"does not read {links[0].outer.table.name}"
+
+
+def join_summed_total(draft: Draft) -> Iterator[str]:
+    """The query adds up money that its tables lack. Repair refuses a join that repeats rows, which fan_out.py mends."""
+    calls = draft.list_calls()
+    if not calls or calls != draft.list_calls("sum") or draft.list_fields(*calls) or draft.tree.find(exp.Subquery):
+        return
+    summed = {column.name.lower() for call in calls for column in call.find_all(exp.Column) if not column.table}
+    if summed & draft.pair.names.names:
+        links = [*_list_links(draft, to_many=True), *_list_links(draft, to_many=False)]
+        links = [
+            link for link in links if any(one.name.lower() in summed and one.is_named_total for one in link.fields)
+        ]
+    elif TURNOVER & {*map(make_term, summed)} and not find_turnover(draft, draft.fields):
+        links = [link for link in _list_links(draft, to_many=True) if find_turnover(draft, link.fields)]
     else:
         return
     if len(links) == 1:

@@ -13,6 +13,7 @@ from selection.meaning.data_checks.terms import PRICES, QUANTITIES, TURNOVER, li
 Measure = Sequence[Field]
 """One column, or the factors of a product. It is empty if there is none."""
 _ASKS_FOR_MONEY = TURNOVER | list_terms("value worth")
+_ASKS_FOR_PRICE = list_terms("price expensive cheapest priciest dearest")
 _DURATIONS = list_terms("time hours minutes long")
 _STOCK = list_terms("stock hand reorder available per")
 _SIDE_AMOUNTS = list_terms("tax vat discount disc shipping freight tip refund commission insurance")
@@ -45,12 +46,14 @@ def take_asked_measure(draft: Draft) -> Iterator[str]:
         not draft.resolve(factor) and factor.name.lower() in draft.pair.names.names for factor in factors
     )
     is_summed = function_name(node.parent) in ("sum", "avg")
-    if is_elsewhere or not (is_summed or all(field.is_measure for field in old)):
+    may_be_time = any(cue.sense not in ("high", "low") for cue in draft.pair.list_cues("extreme"))
+    is_amount = is_summed or (not may_be_time and all(field.is_measure for field in old))
+    if is_elsewhere or not is_amount:
         return
     is_sound = len(old) == len(factors) and all(field.is_measure or draft.is_named(field) for field in old)
     is_sound = is_sound and not any(field.profile.kind == "identifier" and field.thing != field.terms for field in old)
     new = _choose_measure(draft, old if is_sound else (), is_summed=is_summed)
-    if new and {*new} != {*old}:
+    if new and {*new} != {*old} and {*new}.isdisjoint(draft.shown):
         yield f"measures by {draft.write(node)}, and not by {write_measure(new)}"
         for same in nodes:
             draft.replace(same, write_measure(new))
@@ -135,6 +138,17 @@ def _choose_measure(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
         return old if factors and {*factors} == {field.name for field in old} else unused
     if asks_for_units:
         return old or find_quantity(draft.fields)
+    return _choose_money(draft, old, is_summed=is_summed)
+
+
+def _choose_money(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
+    """For a question that names no column. Returns `old` unless it asks for money which that is not."""
+    said = list_measure_terms(draft)
+    asks_for_money = not _ASKS_FOR_MONEY.isdisjoint(said)
+    if not said.isdisjoint(_ASKS_FOR_PRICE) and all(field.is_quantity for field in old):
+        prices = [field for field in draft.fields if field.is_per_unit and field.is_money]
+        is_total = "total" in said or draft.list_calls("sum")
+        return prices if len(prices) == 1 and not is_total else find_turnover(draft, draft.fields)
     if not old:
         return find_turnover(draft, draft.fields) if asks_for_money or "much" in said or said & PRICES else ()
 
@@ -153,7 +167,7 @@ def _choose_measure(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
 
 def list_measure_terms(draft: Draft) -> set[str]:
     """The question's terms, without those that name what is shown or filtered, as "sales" does in "by sales rep"."""
-    terms = list(draft.phrases.terms)
+    terms = [term for term in draft.phrases.terms if len(term) > 1]
     labels = [field for field in draft.list_fields(draft.tree) if len(field.terms) > 1 and not field.is_measure]
     for field in dict.fromkeys(labels):
         if {*field.terms} <= {*terms}:

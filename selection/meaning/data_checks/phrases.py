@@ -18,7 +18,10 @@ class Phrases:
         self._pair = pair
         self.terms = [make_term(word) for word in pair.words]
         self.in_cues = {place for cue in pair.cues for place in range(cue.start, cue.end)}
-        self.in_numbers = {place for value in pair.values if value.kind != "text" for place in value.places}
+        quantities = [value for value in pair.wording.quantities(day_first=False) if value.start not in pair.in_texts]
+        self.numbers = [value for value in quantities if value.kind == "number"]
+        """Also those in words, and those such as 150k."""
+        self.in_numbers = {place for value in quantities for place in value.places}
         self.said = {term for place, term in enumerate(self.terms) if place not in pair.in_texts}
         """The terms outside of stored texts."""
 
@@ -63,7 +66,7 @@ class Phrases:
         cues = cues or [cue for cue in pair.cues if pair.word(cue.start) in ("most", "fewest", "total")]
         if not cues:
             bounds = {cue.end for cue in pair.list_cues("comparison")}
-            first = self.read_from(next((value.end for value in pair.values if value.start in bounds), 0))
+            first = self.read_from(next((value.end for value in self.numbers if value.start in bounds), 0))
             return first if first and self.is_plural(first[-1]) else range(0)
         if len(cues) > 1:
             return range(0)

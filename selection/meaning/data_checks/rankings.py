@@ -108,7 +108,7 @@ def asks_for_total(draft: Draft, measures: list[Field]) -> bool:
     terms = {
         term for place, term in enumerate(phrases.terms) if pair.words[place] != "sale" or phrases.is_plural(place)
     }
-    if not terms.isdisjoint(TURNOVER | {"total"}):
+    if "total" in terms or (terms & TURNOVER and any(field.is_money for field in measures)):
         return True
     is_additive = any(field.is_named_total or field.is_quantity for field in measures)
     is_counted = any(term in field.terms for field in measures for term in phrases.list_terms(phrases.counted))
@@ -146,5 +146,5 @@ def _read_ranking(draft: Draft) -> tuple[exp.Expr, bool, exp.Expr | None] | None
 
 
 def _find_asked_rows(draft: Draft) -> int:
-    numbers = [value for value in draft.pair.values if value.kind == "number" and value.value.isdecimal()]
+    numbers = [value for value in draft.phrases.numbers if value.value.isdecimal()]
     return next((int(value.value) for value in numbers if value.end == draft.phrases.subject.start), 1)

@@ -30,7 +30,7 @@ def compare_with_zero(draft: Draft) -> Iterator[str]:
 def copy_number(draft: Draft) -> Iterator[str]:
     """A small model loses zeros of 1,000,000 and of 150k."""
     bounds = [test.expression for test in draft.tree.find_all(*_INEQUALITIES) if test.expression.is_int]
-    numbers = [value for value in draft.pair.values if value.kind == "number" and value.value.endswith("000")]
+    numbers = [value for value in draft.phrases.numbers if value.value.endswith("000")]
     if len(bounds) != 1 or len(numbers) != 1:
         return
     written, asked = draft.write(bounds[0]), numbers[0].value

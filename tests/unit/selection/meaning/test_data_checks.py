@@ -27,8 +27,8 @@ INSERT INTO bill VALUES (1, 7000, 'Cellar'), (2, 400, 'Terrace');
 CREATE TABLE course (id INTEGER PRIMARY KEY, bill_id INTEGER, dish VARCHAR(9), qty INTEGER, price INTEGER,
   FOREIGN KEY (bill_id) REFERENCES bill (id));
 INSERT INTO course VALUES (1, 1, 'soup', 5, 200), (2, 1, 'fish', 2, 3000), (3, 2, 'soup', 2, 200);
-CREATE TABLE journal (debit_credit VARCHAR(9), amount INTEGER);
-INSERT INTO journal VALUES ('Debit', 5), ('Credit', 7), ('Debit', 4);
+CREATE TABLE journal (debit_credit VARCHAR(9), amount INTEGER, age VARCHAR(9));
+INSERT INTO journal VALUES ('Debit', 5, '25-34'), ('Credit', 7, '25-34'), ('Debit', 4, '35-44');
 """
 LAMP, FAN = "Red Kite - Lamp", "Red Kite - Fan"
 VALUE, ROWS = "sum(line_value) FROM till", "count(*) FROM till"
@@ -62,6 +62,10 @@ WRONG = [
         [("Mill Lane", FAN, 20), ("Mill Lane", LAMP, 40)],
     ),
     ("revenue of Ann vs Ben", f"{VALUE} WHERE clerk = 'Ann'", [("Ann", 180), ("Ben", 60)]),
+    ("most expensive dish", "dish FROM course ORDER BY qty DESC LIMIT 1", [("fish",)]),
+    ("our revenue", "sum(total) FROM course", [(7400,)]),
+    ("how many bills are over 1k", "count(*) FROM bill WHERE total > 100", [(1,)]),
+    ("amount for ages 25-34", "sum(amount) FROM journal WHERE age = 25-34", [(12,)]),
     ("units sold", VALUE, [(30,)]),
     ("total quantity and discount", "sum(quantity) FROM till", [(30, 7)]),
     ("number of orders", ROWS, [(5,)]),
@@ -96,6 +100,8 @@ RIGHT = [
     ("how many times did we sell a desk", f"{ROWS} WHERE item = 'Desk'"),
     ("how many markets", "count(DISTINCT shop) FROM till"),
     ("our revenue", "sum(qty * price) FROM course"),
+    ("revenue from the Castle of Mey", VALUE),
+    ("how many orders had a desk", f"{ROWS} WHERE item = 'Desk'"),
     ("sales quantity", "sum(quantity) FROM till"),
     ("what do we pay per unit on average", "avg(price) FROM course"),
     ("average line value", "avg(line_value) FROM till"),
