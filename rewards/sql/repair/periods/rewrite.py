@@ -130,7 +130,7 @@ class _Rewriter:
         if verdict == "wrong" and dates and not self._asked.period.reads_clock and self._shares_number(condition):
             verdict = "nearly"  # the translation may have put a fixed bound right
         column = DateColumn(sql=self._text.written(dates[0])) if dates else self._choose_column(tests[0].parent_select)
-        return column and self._write(groups, column, verdict)
+        return None if column is None else self._write(groups, column, verdict)
 
     def _add(self) -> Rewrite | None:
         select = self._tree
