@@ -15,9 +15,10 @@ from selection.answer import NoAnswer, VotedAnswer
 from selection.change_requests import asks_for_change
 from selection.confidence.chance import SIGNS, estimate_chance
 from selection.confidence.declined import Declined
-from selection.everyday import OPERATIONS, fits_any_database, list_implied_stems
+from selection.everyday import fits_any_database, list_implied_stems
 from selection.lookup import Lookup
 from selection.lookup.vocabulary import LEAST_LETTERS, STEM
+from selection.meaning.common_words import OPERATIONS
 from selection.meaning.data_checks.terms import make_term, split_name
 from selection.wording import Wording, text_key
 

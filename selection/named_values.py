@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from rewards.carriers import SqlTask
-from selection.everyday import OPERATIONS
 from selection.lookup import NO_LOOKUP
 from selection.lookup.vocabulary import STEM
+from selection.meaning.common_words import OPERATIONS
 from selection.meaning.cues import find_cues
 from selection.meaning.outline import Names, stem, stem_name
 from selection.wording import QUANTITY_WORDS, Mention, Wording, text_key

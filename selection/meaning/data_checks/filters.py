@@ -6,8 +6,8 @@ from typing import NamedTuple
 
 from sqlglot import exp
 
-from selection.everyday import is_everyday
 from selection.lookup.vocabulary import STEM
+from selection.meaning.common_words import is_everyday
 from selection.meaning.data_checks.draft import Draft
 from selection.meaning.data_checks.fields import Field
 from selection.meaning.data_checks.terms import MONEY, TRADING, TURNOVER, split_name
