@@ -65,6 +65,8 @@ TWIN = (
     *("evaluation.before=false", "evaluation.tasks=2", "evaluation.n=2", "logging.wandb.mode=offline"),
 )
 MORE = {
+    # README's project has the default model, which is three times as large.
+    "quorum new states": ("--model", "smollm2_135m_sql_v2"),
     "quorum train experiment=finer_small": TWIN,
     "quorum sft": STAGE,
     "quorum train experiment=quickstart": TINY,
