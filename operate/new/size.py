@@ -115,14 +115,10 @@ def forecast_starts(small: TrainConfig, large: TrainConfig, policy: Path, probe:
     )
 
 
-def describe_start(name: str, config: TrainConfig, policy: Path, probe: Future[Core], minutes: float) -> str:
-    """Says what the minutes give from a start that has prompts of its own."""
+def forecast_start(name: str, config: TrainConfig, policy: Path, probe: Future[Core]) -> Start:
+    """Forecasts a start that has prompts of its own. Raises QuorumError."""
     core = _scale(probe.result(), shape_of(read_choice(LARGER_START)), shape_of(config.model))
-    try:
-        start = _forecast(name, config, core, *_count_work(config, policy))
-    except QuorumError as error:
-        return f"warning: SFT's time is unknown: {error}"
-    return f"Starting model: {minutes:g} minutes give {start.describe(minutes)}."
+    return _forecast(name, config, core, *_count_work(config, policy))
 
 
 def _count_work(config: TrainConfig, policy: Path) -> tuple[TaskSet, Tokens, float]:

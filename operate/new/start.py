@@ -26,7 +26,7 @@ from operate.new.questions import (
     split_questions,
 )
 from operate.new.report import describe_database, describe_next, describe_questions
-from operate.new.size import begin_probe, describe_start, forecast_starts
+from operate.new.size import ENOUGH_IF_KNOWN, begin_probe, forecast_start, forecast_starts
 from operate.new.trial import choose_questions, try_starts
 from rewards.carriers import SqlTask
 from trainer.plan.minutes import Core
@@ -131,19 +131,16 @@ def _choose_start(
         return project, [f"warning: SFT's time is unknown, so the project has the smaller starting model: {error}"]
     minutes = project.minutes or recipe.minutes
     general = starts.best_in(minutes).name
-    winner, why = _find_winner(general, tasks, small)
-    if winner == general:
-        return replace(project, model=general), [why, *starts.describe(minutes)]
-    outlook = describe_start(winner, configure(winner), policy, probe, minutes)
-    return replace(project, model=winner), [why, outlook]
-
-
-def _find_winner(general: str, tasks: Sequence[SqlTask], config: TrainConfig) -> tuple[str, str]:
-    """Returns the better start, and the sentence that says why."""
-    if not tasks:
-        return ANSWERING, NO_TRIAL
     try:
-        trial = try_starts(general, tasks, config)
+        trial = try_starts(general, tasks, small) if tasks else None
+        business = forecast_start(ANSWERING, configure(ANSWERING), policy, probe)
     except QuorumError as error:
-        return general, f"warning: {general} could not be compared with {ANSWERING} on your questions: {error}"
-    return trial.winner, trial.describe()
+        warning = f"warning: {general} could not be compared with {ANSWERING} on your questions: {error}"
+        return replace(project, model=general), [warning, *starts.describe(minutes)]
+    # Its prompts are longer, so a model that is only as good may learn less in the same time.
+    if trial is not None and business.share_in(minutes) < ENOUGH_IF_KNOWN:
+        trial = replace(trial, wins_tie=general)
+    if trial is not None and trial.winner == general:
+        return replace(project, model=general), [trial.describe(), *starts.describe(minutes)]
+    outlook = f"Starting model: {minutes:g} minutes give {business.describe(minutes)}."
+    return replace(project, model=ANSWERING), [NO_TRIAL if trial is None else trial.describe(), outlook]

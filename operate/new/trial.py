@@ -36,17 +36,23 @@ LIMIT_S = 30.0
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Trial:
     right: Mapping[str, int]
-    """By model. The first one wins a tie."""
+    """By model."""
     asked: int
+    wins_tie: str = ANSWERING
 
     @property
     def winner(self) -> str:
-        return max(self.right, key=self.right.__getitem__)
+        return max(self.right, key=lambda name: (self.right[name], name == self.wins_tie))
 
     def describe(self) -> str:
         scores = ", and ".join(f"{name} gets {count}" for name, count in self.right.items())
         is_tie = len(set(self.right.values())) == 1
-        why = "A tie keeps the model of business questions" if is_tie else "The project starts from the better"
+        if not is_tie:
+            why = "The project starts from the better"
+        elif self.wins_tie == ANSWERING:
+            why = "A tie keeps the model of business questions"
+        else:
+            why = f"{ANSWERING} would finish too few steps to win a tie"
         return f"Trial: of {self.asked} of your questions, {scores} right before any training. {why}."
 
 

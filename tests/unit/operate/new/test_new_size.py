@@ -105,6 +105,13 @@ def test_the_business_model_starts_with_its_own_prompt_unless_it_loses_the_trial
     assert "# dog: " in said
 
 
+@pytest.mark.parametrize(("lead", "starter"), [(-1, "smollm2_135m_business"), (0, "smollm2_135m_v2")])
+def test_a_business_model_that_would_finish_few_steps_must_win_the_trial(new, lead, starter):
+    config, said = new(SLOW, "--minutes", "2", lead=lead)
+    assert config.model.starter == starter
+    assert ("too few steps to win a tie" in said) is (lead == 0)
+
+
 def test_a_trial_that_fails_is_told_and_loses_no_project(new):
     config, said = new(QUICK, lead=None)
     assert config.model.path == LARGE_BASE
