@@ -70,7 +70,7 @@ def show(answer: VotedAnswer, console: Console) -> None:
     if len(execution.rows) > SHOWN_ROWS:
         lines.append(f"... {len(execution.rows) - SHOWN_ROWS} more rows")
     below = []
-    if answer.candidates > 1 and answer.trust.confidence is None:
+    if answer.candidates > 1 and answer.agreeing and answer.trust.confidence is None:
         below += [f"{answer.agreeing} of {answer.candidates} candidates agree on this result; {answer.ran} ran"]
     below += answer.trust.credit
     below += [visible(_repair_note(answer), lines=True)] if answer.repaired else []

@@ -141,7 +141,11 @@ class Reply:
     @property
     def shown_agreement(self) -> tuple[int, int, int] | None:
         """A vote is shown only where there was one, and no confidence says more."""
-        return self.agreement if self.agreement and self.agreement[2] > 1 and self.trust.confidence is None else None
+        if self.agreement is None or self.trust.confidence is not None:
+            return None
+        agreeing, _, candidates = self.agreement
+        # No candidate as it was written has the result of an amended query.
+        return self.agreement if agreeing and candidates > 1 else None
 
 
 @dataclass(kw_only=True, slots=True, eq=False)
