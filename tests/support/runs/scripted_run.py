@@ -86,6 +86,7 @@ def train(tmp_path, monkeypatch):
             )
             await asyncio.gather(rewards.start(), verdicts.start())
             parts = {"pool": policy, "learner": policy, "policy": policy, "multi_turn": None, "audit": None}
+            parts["difference_limit"] = 1e-3
             yield SimpleNamespace(rewards=rewards, verdicts=verdicts, watch=asyncio.Event().wait, **parts)
             await asyncio.gather(rewards.close(), verdicts.close())
 
