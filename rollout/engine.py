@@ -33,6 +33,7 @@ from rollout.vllm_backend import (
     build_engine,
     choose_scheduler,
     keeps_adapters,
+    load_in_place,
     prepare_engine,
     release_memory,
     set_adapters,
@@ -179,9 +180,10 @@ class RolloutEngine:
             self._call("init_weight_transfer_engine", init_payload(handle, rank_offset=rank_offset))
             self._session = handle.session
         self._folder = None
-        self._call("start_weight_update")
-        self._call(*choose_update(handle))
-        self._call("finish_weight_update")
+        if not load_in_place(self._engine, self._spec, handle):
+            self._call("start_weight_update")
+            self._call(*choose_update(handle))
+            self._call("finish_weight_update")
         weights_changed(self._engine, self._spec, list_changed(handle))
 
     def _adapt(self, handle: SharedMemoryHandle) -> None:

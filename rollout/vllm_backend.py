@@ -187,6 +187,15 @@ def keeps_adapters(engine: Any, spec: EngineSpec, handle: WeightHandle) -> bool:
     return all(engine.collective_rpc(decoder.takes_adapters, args=(handle,)))
 
 
+def load_in_place(engine: Any, spec: EngineSpec, handle: WeightHandle) -> bool:
+    """Loads an update without vLLM's slower reload if it can, and returns whether it did. Raises WeightUpdateFailed."""
+    if base_of(handle) is not None or not _schedules(spec):
+        return False
+    from rollout.cpu import decoder
+
+    return all(engine.collective_rpc(decoder.load_in_place, args=(handle,)))
+
+
 def set_adapters(engine: Any, handle: WeightHandle) -> None:
     """The engine must have the weights below these adapters. Raises WeightUpdateFailed."""
     from rollout.cpu import decoder

@@ -39,7 +39,7 @@ from rollout.cpu.loading import load_kernel
 from rollout.cpu.passes import Passes
 from rollout.cpu.rounded import GROUP, RoundedHead
 from rollout.weights.handle import SharedMemoryHandle
-from rollout.weights.receiver import copy_tensors
+from rollout.weights.receiver import copy_tensors, load_segment
 from rollout.weights.transport import SHARED_BYTES
 
 SERVED: dict[type, type] = {Qwen2Model: Qwen2DecoderLayer, LlamaModel: LlamaDecoderLayer}
@@ -80,6 +80,16 @@ def reload(worker: Any, names: Sequence[str]) -> None:
     """Tells a worker's kernel, if it has one, that these weights have changed. An argument of `collective_rpc`."""
     if worker in _DECODERS:
         _DECODERS[worker].reload(names)
+
+
+def load_in_place(worker: Any, handle: SharedMemoryHandle) -> bool:
+    """Copies whole weights into a worker whose kernel rounds them, and returns False for other workers. vLLM's own
+    layers do not learn of it, so every pass must come from `find_passes`. An argument of `collective_rpc`.
+    """
+    if worker not in _DECODERS or not _DECODERS[worker].rounds_weights:
+        return False
+    load_segment(worker.model_runner.model, handle)
+    return True
 
 
 def takes_adapters(worker: Any, handle: SharedMemoryHandle) -> bool:
@@ -168,6 +178,7 @@ class Decoder:
         self._threads = threads
         pool, head = self._kernel.pool, runner.model.lm_head.weight
         self._head = Matrix(library, head) if pool is None else RoundedHead(pool, head)
+        self.rounds_weights = pool is not None
         self._dtype = self._head.weight.dtype
         model.forward, runner.model.lm_head.cpu_linear = self.forward, self._project
 

@@ -51,9 +51,7 @@ class SharedMemoryWeightTransferEngine(WeightTransferEngine[SharedMemoryInitInfo
 
         Raises WeightUpdateFailed when the segment was removed, has newer weights, or was rewritten while it was read.
         """
-        reader = SegmentReader(update_info.handle)
-        self.model.load_weights((spec.name, _view(reader, spec)) for spec in update_info.handle.tensors)
-        reader.check()
+        load_segment(self.model, update_info.handle)
 
     def finish_weight_update(self) -> None:
         part("finalize_layerwise_reload")(self.model, self.model_config)
@@ -71,6 +69,13 @@ class SharedMemoryWeightTransferEngine(WeightTransferEngine[SharedMemoryInitInfo
         for module in self.model.modules():
             if isinstance(module, part("ParallelLMHead")):
                 module.quant_method.process_weights_after_loading(module)
+
+
+def load_segment(model: Any, handle: SharedMemoryHandle) -> None:
+    """Gives vLLM's model every tensor of a segment. Raises WeightUpdateFailed."""
+    reader = SegmentReader(handle)
+    model.load_weights((spec.name, _view(reader, spec)) for spec in handle.tensors)
+    reader.check()
 
 
 def load_adapters(worker: Any, handle: SharedMemoryHandle) -> None:
