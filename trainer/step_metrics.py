@@ -2,6 +2,8 @@
 
 import threading
 from collections import Counter
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 
 import psutil
 
@@ -11,6 +13,9 @@ from rewards.client import RewardStats
 from rewards.pending import QueuePeak
 from trainer.batch.batcher import UNSCORABLE
 from trainer.pipeline.loop import StepOutcome
+
+UNNOTICED_BYTES = 2**24
+"""A growth of memory that is not worth a measurement."""
 
 
 def outcome_metrics(outcome: StepOutcome) -> dict[str, float]:
@@ -86,7 +91,8 @@ class MemoryWatch:
     """Measures memory in its own thread, every `interval_s` seconds until it is closed.
 
     It adds proportional set sizes, so pages that processes share (libraries, weights in shared memory) count once. For
-    an engine or learner this takes the kernel about 10 ms of CPU time.
+    an engine or learner this takes the kernel about 10 ms of CPU time, during which a training's threads wait for each
+    other. So it first looks at the resident sizes, which cost nothing, and measures only if they have grown.
     """
 
     def __init__(self, interval_s: float = 5.0) -> None:
@@ -106,12 +112,21 @@ class MemoryWatch:
 
     def _run(self) -> None:
         this = psutil.Process()
+        measured: dict[int, int] = {}
         while not self._stop.wait(self._interval_s):
-            total = 0
-            for process in [this, *this.children(recursive=True)]:
-                try:
-                    total += process.memory_full_info().pss
-                except (psutil.NoSuchProcess, psutil.AccessDenied):
-                    # It ended between listing and reading; the next sample sees the rest.
-                    continue
-            self._peak = max(self._peak, total / 2**30)
+            processes = [this, *this.children(recursive=True)]
+            resident = _read_sizes(processes, lambda process: process.memory_info().rss)
+            growth = sum(max(0, size - measured.get(pid, 0)) for pid, size in resident.items())
+            if growth > UNNOTICED_BYTES:
+                measured = resident
+                proportional = _read_sizes(processes, lambda process: process.memory_full_info().pss)
+                self._peak = max(self._peak, sum(proportional.values()) / 2**30)
+
+
+def _read_sizes(processes: Sequence[psutil.Process], read: Callable[[psutil.Process], int]) -> dict[int, int]:
+    """Returns bytes by process id. A process that has ended since the listing is left out."""
+    sizes = {}
+    for process in processes:
+        with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
+            sizes[process.pid] = read(process)
+    return sizes
