@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from conf.schema.stages import EvaluationConfig
 
-CANDIDATE_COST = 0.12
+CANDIDATE_COST = 0.17
 """The time of a sampled candidate, in greedy answers. Candidates share their prompt, and on a CPU most of their
 tokens. This is the figure of finer_small."""
 VOTE_SHARE = 0.05

@@ -40,7 +40,7 @@ def test_a_resumed_run_keeps_its_spacing():
 
 @pytest.mark.parametrize(
     ("minutes", "greedy_s", "voted", "last_s"),
-    [(None, 20, None, 92), (10, 5, 100, 23), (10, 20, 41, 49.52), (10, 50, 30, 104)],
+    [(None, 20, None, 122), (10, 5, 100, 30.5), (10, 12, 49, 41.988), (10, 50, 30, 126.5)],
 )
 def test_the_vote_keeps_to_its_share_of_a_time_limit(minutes, greedy_s, voted, last_s):
     schedule = EvaluationSchedule(EvaluationConfig(points=4), steps=100, minutes=minutes)
