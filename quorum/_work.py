@@ -43,6 +43,8 @@ if TYPE_CHECKING:
 BENCHMARKS = [verb[1] for verb, (module, _) in VERBS.items() if verb[0] == "bench" and module.startswith("benchmarks.")]
 """The benchmarks of a model. The others measure Quorum itself, and write no scores.json."""
 WATCH_S = 0.5
+WAKE = signal.SIGURG
+"""A signal that only interrupts a blocking call. Nothing else here uses it."""
 
 
 def command_line(given: Given, primary: str) -> CommandLine:
@@ -207,6 +209,20 @@ def _end_with(parent: int) -> None:
     os.kill(os.getpid(), signal.SIGTERM)
 
 
+def _wake_after_close(descriptor: int, main_thread: int) -> None:
+    """Interrupts the job's blocking calls, once the program has closed its connection or has ended.
+
+    Python runs a signal's handler between two instructions of the main thread. If the signal arrives just before a
+    blocking call, or in another thread, the handler would wait as long as that call does.
+    """
+    connection = select.poll()
+    connection.register(descriptor, select.POLLHUP)
+    connection.poll()
+    while True:
+        time.sleep(WATCH_S)
+        signal.pthread_kill(main_thread, WAKE)
+
+
 def _leave(number: int, frame: FrameType | None) -> None:
     raise Terminated
 
@@ -216,6 +232,8 @@ def main(descriptor: int, parent: int) -> int:
     os.set_inheritable(descriptor, False)
     signal.signal(signal.SIGINT, signal.default_int_handler)  # a program in a shell's background passes on "ignore"
     signal.signal(signal.SIGTERM, _leave)
+    signal.signal(WAKE, lambda number, frame: None)
+    threading.Thread(target=_wake_after_close, args=(descriptor, threading.get_ident()), daemon=True).start()
     threading.Thread(target=_end_with, args=(parent,), daemon=True).start()
     try:
         _serve(Connection(descriptor))

@@ -142,11 +142,29 @@ def test_a_benchmark_returns_its_scores_in_any_thread_and_leaves_the_program_as_
     assert set(psutil.Process().children()) <= children
 
 
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
-def test_a_job_ends_when_its_program_is_interrupted_or_killed(number, tmp_path):
+UNNOTICED_SIGNAL = """
+import os, psutil, subprocess, time
+
+def send_to_other_thread(process, number):
+    job = psutil.Process(process.pid)
+    while job.status() != psutil.STATUS_SLEEPING:
+        time.sleep(0.01)
+    os.kill(next(thread.id for thread in job.threads() if thread.id != job.pid), number)
+
+subprocess.Popen.send_signal = send_to_other_thread
+"""
+"""Such a signal does not interrupt the job's blocking call, like one that arrives just before that call."""
+
+
+@pytest.mark.parametrize(
+    ("number", "prelude"),
+    [(signal.SIGINT, ""), (signal.SIGINT, UNNOTICED_SIGNAL), (signal.SIGKILL, "")],
+    ids=["interrupted", "unnoticed", "killed"],
+)
+def test_a_job_ends_when_its_program_is_interrupted_or_killed(number, prelude, tmp_path):
     """The job waits for a file of settings that is a pipe."""
     os.mkfifo(tmp_path / "never.yaml")
-    program = (
+    program = prelude + (
         "import quorum, signal; signal.signal(signal.SIGINT, signal.default_int_handler);"
         "quorum.train(config='never.yaml')"
     )
