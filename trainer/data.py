@@ -30,7 +30,7 @@ from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.schema import SchemaReader
 from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks import DataError, Dropped, Stream, StreamDamaged, TaskSet, build_stream, mix_weights
-from rollout.tasks.carriers import Trace, WorkedEpisode
+from rollout.tasks.carriers import Trace
 from rollout.tasks.check import Checked, check_databases, check_golds, check_prompts, describe_empty
 from rollout.tasks.empty_databases import drop_empty_databases
 from rollout.tasks.records import evenly_spaced
@@ -40,8 +40,9 @@ from trainer.earlier_readers import TRAINING_FACTS, adapt_stream
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.sft.arms import taught, teach_answer
 from trainer.sft.corpus import build_corpus, trace_of
-from trainer.sft.episodes import worked_episodes
+from trainer.sft.episodes import add_episodes
 from trainer.sft.plain import plain, unify_style
+from trainer.sft.teacher_scripts import take_teacher_calls
 
 logger = logging.getLogger(__name__)
 
@@ -96,6 +97,8 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     tasks that need an agent in a run without one.
     """
     check_responses((*tasks.sft, *tasks.train, *tasks.heldout), config)
+    replays = config.environment.type == "sql_agent" and config.sft.scripts == "short"
+    tasks, teacher_calls = take_teacher_calls(tasks) if replays else (tasks, {})
     tasks = defer_checks(config, tasks)
     imitated = [task for task in tasks.sft if task.id not in tasks.traces and task.transcript is None]
     learned = {task.id: task for task in (*tasks.train, *imitated)}
@@ -119,23 +122,19 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     usable |= {task.id: task for task in _in_plain_form(shown.tasks, answers)}
     sft = tuple(usable[task.id] for task in tasks.sft if task.id in usable)
     traces = {**tasks.traces, **answers}
-    scripted = [replace(task, gold_sqls=(traces[task.id].sql,)) if task.id in traces else task for task in sft]
-    episodes, unplayed = _play_episodes(
-        [task for task in scripted if config.sft.enabled and not task.transcript], config
-    )
     unusable = {entry.id: entry for entry in (*train.dropped, *shown.dropped)}
-    dropped = (*tasks.dropped, *unusable.values(), *heldout.dropped, *unplayed)
+    dropped = (*tasks.dropped, *unusable.values(), *heldout.dropped)
     trained = [good[task.id] for task in tasks.train if task.id in good]
     only_imitated = not tasks.train and any(task.transcript for task in sft)  # check_inputs allows it for SFT alone
     found = replace(
         tasks,
-        sft=tuple(task for task in sft if not episodes or task.id in episodes or task.transcript),
+        sft=sft,
         train=() if only_imitated else _remaining(trained, len(tasks.train), dropped),
         heldout=_in_plain_form(heldout.tasks, histories),
         dropped=dropped,
         traces=traces,
-        episodes=episodes,
     )
+    found = add_episodes(found, config, teacher_calls)
     used = (*found.train, *found.sft) if config.sft.enabled else found.train
     _warn_of_empty(used, train.empty | (shown.empty - first.keys()), "training questions")
     _warn_of_empty(found.heldout, heldout.empty, "held-out questions")
@@ -146,14 +145,6 @@ def _warn_of_empty(tasks: Sequence[SqlTask], empty: Collection[str], kind: str) 
     ids = dict.fromkeys(task.id for task in tasks if task.has_gold)
     if found := [name for name in ids if name in empty]:
         logger.warning(visible(describe_empty(len(found), len(ids), kind, found[0])))
-
-
-def _play_episodes(
-    tasks: Sequence[SqlTask], config: TrainConfig
-) -> tuple[dict[str, WorkedEpisode], tuple[Dropped, ...]]:
-    if config.environment.type == "none":
-        return {}, ()
-    return worked_episodes(tasks, config)
 
 
 def check_heldout(config: EvaluationConfig, heldout: Sequence[object]) -> None:

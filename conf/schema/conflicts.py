@@ -28,6 +28,7 @@ def refuse_conflicts(config: "TrainConfig") -> None:
     _golds_can_be_imitated(config)
     _likeliest_can_be_imitated(config)
     _scripts_can_be_parsed(config)
+    _short_scripts_can_be_played(config)
     _branches_can_be_trained(config)
     _weights_reach_the_engines(config)
     _prefers_right_answers(config)
@@ -187,6 +188,16 @@ def _likeliest_can_be_imitated(config: "TrainConfig") -> None:
 def _scripts_can_be_parsed(config: "TrainConfig") -> None:
     if config.sft.enabled and not isinstance(config.environment, PlainAnswer) and config.environment.parser:
         raise ValueError("SFT teaches tool calls in Qwen's form, and environment.parser reads another: set sft=none")
+
+
+def _short_scripts_can_be_played(config: "TrainConfig") -> None:
+    if isinstance(config.environment, PlainAnswer) or config.environment.selects_names:
+        return
+    if config.sft.enabled and config.sft.scripts == "short":
+        raise ValueError(
+            "sft.scripts=short writes queries that only the tools of environment.schema_format=more_names take: set "
+            "that, or sft.scripts=draft"
+        )
 
 
 def _branches_can_be_trained(config: "TrainConfig") -> None:

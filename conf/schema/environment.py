@@ -49,8 +49,10 @@ class SqlAgent(Episode):
     the statement that the database lacks the answer (rollout/environments/sql_agent.py)."""
 
     type: Literal["sql_agent"] = "sql_agent"
-    schema_format: Literal["ddl", "columns", "compact", "spaced", "qualified"] = "ddl"
-    """How the schema of a table is described. The forms are those of prompt.schema_format."""
+    schema_format: Literal["ddl", "columns", "compact", "spaced", "qualified", "more_names"] = "ddl"
+    """How the schema of a table is described: in a form of prompt.schema_format, or as more_names. That is for an agent
+    that starts from a shipped SQL model. It shows the names that the question probably needs, and the words that fit
+    no column or two. Queries may then be in the short form."""
     example_values: int = Field(default=3, ge=0)
     """Example values for each column (0: none)."""
     interactive: bool = False
@@ -62,6 +64,11 @@ class SqlAgent(Episode):
     """Most rows of a result that the policy sees."""
     chars: int = Field(default=1500, ge=200)
     """Longest observation, characters. The end of a longer one is cut off, and the policy is told."""
+
+    @property
+    def selects_names(self) -> bool:
+        """Whether the tools show selected names, and take the short form."""
+        return self.schema_format == "more_names"
 
 
 EnvironmentConfig = Annotated[PlainAnswer | SqlAgent, Field(discriminator="type")]

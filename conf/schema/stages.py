@@ -68,9 +68,13 @@ class SftConfig(Section):
     """Teach only the form of reasoning: a short plan before the query. The stage then imitates the practice questions
     that come with Quorum, about other databases, and none of yours. A gold query that GRPO imitates gets such a plan
     too, also without the stage."""
-    scripts: Annotated[Literal["direct", "draft"], Needs("environment.type=sql_agent", off="direct")] = "direct"
+    scripts: Annotated[Literal["direct", "draft", "short"], Needs("environment.type=sql_agent", off="direct")] = (
+        "direct"
+    )
     """What an agent imitates. direct: it reads the needed tables, and decides from their schema. draft: it reads their
-    neighbours too, always runs a draft of the query, and decides from the result or the error."""
+    neighbours too, always runs a draft of the query, and decides from the result or the error. short: for
+    environment.schema_format=more_names. It decides from the selected names, tries its query in the short form, and
+    learns to go on after a user's answer. A teacher's episodes are played again with these tools."""
     search_minutes: NonNegativeFloat = 0.0
     """Longest search, without a model, for queries that give the answers of questions without SQL. The stage imitates
     what is found (0: no search)."""

@@ -21,6 +21,7 @@ from rewards.acts import act_of
 from rewards.carriers import Answer, Execution, Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.carriers import Trajectory
+from rollout.environments.sql_agent import add_meaning
 from rollout.prompt.dialog import with_outcome
 from rollout.tools.calls import written
 from selection.answer import NoAnswer, ReplyWithoutQuery
@@ -128,7 +129,7 @@ class Replier:
             # The episode is greedy, so it comes to the same question, and gets the answer as in training.
             meant = Expected(outcome="sql", options=(task.question,))
             return replace(task, question=follows.full_question, expected=meant)
-        return replace(task, question=f"{follows.full_question} ({task.question})")
+        return replace(task, question=add_meaning(follows.full_question, task.question))
 
     def _play(self, task: SqlTask) -> Reply:
         trajectory = self._agent(task)

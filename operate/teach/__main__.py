@@ -35,7 +35,9 @@ from operate.teach.samples import REASONS
 from operate.teach.teacher import ask_teacher, saved_samples, scored
 from records.project_paths import make_yaml_relative
 from records.report.page import share
+from rewards.carriers import SqlTask
 from rollout.environments.wording import read_wording
+from rollout.tasks.response_kinds import describe_lacking_kinds, list_expected_kinds
 from rollout.tools.calls import descriptions
 
 ROWS, SUMMARY, MEMORY, CONFIG = "rows.jsonl", "summary.json", "memory.sqlite", "config.yaml"
@@ -46,6 +48,7 @@ def teach(config: TeachConfig) -> int:
     _refuse_other_files(Path(config.output))
     questions = load_jsonl(config.data, config.limit, agents=True, budget=config.execution.budget).questions
     _check(config, questions)
+    _name_lacking_kinds(config, [question.task for question in questions], "no question expects")
     wording = read_wording(config.language, config.tools)
     tools = descriptions(wording.tools) if config.plays else []
     with held(config.output) as output:
@@ -65,6 +68,7 @@ def teach(config: TeachConfig) -> int:
         write_whole(output / CONFIG, make_yaml_relative(to_yaml(config), output))
         write_whole(output / SUMMARY, json.dumps(found, indent=1) + "\n")
     _show(found, output)
+    _name_lacking_kinds(config, [sample.task for sample in kept], "none of the kept episodes has")
     lost = found["dropped"].get("lost", 0)
     if stopped:
         say(f"{found['unanswered']} questions have no answer yet: {stopped}")
@@ -75,6 +79,12 @@ def teach(config: TeachConfig) -> int:
     else:
         return 0
     return 1
+
+
+def _name_lacking_kinds(config: TeachConfig, tasks: Sequence[SqlTask], subject: str) -> None:
+    kinds = (kind for task in tasks for kind in list_expected_kinds(task))
+    if config.plays and tasks and (warning := describe_lacking_kinds(kinds, subject)):
+        say(warning)
 
 
 def _refuse_other_files(folder: Path) -> None:

@@ -8,6 +8,8 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
+from functools import cached_property
+from typing import TYPE_CHECKING
 
 from conf.errors import QuorumError
 from conf.schema.environment import SqlAgent
@@ -20,11 +22,15 @@ from rewards.sql.repair import repair_query, write_request
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import DatabaseUnreadable, Table, fold, name_parts
 from rewards.words import split_words
-from rollout.described import DescribedColumn, by_table, one_table, without_comments
+from rollout.described import Described, DescribedColumn, by_table, one_table, without_comments
 from rollout.environments.protocol import EpisodeLost
 from rollout.environments.wording import USUAL, Wording
 from rollout.prompt.results import result_text
 from rollout.prompt.schema import SERIALISERS, SchemaReader
+from rollout.short.replies import compile_reply, write_reply
+
+if TYPE_CHECKING:
+    from rollout.environments.selected_names import SelectedNames
 
 KEPT = 20_000
 """Replies that are remembered."""
@@ -45,6 +51,7 @@ class Lookup:
     async def execute(self, task: SqlTask, sql: str, rows: int | None = None) -> str:
         """The first `rows` rows of a result, but no more than environment.rows, or the error. Raises EpisodeLost."""
         shown = min(rows or self._config.rows, self._config.rows)
+        sql = self.compile_query(task, sql)
         is_sorted = dialect_of(task).is_sorted(sql)
         failures: list[Execution] = []
 
@@ -58,6 +65,13 @@ class Lookup:
             return text + await self._suggest(task, sql, failures[0]) if failures and self._config.repair else text
 
         return await self._once(("execute", *_place(task), sql, str(shown)), reply)
+
+    def compile_query(self, task: SqlTask, written: str) -> str:
+        """The SQL of what the policy wrote as a query. Raises EpisodeLost."""
+        try:
+            return compile_reply(written, task, None) if self._config.selects_names else written
+        except (DatabaseUnreadable, QuorumError) as error:
+            raise EpisodeLost(str(error)) from error
 
     async def describe(self, task: SqlTask, names: Sequence[str]) -> tuple[str, list[str]]:
         """The description of tables, which ends with an error for each unknown one, and the names of those that exist.
@@ -86,12 +100,30 @@ class Lookup:
 
         wanted = dict.fromkeys(name if name in tables else known(name) for name in map(fold, names))
         found = [tables[name] for name in wanted if name in tables]
-        parts = [await self._table(task, one_table(described, own[0].table)) for own in found]
+        if self._config.selects_names:
+            parts = [await self._select_names(task, described, [own[0].table for own in found])]
+        else:
+            parts = [await self._table(task, one_table(described, own[0].table)) for own in found]
         for name in wanted:
             if name not in tables:
                 near = get_close_matches(name, tables, n=3) or list(tables)[:10]
                 parts.append(self.wording.say("error: there is no table {}, but {}", name, ", ".join(near)))
         return "\n".join(parts), [own[0].table for own in found]
+
+    @cached_property
+    def _selected_names(self) -> "SelectedNames":
+        from rollout.environments.selected_names import SelectedNames  # it imports numpy
+
+        return SelectedNames(self.wording)
+
+    async def _select_names(self, task: SqlTask, columns: Described, tables: Sequence[str]) -> str:
+        """Raises EpisodeLost."""
+        describe = self._selected_names.describe
+        key = ("names", *_place(task), task.question, task.evidence, repr(task.earlier), *tables)
+        try:
+            return await self._once(key, lambda: asyncio.to_thread(describe, task, columns, tables))
+        except (DatabaseUnreadable, QuorumError, OSError) as error:
+            raise EpisodeLost(str(error)) from error
 
     async def _suggest(self, task: SqlTask, sql: str, failure: Execution) -> str:
         """A further line with the repaired query, or nothing. Raises EpisodeLost."""
@@ -99,9 +131,10 @@ class Lookup:
             found = await asyncio.to_thread(
                 repair_query, self._query(task, sql), self._pool, execution=failure, question=write_request(task)
             )
+            shown = write_reply(found.sql, task, None) if found.repairs and self._config.selects_names else found.sql
         except (DatabaseUnreadable, QuorumError, RuntimeError, OSError) as error:
             raise EpisodeLost(str(error)) from error
-        return "\n" + self.wording.say("This query runs: {}", found.sql) if found.repairs else ""
+        return "\n" + self.wording.say("This query runs: {}", shown) if found.repairs else ""
 
     def _query(self, task: SqlTask, sql: str) -> Query:
         return Query(database=task.databases[0], sql=sql, budget=self._budget, dialect=task.dialect)

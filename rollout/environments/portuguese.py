@@ -32,6 +32,8 @@ PHRASES = {
     ", sorted for display": ", ordenadas para exibição",
     ", the first {} are shown": ", as primeiras {} são mostradas",
     "error: there is no table {}, but {}": "erro: não existe a tabela {}, mas existem {}",
+    "not found: {}": "não encontrado: {}",
+    "either {} or {}": "ou {} ou {}",
     "This query runs: {}": "Esta consulta funciona: {}",
     "no tool was called": "nenhuma ferramenta foi chamada",
     "no tool was called: write {}": "nenhuma ferramenta foi chamada: escreva {}",

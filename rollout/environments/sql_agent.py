@@ -86,13 +86,18 @@ class AgentEpisode:
         return Answer(
             text=action.text,
             outcome=final.outcome,
-            sql=final.sql if final.outcome == "sql" else None,
+            sql=self._lookup.compile_query(self._task, final.sql) if final.outcome == "sql" and final.sql else None,
             options=tuple(final.options),
             missing=final.missing,
             message={"clarify": final.question, "unanswerable": final.reason}.get(final.outcome) or "",
             tables_read=tuple(self._read),
             asked=self._asked,
         )
+
+
+def add_meaning(question: str, answer: str) -> str:
+    """A vague question as the agent gets it again, with the user's answer to its question back."""
+    return f"{question} ({answer})"
 
 
 def agent_episodes(config: SqlAgent, lookup: Lookup) -> Callable[[], AgentEpisode]:

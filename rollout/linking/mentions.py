@@ -31,6 +31,8 @@ BUILD_SHARE = 0.02
 """Largest share of the time that goes into indexing a database which never stops changing."""
 KEPT_ROW_INDEXES = 32
 """Most indexes of databases that belong to single rows. Each holds a file open, and a data set has thousands."""
+KEPT_INDEXES = 400
+"""Most indexes in all. An agent's twins have thousands of databases, and many systems allow 1,024 open files."""
 
 
 @dataclass(kw_only=True, slots=True)
@@ -98,11 +100,12 @@ class Mentions:
         if known is not None:
             known.index.close()
         if is_row_script(database):
-            self._forget_old_rows()
+            self._forget(list(filter(is_row_script, self._indexes))[:-KEPT_ROW_INDEXES])
+        self._forget(list(self._indexes)[:-KEPT_INDEXES])
         return index
 
-    def _forget_old_rows(self) -> None:
-        for database in list(filter(is_row_script, self._indexes))[:-KEPT_ROW_INDEXES]:
+    def _forget(self, databases: Sequence[str]) -> None:
+        for database in databases:
             built = self._indexes.pop(database)
             built.index.close()
             built.file.unlink()

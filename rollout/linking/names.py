@@ -8,8 +8,9 @@ it cannot rule out, because it knows no synonyms, and the model does. Keys that 
 form has none.
 """
 
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, replace
+from typing import Self
 
 import numpy as np
 
@@ -44,6 +45,32 @@ class Named:
     """As the line writes it, with a value or with examples."""
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class NameSelection:
+    """The two lines of a hint, before they are written."""
+
+    first: tuple[Named, ...]
+    second: tuple[Named, ...]
+    likely: tuple[DescribedColumn, ...]
+    """The columns of the first line."""
+    values: tuple[str, ...]
+    """The stored texts that the question may mention."""
+
+    @property
+    def tables(self) -> set[str]:
+        """The tables of the first line."""
+        return {named.table for named in self.first}
+
+    def narrow(self, tables: Collection[str]) -> Self:
+        """The selection whose second line has only these tables, and those of the first line."""
+        kept = self.tables.union(tables)
+        return replace(self, second=tuple(named for named in self.second if named.table in kept))
+
+    def write(self, quoted: Quoted) -> str:
+        lines = {"use": self.first, "maybe": self.second}
+        return "\n".join(f"{word} {_write_line(named, quoted)}" for word, named in lines.items() if named)
+
+
 class MoreNames:
     """Keeps what it has read of each database. `weights` is the setting prompt.selector. Raises QuorumError."""
 
@@ -53,6 +80,10 @@ class MoreNames:
 
     def hint(self, task: SqlTask, columns: Described, quoted: Quoted) -> str:
         """One line or two. Raises QuorumError."""
+        return self.select(task, columns, quoted).write(quoted)
+
+    def select(self, task: SqlTask, columns: Described, quoted: Quoted) -> NameSelection:
+        """The content of the hint. Raises QuorumError."""
         found = self._selector.probabilities(task, columns)
         matches = self._mentions.find(task.databases[0], f"{task.question} {task.evidence}".strip(), least=PART)
         values = self._selector.whole_values(task, columns, found)
@@ -79,8 +110,12 @@ class MoreNames:
         left = [table for table, chance in tables.items() if chance >= POSSIBLE_TABLE and table not in shown]
         second += [Named(table=table) for table in left[:MOST_POSSIBLE_TABLES]]
 
-        lines = {"use": first, "maybe": second}
-        return "\n".join(f"{word} {_write_line(named, quoted)}" for word, named in lines.items() if named)
+        return NameSelection(
+            first=tuple(first),
+            second=tuple(second),
+            likely=tuple(columns[place] for place in likely),
+            values=tuple(text for _, text in held),
+        )
 
     def _describe(self, column: DescribedColumn, columns: Described, *, is_compared: bool) -> str:
         """What follows the name of a column of which the question names no value."""

@@ -78,6 +78,8 @@ class WorkedEpisode:
     """What it observes after each turn but the last."""
     mistakes: frozenset[int] = frozenset()
     """Places in `said` that are shown, but not imitated."""
+    group: str = ""
+    """Episodes with the same name here begin alike, and are trained together."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

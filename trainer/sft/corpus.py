@@ -46,7 +46,7 @@ class Example:
     source: str = ""
     """The source of the question in a mix."""
     dialog: str = ""
-    """The conversation of a turn."""
+    """The conversation of a turn, or the group of an episode."""
     turns: tuple[tuple[int, int], ...] = ()
     """[start, end) of the tokens with a loss, as places in `input_ids`. Empty: all tokens behind the prompt."""
 
@@ -131,7 +131,7 @@ def build_corpus(
             database=task.databases[0] if has_schema and worked is None and task.databases else "",
             spelling=spelled.number(task) if has_schema else 0,
             source=task.source,
-            dialog=task.dialog,
+            dialog=task.dialog or (worked.group if worked else ""),
             turns=tuple((turn.start, turn.end) for turn in turns if turn.learned),
         )
         examples.append(example)

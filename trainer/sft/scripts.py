@@ -74,7 +74,7 @@ def draft_script(task: SqlTask, twin: SqlTask | None, seed: int, *, lower: bool)
         yield from script(task, seed)
         return
     sql, expected = source.gold_sqls[0], task.expected
-    yield _look(_add_neighbours(task, (*_tables(task, sql), *(expected.tables if expected else ()))))
+    yield look_around(task, sql)
     if expected is None or expected.outcome == "sql":
         rng = random.Random(f"script/{seed}/{task.id}")
         wrong = _forget_join(task, sql, rng) if rng.random() < FORGOTTEN_JOINS else None
@@ -84,12 +84,19 @@ def draft_script(task: SqlTask, twin: SqlTask | None, seed: int, *, lower: bool)
     shown = fold if lower else str
     if expected.outcome == "clarify":
         quoted = lower_case(dialect_of(task).quoted) if lower else dialect_of(task).quoted
-        sql = _replace_missing(task, source, quoted(expected.options[0]))
+        sql = replace_missing(task, source, quoted(expected.options[0]))
         said: dict[str, object] = {"options": list(map(shown, expected.options))}
     else:
         said = {"missing": shown(expected.missing or "")}
     yield Line(text=written("execute_sql", {"sql": sql}))
     yield Line(text=written("final_answer", {"outcome": expected.outcome, **said}))
+
+
+def look_around(task: SqlTask, sql: str | None) -> Line:
+    """A look at the tables of a query and of the task's label, and at their neighbours."""
+    labelled = task.expected.tables if task.expected else ()
+    named = _tables(task, sql) if sql or not labelled else ()
+    return _look(_add_neighbours(task, (*named, *labelled)))
 
 
 def _add_neighbours(task: SqlTask, needed: Sequence[str]) -> list[str]:
@@ -117,7 +124,7 @@ def _forget_join(task: SqlTask, sql: str, rng: random.Random) -> str | None:
     return wrong if dialect_of(task).columns_read(task.databases[0], wrong) is None else None
 
 
-def _replace_missing(task: SqlTask, twin: SqlTask, name: str) -> str:
+def replace_missing(task: SqlTask, twin: SqlTask, name: str) -> str:
     """The twin's query with `name` for the column that the task's database lacks."""
     dialect, sql = dialect_of(task), twin.gold_sqls[0].lstrip(LEADING_SPACE)
     present = {fold(column.name) for table in dialect.schema(task.databases[0]).tables for column in table.columns}

@@ -10,8 +10,12 @@ from typing import Any
 import pytest
 
 from conf.errors import QuorumError
+from conf.load import load
 from conf.schema.reward import MemoryReward
+from conf.schema.root import TrainConfig
 from rewards.components.memory.component import MemoryComponent
+from rollout.tasks import load_tasks
+from rollout.tools.calls import written
 from tests.support.answering.chat_server import Reply, Serve
 from tests.support.commands.teach import (
     COUNT,
@@ -24,6 +28,7 @@ from tests.support.commands.teach import (
     run,
     writer,
 )
+from trainer.data import checked
 
 FAIL: Call = ("execute_sql", {"sql": "SELECT nothing FROM dog"})
 PLAIN = "prompt.thinking=false"
@@ -113,6 +118,30 @@ def test_a_question_is_kept_only_with_its_twin(serve: Serve, tmp_path: Path) -> 
     assert [(row["id"], row.get("sql")) for row in rows] == [("a1-0", COUNT), ("a2-0", None)]
     assert summary["dropped"] == {"wrong": 1, "twin": 1}
     assert summary["labels"]["unanswerable"]["accept_rate"] == 0.5
+
+
+def test_a_kind_of_response_that_the_questions_or_the_rows_lack_is_named(serve, tmp_path, capsys):
+    lacking = {"question": "Their weight?", "expected": {"outcome": "unanswerable", "missing": "weight"}}
+    server = serve(player(lambda _: [[LOOK, final(COUNT)]]))
+    assert run(server, tmp_path, [HOW_MANY, lacking], "prompt=agent", "sampling.n=1") == 0
+    warnings = [line.partition(", so")[0] for line in capsys.readouterr().err.splitlines() if "not learn" in line]
+    assert warnings == [
+        "no question expects a clarifying question",
+        "none of the kept episodes has a clarifying question or a refusal",
+    ]
+
+
+def test_a_shipped_model_learns_the_teachers_calls_with_its_own_prompt_and_tools(serve, tmp_path, caplog):
+    server = serve(player(lambda _: [[LOOK, FAIL, final("select T1.name from dog as T1 where T1.age > 0")]]))
+    assert run(server, tmp_path, ages(1), "prompt=agent", "sampling.n=1") == 0
+    config = load(TrainConfig, "train", ["experiment=agent_small", f"data.train={tmp_path / 'out/rows.jsonl'}"])
+    tasks = checked(config, load_tasks(config.data))
+    [task], [episode] = tasks.train, tasks.episodes.values()
+    assert (task.question, task.messages) == ("Which dogs are older than 0", ())
+    assert episode.said == (written(*LOOK), written(*FAIL), written(*final(older(0))))
+    assert episode.mistakes == {1}
+    assert episode.observed[0].startswith("use dog: ")
+    assert "no episode for SFT has a clarifying question or a refusal" in caplog.text
 
 
 def test_plain_answers_are_filtered_and_their_reasoning_seeds_the_memory(serve: Serve, tmp_path: Path) -> None:
