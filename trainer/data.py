@@ -42,6 +42,7 @@ from trainer.sft.arms import taught, teach_answer
 from trainer.sft.corpus import build_corpus, trace_of
 from trainer.sft.episodes import add_episodes
 from trainer.sft.plain import plain, unify_style
+from trainer.sft.share import divide_questions
 from trainer.sft.teacher_scripts import take_teacher_calls
 
 logger = logging.getLogger(__name__)
@@ -99,7 +100,7 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     check_responses((*tasks.sft, *tasks.train, *tasks.heldout), config)
     replays = config.environment.type == "sql_agent" and config.sft.scripts == "short"
     tasks, teacher_calls = take_teacher_calls(tasks) if replays else (tasks, {})
-    tasks = defer_checks(config, tasks)
+    tasks = defer_checks(config, divide_questions(tasks, config))
     imitated = [task for task in tasks.sft if task.id not in tasks.traces and task.transcript is None]
     learned = {task.id: task for task in (*tasks.train, *imitated)}
     rule = evaluation_reward(config.reward, "primary")

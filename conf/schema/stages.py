@@ -27,6 +27,9 @@ class SftConfig(Section):
     tokens: PositiveInt | None = None
     """Make only the steps that fit into this many tokens of prompts and answers, and at least one. What the questions
     of a step share counts once. It gives different prompts the same training, on any machine (null: no limit)."""
+    share: float | None = Field(default=None, gt=0.0, lt=1.0)
+    """Share of the training questions that are kept for this stage. GRPO gets only the others. Questions with the same
+    gold query stay together (null: both get all questions)."""
     batch_size: PositiveInt = 32
     """Questions in one optimizer step."""
     packing: Literal["padded", "shared_prefix"] = "padded"

@@ -16,6 +16,7 @@ from rollout.tasks.records import evenly_spaced
 from trainer.deferred import choose_prepared
 from trainer.plan.minutes import Tokens
 from trainer.sft.order import portion_size, step_count
+from trainer.sft.share import divide_questions
 
 STEPS = 24
 """Steps whose prompts are rendered."""
@@ -39,7 +40,7 @@ def tree_size(prompts: Sequence[Ids]) -> int:
 
 def count_tokens(config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer) -> Tokens:
     """Raises DataError for data without a training question."""
-    tasks = choose_prepared(config, tasks)
+    tasks = choose_prepared(config, divide_questions(tasks, config))
     renderer, sft = DialogRenderer(config.prompt.for_estimates(), tokenizer), config.sft
 
     def prompts_of(chosen: Sequence[SqlTask]) -> list[Ids]:

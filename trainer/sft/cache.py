@@ -77,6 +77,7 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
     add(mix_weights(config.data))
     # A limit that is not set leaves the name as it is without that setting.
     limits = {"minutes": config.sft_minutes, "most_checkpoints": sft.most_checkpoints, "tokens": sft.tokens}
+    limits["share"] = sft.share
     stage = sft.model_dump(mode="json", exclude={*SFT_IRRELEVANT, *limits})
     add(stage | {name: limit for name, limit in limits.items() if limit is not None})
     if any(task.dialog for task in tasks.sft) and (sft.packing == "shared_prefix" or sft.spellings > 1):
