@@ -20,7 +20,7 @@ sft:
   batch_size: 12
   # Twins stay together, since they differ only where the agent has to decide.
   databases: 1
-  learning_rate: 3.0e-4
+  learning_rate: 2.0e-4
   frozen: [embeddings]
   frozen_layers: 8
   max_tokens: 768

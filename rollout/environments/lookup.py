@@ -27,7 +27,7 @@ from rollout.environments.protocol import EpisodeLost
 from rollout.environments.wording import USUAL, Wording
 from rollout.prompt.results import result_text
 from rollout.prompt.schema import SERIALISERS, SchemaReader
-from rollout.short.replies import compile_reply, write_reply
+from rollout.short.replies import compile_reply, find_fault, write_reply
 
 if TYPE_CHECKING:
     from rollout.environments.selected_names import SelectedNames
@@ -51,7 +51,9 @@ class Lookup:
     async def execute(self, task: SqlTask, sql: str, rows: int | None = None) -> str:
         """The first `rows` rows of a result, but no more than environment.rows, or the error. Raises EpisodeLost."""
         shown = min(rows or self._config.rows, self._config.rows)
-        sql = self.compile_query(task, sql)
+        written, sql = sql, self.compile_query(task, sql)
+        if self._config.selects_names and sql == written and (fault := find_fault(written, task, None)):
+            return self.wording.error + fault  # the engine would only complain of the AND between two tables
         is_sorted = dialect_of(task).is_sorted(sql)
         failures: list[Execution] = []
 

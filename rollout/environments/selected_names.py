@@ -17,11 +17,11 @@ from collections.abc import Collection
 
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
-from rollout.described import Described
+from rollout.described import Described, DescribedColumn
 from rollout.environments.wording import Wording
 from rollout.evidence import add_evidence
 from rollout.linking.gaps import find_rivals, find_unknown_words
-from rollout.linking.names import MoreNames
+from rollout.linking.names import MoreNames, NameSelection
 from rollout.models.starter import read_about
 
 STARTER = "smollm2_135m_v2"
@@ -46,10 +46,17 @@ class SelectedNames:
         names = {*(column.table for column in columns), *(column.name for column in read)}
 
         lines = [add_evidence(task, selection.write(quoted)).evidence, task.question]
-        if unknown := find_unknown_words(task.question, names, (*selection.values, task.evidence)):
+        values = [text for _, text in selection.values]
+        if unknown := find_unknown_words(task.question, names, (*values, task.evidence)):
             lines.append(self._say("not found: {}", ", ".join(unknown)))
-        rivals = list(find_rivals(f"{task.question} {task.evidence}", read, selection.likely))
-        if rivals:
+        alike = find_rivals(f"{task.question} {task.evidence}", read, selection.likely)
+        if rivals := [pair for pair in alike if not _is_settled(pair, selection)]:
             pair = max(rivals, key=lambda pair: sum(column in selection.likely for column in pair))
             lines.append(self._say("either {} or {}", *(quoted(column.name) for column in pair)))
         return "\n".join(lines)
+
+
+def _is_settled(pair: Collection[DescribedColumn], selection: NameSelection) -> bool:
+    """Whether the question has a value that only one of two columns holds."""
+    first, second = ({text for holder, text in selection.values if holder == column} for column in pair)
+    return first != second

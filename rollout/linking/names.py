@@ -53,8 +53,8 @@ class NameSelection:
     second: tuple[Named, ...]
     likely: tuple[DescribedColumn, ...]
     """The columns of the first line."""
-    values: tuple[str, ...]
-    """The stored texts that the question may mention."""
+    values: tuple[tuple[DescribedColumn, str], ...]
+    """The stored texts that the question may mention, each after a column that holds it."""
 
     @property
     def tables(self) -> set[str]:
@@ -114,7 +114,7 @@ class MoreNames:
             first=tuple(first),
             second=tuple(second),
             likely=tuple(columns[place] for place in likely),
-            values=tuple(text for _, text in held),
+            values=tuple((columns[place], text) for place, text in held),
         )
 
     def _describe(self, column: DescribedColumn, columns: Described, *, is_compared: bool) -> str:

@@ -74,7 +74,7 @@ def draft_script(task: SqlTask, twin: SqlTask | None, seed: int, *, lower: bool)
         yield from script(task, seed)
         return
     sql, expected = source.gold_sqls[0], task.expected
-    yield look_around(task, sql)
+    yield _look_around(task, sql)
     if expected is None or expected.outcome == "sql":
         rng = random.Random(f"script/{seed}/{task.id}")
         wrong = _forget_join(task, sql, rng) if rng.random() < FORGOTTEN_JOINS else None
@@ -92,7 +92,13 @@ def draft_script(task: SqlTask, twin: SqlTask | None, seed: int, *, lower: bool)
     yield Line(text=written("final_answer", {"outcome": expected.outcome, **said}))
 
 
-def look_around(task: SqlTask, sql: str | None) -> Line:
+def look_widely(task: SqlTask, sql: str | None) -> Line:
+    """A look at all tables, if one call can name them. A small model copies names better than it chooses them."""
+    tables = _tables(task)
+    return _look(tables) if len(tables) <= MOST_TABLES else _look_around(task, sql)
+
+
+def _look_around(task: SqlTask, sql: str | None) -> Line:
     """A look at the tables of a query and of the task's label, and at their neighbours."""
     labelled = task.expected.tables if task.expected else ()
     named = _tables(task, sql) if sql or not labelled else ()

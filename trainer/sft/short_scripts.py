@@ -20,14 +20,14 @@ from rollout.short.replies import compile_reply
 from rollout.tasks.carriers import Trace
 from rollout.tools.calls import written
 from trainer.sft.cache import seed_of
-from trainer.sft.scripts import Line, look_around, replace_missing
+from trainer.sft.scripts import Line, look_widely, replace_missing
 from trainer.sft.short import short_answers
 from trainer.sft.teacher_scripts import Calls, write_teacher_script
 
-FORGOTTEN_TABLES = 0.4
-"""Share of the tries with several tables that lack the last one."""
-FAILED_TRIES = 0.25
-"""Share of the refusals that follow a try of the twin's query."""
+MISTAKES = 0.5
+"""Share of the questions without a twin whose try has a planted mistake."""
+FAILED_TRIES = 0.2
+"""Share of the refusals and questions back that follow a try of the twin's query."""
 ANSWERED = 0.6
 """Share of the vague questions that are also taught with the user's answer."""
 _LAST_TABLE = re.compile(r"(?P<kept>\bFROM \w+(?: AND \w+)*) AND \w+")
@@ -47,9 +47,8 @@ def write_short_scripts(
             scripts[task.id] = tuple(write_teacher_script(task, teacher_calls[task.id], queries.get(task.id)))
             continue
         source = task if task.needs_query else _find_twin(task, by_id) or task
-        # By the question, so that its twins make the same choices and share their tokens.
-        rng = random.Random(f"script/{seed_of(config)}/{task.question}")
-        look = look_around(task, next(iter(source.gold_sqls), None))
+        rng = random.Random(f"script/{seed_of(config)}/{task.id}")
+        look = look_widely(task, next(iter(source.gold_sqls), None))
         scripts[task.id] = (look, *_respond(task, queries.get(source.id, ""), rng))
     return scripts
 
@@ -74,7 +73,7 @@ def answer_vague_questions(tasks: Sequence[SqlTask], seed: int) -> Iterator[SqlT
             id=f"{task.id}/answered",
             question=add_meaning(task.question, answer),
             gold_sqls=(sql,),
-            expected=Expected(outcome="sql"),
+            expected=Expected(outcome="sql", twin=task.id),
         )
 
 
@@ -86,26 +85,35 @@ def _find_twin(task: SqlTask, by_id: Mapping[str, SqlTask]) -> SqlTask | None:
 def _respond(task: SqlTask, query: str, rng: random.Random) -> Iterator[Line]:
     """The turns after the look. `query` is the short form of the task's gold query or of its twin's, or ''."""
     expected = task.expected or Expected(outcome="sql")
-    if expected.outcome == "clarify":
-        yield Line(text=written("final_answer", {"outcome": "clarify", "options": list(expected.options)}))
-        return
-    if expected.outcome == "unanswerable":
-        if query and rng.random() < FAILED_TRIES:
+    if not task.needs_query:
+        if query and rng.random() < FAILED_TRIES and _fails(task, query):
             yield Line(text=written("execute_sql", {"sql": query}), mistake=True)
         # In words, because the agent cannot know how a missing column would be spelled.
-        yield Line(text=written("final_answer", {"outcome": "unanswerable", "missing": spoken(expected.missing or "")}))
+        missing = {"missing": spoken(expected.missing or "")}
+        details = {"options": list(expected.options)} if expected.outcome == "clarify" else missing
+        yield Line(text=written("final_answer", {"outcome": expected.outcome, **details}))
         return
     if task.meant:
         yield Line(text=written("final_answer", {"outcome": "clarify", "options": sorted(expected.options)}))
-    wrong = _forget_table(task, query) if rng.random() < FORGOTTEN_TABLES else None
+    # A mistaken turn is not imitated, and this is the turn in which twins teach the decision.
+    is_mistaken = expected.twin is None and rng.random() < MISTAKES
+    wrong = _plant_mistake(task, query, rng) if is_mistaken else None
     yield Line(text=written("execute_sql", {"sql": wrong or query}), mistake=wrong is not None)
     yield Line(text=written("final_answer", {"outcome": "sql", "sql": query}))
 
 
-def _forget_table(task: SqlTask, query: str) -> str | None:
-    """The query without the last table of its list, if it then fails."""
-    wrong = _LAST_TABLE.sub(r"\g<kept>", query, count=1)
-    if wrong == query:
-        return None
-    runs = dialect_of(task).columns_read(task.databases[0], compile_reply(wrong, task, None)) is not None
-    return None if runs else wrong
+def _plant_mistake(task: SqlTask, query: str, rng: random.Random) -> str | None:
+    """A failing query with a usual mistake: it lacks its last table, or has the wrong number in a column's name."""
+    mistaken = [_LAST_TABLE.sub(r"\g<kept>", query, count=1)]
+    if read := sorted(dialect_of(task).columns_read(task.databases[0], task.gold_sqls[0]) or ()):
+        name = re.compile(rf"\b{re.escape(rng.choice(read)[1])}\b", re.IGNORECASE)
+        mistaken.append(name.sub(lambda found: _change_number(found[0]), query, count=1))
+    return next((wrong for wrong in mistaken if wrong != query and _fails(task, wrong)), None)
+
+
+def _change_number(name: str) -> str:
+    return name.removesuffix("s") if name.endswith("s") else f"{name}s"
+
+
+def _fails(task: SqlTask, query: str) -> bool:
+    return dialect_of(task).columns_read(task.databases[0], compile_reply(query, task, None)) is None

@@ -52,7 +52,7 @@ def twins(tmp_path):
 
 
 def prepare(tasks, monkeypatch, share):
-    for name in ("FORGOTTEN_TABLES", "FAILED_TRIES", "ANSWERED"):
+    for name in ("MISTAKES", "FAILED_TRIES", "ANSWERED"):
         monkeypatch.setattr(short_scripts, name, share)
     return checked(load(TrainConfig, "train", SETTINGS), TaskSet(sft=tasks, train=tasks, heldout=()))
 
@@ -101,6 +101,24 @@ def test_the_tools_ignore_the_label_and_the_answer_is_whole_sql(twins):
     assert answer.tables_read == ("dog",)
     with closing(sqlite3.connect(twins[0].databases[0])) as database:
         assert database.execute(answer.sql).fetchall() == [(3,)]
+
+
+def test_a_list_of_tables_that_cannot_be_joined_gets_its_own_error(twins):
+    with ExecutorPool(1) as pool:
+        said = [written("execute_sql", {"sql": "SELECT weight FROM dog AND cat"})]
+        [seen] = replies(twins[0], pool, said, schema_format="more_names")
+    assert (seen.content.splitlines()[0], seen.mistake) == ("error: the database has no table cat", "failed_query")
+
+
+@pytest.mark.parametrize(("question", "is_vague"), [("Count the dogs of Ada Byron.", False), ("List the names.", True)])
+def test_a_value_of_only_one_column_leaves_no_doubt_between_two(twins, question, is_vague):
+    with closing(sqlite3.connect(twins[0].databases[0])) as database:
+        database.execute("ALTER TABLE owner ADD first_name TEXT DEFAULT 'Ada'")
+        database.execute("ALTER TABLE owner ADD last_name TEXT DEFAULT 'Byron'")
+    with ExecutorPool(1) as pool:
+        task = replace(twins[0], question=question)
+        [seen] = replies(task, pool, [written("get_table_schema", LOOK)], schema_format="more_names")
+    assert ("either first_name or last_name" in seen.content) == is_vague
 
 
 def test_a_lacking_kind_of_response_is_named(twins, monkeypatch, caplog):
