@@ -35,6 +35,8 @@ from rollout.tasks.records import evenly_spaced
 from trainer.data import check_heldout, checked, plain_answers
 from trainer.inputs import load_inputs, located, with_selector
 from trainer.learned_database import with_database
+from trainer.sft.arms import teach_answer
+from trainer.sft.corpus import trace_of
 
 # Only the trial's own process imports torch: the command would spend as long on it again.
 if TYPE_CHECKING:
@@ -68,6 +70,16 @@ def prepare_tasks(config: TrainConfig) -> tuple[TrainConfig, TaskSet]:
     return config, checked(config, inputs.tasks)
 
 
+def write_answers(tasks: TaskSet, config: TrainConfig) -> TaskSet:
+    """The tasks with the answers to `tasks.sft` in the form that the stage teaches. Raises QuorumError."""
+    with ExecutorPool(config.reward.server.executors) as pool:
+        plain = replace(tasks, traces=plain_answers(tasks.sft, config, pool))
+        answers = {
+            task.id: teach_answer(task, trace_of(task, plain), config, pool) for task in tasks.sft if task.has_gold
+        }
+    return replace(tasks, traces=answers)
+
+
 def trial(config: TrainConfig, place: Path) -> dict[str, object]:
     """Trains in the folder `place`, and returns the results. Raises QuorumError."""
     from trainer.sft.base_model import base_folder
@@ -76,8 +88,7 @@ def trial(config: TrainConfig, place: Path) -> dict[str, object]:
     config, tasks = prepare_tasks(config)
     asked = tuple(evenly_spaced(tasks.heldout, config.evaluation.tasks))
     check_heldout(config.evaluation.model_copy(update={"after": True}), asked)
-    with ExecutorPool(config.reward.server.executors) as pool:
-        heldout = replace(tasks, sft=asked, traces=plain_answers(asked, config, pool))
+    heldout = write_answers(replace(tasks, sft=asked), config)
     base = base_folder(config, tasks, place)
     examples = corpus_of(config, tasks, base).examples
     # Every trial is measured on the same questions, with the databases' own names.
