@@ -16,7 +16,9 @@ environment: {schema_format: more_names, example_values: 2, turns: 5, rows: 1, c
 sft:
   scripts: short
   answers: gold
-  epochs: 1.0
+  # Steps and not epochs, so that a few hundred questions of your own teach the tools too.
+  epochs: null
+  steps: 200
   batch_size: 12
   # Twins stay together, since they differ only where the agent has to decide.
   databases: 1
@@ -31,7 +33,7 @@ algo:
 rollout:
   workers: 1
   group_size: 8
-  sampling: {temperature: 1.0, max_tokens: 896}
+  sampling: {temperature: 0.8, max_tokens: 896}
   engine: {dtype: "${by_device:float32,auto}", threads: "${by_device:2,1}"}
 learner:
   dtype: auto
@@ -40,8 +42,8 @@ learner:
   frozen_layers: 8
   micro_batch_tokens: ${one_sequence_or:${by_device:1536,8192}}
   learning_rate: 1.0e-5
-  warmup_steps: 3
+  warmup_steps: 2
   schedule: linear
-pipeline: {steps: 16, prompts_per_step: 16}
+pipeline: {steps: 12, prompts_per_step: 8}
 evaluation: {every: 0, n: 0, tasks: 90}
-checkpoint: {every: 8}
+checkpoint: {every: 6}

@@ -6,7 +6,7 @@ into two with similar names (the right response: which of the two?), about a cop
 database as it is. So an agent has to look into the database.
 
 OUTPUT receives train.jsonl, heldout.jsonl and, if the source has a split for it, sft.jsonl, and the databases. Train
-with `quorum train experiment=agent data.train=OUTPUT/train.jsonl`.
+with `quorum train experiment=agent_small data.train=OUTPUT/train.jsonl data.heldout=OUTPUT/heldout.jsonl`.
 
 The command refuses questions whose text gives away the kind of the right response (`max_auc`), and prints what agents
 reach that never look into the database.
@@ -98,7 +98,7 @@ def _write(
 def _databases(tasks: Sequence[SqlTask], config: TwinsConfig, output: Path) -> dict[str, list[Alteration]]:
     """The altered copies of every database, by primary instance. A column that cannot be altered is left out."""
     found: dict[str, list[Alteration]] = {}
-    language = config.data.language if config.data.type == "demo" else "en"
+    language = config.data.language if config.data.type == "demo" else None
     for place, task in enumerate({task.databases[0]: task for task in tasks}.values()):
         own = output / "databases" / f"{place:03}-{Path(task.db_id).name}"  # several databases may have one name
         made = found[task.databases[0]] = []

@@ -25,7 +25,27 @@ DIVIDED: dict[DemoLanguage, tuple[tuple[str, str], ...]] = {
     "en": (("old_{}", "new_{}"), ("planned_{}", "actual_{}"), ("first_{}", "last_{}"), ("reported_{}", "confirmed_{}")),
     "pt-BR": (("{}_anterior", "{}_atual"), ("{}_inicial", "{}_final")),
 }
-"""Names of the two columns that replace one."""
+"""Names of the two columns that replace one, in the demo's databases. Its tiny model learns them by heart."""
+VARIED = (
+    *DIVIDED["en"],
+    ("current_{}", "previous_{}"),
+    ("primary_{}", "secondary_{}"),
+    ("internal_{}", "external_{}"),
+    ("local_{}", "global_{}"),
+    ("initial_{}", "final_{}"),
+    ("official_{}", "estimated_{}"),
+    ("home_{}", "work_{}"),
+    ("base_{}", "adjusted_{}"),
+    ("summer_{}", "winter_{}"),
+    ("public_{}", "private_{}"),
+    ("{}_original", "{}_revised"),
+    ("{}_requested", "{}_approved"),
+    ("{}_raw", "{}_clean"),
+    ("{}_online", "{}_offline"),
+    ("{}_expected", "{}_observed"),
+    ("{}_draft", "{}_signed"),
+)
+"""The same for other databases. With few pairs, an agent would ask back only where it knows the words."""
 MOST_TEXTS = 10_000
 """Different values of a column that are compared with those of the others."""
 OVERLAP = 0.5
@@ -50,9 +70,9 @@ class Alteration:
         return fold(self.table), fold(self.column)
 
 
-def alterations(database: str, *, count: int, seed: int, language: DemoLanguage = "en") -> list[Alteration]:
+def alterations(database: str, *, count: int, seed: int, language: DemoLanguage | None = "en") -> list[Alteration]:
     """For each change at most `count` columns of a database, chosen by the seed. No copy is made yet. `language`: of
-    the new names.
+    the new names in a demo database, and None for any other.
     """
     schema = dialect_named(engine_of(database)).schema(database)
     rng = random.Random(f"twins/{seed}/{Path(database).name}")
@@ -61,7 +81,7 @@ def alterations(database: str, *, count: int, seed: int, language: DemoLanguage 
     rng.shuffle(columns)
     found = []
     for table, column in columns[:count]:
-        names = tuple(name.format(column.name) for name in rng.choice(DIVIDED[language]))
+        names = tuple(name.format(column.name) for name in rng.choice(DIVIDED[language] if language else VARIED))
         found += [
             Alteration(change="missing", table=table.name, column=column.name, names=()),
             Alteration(change="divided", table=table.name, column=column.name, names=names),
