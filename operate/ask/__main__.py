@@ -241,12 +241,12 @@ def _answer(arguments: argparse.Namespace) -> int:
     with listening(Lines(say)):
         model = open_named(arguments, served=arguments.server is not None)
     if model.is_agent:
-        if any((arguments.log, arguments.n, arguments.server, arguments.questions, arguments.format)):
+        if any((arguments.log, arguments.n, arguments.questions, arguments.format)):
             raise QuorumError(
-                "an agent plays one episode here, without a vote: leave out --n, --log, --server, --questions, "
-                "--format and --output"
+                "an agent plays one episode here, without a vote: leave out --n, --log, --questions, --format and "
+                "--output"
             )
-        return show_episode(model, task_of(model, questions[0]), seed=arguments.seed)
+        return show_episode(model, task_of(model, questions[0]), seed=arguments.seed, server=arguments.server)
     return _answer_many(model, questions, arguments) if file else _answer_one(model, arguments)
 
 

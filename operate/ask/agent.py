@@ -14,9 +14,11 @@ from conf.schema.rollout import SamplingConfig
 from conf.terminal import table, visible
 from operate.ask.engine import LocalEngine
 from operate.ask.model import AskedModel
-from operate.ask.samplers import ChatSampler, UntilMigration
+from operate.ask.samplers import ChatSampler, Completer, UntilMigration
+from operate.ask.served import RemoteEngine
 from rewards.carriers import Answer, Execution, SqlTask
 from rewards.hosted.endpoint import Choice
+from rewards.sql.completion import END_THINK, THINK
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseUnreadable
@@ -27,7 +29,7 @@ from rollout.episodes import Episodes
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.messages import Message
 from rollout.prompt.tokenizer import load_tokenizer
-from rollout.tools.calls import descriptions
+from rollout.tools.calls import BEGIN, END, descriptions
 from rollout.tools.definitions import TOOLS
 from selection.confidence.trust import Trust
 
@@ -36,10 +38,10 @@ WIDTH = 110
 """Width of the result, characters."""
 
 
-def show_episode(model: AskedModel, task: SqlTask, *, seed: int) -> int:
+def show_episode(model: AskedModel, task: SqlTask, *, seed: int, server: str | None = None) -> int:
     """Prints the turns and the response. Returns 1 when the agent gave none, or a query that fails.
     Raises QuorumError."""
-    trajectory = played(model, task, seed=seed)
+    trajectory = played(model, task, seed=seed, server=server)
     for turn in trajectory.turns:
         sys.stdout.write(f"{visible(turn.completion.text.strip(), lines=True)}\n")
         if turn.observation:
@@ -83,18 +85,28 @@ def response(answer: Answer) -> str:
     return answer.sql or ""
 
 
-def played(model: AskedModel, task: SqlTask, *, seed: int) -> Trajectory:
+def played(model: AskedModel, task: SqlTask, *, seed: int, server: str | None = None) -> Trajectory:
     """One greedy episode. Raises QuorumError."""
-    return open_agent(model, seed=seed)(task)
+    return open_agent(model, seed=seed, server=server)(task)
 
 
-def open_agent(model: AskedModel, *, seed: int) -> Callable[[SqlTask], Trajectory]:
-    """A function that plays one greedy episode: with the model's endpoint, or with an engine that starts now in this
-    process. Both raise QuorumError.
+def open_agent(
+    model: AskedModel, *, seed: int, server: str | Completer | None = None
+) -> Callable[[SqlTask], Trajectory]:
+    """A function that plays one greedy episode: with `server`, with the model's endpoint, or with an engine that starts
+    now in this process. Both raise QuorumError.
 
     A question back ends the episode, unless the task says what its user means (`SqlTask.meant`).
     """
-    return _HostedAgent(model) if model.endpoint else _LocalAgent(model, seed)
+    if server is not None:
+        completer = RemoteEngine(server, model.name, seed=seed) if isinstance(server, str) else server
+        return _TokenAgent(model, _Retokenized(model, completer))
+    if model.endpoint:
+        return _HostedAgent(model)
+    engine = LocalEngine(model, seed=seed)
+    agent = _TokenAgent(model, engine)
+    engine.start()  # an episode would take a failed start for a lost turn
+    return agent
 
 
 def _environment(model: AskedModel, task: SqlTask) -> SqlAgent:
@@ -108,11 +120,36 @@ def _greedy(model: AskedModel) -> SamplingConfig:
     return model.carried.sampling.model_copy(update={"temperature": 0.0})
 
 
-class _LocalAgent:
-    def __init__(self, model: AskedModel, seed: int) -> None:
-        self._model, self._engine = model, LocalEngine(model, seed=seed)
+class _Retokenized:
+    """Gives a server's completions their tokens, which the next turn's context needs. A server sends only texts."""
+
+    def __init__(self, model: AskedModel, server: Completer) -> None:
+        """Raises QuorumError if these texts would lack a part of the agent's calls."""
+        self._server, self._tokenizer = server, load_tokenizer(model.policy)
+        config = model.carried.environment
+        special = {token.content for token in self._tokenizer.added_tokens_decoder.values() if token.special}
+        if (isinstance(config, SqlAgent) and config.parser) or special & {BEGIN, END, THINK, END_THINK}:
+            raise QuorumError(
+                f"{model.name} may write its calls with special tokens, which a server drops: leave out --server"
+            )
+
+    def complete(
+        self, prompts: Sequence[tuple[int, ...]], *, n: int, sampling: SamplingConfig
+    ) -> list[tuple[Completion, ...]]:
+        groups = self._server.complete(prompts, n=n, sampling=sampling)
+        return [tuple(map(self._add_tokens, group)) for group in groups]
+
+    def _add_tokens(self, completion: Completion) -> Completion:
+        token_ids = self._tokenizer.encode(completion.text, add_special_tokens=False)
+        return replace(completion, token_ids=tuple(token_ids), logprobs=())
+
+
+class _TokenAgent:
+    """Sends the tokens of training to an engine or a server."""
+
+    def __init__(self, model: AskedModel, engine: Completer) -> None:
+        self._model, self._engine = model, engine
         self._renderer = UntilMigration(partial(DialogRenderer, model.carried.prompt, load_tokenizer(model.policy)))
-        self._engine.start()  # an episode would take a failed start for a lost turn
 
     def __call__(self, task: SqlTask) -> Trajectory:
         model, prompt = self._model, self._renderer.current(task).render(task)

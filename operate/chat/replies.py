@@ -47,8 +47,8 @@ class Replier:
         """
         if n is not None and n < 1:
             raise QuorumError("--n must be at least 1")
-        if model.is_agent and (n or server):
-            raise QuorumError("an agent plays episodes, without a vote: leave out --n and --server")
+        if model.is_agent and n:
+            raise QuorumError("an agent plays episodes, without a vote: leave out --n")
         self.model, self._n, self._repair, self._server = model, n, repair, server
         self.verified = VerifiedQuestions(model.read_lookup(), data, model.read_other_data())
         self._opened, self._fallback = ExitStack(), fallback
@@ -109,7 +109,7 @@ class Replier:
 
     @cached_property
     def _agent(self) -> Callable[[SqlTask], Trajectory]:
-        return open_agent(self.model, seed=0)
+        return open_agent(self.model, seed=0, server=self._server)
 
     @cached_property
     def _sampler(self) -> LateSampler | ChatSampler:

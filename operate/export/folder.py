@@ -259,10 +259,14 @@ def copy_policy(policy: Path, folder: Path) -> None:
 
 
 def add_gguf(folder: Path, kind: str, *, name: str, carried: Carried, dialect: str) -> None:
-    """Writes the GGUF file and the Modelfile of the model in `folder`."""
+    """Writes the GGUF file and the Modelfile of the model in `folder`. An agent keeps the folder's chat template, which
+    has the turns of tools, and gets no Modelfile.
+    """
     read_writable_config(folder)  # an architecture is refused before its tokenizer is read
-    write_modelfile(folder, f"model-{kind}.gguf", carried, dialect)
-    template = make_chat_template(folder, carried, dialect)
+    template = None
+    if carried.environment.type == "none":
+        write_modelfile(folder, f"model-{kind}.gguf", carried, dialect)
+        template = make_chat_template(folder, carried, dialect)
     write_gguf(folder, folder / f"model-{kind}.gguf", name=name, kind=kind, template=template)
 
 

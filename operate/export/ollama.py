@@ -69,8 +69,6 @@ def write_modelfile(folder: Path, gguf: str, carried: Carried, dialect: str = "s
 
 def _render_training(folder: Path, carried: Carried, dialect: str) -> str:
     """The prompt of training with a mark for the user's message, and with its system message for this SQL engine."""
-    if carried.environment.type != "none":
-        raise GgufRefused("--gguf writes a template for single questions, and this model is an agent")
     if set(places_in(carried.prompt.system or "")) - {"dialect"}:
         raise GgufRefused("--gguf writes one system message for all questions, and this model's has places for data")
     task = SqlTask(id="", db_id="", question="", gold_sqls=(), databases=(), dialect=dialect)

@@ -12,6 +12,7 @@ import yaml
 from mcp import Client, StdioServerParameters
 
 from conf.arguments import parser
+from conf.errors import QuorumError
 from conf.schema.data import JsonlData
 from conf.schema.environment import SqlAgent
 from conf.schema.rollout import PromptConfig
@@ -165,6 +166,32 @@ def test_a_folder_gets_its_follow_up_as_tokens_from_one_engine(agent, tmp_path, 
     assert (answer.result.rows, len(answer.steps), len(engines)) == (((12,),), int(agent), 1)
     assert prompts[1].startswith(prompts[0] + text)
     assert "And now?" in prompts[1]
+
+
+def save_agent(folder, tokenizer):
+    tokenizer.save_pretrained(folder)
+    prompt = PromptConfig(template="bare", schema_format="names", thinking=False)
+    return AskedModel(name="shop", folder=folder, carried=Carried(prompt=prompt, environment=SqlAgent(executors=1)))
+
+
+def test_an_agent_on_a_server_reads_its_own_call_and_the_tool_s_reply(tmp_path, serve):
+    tokenizer = tokenizer_of(PLAIN)
+    calls = written("execute_sql", {"sql": COUNT}), written("final_answer", {"outcome": "sql", "sql": COUNT})
+    turns = iter(calls)
+    server = serve(lambda number, body: (200, {"choices": [{"index": 0, "text": next(turns)}]}, {}))
+    with closing(Replier(save_agent(tmp_path / "model", tokenizer), n=None, repair=None, server=server.url)) as replier:
+        session = Session(replier, {"shop": Path("shop.sqlite")}, TrainingFile(JsonlData(train="t.jsonl")), verb="chat")
+        answer = session.ask("How many?").reply
+    assert answer.result.rows == ((12,),)
+    first, second = (tokenizer.decode(body["prompt"][0]) for body in server.bodies)
+    assert second.startswith(f"{first}{calls[0]}<|tool|>count(*): int\n12\n")
+
+
+def test_an_agent_whose_tags_a_server_would_drop_is_refused(tmp_path):
+    model = save_agent(tmp_path / "model", tokenizer_of(PLAIN, special_tags=True))
+    replier = Replier(model, n=None, repair=None, server="http://127.0.0.1:9/v1")
+    with pytest.raises(QuorumError, match="special tokens, which a server drops"):
+        replier.start()
 
 
 @pytest.mark.parametrize(

@@ -57,6 +57,30 @@ def test_a_gguf_file_holds_the_same_model(run, tmp_path, architecture, kind, err
     assert AutoTokenizer.from_pretrained(tmp_path / "back").chat_template.startswith("{% if messages[0]['role'] ==")
 
 
+def test_the_gguf_file_of_an_agent_keeps_the_template_that_shows_its_tools_replies(run, tmp_path):  # noqa: F811
+    from gguf import GGUFReader
+    from transformers import AutoConfig, AutoModelForCausalLM
+
+    from trainer.sft.base_model import train_tokenizer
+
+    rewrite(run, {"environment": {"type": "sql_agent"}})
+    chosen = trained_run(run)
+    tokenizer = train_tokenizer([TEXT] * 20, TinyModel().vocabulary, 256)
+    tokenizer.save_pretrained(chosen.policy)
+    sizes = {"hidden_size": 32, "intermediate_size": 48, "num_attention_heads": 4, "num_hidden_layers": 1}
+    config = AutoConfig.for_model("llama", vocab_size=len(tokenizer), **sizes)
+    AutoModelForCausalLM.from_config(config).save_pretrained(chosen.policy)
+    folder = export(chosen, tmp_path / "out", gguf="f16")
+
+    template = GGUFReader(folder / "model-f16.gguf").fields["tokenizer.chat_template"].contents()
+    roles = ("user", "assistant", "tool")
+    messages = [{"role": role, "content": f"said by {role}"} for role in roles]
+    trained = tokenizer.apply_chat_template(messages, tokenize=False)
+    assert "said by tool" in trained
+    assert tokenizer.apply_chat_template(messages, tokenize=False, chat_template=template) == trained
+    assert not (folder / "Modelfile").exists()
+
+
 def test_an_export_decodes_as_its_scores_were_measured_and_not_as_its_base_model(run, tmp_path):  # noqa: F811
     from transformers import GenerationConfig
 
