@@ -14,7 +14,7 @@ from rollout.carriers import Mistake
 from rollout.environments.lookup import Lookup
 from rollout.environments.protocol import Observation, Text
 from rollout.tools.calls import Arguments, BadCall, read_call
-from rollout.tools.definitions import ExecuteSql, FinalAnswer, GetTableSchema
+from rollout.tools.definitions import ExecuteSql, FinalAnswer, GetAnyTables, GetTableSchema
 
 
 class AgentEpisode:
@@ -24,6 +24,9 @@ class AgentEpisode:
         """`lookup` is shared by all episodes of a process."""
         self._config, self._lookup = config, lookup
         self._wording, self._say = lookup.wording, lookup.wording.say
+        self._tools = dict(self._wording.tools)
+        if config.selects_names and self._tools.get("get_table_schema") is GetTableSchema:
+            self._tools["get_table_schema"] = GetAnyTables
         self._turn = self._asked = 0
         self._read: list[str] = []
         self._made: set[tuple[str, str]] = set()
@@ -33,7 +36,7 @@ class AgentEpisode:
 
     async def step(self, action: Text) -> Observation | Answer:
         self._turn += 1
-        call = read_call(action.text, self._wording.tools, self._say)
+        call = read_call(action.text, self._tools, self._say)
         if isinstance(call, BadCall):
             # The usual message shows a form of calls that another parser does not read.
             message = (

@@ -19,6 +19,12 @@ class GetTableSchema(Arguments):
     """Names of tables."""
 
 
+class GetAnyTables(GetTableSchema):
+    """The same tool without the limit, for a reply that does not grow with the number of tables."""
+
+    tables: Annotated[list[str], Field(min_length=1)]
+
+
 class ExecuteSql(Arguments):
     """Runs one SQL query that reads the database, and shows the first rows of its result."""
 

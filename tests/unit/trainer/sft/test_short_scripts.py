@@ -1,5 +1,6 @@
 """An agent that starts from a shipped SQL model: what its tools show, and the episodes that it imitates."""
 
+import asyncio
 import json
 import sqlite3
 from contextlib import closing
@@ -9,10 +10,14 @@ import pytest
 
 from conf.errors import ConfigError
 from conf.load import load
+from conf.schema.environment import SqlAgent
+from conf.schema.reward import BudgetConfig
 from conf.schema.root import TrainConfig
 from rewards.carriers import Expected, SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.described import DescribedColumn
+from rollout.environments.builder import open_environment
+from rollout.environments.protocol import Text
 from rollout.linking import mentions
 from rollout.linking.gaps import find_rivals, find_unknown_words
 from rollout.tasks import TaskSet
@@ -159,3 +164,17 @@ def test_columns_are_rivals_until_the_question_chooses(question, rivals):
     names = ("item_name", "item_code", "ListPrice", "SalePrice")
     columns = [DescribedColumn(table="item", name=name, type="") for name in names]
     assert [(first.name, second.name) for first, second in find_rivals(question, columns, ())] == rivals
+
+
+@pytest.mark.parametrize(("schema_format", "reply"), [("more_names", "use dog: weight"), ("ddl", "at most 8 items")])
+def test_only_the_selected_names_are_shown_for_more_than_eight_tables(twins, schema_format, reply):
+    others = [f"kennel_{number}" for number in range(8)]
+    with closing(sqlite3.connect(twins[0].databases[0])) as database:
+        database.executescript("".join(f"CREATE TABLE {name} (size INT);" for name in others))
+
+    async def look(episode):
+        await episode.open(twins[0])
+        return await episode.step(Text(text=written("get_table_schema", {"tables": ["owner", "dog", *others]})))
+
+    with open_environment(SqlAgent(schema_format=schema_format, executors=1), BudgetConfig()) as make:
+        assert reply in asyncio.run(look(make())).content
