@@ -11,7 +11,15 @@ from conf.shipped import ANSWERING
 
 FOLDER = Path(__file__).resolve().parent
 FIRST_CHOICES = {
-    "experiment": ("finer_small", "finer_3b_spider", "finer_3b_bird", "own_data", "own_data_large", "quickstart"),
+    "experiment": (
+        "finer_small",
+        "finer_3b_spider",
+        "finer_3b_bird",
+        "own_data",
+        "own_data_large",
+        "agent_small",
+        "quickstart",
+    ),
     "model": (ANSWERING, "smollm2_360m_sql_grpo", "smollm2_135m", "smollm3_3b", "qwen2_5_coder_3b", "pretrained"),
     "prompt": ("finer", "values", "typed"),
 }

@@ -13,7 +13,13 @@ defaults:
 run: {name: agent}
 data: {denotation: spider}
 prompt: {schema_format: names, max_tokens: "${by_model:96,1024}"}
-environment: {schema_format: compact, example_values: 0, turns: 5, rows: 5, chars: 600}
+environment:
+  # An untrained model copies the arrows of the compact form into its queries.
+  schema_format: ${by_model:compact,ddl}
+  example_values: 0
+  turns: 5
+  rows: 5
+  chars: ${by_model:600,1500}
 rollout: {group_size: 8, sampling: {max_tokens: "${by_model:400,3072}"}}
 sft: {steps: "${by_model:1000,100}", batch_size: 16, max_tokens: "${by_model:512,4096}"}
 learner: {learning_rate: "${by_model:1.5e-4,8.0e-6}"}

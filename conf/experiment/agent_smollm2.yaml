@@ -7,6 +7,7 @@ defaults:
   - override /prompt: agent
   - _self_
 run: {name: agent_smollm2}
+environment: {schema_format: compact, chars: 600}
 rollout: {sampling: {max_tokens: 512}}
 sft: {steps: 50, batch_size: 6, packing: shared_prefix, learning_rate: 2.0e-3, max_tokens: 1536, every: 10}
 learner: {lora: {rank: 16}, learning_rate: 5.0e-5, micro_batch_tokens: 2560}
