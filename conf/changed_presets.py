@@ -24,6 +24,18 @@ CHANGED = {
 }
 """By setting. All belong to FINER-SQL's experiments, and to the options of this name:"""
 CHANGED_OPTION = "finer"
+EARLIER_EXPERIMENTS = {
+    "own_data_large": ("reward=binary",),
+    "one_database_large": ("reward=binary",),
+    "agent": ("environment.schema_format=compact", "environment.chars=600"),
+    "smollm3_spider": (
+        *("sft=none", "algo.sampler.type=by_database", "algo.sampler.questions=4"),
+        *("prompt=finer", "prompt.schema_format=compact", "prompt.example_values=0"),
+        *("prompt.thinking=false", "prompt.max_tokens=768"),
+        *("evaluation.points=null", "evaluation.temperature=1.0"),
+    ),
+}
+"""By experiment, the overrides with which it trains as it did in 0.6.0."""
 
 
 def with_earlier_values(values: Mapping[str, Any]) -> dict[str, Any]:

@@ -34,6 +34,7 @@ VARIANTS = {"all_weights": ("learner.frozen=[]", "learner.learning_rate=4.0e-6")
 """Further settings of GRPO. Each is compared with the other checkout's plain recipe."""
 ADAPTERS = (
     *("experiment=own_data_large", "data=spider", "data.train_file=train_rows.json", "data.train_size=64"),
+    "reward=binary",
     *("prompt.schema_format=compact", "prompt.example_values=0", "prompt.linking=none", "prompt.max_tokens=500"),
     *("rollout.sampling.max_tokens=80", "rollout.engine.kv_cache_gib=0.5", "learner.lora.rank=8"),
     *("pipeline.prompts_per_step=1", "pipeline.probe=false", "algo.unsolved=compare", "algo.drop_zero_variance=false"),

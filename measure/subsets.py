@@ -2,10 +2,11 @@
 
 KIND is one of:
   databases   the questions of a Spider file about the ten databases that experiment=smollm2_spider holds out
-  heldout     the 120 of these on which experiment=smollm3_spider is evaluated
+  heldout     120 of these, evenly spaced as a run with evaluation.tasks=120 takes them
   trained     the questions for which a run on Spider has sampled completions; SOURCE is the run's folder
   dev         480 random questions of a Spider file, in the file's order; none is about wta_1
   dev_vote    60 of these 480, also at random
+  bird        100 random questions of a BIRD file, in the file's order
   dialogs     four training conversations about each small database; SOURCE is CoSQL's folder
   small       the questions of a Spider file about databases of up to 15 columns, shuffled, as JSON lines
   turns       random conversations of a CoSQL file, with 100 turns together; none is about wta_1
@@ -33,6 +34,7 @@ DATABASES, TRIPLES, LINES = 10, 134, 30
 DIALOGS, MOST_COLUMNS = 4, 20
 TURNS, SMALL_COLUMNS = 100, 15
 DEV_QUESTIONS, VOTE_QUESTIONS, HELDOUT_QUESTIONS = 480, 60, 120
+BIRD_QUESTIONS = 100
 
 
 def select_databases(file: Path) -> str:
@@ -124,6 +126,7 @@ KINDS: dict[str, Callable[[Path], str]] = {
     "trained": select_trained,
     "dev": partial(select_questions, count=DEV_QUESTIONS),
     "dev_vote": partial(select_questions, count=VOTE_QUESTIONS),
+    "bird": partial(select_questions, count=BIRD_QUESTIONS),
     "dialogs": select_dialogs,
     "small": select_small,
     "turns": select_turns,

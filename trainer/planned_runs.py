@@ -7,11 +7,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Literal, TypeVar
 
-from conf.changed_presets import CHANGED
+from conf.changed_presets import CHANGED, EARLIER_EXPERIMENTS
 from conf.errors import ConfigError
 from conf.load import load, quoted
 from conf.logged_process import RunFailed, run_process
 from conf.options import flat
+from conf.own_data import typed_values
 from conf.paths import absolute
 from conf.processes import module_command
 from conf.schema.root import TrainConfig
@@ -51,6 +52,7 @@ def with_earlier_defaults(plans: Sequence[Plan]) -> list[Plan]:
     """The plans of a study that began before a default changed, with the default of that time. Runs that have not
     begun get it too, since they are compared with the others. What a plan writes itself stays.
     """
+    plans = _with_earlier_experiments(plans)
     begun = [plan for plan in plans if _has_begun(plan)]
     earlier: dict[str, tuple[object, object]] = {}
     for plan in begun:
@@ -59,6 +61,38 @@ def with_earlier_defaults(plans: Sequence[Plan]) -> list[Plan]:
             if _has_changed(name, saved[name], today) and not _writes(plan, name):
                 earlier[name] = (saved[name], today)
     return [_with_values(plan, earlier) for plan in plans] if earlier else list(plans)
+
+
+def _with_earlier_experiments(plans: Sequence[Plan]) -> Sequence[Plan]:
+    """The plans with their experiment's earlier values, if these fit the begun runs better."""
+    differences = _count_differences(plans)
+    if not differences:
+        return plans
+    earlier = []
+    for plan in plans:
+        overrides = EARLIER_EXPERIMENTS.get(typed_values(plan.arguments).get("experiment", ""), ())
+        earlier.append(replace(plan, arguments=(*overrides, *plan.arguments)))
+    try:
+        return earlier if _count_differences(earlier) < differences else plans
+    except ConfigError:  # the study names a setting that only the present experiment can use
+        return plans
+
+
+def _count_differences(plans: Iterable[PlannedRun]) -> int:
+    return sum(len(_list_differences(plan)) for plan in plans)
+
+
+def _list_differences(plan: PlannedRun) -> list[str]:
+    """Each setting in which a begun run differs from its plan, as `name=saved, not planned`."""
+    if not _has_begun(plan):
+        return []
+    saved, differences = dict(flat(read_config(plan.folder))), []
+    for name, value in flat(_load_values(plan)):
+        if name in LEARNED and value is None:
+            continue
+        if saved.get(name, value) != value and not RESOURCES.fullmatch(name):
+            differences.append(f"{name}={saved[name]}, not {value}")
+    return differences
 
 
 def _read_defaults(values: dict[str, Any]) -> dict[str, object]:
@@ -107,17 +141,10 @@ def _load_values(plan: PlannedRun) -> dict[str, Any]:
 def check_earlier_runs(plans: Iterable[PlannedRun]) -> None:
     """Raises ConfigError if a folder holds a run with other settings than its plan."""
     for plan in plans:
-        if not _has_begun(plan):
-            continue
-        saved = dict(flat(read_config(plan.folder)))
-        for name, value in flat(_load_values(plan)):
-            if name in LEARNED and value is None:
-                continue
-            if saved.get(name, value) != value and not RESOURCES.fullmatch(name):
-                raise ConfigError(
-                    f"{plan.folder} holds a run with {name}={saved[name]}, not {value}: choose another output, or "
-                    "delete that folder"
-                )
+        if differences := _list_differences(plan):
+            raise ConfigError(
+                f"{plan.folder} holds a run with {differences[0]}: choose another output, or delete that folder"
+            )
 
 
 def finished(plan: PlannedRun, steps: int | None = None) -> bool:

@@ -7,7 +7,8 @@ defaults:
   - override /data: jsonl
   - override /model: qwen2_5_coder_0_5b
   - override /prompt: finer
-  - override /reward: binary
+  # With execution alone, a 3B model nearly stopped writing joins (docs/three_billion.md).
+  - override /reward: atomic
 run: {name: own_data_large}
 prompt: {thinking: false, linking: values, max_tokens: 3072}
 sft:

@@ -1,18 +1,16 @@
 # @package _global_
-# GRPO on Spider for SmolLM3-3B, on two CPU cores or with cluster=single_gpu. It starts from the instruct model, asks for
-# no reasoning, and imitates no gold query. Ten databases of the training set are held out; score the benchmark's own
-# questions at the end, by `quorum bench spider` (docs/three_billion.md).
+# FINER-SQL's stages on Spider for SmolLM3-3B: a supervised cold start, GRPO and the vote, on two CPU cores or with
+# cluster=single_gpu. Ten databases of the training set are held out; score the benchmark's own questions at the end, by
+# `quorum bench spider` (docs/three_billion.md).
 defaults:
   - override /data: spider
   - override /model: smollm3_3b
-  - override /prompt: finer
+  - override /prompt: more_names
   - override /reward: finer
+  - override /sft: cold_start
 run: {name: smollm3_spider}
 data: {heldout_databases: 10}
-prompt: {schema_format: compact, example_values: 0, thinking: false, max_tokens: 768}
 algo:
-  # A schema costs as much as a group's completions, so the questions of a step share one.
-  sampler: {type: by_database, questions: 4}
   # Training a token costs twice as much as sampling it.
   trained_completions: 4
 # The published reward, but for its memory, which scores reasoning. With execution alone (reward=binary), a group
@@ -44,5 +42,5 @@ pipeline:
   steps: 32
   prompts_per_step: 4
   stall_timeout_s: ${by_device:3600,900}
-evaluation: {every: 16, tasks: 120, n: 0}
+evaluation: {every: 0, points: 2, tasks: "${by_device:30,500}", n: 30, temperature: 0.6}
 checkpoint: {every: 1, keep: 2, adapters_only: true}

@@ -88,8 +88,8 @@ class ThroughputConfig(Section):
     agent: 2 prompts x 8 episodes, compared with TRL's tool loop. The model's chat template must know tools.
     one_database: the step of experiment=one_database, with the policy and the questions of `data_root`.
     finer_small: the step of experiment=finer_small with every completion trained, from the SFT stage and with the
-    questions of the run in `data_root`. smollm3_spider: the step of that experiment, with adapters on both sides and
-    the questions of `data_root`."""
+    questions of the run in `data_root`. smollm3_spider: the step of that experiment, with a compact schema in the
+    prompt, adapters on both sides and the questions of `data_root`."""
     data_root: Annotated[
         PathText | None,
         Needs(

@@ -5,7 +5,8 @@
   ever end a completion. So this shows only speed: no answer earns anything, and groups that teach nothing must be kept
 * device: the same with a policy of any published shape and the sizes in `measure`
 * spider: real questions for a pretrained policy, as in experiment=smollm2_spider
-* smollm3_spider: the step of that experiment, with adapters on both sides. TRL gets float32 weights on a CPU
+* smollm3_spider: the step of that experiment with a compact schema, whose questions are about one database. Both sides
+  train adapters, and TRL gets float32 weights on a CPU
 * one_database: the step of experiment=one_database, with the policy, questions and prompts of a trained project
 * finer_small: the step of experiment=finer_small, with its KL term, its rewards and every completion trained. Policy,
   questions and prompts are those with which a run of it began GRPO
@@ -186,6 +187,8 @@ def _smollm3_spider(config: ThroughputConfig, folder: Path) -> Workload:
         policy=policy,
         settings=(
             "experiment=smollm3_spider",
+            *("prompt=bare", "prompt.template=finer", "prompt.max_tokens=768"),
+            *("algo.sampler.type=by_database", "algo.sampler.questions=4"),
             "cluster=single_gpu" if config.device == "gpu" else "cluster=local",
             f"data.root={quoted(config.data_root)}",
             *_training_alone(policy),

@@ -21,7 +21,9 @@ def find_misfits(config: TrainConfig, shape: ModelShape) -> Iterator[str]:
         for section, rate in rates.items()
         if not config.learner.lora.rank and rate >= ADAPTER_RATES[section]
     ]
-    if prompt.template == "bare" and prompt.system is None and prompt.user is None:
+    # A large model that is taught the short form reads the selector's names, and needs no instruction.
+    is_taught = config.sft.enabled and prompt.language == "short" and config.learner.lora.rank > 0
+    if prompt.template == "bare" and prompt.system is None and prompt.user is None and not is_taught:
         small.append("prompt.template=bare, which never asks for SQL")
     if small:
         experiment = "one_database_large" if config.evaluation.lookup else "own_data_large"

@@ -74,6 +74,14 @@ def test_the_questions_of_the_vote_are_among_the_random_ones_of_dev(tmp_path):
     assert 200 < sum(number < 517 for number in numbers) < 280
 
 
+def test_a_hundred_questions_of_bird_are_taken_from_all_its_databases(tmp_path):
+    rows = [{"db_id": "club" if number < 158 else "molecules", "question_id": number} for number in range(303)]
+    (tmp_path / "dev.json").write_text(json.dumps(rows))
+    chosen = json.loads(select("bird", tmp_path / "dev.json"))
+    assert len({row["question_id"] for row in chosen}) == 100
+    assert min(Counter(row["db_id"] for row in chosen).values()) > 40
+
+
 def test_a_file_with_too_few_questions_is_refused(tmp_path, capsys):
     (tmp_path / "dev.json").write_text(json.dumps([{"db_id": "pets"}] * 479))
     assert main(["dev", str(tmp_path / "dev.json"), str(tmp_path / "subset")]) != 0

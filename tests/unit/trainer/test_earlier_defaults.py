@@ -89,3 +89,36 @@ def test_a_begun_reference_job_keeps_its_questions_about_empty_databases(tmp_pat
     today = absolute(load(TrainConfig, "train", overrides), Path.cwd())
     assert with_saved_settings(today, overrides).pipeline.empty_databases == "keep"
     assert {arm.config.pipeline.empty_databases for arm in plan_study(tmp_path)} == {"keep"}
+
+
+def plan_experiment(folder: Path, *settings: str, variants: tuple[str, ...]) -> list[VariantRun]:
+    return planned(AblationConfig(output=str(folder), seeds=(0,), variants=variants, settings=settings))
+
+
+@pytest.mark.parametrize("experiment", ["own_data_large", "one_database_large"])
+def test_what_began_with_a_large_model_keeps_its_binary_reward(tmp_path: Path, experiment: str) -> None:
+    settings = (f"experiment={experiment}", "data.train=questions.jsonl")
+    variants = ("learner.learning_rate=1e-4", "learner.learning_rate=2e-4", "reward=finer")
+    first = plan_experiment(tmp_path, *settings, variants=variants)[0]
+    reward = first.config.reward
+    assert (reward.atomic.enabled, reward.memory.enabled, reward.execution.constant_answer) == (True, False, "wrong")
+
+    begin(first, "reward=binary")
+    resumed = with_saved_settings(absolute(first.config, Path.cwd()), first.arguments)
+    assert (resumed.reward.atomic.enabled, resumed.reward.execution.wrong_result) == (False, 0.0)
+    plans = plan_experiment(tmp_path, *settings, variants=variants)
+    check_earlier_runs(plans)
+    assert [plan.config.reward.atomic.enabled for plan in plans] == [False, False, True]
+
+
+def test_a_study_of_the_3b_experiment_that_began_without_a_cold_start_gets_none(tmp_path: Path) -> None:
+    settings, variants = ("experiment=smollm3_spider", "data.root=spider"), ("finer", "ranked")
+    first = plan_experiment(tmp_path, *settings, variants=variants)[0]
+    assert (first.config.sft.enabled, first.config.prompt.linking) == (True, "more_names")
+
+    earlier_prompt = ("prompt=bare", "prompt.template=finer", "prompt.max_tokens=768")
+    earlier_evaluation = ("evaluation.points=null", "evaluation.temperature=1.0")
+    begin(first, "sft=none", "algo.sampler.type=by_database", *earlier_prompt, *earlier_evaluation)
+    plans = plan_experiment(tmp_path, *settings, variants=variants)
+    check_earlier_runs(plans)
+    assert {(plan.config.sft.enabled, plan.config.prompt.schema_format) for plan in plans} == {(False, "compact")}

@@ -226,6 +226,8 @@ def test_both_trainers_get_the_adapters_of_the_3b_experiment(tmp_path, monkeypat
     options = grpo_options(train, {"micro_batch": 2, "generation": "transformers", "output": "x.jsonl", "steps": 2})
     assert (options["num_generations"], options["gradient_accumulation_steps"]) == (16, 32)
     assert train.algo.trained_completions is None
+    assert (train.prompt.template, train.prompt.schema_format, train.prompt.linking) == ("finer", "compact", "none")
+    assert not train.sft.enabled
     assert workload.tunes_micro_batch
 
 

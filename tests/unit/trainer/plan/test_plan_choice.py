@@ -203,6 +203,9 @@ def test_a_large_model_under_a_small_models_recipe_gets_a_warning(cards, caplog)
     for shape in PUBLISHED.values():
         assert len(list(find_misfits(small, shape))) == (shape.parameters > 362e6)
         assert list(find_misfits(large, shape)) == list(find_misfits(configured(SPIDER), shape)) == []
+    taught, large_shape = "experiment=smollm3_spider data.root=x", PUBLISHED["HuggingFaceTB/SmolLM3-3B"]
+    assert list(find_misfits(configured(taught), large_shape)) == []
+    assert "never asks for SQL" in next(find_misfits(configured(f"{taught} sft=none"), large_shape))
     check_plan(applied(small, {"model.path": "Qwen/Qwen3-0.6B", "plan.refuse": False}), None)
     assert (
         "0.6 B weights, and these settings are made for a small one: sft.learning_rate=0.0003 without adapters; "
