@@ -22,7 +22,7 @@ from rollout.environments.wording import Wording
 from rollout.evidence import add_evidence
 from rollout.linking.gaps import find_rivals, find_unknown_words
 from rollout.linking.names import MoreNames, NameSelection
-from rollout.models.starter import read_about
+from rollout.starter_files import read_about
 
 STARTER = "smollm2_135m_v2"
 """Its selector is that of every shipped model with prompt=more_names. Trained agents depend on it."""

@@ -79,7 +79,7 @@ def test_a_shipped_model_is_exported_by_its_name(made, tmp_path, monkeypatch):
 def stacked(made, tmp_path, monkeypatch):
     """The weights of a later stage, and its adapters over those of `made`, as if these came with Quorum."""
     base, _, file = made
-    monkeypatch.setattr("rollout.models.starter.SHIPPED", file.parent)
+    monkeypatch.setattr("rollout.starter_files.SHIPPED", file.parent)
     start = PretrainedModel(path=base, starter=file.stem)
     later = {name: one + 0.25 for name, one in load_file(model_folder(start) / "model.safetensors").items()}
     write_model(tmp_path / "later", later)
