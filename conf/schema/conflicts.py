@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING
 
 from conf.schema.data import Taught
-from conf.schema.environment import PlainAnswer
+from conf.schema.environment import PlainAnswer, SqlAgent
 from conf.schema.learner import SMALLEST_VOCABULARY
 from conf.schema.reward import LOST_LIMIT, right_earns_most
 
@@ -191,7 +191,7 @@ def _scripts_can_be_parsed(config: "TrainConfig") -> None:
 
 
 def _short_scripts_can_be_played(config: "TrainConfig") -> None:
-    if isinstance(config.environment, PlainAnswer) or config.environment.selects_names:
+    if not isinstance(config.environment, SqlAgent) or config.environment.selects_names:
         return
     if config.sft.enabled and config.sft.scripts == "short":
         raise ValueError(
