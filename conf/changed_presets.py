@@ -32,7 +32,7 @@ EARLIER_EXPERIMENTS = {
         *("sft=none", "algo.sampler.type=by_database", "algo.sampler.questions=4"),
         *("prompt=finer", "prompt.schema_format=compact", "prompt.example_values=0"),
         *("prompt.thinking=false", "prompt.max_tokens=768"),
-        *("evaluation.points=null", "evaluation.temperature=1.0"),
+        *("pipeline.steps=32", "evaluation.points=null", "evaluation.temperature=1.0"),
     ),
 }
 """By experiment, the overrides with which it trains as it did in 0.6.0."""

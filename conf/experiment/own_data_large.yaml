@@ -2,7 +2,8 @@
 # A model of about 0.5 B weights or more on your own questions: it is asked for SQL, reads the schema, and trains
 # adapters on frozen bfloat16 weights. SFT until validation accuracy levels off, then GRPO (docs/learning.md).
 # Rank and rates are those of Thinking Machines' tinker-cookbook for adapters on every linear layer: 2e-4 in
-# recipes/sl_basic.py, rank 32 and 4e-5 in recipes/rl_loop.py. They have not been tuned here.
+# recipes/sl_basic.py, rank 32 and 4e-5 in recipes/rl_loop.py. Trials at 3B and rank 8 favour similar rates
+# (docs/three_billion.md).
 defaults:
   - override /data: jsonl
   - override /model: qwen2_5_coder_0_5b

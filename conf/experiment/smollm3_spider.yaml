@@ -35,11 +35,12 @@ learner:
   lora: {rank: 8}
   micro_batch_tokens: ${one_sequence_or:${by_device:1280,5120}}
   logprob_chunk_tokens: 256
-  # Constant, so that a run can be continued with more steps.
+  # Constant, so that a run can be continued with more steps. At 2e-4, the model fails on joins within six steps.
   learning_rate: 5.0e-5
   warmup_steps: 2
 pipeline:
-  steps: 32
+  # With these, both stages fit into 100 minutes on one core of a 2 GHz Xeon.
+  steps: 20
   prompts_per_step: 4
   stall_timeout_s: ${by_device:3600,900}
 evaluation: {every: 0, points: 2, tasks: "${by_device:30,500}", n: 30, temperature: 0.6}

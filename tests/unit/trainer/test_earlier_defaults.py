@@ -13,7 +13,7 @@ from conf.schema.embedders import HashingEmbedder
 from conf.schema.measure import AblationConfig
 from conf.schema.root import TrainConfig
 from measure.ablation.runs import VariantRun, planned
-from trainer.planned_runs import check_earlier_runs
+from trainer.planned_runs import check_earlier_runs, with_earlier_defaults
 from trainer.saved_settings import with_saved_settings
 
 REFERENCE = ("experiment=finer_3b_spider", "data.root=spider")
@@ -122,3 +122,16 @@ def test_a_study_of_the_3b_experiment_that_began_without_a_cold_start_gets_none(
     plans = plan_experiment(tmp_path, *settings, variants=variants)
     check_earlier_runs(plans)
     assert {(plan.config.sft.enabled, plan.config.prompt.schema_format) for plan in plans} == {(False, "compact")}
+
+
+def test_a_begun_plan_of_the_3b_experiment_that_names_no_steps_keeps_its_32(tmp_path: Path) -> None:
+    (plan,) = plan_experiment(tmp_path, "experiment=smollm3_spider", "data.root=spider", variants=("finer",))
+    plan = replace(plan, arguments=("experiment=smollm3_spider", "data.root=spider"))
+    assert load(TrainConfig, "train", plan.arguments).pipeline.steps == 20
+
+    earlier_prompt = ("prompt=bare", "prompt.template=finer", "prompt.max_tokens=768")
+    earlier_evaluation = ("evaluation.points=null", "evaluation.temperature=1.0")
+    begin(plan, "sft=none", "algo.sampler.type=by_database", "pipeline.steps=32", *earlier_prompt, *earlier_evaluation)
+    (kept,) = with_earlier_defaults([plan])
+    check_earlier_runs([kept])
+    assert load(TrainConfig, "train", kept.arguments).pipeline.steps == 32
