@@ -170,15 +170,21 @@ def test_the_documented_trl_client(server: str, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setenv("QUORUM_REWARD_TOKEN", "secret")
     names: dict[str, Any] = {}
     exec(code.replace("http://127.0.0.1:8400", server), names)
-    right = THINK + "SELECT name FROM dog"
-    asked = {"db_id": ["dogs", "dogs", "cats"], "gold_sqls": [["SELECT name FROM dog"]] * 3}
-    talk = [{"role": "assistant", "content": right}]
-    assert names["quorum_reward"](["DROP TABLE dog", right, right], prompts=["?"] * 3, **asked) == [0.0, 4.0, None]
-    assert names["quorum_reward"]([talk] * 3, **asked) == [4.0, 4.0, None]
-    plain = ["SELECT name FROM dog", "SELECT upper(name) FROM dog", "SELECT name FROM dog"]
-    right_plain, wrong_plain, lost = names["quorum_reward"](plain, **asked)
-    assert (right_plain, lost) == (3.0, None)
-    assert 1.0 <= wrong_plain < 3.0
+    gold = "SELECT name FROM dog"
+
+    def score(completions, db_id="dogs", gold=gold):
+        count = len(completions)
+        return names["quorum_reward"](completions, db_id=[db_id] * count, gold_sqls=[[gold]] * count, prompts=["?"])
+
+    # One rule scores the whole group, however much each completion reasons.
+    *right, wrong = score([gold, "<think></think>" + gold, THINK + gold, THINK + "SELECT upper(name) FROM dog"])
+    assert right == [3.0, 3.0, 3.0]
+    assert 1.0 <= wrong < 3.0
+    assert score([gold], gold="SELECT nothing FROM dog") == [None]
+    with pytest.raises(RuntimeError, match="cats"):
+        score([gold], db_id="cats")
+    names["THINKING"] = True
+    assert score(["DROP TABLE dog", [{"role": "assistant", "content": THINK + gold}]]) == [0.0, 4.0]
 
 
 def test_the_answer_says_what_its_form_costs(server: str) -> None:
