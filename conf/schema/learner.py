@@ -92,6 +92,14 @@ class LearnerConfig(Section):
     A step takes longer. The plan switches it on where that is the fastest way to fit (plan.choose)."""
     dtype: Literal["bfloat16", "float32"] = "bfloat16"
     """Number format of the weights during training. auto: chosen by the device, as for rollout.engine.dtype."""
+    update_dtype: Annotated[
+        Literal["bfloat16", "float32"],
+        Needs(".dtype=bfloat16", off="float32"),
+        Needs("learner.lora.rank=0", off="float32"),
+    ] = "float32"
+    """Number format of the weights and moments that AdamW writes in GRPO. float32: a master copy of the weights adds up
+    every step. bfloat16: small steps are rounded away, as in FINER-SQL, so the same learning rate moves the model far
+    less (docs/finer.md). Adapters are always updated in float32."""
     learning_rate: PositiveFloat = 8e-6
     """Learning rate of AdamW after the warm-up."""
     schedule: Literal["constant", "linear", "cosine"] = "constant"
@@ -148,6 +156,18 @@ class LearnerConfig(Section):
     def offloads(self) -> bool:
         """offload_optimizer as far as it has an effect."""
         return self.offload_optimizer and self.zero_stage > 0
+
+    @property
+    def updates_in_bfloat16(self) -> bool:
+        """update_dtype as far as it has an effect."""
+        return self.update_dtype == self.dtype == "bfloat16" and not self.lora.rank
+
+    @property
+    def has_bfloat16_state(self) -> bool:
+        """Whether the optimizer's tensors take two bytes a number. DeepSpeed offers that neither in ZeRO stage 0 nor
+        with offloading, so there an update in bfloat16 keeps its rounded values in float32 tensors.
+        """
+        return self.updates_in_bfloat16 and self.zero_stage > 0 and not self.offloads
 
     @property
     def kept(self) -> tuple[tuple[str, ...], int]:

@@ -13,6 +13,7 @@ import torch
 from torch import nn
 
 from conf.schema.learner import LearnerConfig
+from trainer.learner.rounding import round_updates
 from trainer.learner.spec import BUCKET, LearnerSpec, Rendezvous
 from trainer.learner.update import build_optimizer
 
@@ -49,6 +50,8 @@ def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -
             atexit.register(leave_group)
         deepspeed.init_distributed(auto_mpi_discovery=False, verbose=False)
         optimizer = build_optimizer(module, spec.learner)
+        if spec.learner.updates_in_bfloat16 and not spec.learner.has_bfloat16_state:
+            round_updates(optimizer)
         trained = sum(parameter.numel() for parameter in module.parameters() if parameter.requires_grad)
         config = _engine_config(spec.learner, rendezvous.world_size, trained)
         if spec.autocast and spec.device == "cuda":
@@ -132,7 +135,11 @@ def _engine_config(config: LearnerConfig, world_size: int, trained: int) -> dict
         # torch's fused AdamW runs on a CPU too. DeepSpeed's own would have to be compiled first.
         "zero_force_ds_cpu_optimizer": False,
         "zero_allow_untested_optimizer": True,
-        "bf16": {"enabled": sharded and config.dtype == "bfloat16"},
+        "bf16": {
+            "enabled": sharded and config.dtype == "bfloat16",
+            "bf16_master_weights_and_grads": config.has_bfloat16_state,
+            "bf16_optimizer_states": config.has_bfloat16_state,
+        },
         "steps_per_print": 10**9,
     }
 

@@ -23,6 +23,7 @@ from rollout.models.lora_folder import WEIGHTS, locate_tensor, name_for_peft
 from rollout.models.tensors import list_tensors
 from rollout.preflight import list_weight_files
 from trainer.learner.policy import gathered_trainable, gathered_weights, plain_name
+from trainer.learner.rounding import MOMENTS
 from trainer.learner.spec import ADAPTERS, LEARNER, META, LearnerError, LearnerSpec, contradictions, read_saved
 from trainer.model_folder import copy_tokenizer, write_model
 from trainer.weights.sender import NamedTensors
@@ -151,13 +152,19 @@ def load_state(folder: Path, engine: Any, spec: LearnerSpec, *, rank: int, world
     if len(leaves) != len(payload["moments"]):
         raise LearnerError(f"the checkpoint at {folder} was written with other learner.frozen or learner.frozen_layers")
     for leaf, moments in zip(leaves, payload["moments"], strict=True):
-        # A copy on a CPU too: a mapped file would keep its room on the disk after its checkpoint is removed.
-        state[leaf] = {name: tensor.to(leaf.device, copy=True) for name, tensor in moments.items()}
+        state[leaf] = {name: _copy_beside(leaf, name, tensor) for name, tensor in moments.items()}
     with torch.no_grad():
         for leaf, master in zip(leaves if stage > 0 else [], payload["masters"], strict=True):
             leaf.copy_(master)
     torch.set_rng_state(payload["random"].clone())
     return Progress(applied=meta.applied, skipped=meta.skipped)
+
+
+def _copy_beside(leaf: torch.Tensor, name: str, saved: torch.Tensor) -> torch.Tensor:
+    """A tensor of AdamW's state for `leaf`. Moments take its format, which a resume in another layout may change."""
+    dtype = leaf.dtype if name in MOMENTS else saved.dtype
+    # A copy on a CPU too: a mapped file would keep its room on the disk after its checkpoint is removed.
+    return saved.to(leaf.device, dtype, copy=True)
 
 
 def _load_weights(files: Sequence[Path], engine: Any, *, sharded: bool, rank: int) -> None:
@@ -184,8 +191,8 @@ def _load_weights(files: Sequence[Path], engine: Any, *, sharded: bool, rank: in
 
 
 def find_optimizer_state(engine: Any, spec: LearnerSpec) -> tuple[dict[torch.Tensor, Any], list[torch.Tensor]]:
-    """AdamW's state, and the tensors that it belongs to: the weights themselves, or this rank's float32 parts of
-    them.
+    """AdamW's state, and the tensors that it belongs to: the weights themselves, or this rank's part of their master
+    copy.
     """
     optimizer = engine.optimizer
     stage = spec.learner.zero_stage
