@@ -21,6 +21,8 @@ CHANGED = {
     "pipeline.max_staleness": Change(1, 0),
     "pipeline.minutes": Change(15.0, 10.0),
     "sft.epochs": Change(2.0, 1.0),
+    "learner.update_dtype": Change("float32", "bfloat16"),
+    "prompt.max_tokens": Change(1500, 4096),
 }
 """By setting. All belong to FINER-SQL's experiments, and to the options of this name:"""
 CHANGED_OPTION = "finer"

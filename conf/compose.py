@@ -17,6 +17,7 @@ from omegaconf.errors import OmegaConfBaseException
 from conf.effects import EXPERIMENT, Written
 from conf.options import FOLDER
 from conf.processor import choose_dtype
+from conf.prompt_limits import LONG_PROMPT, USUAL_PROMPT
 
 _DTYPES = ("learner.dtype", "rollout.engine.dtype", "engine.dtype")
 
@@ -45,6 +46,20 @@ def _one_sequence_or(tokens: int, *, _root_: DictConfig) -> int:
     return max(tokens, sum(part for part in parts if isinstance(part, int)))
 
 
+def _long_prompt(*, _root_: DictConfig) -> int:
+    """Resolves ${long_prompt:} in a YAML file: the long limit, unless a limit on whole sequences has no room for it."""
+    # A limit that follows from the prompt's own cannot be resolved here, and is no obstacle.
+    read = partial(OmegaConf.select, _root_, throw_on_resolution_failure=False)
+    completion = read("rollout.sampling.max_tokens")
+    needed = LONG_PROMPT + (completion if isinstance(completion, int) else 0)
+    limits = [read("rollout.engine.max_model_len"), read("learner.micro_batch_tokens")]
+    if read("model.type") == "tiny":
+        limits.append(read("model.max_positions", default=0))  # the schema's default is too small
+    is_tight = any(isinstance(limit, int) and limit < needed for limit in limits)
+    return USUAL_PROMPT if is_tight else LONG_PROMPT
+
+
+OmegaConf.register_new_resolver("long_prompt", _long_prompt, replace=True)
 OmegaConf.register_new_resolver("one_sequence_or", _one_sequence_or, replace=True)
 OmegaConf.register_new_resolver("by_model", _by_model, replace=True)
 OmegaConf.register_new_resolver("by_device", _by_device, replace=True)

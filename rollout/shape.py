@@ -43,6 +43,11 @@ class ModelShape:
         embeddings = self.vocabulary * self.hidden * (1 if self.tied else 2)
         return embeddings + self.layers * layer + self.hidden
 
+    @property
+    def cached_numbers(self) -> int:
+        """The keys and values that all layers keep for one token."""
+        return 2 * self.layers * self.kv_heads * self.head_dim
+
     def frozen_parameters(self, parts: Collection[str], layers: int) -> int:
         """Number of parameters in these parts (embeddings, mlp) and in the first `layers` layers."""
         embeddings = self.vocabulary * self.hidden * (1 if self.tied else 2)

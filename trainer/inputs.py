@@ -6,11 +6,13 @@ Raises QuorumError for everything that rewards, engines and learner would refuse
 import logging
 import time
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from conf.events import report
 from conf.installation import check_engines
 from conf.paths import split_checkpoint
+from conf.prompt_limits import LONG_PROMPT, USUAL_PROMPT
 from conf.schema.link import STEPS
 from conf.schema.rollout import NAMING
 from conf.schema.root import TrainConfig
@@ -24,6 +26,7 @@ from rewards.builder import check_rewards
 from rewards.components.list import NEED_GOLD, components
 from rewards.functions.arguments import list_columns
 from rollout.cluster import check_answers
+from rollout.context import has_room
 from rollout.models.shared import shared_copy
 from rollout.preflight import check_context, check_memory, check_model_folder, stop_tokens
 from rollout.processor import cpu_environment
@@ -41,6 +44,7 @@ from trainer.evaluation.known_questions import set_unanswerable_aside
 from trainer.link import fit_selector, teachable
 from trainer.model_commit import COMMIT_OF, at_begun_commit, find_commit
 from trainer.plan.machine import check_disk_early, check_gpu, check_plan
+from trainer.published_rate import describe_float32_rate
 from trainer.resume import Saved
 from trainer.sft.cache import check_writable, may_hold, seed_of
 
@@ -133,6 +137,8 @@ def check_inputs(config: TrainConfig, inputs: Inputs, console: RunConsole, *, sf
             "data.heldout_databases=N, or set sft.evaluate=false"
         )
     check_known_answers(config, inputs.tasks)
+    if not sft_alone and (warning := describe_float32_rate(config.learner)):
+        logger.warning(warning)
     # A read-only cache is enough when it holds the SFT stage, and on a cluster another machine and perhaps another user
     # writes it. trainer/sft/stage.py checks again before an SFT stage begins.
     cache = Path(config.sft.cache)
@@ -172,8 +178,29 @@ def with_selector(config: TrainConfig, inputs: Inputs, console: RunConsole) -> t
         with console.stage("learning the selector"):
             tasks = {task.id: task for task in (*inputs.tasks.train, *inputs.tasks.sft)}
             weights = fit_selector(teachable(list(tasks.values())), SchemaReader(0), steps=STEPS, seed=seed_of(config))
-    config = config.model_copy(update={"prompt": config.prompt.model_copy(update={"selector": weights})})
-    fact = {"prompt.selector": setting_facts(config)["prompt.selector"]}
+    return _with_prompt_setting(config, inputs, "selector", weights)
+
+
+def with_fitting_prompt(config: TrainConfig, inputs: Inputs) -> tuple[TrainConfig, Inputs]:
+    """Both with the usual limit of a prompt, if the model or its engine has room for that but not for the long one.
+    Raises ModelFolderMissing.
+    """
+    if inputs.policy is None or config.prompt.max_tokens != LONG_PROMPT:
+        return config, inputs
+    holds = partial(has_room, inputs.policy, config.rollout.engine, config.cluster.accelerator)
+    completion = config.rollout.sampling.max_tokens
+    if holds(LONG_PROMPT + completion) or not holds(USUAL_PROMPT + completion):
+        return config, inputs
+    logger.warning(
+        f"the model's context or rollout.engine.kv_cache_gib has no room for prompts of {LONG_PROMPT} tokens and "
+        f"their completions, so the run has prompt.max_tokens={USUAL_PROMPT}"
+    )
+    return _with_prompt_setting(config, inputs, "max_tokens", USUAL_PROMPT)
+
+
+def _with_prompt_setting(config: TrainConfig, inputs: Inputs, name: str, value: object) -> tuple[TrainConfig, Inputs]:
+    config = config.model_copy(update={"prompt": config.prompt.model_copy(update={name: value})})
+    fact = {f"prompt.{name}": setting_facts(config)[f"prompt.{name}"]}
     return config, replace(inputs, identity=replace(inputs.identity, facts=inputs.identity.facts | fact))
 
 

@@ -71,6 +71,15 @@ def template_identity(folder: Path, prompt: PromptConfig) -> dict[str, str | Non
     return {"prompt.chat_template": "fitted" if is_changed_by_fitting(folder, prompt) else None}
 
 
+def read_prompt_limit(output: Path) -> int | None:
+    """The prompt.max_tokens of the generations in a folder; None if there are none. `Progress` reports damage."""
+    try:
+        with (output / GENERATIONS).open("rb") as file:
+            return int(load_json(file.readline())["made_with"]["prompt"]["max_tokens"])
+    except (OSError, ValueError, RecursionError, KeyError, TypeError):
+        return None
+
+
 class Progress:
     """The generations in one output folder, which the caller has locked (benchmarks/folder.py). Use it as a context
     manager.

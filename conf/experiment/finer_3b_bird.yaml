@@ -5,7 +5,7 @@
 defaults:
   - override /data: bird
   - override /model: qwen2_5_coder_3b
-  - override /prompt: finer_bird
+  - override /prompt: finer_bird_long
   - override /rollout: finer
   - override /algo: finer
   - override /learner: finer
@@ -16,7 +16,9 @@ run: {name: finer_3b_bird}
 prompt: {example: true}
 reward:
   format: {needs_query: true}
+# The published learning rate belongs to this arithmetic.
+learner: {update_dtype: bfloat16}
 pipeline: {steps: 4000, prompts_per_step: 1, probe: true, empty_databases: skip}
 # Greedy answers every 200 steps, and the vote at the end.
 evaluation: {points: 21}
-checkpoint: {every: 100, keep: 3}
+checkpoint: {every: 100, keep: 3, best: true}

@@ -15,6 +15,7 @@ from pydantic import (
     model_validator,
 )
 
+from conf.prompt_limits import USUAL_PROMPT
 from conf.schema.base import ON_CPU, ON_GPU, Needs, PathText, Section, Word
 from conf.schema.learned import check_learned
 from conf.schema.selector import read_selector
@@ -201,7 +202,7 @@ class PromptConfig(Section):
     """fitted: the model's chat template writes a fixed date, and reads a switch such as /think only as a word of its
     own (docs/models.md). Most templates need neither. original: the template as it is, as for models that earlier
     releases trained."""
-    max_tokens: PositiveInt = 1500
+    max_tokens: PositiveInt = USUAL_PROMPT
     """Longest prompt, tokens. A longer one loses its least relevant columns. If it is still too long, the question is
     left out."""
 
