@@ -9,6 +9,8 @@
 * The order of rows counts only where it is asked for. Columns are in the answer's order, and there is no further one.
 * An answer that names each row once accepts a result that repeats rows. An answer with repeats needs the same counts.
 * A list of values is one column, or one row. It may be written as one text (lists.py).
+
+WikiTableQuestions has a rule of its own (wtq.py).
 """
 
 import re
@@ -23,6 +25,7 @@ from rewards.answers.cells import Plain as Plain
 from rewards.answers.cells import plain_cell as plain_cell
 from rewards.answers.lists import find_readings
 from rewards.answers.moments import read_moment
+from rewards.answers.wtq import WtqAnswer
 from rewards.carriers import KnownAnswer, Value
 from rewards.sql.matching import PAIRS
 
@@ -43,6 +46,8 @@ def is_answer(answer: KnownAnswer, rows: Sequence[Sequence[Value]], *, ordered: 
     >>> is_answer(answer, [("texas", 1234.54)], ordered=False), is_answer(answer, [("texas", 1234.6)], ordered=False)
     (True, False)
     """
+    if isinstance(answer, WtqAnswer):
+        return answer.accepts(rows)
     percents = _TIMES_100.search(sql) is not None
     return any(_matches(one, rows, ordered=ordered, percents=percents) for one in find_readings(answer))
 

@@ -9,6 +9,7 @@ from functools import lru_cache
 
 from rewards.answers.cells import Number, plain_cell, tidy_text
 from rewards.answers.moments import read_moment
+from rewards.answers.wtq import WtqAnswer
 from rewards.carriers import KnownAnswer
 
 _SEPARATORS = ("\t", ";", "|", ", ", ",", "、", " / ")
@@ -41,6 +42,8 @@ def find_readings(answer: KnownAnswer) -> tuple[KnownAnswer, ...]:
     >>> [one.written for one in find_readings(KnownAnswer(rows=(("Ann, Bo and Cy",),), flat=True))]
     [['Ann, Bo and Cy'], ['Ann', 'Bo and Cy'], ['Ann', 'Bo', 'Cy']]
     """
+    if isinstance(answer, WtqAnswer):
+        return (answer,)
     text = answer.rows[0][0] if answer.flat and len(answer.rows) == 1 else None
     return (answer, *_split_text(text)) if isinstance(text, str) else (answer,)
 
