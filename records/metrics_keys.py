@@ -425,6 +425,8 @@ _EVAL = _keys(
         ("n", "count", "last", "Candidates sampled for each task."),
         ("voted", "count", "last", "Tasks behind vote, recall and mean, if a time limit gave only some candidates."),
         ("voted_greedy_ex", "share", "last", "Greedy accuracy on those tasks."),
+        ("series", "count", "last", "Numbers the settings of greedy answers, once a resume has changed them."),
+        ("sampled_series", "count", "last", "The same for the settings of sampled candidates."),
         (
             "unscorable",
             "count",

@@ -17,16 +17,19 @@ from statistics import fmean
 from typing import Any
 
 from conf.events import EventKind
+from records.comparable import select_comparable, series_of
+from records.damage import KINDS as DAMAGE
 from records.equal_rewards import find_equal_rewards
 from records.metrics_keys import list_functions
 from records.no_effect import KINDS as NO_EFFECT
 from records.notice_advice import Settings, advise_collapse, advise_reward
+from records.step_history import KEPT_STEPS, StepHistory
 from rewards.components.list import COMPONENTS
 
 Row = Mapping[str, Any]
 COMPARING: tuple[EventKind, ...] = ("wrong_answers_paid", "candidates_collapsed")
 """The kinds of notice that compare the first steps with the latest."""
-KINDS: tuple[EventKind, ...] = (*COMPARING, "rewards_equal", *NO_EFFECT)
+KINDS: tuple[EventKind, ...] = (*COMPARING, "rewards_equal", *NO_EFFECT, *DAMAGE)
 RIGHT, UNSOLVED, WRONG = "reward/accuracy", "reward/all_wrong_share", "reward/wrong/total"
 TOTAL, SAME, HELDOUT = "reward/total/mean", "reward/unsolved_same_query", "eval/greedy_ex"
 
@@ -35,7 +38,7 @@ FIRST_STEP, FIRST_SHARE = 20, 0.1
 pipeline.steps if that is more."""
 IN_A_ROW = 3
 """Steps at which a finding must hold before it is told, unless the last of them has an evaluation."""
-MAX_WINDOW = 50
+MAX_WINDOW = KEPT_STEPS
 """Most steps on each side of the comparison."""
 STANDARD_ERRORS = 2.0
 """By so many the reward of wrong completions must have risen. A quick rise widens the error of the first steps, so
@@ -164,8 +167,9 @@ class Detector:
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
-        self._steps: list[Row] = []
+        self.history = StepHistory()
         self._evaluations: list[Row] = []
+        """The latest evaluation, after the first one since its questions or settings changed."""
         self._in_a_row = dict.fromkeys(COMPARING, 0)
         """For each kind that has not been found yet."""
         self._looked = 0
@@ -177,31 +181,32 @@ class Detector:
     def add(self, row: Row) -> None:
         """Takes a row of any kind: that of a step, an evaluation or a checkpoint."""
         if row.get(RIGHT) is not None:
-            self._steps.append(row)
+            self.history.add(row)
         if row.get(HELDOUT) is not None:
-            self._evaluations.append(row)
+            first = [earlier for earlier in self._evaluations[:1] if series_of(earlier) == series_of(row)]
+            self._evaluations = [*first, row]
 
     def look(self) -> list[Notice]:
         """The new notices. Call it after the last row of each step, so that the step's evaluation counts."""
-        count = len(self._steps)
+        count = self.history.count
         if count == self._looked:
             return []
         self._looked = count
         return [*self._look_for_equal(), *self._compare()]
 
     def _look_for_equal(self) -> list[Notice]:
-        why = None if self._found_equal else find_equal_rewards(self._steps, self._settings)
+        why = None if self._found_equal else find_equal_rewards(self.history.rows, self._settings)
         if why is None:
             return []
         self._found_equal = True
-        return [Notice(kind="rewards_equal", step=self._steps[-1]["step"], why=why)]
+        return [Notice(kind="rewards_equal", step=self.history.rows[-1]["step"], why=why)]
 
     def _compare(self) -> list[Notice]:
-        count = len(self._steps)
+        count = self.history.count
         if count < self._first_step or self._settings.get("reward.outcome.enabled"):
             return []
         found = self._find(min(count // 3, MAX_WINDOW))
-        step = self._steps[-1]["step"]
+        step = self.history.rows[-1]["step"]
         evaluated = len(self._evaluations) > 1 and self._evaluations[-1]["step"] == step
         notices = []
         for kind in list(self._in_a_row):
@@ -224,7 +229,8 @@ class Detector:
         return notices + self.look()
 
     def _find(self, size: int) -> dict[EventKind, str | None]:
-        windows = _Windows(first=self._steps[:size], latest=self._steps[-size:], evaluations=self._evaluations)
+        steps = self.history.rows
+        windows = _Windows(first=steps[:size], latest=steps[-size:], evaluations=self._evaluations)
         right, unsolved = windows.compare(RIGHT), windows.compare(UNSOLVED)
         if right is None or unsolved is None or _may_learn(windows, right, unsolved, self._settings):
             return {}
@@ -241,7 +247,7 @@ def find_notices(rows: Iterable[Row], settings: Settings) -> list[Notice]:
 
 def describe_later_gain(rows: Iterable[Row], step: int) -> str:
     """A sentence if an evaluation after a notice at `step` shows that the run has learned after all; otherwise ''."""
-    evaluations = [row for row in rows if row.get(HELDOUT) is not None]
+    evaluations = select_comparable(rows)
     if not evaluations or evaluations[-1]["step"] <= step:
         return ""
     first, last = evaluations[0], evaluations[-1]

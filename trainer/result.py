@@ -9,10 +9,12 @@ from pathlib import Path
 
 from conf.output import replace_file
 from conf.server_address import SERVERS
+from records.comparable import split_series
 from records.report.curves import Rows, merged
 from rewards.carriers import SqlTask
 
 GREEDY, VOTE, RECALL = "eval/greedy_ex", "eval/vote_ex", "eval/recall_at_n"
+LABELS = {GREEDY: "greedy accuracy", VOTE: "vote of {n}", RECALL: "recall@{n}"}
 
 
 def describe_result(rows: Rows, kept_step: int | None, *, stage: str) -> Iterator[str]:
@@ -20,24 +22,30 @@ def describe_result(rows: Rows, kept_step: int | None, *, stage: str) -> Iterato
     run's folder stands, if it was evaluated.
     """
     steps = merged(rows)
-    n = max((int(row.get("eval/n") or 0) for row in steps), default=0)
-    for key, label in ((GREEDY, "greedy accuracy"), (VOTE, f"vote of {n}"), (RECALL, f"recall@{n}")):
-        measured = {row["step"]: row for row in steps if row.get(key) is not None}
-        if not measured:
-            continue
-        last = max(measured)
-        values = []
-        for step in sorted(measured.keys() & {0, kept_step, last}):
-            when = f"after step {step}" if step else f"before {stage}"
-            kept = " (the run's model)" if step == kept_step != last else ""
-            values.append(f"{100 * measured[step][key]:.1f} % {when}{kept}")
-        count = measured[last].get("eval/scored")
-        if key != GREEDY:
-            count = measured[last].get("eval/voted", count)
-        if key == VOTE and (greedy := measured[last].get("eval/voted_greedy_ex")) is not None:
-            values.append(f"where greedy answers get {100 * greedy:.1f} %")
-        questions = f" on {count:.0f} validation questions" if count else ""
-        yield f"{label}{questions}: {', '.join(values)}"
+    for key in LABELS:
+        groups = split_series(steps, key)
+        for group in groups:
+            apart = "" if group is groups[-1] else " (other questions or settings: not comparable)"
+            yield _describe_scores(group, key, kept_step, stage) + apart
+
+
+def _describe_scores(rows: Rows, key: str, kept_step: int | None, stage: str) -> str:
+    """The line for the comparable scores `key` in `rows`."""
+    measured = {row["step"]: row for row in rows}
+    last = max(measured)
+    values = []
+    for step in sorted(measured.keys() & {0, kept_step, last}):
+        when = f"after step {step}" if step else f"before {stage}"
+        kept = " (the run's model)" if step == kept_step != last else ""
+        values.append(f"{100 * measured[step][key]:.1f} % {when}{kept}")
+    count = measured[last].get("eval/scored")
+    if key != GREEDY:
+        count = measured[last].get("eval/voted", count)
+    if key == VOTE and (greedy := measured[last].get("eval/voted_greedy_ex")) is not None:
+        values.append(f"where greedy answers get {100 * greedy:.1f} %")
+    questions = f" on {count:.0f} validation questions" if count else ""
+    label = LABELS[key].format(n=int(measured[last].get("eval/n") or 0))
+    return f"{label}{questions}: {', '.join(values)}"
 
 
 def choose_example(tasks: Iterable[SqlTask], solved: Collection[str]) -> SqlTask | None:

@@ -234,7 +234,7 @@ class Training:
                 self.heldout.rewind(step - 1)
                 await self._evaluate(step, last=True)
         forms = self.services.rewards.function_forms if self.config.reward.functions else {}
-        self._notices.close_step(forms, last=last or why is not None)
+        self._notices.close_step(forms, evaluations=self.heldout.comparable, last=last or why is not None)
         if why is not None and step < self.config.pipeline.steps:
             logger.info(f"step {step} is the last: {why}")
             short = self.ending.advice(self.buffer.consumed, len(self.data.stream), self.heldout.without_gain)

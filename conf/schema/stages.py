@@ -189,7 +189,8 @@ class CheckpointConfig(Section):
     """Save a checkpoint at the end of the run."""
     best: Annotated[bool, Needs(*(f"evaluation{one}" for one in EVALUATED.conditions), off=False)] = False
     """Also save and keep the policy with the best greedy accuracy on the validation set, even if that is the one from
-    before the first step. The run then ends with a sentence on what GRPO added."""
+    before the first step. The run then ends with a sentence on what GRPO added. The score of a policy on the
+    questions that chose it is optimistic."""
     adapters_only: Annotated[bool, Needs("learner.lora.rank>0", off=False)] = False
     """Save the policy as its LoRA adapters, in PEFT's format, in place of merged weights. That is many times smaller
     and faster, but a checkpoint then needs the model from which GRPO started. Commands merge the two when they need
@@ -326,8 +327,9 @@ class PlanConfig(Section):
     memory, such as an H100 for 80 GiB)."""
     memory_gb_s: Annotated[PositiveFloat | None, ON_GPU] = None
     """Memory bandwidth of one device, 10^9 bytes a second (null: that of the same card)."""
-    link_gb_s: Annotated[PositiveFloat, ON_GPU] = 50.0
-    """Bandwidth between two devices, 10^9 bytes a second and direction."""
+    link_gb_s: Annotated[PositiveFloat | None, ON_GPU] = None
+    """Bandwidth between two devices, 10^9 bytes a second and direction (null: 50 inside a machine, and 1.25 between the
+    machines of a cluster, which is Ethernet of 10 Gbit/s)."""
     price_gpu_hour: Annotated[NonNegativeFloat, ON_GPU] = 3.0
     """Price of one device for an hour, dollars."""
     train_efficiency: Annotated[float, ON_GPU] = Field(default=0.35, gt=0.0, le=1.0)

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from records.report.chart import MAX_POINTS, Chart, Drawn, Mark, Series, draw, number, ticks
-from records.report.course import Course, Score, compare_scores
+from records.report.course import Course, Score, compare_scores, split_scores
 from records.statistics.intervals import Interval
 
 TITLE = "Held-out accuracy"
@@ -82,7 +82,13 @@ def model_cards(course: Course) -> tuple[ModelCard, ...]:
     elif course.tuned and start is not None:
         cards.append(_card("SFT", start, note="The model before it was not evaluated."))
     if course.grpo_kept is not None:
-        card = _stage_card("GRPO", course.grpo, course.grpo_kept, start, "the model before GRPO")
+        scores = [score for score in course.grpo if score.series == course.grpo_kept.series]
+        has_changed = scores[0] is not course.grpo[0]
+        if has_changed:
+            start = None
+        card = _stage_card("GRPO", scores, course.grpo_kept, start, "the model before GRPO")
+        if card and has_changed:
+            card = replace(card, note=f"{card.note} Not comparable with the start: other questions or settings.")
         if card and start and course.sft_kept and start.accuracy != course.sft_kept.accuracy:
             again = f"Compared with its own evaluation of the model before it, {number(start.accuracy, 'share')}."
             card = replace(card, note=f"{card.note} {again}")
@@ -101,6 +107,15 @@ def greedy_series(label: str, scores: Sequence[Score], places: Sequence[float]) 
     )
 
 
+def _split_lines(label: str, scores: Sequence[Score], start: float = 0.0, unit: float = 1.0) -> list[Series]:
+    """One line for each group of comparable scores. Step 0 is at `start` on the axis, and a step is `unit` wide."""
+    lines = []
+    for group in split_scores(scores):
+        name = label if group[-1] is scores[-1] else f"{label}, other questions or settings"
+        lines.append(greedy_series(name, group, [start + unit * score.step for score in group]))
+    return lines
+
+
 def _side_by_side(chart: Chart, course: Course) -> tuple[Chart, list[float]]:
     """Gives each stage its own part of the axis, because one may have a hundred times the steps of the other. Also
     returns the place of each evaluation.
@@ -111,8 +126,8 @@ def _side_by_side(chart: Chart, course: Course) -> tuple[Chart, list[float]]:
     for scores, start, end in parts:
         last = scores[-1].step
         unit = (end - start) / max(1, last)
-        series.append(greedy_series(scores[0].stage, scores, [start + unit * one.step for one in scores]))
-        places += [place for place, _ in series[-1].points]
+        series += _split_lines(scores[0].stage, scores, start, unit)
+        places += [start + unit * score.step for score in scores]
         between = [step for step in ticks(0, last, count=3) if step == int(step) and GAP < unit * step]
         steps = sorted({0, last, *(step for step in between if unit * (last - step) > GAP)})
         x_ticks += [(start + unit * step, f"{step:g}") for step in steps]
@@ -126,7 +141,7 @@ def accuracy_chart(course: Course) -> Drawn | None:
     if not scores:
         return None
     places = [float(one.step) for one in scores]
-    chart = Chart(title=TITLE, unit="share", series=(greedy_series("greedy", scores, places),))
+    chart = Chart(title=TITLE, unit="share", series=tuple(_split_lines("greedy", scores)))
     if course.sft and course.grpo:
         chart, places = _side_by_side(chart, course)
     marked = (course.base, course.sft_kept, course.grpo_kept)
@@ -137,7 +152,7 @@ def accuracy_chart(course: Course) -> Drawn | None:
     )
     band = ", with 95 % intervals" if any(one.intervals for one in chart.series) else ""
     drawn = draw(replace(chart, note=f"Greedy answers{band}. Rings mark the base and the kept models", marks=marks))
-    stages = [stage for stage in (course.sft, course.grpo) if stage]
+    stages = [*split_scores(course.sft), *split_scores(course.grpo)]
     series = (
         one if stage[-1] in marked else replace(one, latest=f"last: {one.latest}")
         for one, stage in zip(drawn.series, stages, strict=True)

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
+from records.comparable import Series, series_of
 from records.heldout import Evaluated
 from records.statistics.intervals import Interval, clustered_difference, gap_interval, share_interval
 
@@ -27,6 +28,8 @@ class Score:
     """Scored questions. The SFT stages of earlier releases did not record them."""
     answers: Evaluated | None
     """None for runs of earlier releases."""
+    series: Series = ()
+    """Equal for the scores of a stage that may be compared with each other."""
 
     @property
     def right(self) -> int:
@@ -62,9 +65,16 @@ def scores_of(stage: Stage, rows: Rows, answers: Sequence[Evaluated]) -> tuple[S
             accuracy=row["eval/greedy_ex"],
             count=int(row.get("eval/scored") or 0) or None,
             answers=by_step.get(step),
+            series=series_of(row) if stage == "GRPO" else (),
         )
         for step, row in sorted(evaluated.items())
     )
+
+
+def split_scores(scores: Sequence[Score]) -> list[list[Score]]:
+    """Groups the scores that are comparable with each other. The group of the latest one comes last."""
+    latest_first = dict.fromkeys(score.series for score in reversed(scores))
+    return [[score for score in scores if score.series == series] for series in reversed(latest_first)]
 
 
 def kept_in_sft(rows: Rows, scores: Sequence[Score]) -> Score | None:
@@ -89,6 +99,11 @@ class Course:
     @property
     def scores(self) -> tuple[Score, ...]:
         return (*self.sft, *self.grpo)
+
+    @property
+    def comparable_answers(self) -> list[Evaluated]:
+        """The answers of GRPO's latest evaluation, after those of the earlier ones that are comparable with it."""
+        return [score.answers for score in self.grpo if score.answers and score.series == self.grpo[-1].series]
 
     @property
     def base(self) -> Score | None:

@@ -5,8 +5,11 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from conf.functions import PREFIX
+from records.comparable import select_comparable
 from records.metrics_keys import ERROR_KINDS, FLOORS, KEYS, MISTAKES, RESPONSES, SOURCES, STAGES, list_functions
+from records.notice_advice import Settings
 from records.report.chart import Chart, Drawn, Series, draw
+from records.report.idle_groups import ALL_RIGHT, OTHER_IDLE, measure_other_idle
 from rewards.components.list import COMPONENTS
 
 Rows = Sequence[Mapping[str, Any]]
@@ -62,8 +65,8 @@ _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
             ),
             MetricChart(
                 title="Groups that teach nothing",
-                note="Every completion earned the same reward",
-                keys=(("reward/all_right_share", "all right"), ("reward/all_wrong_share", "all wrong")),
+                note="No completion has an advantage, and no gold query is imitated",
+                keys=((ALL_RIGHT, "all right"), (OTHER_IDLE, "not all right")),
                 kind="stack",
             ),
             MetricChart(
@@ -221,7 +224,11 @@ def merged(rows: Rows) -> list[dict[str, Any]]:
 
 
 def metric_series(rows: Rows, key: str, label: str) -> Series:
-    """The values of one metric. `rows` has one row for each step."""
+    """The values of one metric, and of a validation score those that are comparable with the latest. `rows` has one
+    row for each step.
+    """
+    if key.startswith("eval/"):
+        rows = select_comparable(rows, key)
     points = tuple((row["step"], row[key]) for row in rows if row.get(key) is not None)
     return Series(label=label, points=points)
 
@@ -246,8 +253,10 @@ def sft_section(rows: Rows) -> tuple[Section, ...]:
     return (Section(title="SFT, before GRPO", charts=(loss,)),) if loss else ()
 
 
-def sections(rows: Rows) -> tuple[Section, ...]:
+def sections(rows: Rows, settings: Settings | None = None) -> tuple[Section, ...]:
     """The charts for which the rows have data, by section. Empty sections are left out."""
     steps = merged(rows)
+    for row in steps:
+        row[OTHER_IDLE] = measure_other_idle(row, settings or {})
     found = ((title, tuple(one for chart in charts if (one := _drawn(steps, chart)))) for title, charts in _CHARTS)
     return tuple(Section(title=title, charts=charts) for title, charts in found if charts)

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from statistics import fmean
 from typing import Any
 
+from records.comparable import series_of
 from records.report.accuracy import describe_gain, trend_of
 from records.report.chart import number
 from records.report.page import Tile
@@ -28,7 +29,7 @@ class StageShare:
 
 def _mean_accuracy(first: Json, kept: Json, note: str) -> Tile:
     tile = Tile(label="Mean accuracy", value=number(kept[_MEAN], "share"), note=note)
-    if first is kept or first.get(_MEAN) is None:
+    if first is kept or first.get(_MEAN) is None or series_of(first, _MEAN) != series_of(kept, _MEAN):
         return tile
     gain = None
     if first.get("eval/scored") and kept.get("eval/scored"):
@@ -52,7 +53,7 @@ def results(summary: Json, steps: Sequence[Json], kept: Json) -> tuple[Tile, ...
     first = steps[0] if steps and steps[0]["step"] == 0 else {}
     if kept.get(_MEAN) is None:
         kept = next((row for row in reversed(steps) if row.get(_MEAN) is not None), kept)
-    n, at = summary["n"], f", step {kept.get('step')}"
+    n, at = int(kept.get("eval/n") or summary["n"]), f", step {kept.get('step')}"
     if count := kept.get("eval/voted") or kept.get("eval/scored"):
         at = f", on {count:.0f} questions{at}"
     if "eval/scored" in kept and (unscored := kept.get("eval/tasks", 0) - kept["eval/scored"]) > 0:

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from records.report.accuracy import greedy_series
 from records.report.chart import Chart, Drawn, Mark, Series, draw, number, ticks
-from records.report.course import Score
+from records.report.course import Score, split_scores
 from records.report.curves import Rows, merged, metric_series
 
 HEIGHT = 300
@@ -21,7 +21,8 @@ def _label_ends(series: Series) -> Series:
 
 
 def _heldout_chart(steps: Rows, scores: Sequence[Score]) -> Chart:
-    n = max(int(row.get("eval/n") or 0) for row in steps)
+    scores = split_scores(scores)[-1]
+    n = next((int(row["eval/n"]) for row in reversed(steps) if row.get("eval/n")), 0)
     greedy = greedy_series("greedy", scores, [one.step for one in scores])
     voted = steps[-1].get("eval/voted")
     part = f" on {voted:.0f} questions" if voted else ""

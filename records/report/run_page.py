@@ -7,6 +7,7 @@ from typing import Any
 
 from conf.options import flat
 from records.checkpoint import step_of
+from records.damage import KINDS as DAMAGE
 from records.events import EVENTS
 from records.files import Json, read_rows, write_atomically
 from records.heldout import HELDOUT, SFT_HELDOUT, read_evaluations
@@ -15,9 +16,10 @@ from records.notices import KINDS, describe_later_gain
 from records.report.accuracy import ModelCard, accuracy_chart, model_cards
 from records.report.answers import QuestionView, answers_over_time
 from records.report.chart import Drawn
-from records.report.course import Course, kept_in_sft, scores_of
+from records.report.course import Course, kept_in_sft, scores_of, split_scores
 from records.report.curves import Section, merged, sections, sft_section
 from records.report.headline import StageShare, costs, results, stage_shares, with_lookup
+from records.report.health import Health, describe_optimism, judge_health
 from records.report.learning_curve import learning_charts
 from records.report.page import Tile, picture, render
 from records.report.reliability import reliability_chart, reliability_table
@@ -59,6 +61,10 @@ class RunView:
     error: str
     conclusion: str = ""
     """What GRPO added, if the run has said so."""
+    health: Health | None = None
+    """None until GRPO has begun."""
+    optimism: str = ""
+    """The warning that the run's model was chosen on the questions that score it."""
     notices: tuple[str, ...] = ()
     """The events that say that the run learns the wrong thing. They are not among `events`."""
     in_sft: bool
@@ -170,11 +176,15 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
     figures = summarise_rated(rated) if rated else {}
     notices = [row for row in events if row["kind"] in KINDS]
     events = [row for row in events if row["kind"] not in KINDS]
+    settings, has_warnings = dict(flat(config)), bool(notices) or status == "failed"
+    health = judge_health(rows, course.comparable_answers, settings, has_warnings=has_warnings) if grpo_rows else None
     return RunView(
         name=path.resolve().name,
         status=status,
         error=visible(reached["error"] or "", 4_000),
         conclusion=reached.get("conclusion") or "",
+        health=health,
+        optimism=describe_optimism(path, grpo_rows, settings),
         notices=tuple(_describe_notice(row, grpo_rows) for row in notices),
         in_sft=in_sft,
         sft_rows=sft_rows,
@@ -193,7 +203,7 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
         answered=reliability_chart(figures),
         costs=costs(reached),
         stages=tuple(stage_shares(reached["seconds_by_stage"])),
-        sections=(*(() if in_sft else sft_section(sft_rows)), *sections(rows)),
+        sections=(*(() if in_sft else sft_section(sft_rows)), *sections(rows, settings)),
         events=tuple(_event(row) for row in reversed(events[-MAX_EVENTS:])),
         events_total=len(events),
         samples=samples,
@@ -212,7 +222,7 @@ def _course(path: Path, sft_rows: list[Json], rows: list[Json], config: dict[str
     if chosen is not None:
         possible = [one for one in grpo if one.step == step_of(chosen)]
     else:
-        possible = list(grpo if saved.get("checkpoint.best") else grpo[-1:])
+        possible = list(split_scores(grpo)[-1] if grpo and saved.get("checkpoint.best") else grpo[-1:])
     # Earlier releases kept no rows of the stage. A stage without a line to imitate is skipped, and then has no time.
     timed = [row.get("perf/sft_s") for row in rows if "perf/check_s" in row]
     return Course(
@@ -252,6 +262,8 @@ def _event(row: Json) -> tuple[str, str, str, str]:
 
 
 def _describe_notice(event: Json, rows: list[Json]) -> str:
+    if event["kind"] in DAMAGE:  # it ends with a command
+        return visible(event["why"], 4_000)
     return f"{visible(event['why'], 4_000)} {describe_later_gain(rows, event['step'])}".rstrip()
 
 

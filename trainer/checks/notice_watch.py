@@ -1,9 +1,9 @@
-"""Says during a run that it learns the wrong thing (records/notices.py), or that a part of it has no effect
-(records/no_effect.py). It never ends the run.
+"""Says during a run that it learns the wrong thing (records/notices.py), that a part of it has no effect
+(records/no_effect.py), or that it damages its model (damage_watch.py). It never ends the run.
 """
 
 import logging
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 from conf.events import EventKind, report
 from conf.options import flat
@@ -11,10 +11,12 @@ from conf.schema.root import TrainConfig
 from records.equal_rewards import STEPS
 from records.events import EVENTS
 from records.files import RecordsDamaged, read_rows
+from records.heldout import Evaluated
 from records.metrics import Row
 from records.no_effect import find_constant_function, find_idle_adapters, find_nothing_right
-from records.notices import RIGHT, Detector, Notice
+from records.notices import Detector, Notice
 from records.run_folder import RunFolder
+from trainer.checks.damage_watch import DamageWatch
 
 logger = logging.getLogger(__name__)
 
@@ -40,34 +42,44 @@ class NoticeWatch:
         self._functions = config.reward.function_specs
         self._told: set[str] = set()
         """Kinds of notice, and the components of the functions that were named."""
+        events = []
         try:
             for event in read_rows(folder.path / EVENTS):
+                events.append(event)
                 self._told.add(event["subject"] if event["kind"] == "function_constant" else event["kind"])
         except RecordsDamaged as error:  # training needs no earlier event
             logger.warning(f"a notice may be told a second time: {error}")
         rows = folder.metrics()
-        self._steps = [row for row in rows if row.get(RIGHT) is not None]
+        self._damage = DamageWatch(config, folder.path, events)
+        for row in rows:
+            self._damage.add(row)
         self._tell(self._detector.replay(rows))
 
     def add(self, row: Row) -> None:
         self._detector.add(row)
-        if row.get(RIGHT) is not None:
-            self._steps.append(row)
+        self._damage.add(row)
 
-    def close_step(self, forms: Mapping[str, str] | None = None, *, last: bool = False) -> None:
-        """Call it after the last row of each step. `forms` is `RewardFunctions.forms`."""
+    def close_step(
+        self, forms: Mapping[str, str] | None = None, *, evaluations: Sequence[Evaluated] = (), last: bool = False
+    ) -> None:
+        """Call it after the last row of each step, and before its checkpoint. `forms` is `RewardFunctions.forms`.
+        `evaluations` are the run's comparable ones.
+        """
         self._tell(self._detector.look())
-        if self._steps and (last or len(self._steps) >= STEPS):
+        count = self._detector.history.count
+        if count and (last or count >= STEPS):
             self._tell_no_effect(forms or {})
+        self._damage.close_step(evaluations, last=last)
 
     def _tell_no_effect(self, forms: Mapping[str, str]) -> None:
-        step = self._steps[-1]["step"]
+        steps = self._detector.history.rows
+        step = steps[-1]["step"]
         for function in self._functions:
-            why = find_constant_function(self._steps, function, forms.get(function.name))
+            why = find_constant_function(steps, function, forms.get(function.name))
             self._report_once("function_constant", step, why, subject=function.component)
-        self._report_once("adapters_idle", step, find_idle_adapters(self._steps, self._settings))
-        if "rewards_equal" not in self._told or self._steps[-1].get("reward/group_std"):  # or that notice says it all
-            self._report_once("nothing_right", step, find_nothing_right(self._steps, self._settings))
+        self._report_once("adapters_idle", step, find_idle_adapters(steps, self._settings))
+        if "rewards_equal" not in self._told or steps[-1].get("reward/group_std"):  # or that notice says it all
+            self._report_once("nothing_right", step, find_nothing_right(steps, self._settings))
 
     def _tell(self, notices: Iterable[Notice]) -> None:
         for notice in notices:

@@ -1,0 +1,127 @@
+"""Prepares the new run that goes on from before a run's damage, with a lower learning rate.
+
+The folder retry/ of the damaged run gets the new run's settings, and hard links to the weights from which it starts.
+So the command needs none of the user's own settings files, and still works after the checkpoint has been pruned.
+"""
+
+import shlex
+from collections.abc import Collection, Mapping
+from itertools import count
+from pathlib import Path
+from shutil import rmtree
+from typing import Any
+
+from omegaconf import OmegaConf
+
+from conf.load import quoted
+from conf.own_data import USUAL
+from conf.schema.root import TrainConfig
+from records.checkpoint import POLICY, step_of
+from records.files import read_rows, write_atomically
+from records.index.collect import checkpoints
+from records.project_paths import make_relative
+from records.run_folder import METRICS, read_config
+from trainer.result import find_program
+from trainer.sft.record import link_policy
+
+RETRY = "retry"
+RATE_DIVISORS = {"float32": 10, "bfloat16": 3}
+"""By learner.update_dtype. In bfloat16 a lower rate also leaves more of the steps to be rounded away."""
+SFT_SETTINGS = ("cache", "plans")
+"""The settings of the SFT stage that a run uses without that stage."""
+
+
+def choose_start(accuracies: Mapping[int, float], saved_steps: Collection[int], sound_step: int) -> int:
+    """Returns the step of the best evaluated checkpoint, or without one the newest up to `sound_step`.
+
+    0 stands for the model from which GRPO started, which needs no checkpoint.
+
+    >>> choose_start({0: 0.3, 20: 0.6, 40: 0.5}, saved_steps=[40, 50], sound_step=20)
+    40
+    """
+    available = {0, *saved_steps}
+    evaluated = available & accuracies.keys()
+    if 0 not in accuracies:  # nothing then shows that a later checkpoint is better than the start
+        evaluated = {step for step in evaluated if step <= sound_step}
+    if evaluated <= {0}:
+        return max(step for step in available if step <= sound_step)
+    return max(evaluated, key=lambda step: (accuracies[step], step <= sound_step, step))
+
+
+def prepare_retry(config: TrainConfig, run: Path, accuracies: Mapping[int, float], sound_step: int) -> str:
+    """Writes the new run's files, and returns advice whose last line is the command. `accuracies` are those of the
+    run's earlier evaluations, by step. Raises OSError and RecordsDamaged.
+    """
+    run = run.absolute()
+    saved = {step_of(checkpoint): checkpoint for checkpoint in checkpoints(run)}
+    step = choose_start(accuracies, saved, sound_step)
+    # It is as deep as a checkpoint, because adapters name their base by a relative path.
+    folder = run / RETRY / f"step-{step:06d}"
+    folder.mkdir(parents=True, exist_ok=True)
+    values = config.model_dump(mode="json")
+    if step:
+        _keep_policy(saved[step], folder)
+        values["model"] = {"type": "pretrained", "path": str(folder / POLICY)}
+        values["sft"] = {"enabled": False} | {name: values["sft"][name] for name in SFT_SETTINGS}
+        values["pipeline"]["steps"] -= step
+    else:
+        values["model"] = read_config(run)["model"]  # `config` has the folder in place of its name
+    name, rate = _find_free_name(run), _lower_rate(config, run, step)
+    values["run"]["name"] = name
+    values["learner"]["learning_rate"] = rate
+    del values["resume"]
+    file = folder / "settings.yaml"
+    _write_settings(file, values)
+    words = [find_program(), "train", f"config={file}", f"run.name={quoted(name)}", f"learner.learning_rate={rate:g}"]
+    return f"{_describe_start(config, step, accuracies)}\n{shlex.join(words)}"
+
+
+def _keep_policy(checkpoint: Path, folder: Path) -> None:
+    if (folder / POLICY).is_dir():  # a run may have started from it already
+        return
+    hidden = folder / f".{POLICY}.writing"
+    rmtree(hidden, ignore_errors=True)
+    try:
+        link_policy(checkpoint / POLICY, hidden)
+        hidden.rename(folder / POLICY)
+    finally:
+        rmtree(hidden, ignore_errors=True)
+
+
+def _find_free_name(run: Path) -> str:
+    names = (f"{run.name}-retry{number}" for number in count(1))
+    return next(name for name in names if not run.with_name(name).exists())
+
+
+def _lower_rate(config: TrainConfig, run: Path, step: int) -> float:
+    """Starts from the rates that were used after `step`, which a schedule may have kept far below the setting."""
+    used = (row.get("policy/learning_rate") or 0.0 for row in read_rows(run / METRICS) if row["step"] > step)
+    highest = max(used, default=0.0) or config.learner.learning_rate
+    update_dtype = "bfloat16" if config.learner.updates_in_bfloat16 else "float32"
+    return float(f"{highest / RATE_DIVISORS[update_dtype]:.2g}")
+
+
+def _write_settings(file: Path, values: dict[str, Any]) -> None:
+    # Without a named experiment, a pretrained model on the user's own questions would get another recipe.
+    settings = {"experiment": USUAL} | make_relative(_escape_references(values), file.parent)
+    write_atomically(file, OmegaConf.to_yaml(OmegaConf.create(settings)))
+
+
+def _escape_references(value: Any) -> Any:
+    """In a file of settings, ${...} would refer to another setting."""
+    if isinstance(value, dict):
+        return {name: _escape_references(inner) for name, inner in value.items()}
+    if isinstance(value, list):
+        return [_escape_references(inner) for inner in value]
+    return value.replace("${", "\\${") if isinstance(value, str) else value
+
+
+def _describe_start(config: TrainConfig, step: int, accuracies: Mapping[int, float]) -> str:
+    start = f"go on from the checkpoint of step {step}" if step else "begin again from the model before GRPO"
+    score = f"{100 * accuracies[step]:.1f} %" if step in accuracies else "not evaluated"
+    advice = f"To {start} ({score}) with a lower learning rate, stop this run if it still trains, and start:"
+    best_step = max(accuracies, key=accuracies.__getitem__, default=0)
+    is_best_lost = best_step and accuracies[best_step] > accuracies.get(step, 0.0)
+    if is_best_lost and not config.checkpoint.best:
+        return f"checkpoint.best=true would keep the best model, that of step {best_step}. {advice}"
+    return advice
