@@ -4,6 +4,7 @@ significant.
 The turns of a conversation resemble each other. So whole conversations are tested (randomisation of their sums), and
 intervals count turns as fewer independent questions. Two runs of one model on its own history and on the gold history
 show its teacher gap, and no winner. Nor can a run win whose prompts gave away a part of the answers.
+WikiTableQuestions is tested by whole tables in the same way.
 
 Otherwise, a metric with only the values 0 and 1 is tested with McNemar's exact test, any other with the paired
 randomisation test. The p-values of all pairs of runs are corrected together (Holm, 1979), whatever the metric. The
@@ -23,10 +24,11 @@ from records.statistics.significance import holm, mcnemar, paired_difference, ra
 from rewards.cases import load_json
 
 ALPHA = 0.05
-HEADLINE = {"spider": "exec", "bird": "ex", "jsonl": "exec", "dialog": "value", "agent": "overall"}
+HEADLINE = {"spider": "exec", "bird": "ex", "wtq": "exec", "jsonl": "exec", "dialog": "value", "agent": "overall"}
 FIELDS = {
     "spider": ("index", "hardness"),
     "bird": ("question_id", "difficulty"),
+    "wtq": ("question_id", "difficulty"),
     "jsonl": ("question_id", "difficulty"),
     "dialog": ("index", "level"),
     "agent": ("question_id", "expected"),
@@ -69,9 +71,11 @@ class Run:
         return [float(self.verdicts[key][metric]) for key in keys]
 
     def dialogs(self, keys: Sequence[int]) -> list[str]:
-        """The cluster of each question: a turn's conversation, or an agent's question, which twins share. Empty for
-        questions that stand alone.
+        """The cluster of each question: a turn's conversation, an agent's question, which twins share, or a table of
+        WikiTableQuestions. Empty for questions that stand alone.
         """
+        if self.scores["benchmark"] == "wtq":
+            return [self.verdicts[key]["db_id"] for key in keys]
         if self.scores["benchmark"] == "agent":
             return [f"{self.verdicts[key]['db_id']}/{self.verdicts[key]['question']}" for key in keys]
         return [str(self.verdicts[key]["dialog"]) for key in keys] if self.scores["benchmark"] == "dialog" else []

@@ -23,6 +23,7 @@ from benchmarks.carriers import (
 from benchmarks.folder import COUNTEREXAMPLES, SCORES, held, refuse_results, write_whole
 from benchmarks.generation.incomplete import leave_out_unasked
 from benchmarks.predictions import candidate_lines, read_predictions
+from benchmarks.prompt_room import with_long_prompts
 from benchmarks.repair.candidates import Mender
 from benchmarks.repair.figures import both_scores, candidate_repairs, mark_question, summarise_repair
 from benchmarks.repair.scoring import RESAMPLED, Rescored, Rescorer, resampling
@@ -32,7 +33,7 @@ from benchmarks.scoring.audit import audit_lines, with_problems
 from benchmarks.scoring.refutation import Compared, refuted_share, with_counterexamples
 from benchmarks.unscored import say_unscored, too_many_unscored
 from conf.load import to_yaml
-from conf.schema.benchmark import BenchmarkConfig, DialogBenchmark, JsonlBenchmark
+from conf.schema.benchmark import BenchmarkConfig, DialogBenchmark, JsonlBenchmark, WtqBenchmark
 from conf.terminal import say, visible
 from records.project_paths import make_yaml_relative
 from rewards.prose import find_query
@@ -58,7 +59,7 @@ class Scorer(Protocol):
 class Benchmark:
     """The parts in which benchmarks differ. `run` does the rest."""
 
-    name: Literal["spider", "bird", "jsonl", "dialog"]
+    name: Literal["spider", "bird", "wtq", "jsonl", "dialog"]
     metrics: tuple[str, ...]
     """Verdict fields that are averaged. The first is the main result."""
     levels: tuple[str, ...] = ()
@@ -140,6 +141,8 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
 def _settle(config: BenchmarkConfig) -> tuple[BenchmarkConfig, Summary | None]:
     """The configuration with what its model carries, and the entry `carried` of scores.json. Raises BenchmarkError."""
     config, carried = apply_carried(config)
+    if carried is None:
+        config = with_long_prompts(config)
     if config.resample and not config.repair:
         raise BenchmarkError("resample samples again where a repair fails: set repair=true, or leave resample out")
     if carried is not None and carried["overridden"]:
@@ -204,7 +207,8 @@ def _generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pa
             made = ask(config, questions, output)
     except DatabaseUnreadable as error:
         raise BenchmarkError(str(error)) from error
-    if not isinstance(config, JsonlBenchmark | DialogBenchmark):  # Spider's and BIRD's figures take a reply as it is
+    # Spider's and BIRD's figures take a reply as it is.
+    if not isinstance(config, JsonlBenchmark | DialogBenchmark | WtqBenchmark):
         return made
     return replace(made, predictions=tuple(map(_find_queries, made.predictions)))
 

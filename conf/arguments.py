@@ -99,10 +99,10 @@ def _download(to: ArgumentParser) -> None:
     to.add_argument(
         "name",
         metavar="NAME",
-        choices=("spider", "bird", "bird-dev"),
-        help="spider, bird, or bird-dev: BIRD without its training set of about 9 GB",
+        choices=("spider", "bird", "bird-dev", "wtq"),
+        help="spider, bird, bird-dev (BIRD without its training set of about 9 GB), or wtq (WikiTableQuestions)",
     )
-    to.add_argument("folder", nargs="?", metavar="FOLDER", type=read_path, help="default: ./spider or ./bird")
+    to.add_argument("folder", nargs="?", metavar="FOLDER", type=read_path, help="default: ./spider, ./bird or ./wtq")
     to.add_argument(
         "--from",
         dest="sources",

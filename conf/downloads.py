@@ -1,4 +1,4 @@
-"""How messages name the command that downloads Spider and BIRD (curation/download)."""
+"""How messages name the command that downloads published data sets (curation/download)."""
 
 import shlex
 from pathlib import Path

@@ -22,6 +22,7 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
     "Measure a model": {
         ("bench", "spider"): ("benchmarks.spider", "on Spider: a policy, a hosted model or predictions"),
         ("bench", "bird"): ("benchmarks.bird", "on BIRD"),
+        ("bench", "wtq"): ("benchmarks.wtq", "on WikiTableQuestions"),
         ("bench", "jsonl"): ("benchmarks.jsonl", "on your own questions"),
         ("bench", "dialog"): ("benchmarks.dialog", "on conversations: SParC, CoSQL and your own"),
         ("bench", "agent"): ("benchmarks.agent", "an agent that looks, asks back and declines"),
@@ -51,7 +52,7 @@ GROUPS: dict[str, dict[Verb, tuple[str, str]]] = {
         ("jobs",): ("operate.jobs", "list, follow, stop and resume jobs"),
     },
     "Make data": {
-        ("data", "download"): ("curation.download", "get Spider or BIRD, or unpack an archive of it"),
+        ("data", "download"): ("curation.download", "get or unpack Spider, BIRD or WikiTableQuestions"),
         ("data", "build"): ("curation.build", "make a data set of single-table questions"),
         ("data", "spider"): ("curation.spider", "select the questions of Spider that the recipe uses"),
         ("data", "geoquery"): ("curation.geoquery", "prepare GeoQuery, with answers in place of gold queries"),
@@ -122,6 +123,7 @@ SETTINGS = {
     "trainer.link": ("link.LinkConfig", "link"),
     "benchmarks.spider": ("benchmark.SpiderBenchmark", "benchmark_spider"),
     "benchmarks.bird": ("benchmark.BirdBenchmark", "benchmark_bird"),
+    "benchmarks.wtq": ("benchmark.WtqBenchmark", "benchmark_wtq"),
     "benchmarks.jsonl": ("benchmark.JsonlBenchmark", "benchmark_jsonl"),
     "benchmarks.dialog": ("benchmark.DialogBenchmark", "benchmark_dialog"),
     "benchmarks.agent": ("agent.AgentBenchmark", "benchmark_agent"),

@@ -44,7 +44,8 @@ def sft(*settings: "Setting | TrainConfig", **keywords: Any) -> Run:
 def bench(benchmark: str, /, *settings: Setting, **keywords: Any) -> BenchResult:
     """Measures a model or a file of predictions, as `quorum bench BENCHMARK` does. Raises QuorumError.
 
-    `benchmark` is spider, bird, jsonl, dialog, agent, demo or head_to_head. Settings are written as for `load_config`.
+    `benchmark` is spider, bird, wtq, jsonl, dialog, agent, demo or head_to_head. Settings are written as for
+    `load_config`.
 
     >>> bench("demo", model={"path": run.policy}, output="measured").scores["totals"]["exec"]  # doctest: +SKIP
     {'mean': 0.83, 'low': 0.78, 'high': 0.87}

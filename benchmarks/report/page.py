@@ -21,6 +21,7 @@ PACKAGE = "benchmarks.report"
 NAMES = {
     "exec": "execution match",
     "exec_relaxed": "execution match, form aside",
+    "exec_no_constants": "execution match, constants refused",
     "exact": "exact set match",
     "exec_keep_distinct": "execution match, DISTINCT kept",
     "exec_corrected": "execution match, script's bugs corrected",

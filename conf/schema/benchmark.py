@@ -16,6 +16,7 @@ from conf.schema.question_sets import (  # noqa: F401 (programs import all of th
     JsonlQuestions,
     SparcQuestions,
     SpiderQuestions,
+    WtqQuestions,
 )
 from conf.schema.reward import OFFICIAL_BUDGET as OFFICIAL_BUDGET  # programs import it from here
 from conf.schema.reward import BudgetConfig
@@ -224,6 +225,24 @@ class BirdBenchmark(BenchmarkConfig):
     """Everything `quorum bench bird` needs."""
 
     data: BirdQuestions
+
+
+class WtqBenchmark(BenchmarkConfig):
+    """Everything `quorum bench wtq` needs."""
+
+    data: WtqQuestions
+
+    @model_validator(mode="after")
+    def _needs_no_gold(self) -> "WtqBenchmark":
+        with_gold = {
+            "audit=gold": self.audit is not None,
+            "refute=true": self.refute,
+            "prompt.linking=oracle": self.prompt.linking == "oracle",
+        }
+        for setting, is_given in with_gold.items():
+            if is_given:
+                raise ValueError(f"{setting} needs gold queries, and WikiTableQuestions has none: leave it out")
+        return self
 
 
 class JsonlBenchmark(BenchmarkConfig):

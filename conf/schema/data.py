@@ -113,6 +113,24 @@ class BirdData(Section):
     another order. bird: the same set of rows."""
 
 
+class WtqData(Section):
+    """WikiTableQuestions in its published layout: ROOT/data/*.tsv, csv/*/*.tsv. Answers are judged by its official
+    rule, and no table of its test is used.
+    """
+
+    type: Literal["wtq"] = "wtq"
+    root: PathText
+    """Folder of the data set."""
+    heldout_databases: Annotated[PositiveInt | None, TRAINS] = None
+    """Hold out this many of all training tables, and train on the others (null: hold out the published dev set)."""
+    train_size: Annotated[PositiveInt | None, TRAINS] = None
+    """Training questions, evenly spaced over their file (null: all)."""
+    heldout_size: Annotated[PositiveInt | None, TRAINS] = None
+    """Held-out questions, evenly spaced over their file (null: all)."""
+    denotation: Denotation = "bird"
+    """When two results vote for the same answer: see data=jsonl. It does not decide which result is right."""
+
+
 def _refuse_empty(value: object) -> object:
     """Before the union, which would give one refusal for the text and one for the list."""
     if value in ([], ()) or (isinstance(value, str) and not value.strip()):
@@ -384,6 +402,6 @@ class MixData(Section):
 
 
 DataConfig = Annotated[
-    DemoData | SpiderData | BirdData | JsonlData | ConversationData | MixData,
+    DemoData | SpiderData | BirdData | WtqData | JsonlData | ConversationData | MixData,
     Field(discriminator="type"),
 ]

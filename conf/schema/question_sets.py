@@ -38,6 +38,16 @@ class BirdQuestions(Section):
     """Another database folder than the split's, relative to root."""
 
 
+class WtqQuestions(Section):
+    """WikiTableQuestions in its published layout: ROOT/data/*.tsv, csv/*/*.tsv, tagged/data/*.tagged."""
+
+    type: Literal["wtq"] = "wtq"
+    root: PathText
+    """Folder of the data set."""
+    split: Literal["test", "dev", "train"] = "test"
+    """The published question file to use. test: pristine-unseen-tables. dev and train: the parts of random-split-1."""
+
+
 class JsonlQuestions(Section):
     """Your own questions."""
 

@@ -1,4 +1,4 @@
-"""quorum data download: gets Spider or BIRD from its publisher, and unpacks it into a folder for data.root.
+"""quorum data download: gets Spider, BIRD or WikiTableQuestions, and unpacks it into a folder for data.root.
 
 If a download breaks off, repeat the command: it goes on from there. Existing files are never replaced. With --from, it
 takes archives that you already have, also unpacked ones, and does not contact the publisher.
@@ -6,6 +6,7 @@ takes archives that you already have, also unpacked ones, and does not contact t
 Examples:
   quorum data download spider
   quorum data download bird-dev
+  quorum data download wtq
   quorum data download bird data/bird --from dev.zip --from train.zip
 """
 

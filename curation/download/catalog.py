@@ -12,11 +12,15 @@ class Part:
     questions: str
     """The file by which the archive is recognised."""
     databases: str
-    """The folder of the databases, beside `questions`. It may come as a ZIP file of that name."""
+    """The folder of the databases. It may come as a ZIP file of that name."""
     disk_gb: float
     """Room for the archive, one inside it, and what they unpack to, 10^9 bytes."""
     below: str = ""
     """Where the loaders expect both, relative to data.root."""
+    suffix: str = ".sqlite"
+    """The ending of the files in the folders below `databases`."""
+    companions: tuple[str, ...] = ("*.json", "*.sql")
+    """Patterns of the files that are copied from an unpacked archive, beside its databases."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -58,6 +62,15 @@ _BIRD = DataSet(
     benchmark="bird",
     parts=(_BIRD_DEV, _BIRD_TRAIN),
 )
+_WTQ = Part(
+    archive="WikiTableQuestions-1.0.2-compact.zip",
+    url="https://github.com/ppasupat/WikiTableQuestions/releases/download/v1.0.2/WikiTableQuestions-1.0.2-compact.zip",
+    questions="data/training.tsv",
+    databases="csv",
+    disk_gb=1,
+    suffix=".tsv",
+    companions=("data/*.tsv", "tagged/data/*.tagged", "LICENSE"),
+)
 DATA_SETS = {
     "spider": DataSet(
         credit="Spider 1.0, by Yu et al. (EMNLP 2018)",
@@ -67,4 +80,10 @@ DATA_SETS = {
     ),
     "bird": _BIRD,
     "bird-dev": replace(_BIRD, parts=(_BIRD_DEV,)),
+    "wtq": DataSet(
+        credit="WikiTableQuestions 1.0.2, by Pasupat and Liang (ACL 2015)",
+        page="https://github.com/ppasupat/WikiTableQuestions",
+        benchmark="wtq",
+        parts=(_WTQ,),
+    ),
 }

@@ -5,7 +5,7 @@ import json
 from collections.abc import Sequence
 from pathlib import Path
 
-from conf.errors import QuorumError
+from conf.errors import DataError, QuorumError
 from conf.terminal import say, visible
 from curation.download.catalog import Part
 
@@ -16,11 +16,24 @@ _SQLITE, _HEADER_BYTES = b"SQLite format 3\0", 100
 def list_needed(part: Part, root: Path) -> list[Path]:
     """The file of questions, and the databases that it names."""
     folder = root / part.below
+    if part.suffix == ".tsv":
+        return _list_wtq_files(folder)
     try:
         names = {str(row["db_id"]) for row in json.loads((folder / part.questions).read_bytes())}
     except (OSError, ValueError, TypeError, KeyError):  # absent, or edited: its reader will say what is wrong
         names = set()
     return [folder / part.questions, *(folder / part.databases / name / f"{name}.sqlite" for name in sorted(names))]
+
+
+def _list_wtq_files(root: Path) -> list[Path]:
+    from rollout.tasks.wtq import files as wtq  # the task sources are slow to import
+
+    questions = [root / name for name in (wtq.TRAINING, wtq.TRAIN, wtq.DEV, wtq.TEST)]
+    try:
+        tables = {question.table for file in questions for question in wtq.read_questions(file)}
+    except DataError:  # absent, or edited: its reader will say what is wrong
+        tables = set()
+    return [*questions, root / wtq.TAGGED_TEST, *(wtq.table_file(root, table) for table in sorted(tables))]
 
 
 def is_cut_off(file: Path) -> bool:

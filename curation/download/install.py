@@ -40,7 +40,7 @@ def install_data_set(data: DataSet, root: Path, sources: Sequence[str]) -> None:
 
 def is_installed(part: Part, root: Path) -> bool:
     folder = root / part.below
-    return (folder / part.questions).is_file() and any((folder / part.databases).glob("*/*.sqlite"))
+    return (folder / part.questions).is_file() and any((folder / part.databases).glob(f"*/*{part.suffix}"))
 
 
 def _list_downloads(data: DataSet, root: Path) -> list[str]:
@@ -102,7 +102,8 @@ def _install_archive(data: DataSet, root: Path, archive: Path) -> None:
             wanted = " or ".join(f"{part.questions} beside {part.databases}" for part in data.parts)
             raise ArchiveUnfit(f"it does not hold {wanted}")
         for part, folder in found.items():
-            _place_databases(part, folder, scratch / part.databases)
+            if part.suffix == ".sqlite":
+                _place_databases(part, folder, scratch / part.databases)
         # In an archive of both parts of BIRD, the folder of the second may lie in that of the first.
         kept = []
         for part, folder in reversed(found.items()):
@@ -118,7 +119,7 @@ def _copy_parts(data: DataSet, unpacked: Path, target: Path) -> None:
     for part, folder in found.items():
         copy = target / part.databases
         copy.mkdir(parents=True)
-        files = [file for pattern in ("*.json", "*.sql", f"{part.databases}.zip") for file in folder.glob(pattern)]
+        files = [file for pattern in (*part.companions, f"{part.databases}.zip") for file in folder.glob(pattern)]
         for name in (part.databases, "test_database"):
             files += [file for file in (folder / name).rglob("*") if file.is_file()]
         check_room("copying", sum(file.stat().st_size for file in files), copy)
@@ -131,8 +132,9 @@ def _copy_parts(data: DataSet, unpacked: Path, target: Path) -> None:
 def _find_part(part: Part, unpacked: Path) -> Path | None:
     """The folder with the part's questions and databases. Each release of BIRD gives it another name."""
     for file in sorted(unpacked.rglob(part.questions), key=lambda file: len(file.parts)):
-        if file.with_name(part.databases).is_dir() or file.with_name(f"{part.databases}.zip").is_file():
-            return file.parent
+        folder = file.parents[part.questions.count("/")]
+        if (folder / part.databases).is_dir() or (folder / f"{part.databases}.zip").is_file():
+            return folder
     return None
 
 

@@ -92,6 +92,8 @@ def _files_in(path: Path) -> list[Path]:
 
 def _databases(config: TrainConfig) -> set[Path]:
     tasks = load_tasks(config.data, transcripts_suffice=True)
+    if config.data.type == "wtq":  # the job makes them of the tables below data.root
+        return set()
     named = {one for task in (*tasks.sft, *tasks.train, *tasks.heldout) for one in task.databases}
     # The script of a row travels in its file of questions.
     paths = {Path(os.path.abspath(one)) for one in named if not on_server(one) and not is_row_script(one)}

@@ -18,6 +18,7 @@ from conf.schema.benchmark import (
     JsonlBenchmark,
     ModelSource,
     SpiderBenchmark,
+    WtqBenchmark,
 )
 from conf.schema.learner import PretrainedModel
 from conf.schema.root import TrainConfig
@@ -39,6 +40,7 @@ KINDS = {
     ("train",): Kind(module="trainer", schema=TrainConfig, primary="train"),
     ("bench", "spider"): Kind(module="benchmarks.spider", schema=SpiderBenchmark, primary="benchmark_spider"),
     ("bench", "bird"): Kind(module="benchmarks.bird", schema=BirdBenchmark, primary="benchmark_bird"),
+    ("bench", "wtq"): Kind(module="benchmarks.wtq", schema=WtqBenchmark, primary="benchmark_wtq"),
     ("bench", "demo"): Kind(module="benchmarks.demo", schema=DemoBenchmark, primary="benchmark_demo"),
     ("bench", "dialog"): Kind(module="benchmarks.dialog", schema=DialogBenchmark, primary="benchmark_dialog"),
     ("bench", "jsonl"): Kind(module="benchmarks.jsonl", schema=JsonlBenchmark, primary="benchmark_jsonl"),

@@ -21,6 +21,7 @@ from rollout.tasks.jsonl import load_jsonl
 from rollout.tasks.mix import MixedStream, joined
 from rollout.tasks.published import load_bird, load_spider
 from rollout.tasks.stream import Stream, TaskStream
+from rollout.tasks.wtq.loader import load_wtq
 
 
 def _load_dialogs(config: Any) -> TaskSet:
@@ -36,6 +37,7 @@ LOADERS: dict[str, Callable[[Any], TaskSet]] = {
     "demo": load_demo,
     "spider": load_spider,
     "bird": load_bird,
+    "wtq": load_wtq,
     "jsonl": load_jsonl,
     "dialogs": _load_dialogs,
     "demo_dialogs": _load_dialogs,

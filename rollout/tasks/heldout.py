@@ -9,14 +9,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from hashlib import sha256
 
-from conf.schema.data import BirdData, JsonlData, SpiderData
+from conf.schema.data import BirdData, JsonlData, SpiderData, WtqData
 from rewards.carriers import SqlTask
 from rollout.tasks.carriers import DataError, TaskSet, Trace
 from rollout.tasks.records import Loaded, evenly_spaced
 
 
 def hold_out(
-    found: Loaded, config: SpiderData | BirdData | JsonlData, traces: Mapping[str, Trace] | None = None
+    found: Loaded, config: SpiderData | BirdData | WtqData | JsonlData, traces: Mapping[str, Trace] | None = None
 ) -> TaskSet:
     """Holds out all questions of `config.heldout_databases` databases, and keeps the others for training.
 
@@ -63,7 +63,7 @@ def hold_out_share(found: Loaded, config: JsonlData, traces: Mapping[str, Trace]
 def _split(
     found: Loaded,
     heldout: Sequence[SqlTask],
-    config: SpiderData | BirdData | JsonlData,
+    config: SpiderData | BirdData | WtqData | JsonlData,
     traces: Mapping[str, Trace] | None,
 ) -> TaskSet:
     ids = {task.id for task in heldout}

@@ -22,7 +22,7 @@ from conf.schema.root import TrainConfig
 from conf.verbs import ELSEWHERE, SPECIAL, VERBS
 
 EVERYDAY = set(VERBS) - SPECIAL
-BENCHMARKS = {("bench", name) for name in ("spider", "bird", "jsonl", "dialog", "agent", "head_to_head")}
+BENCHMARKS = {("bench", name) for name in ("spider", "bird", "wtq", "jsonl", "dialog", "agent", "head_to_head")}
 
 
 @pytest.mark.parametrize("verb", [verb for verb in VERBS if verb != ("doctor",)], ids=" ".join)

@@ -16,12 +16,13 @@ import pytest
 
 from benchmarks import questions
 from conf.errors import QuorumError
-from conf.schema.data import BirdData, SpiderData
+from conf.schema.data import BirdData, SpiderData, WtqData
 from conf.schema.question_sets import BirdQuestions, SpiderQuestions
 from curation.download import archives, transfer
 from curation.download.__main__ import main
 from curation.download.catalog import DATA_SETS
 from rollout.tasks import load_tasks
+from tests.support.databases import wtq
 
 
 def pack(files):
@@ -42,6 +43,7 @@ def pack_bird(top, split, inner):
 
 SPIDER = {"train_spider.json": ask("train"), "dev.json": ask("dev"), "database/cats/cats.sqlite": "x"}
 ARCHIVES = {
+    "WikiTableQuestions-1.0.2-compact.zip": pack({f"top/{name}": text for name, text in wtq.FILES.items()}),
     "spider_data.zip": pack({f"spider_data/{name}": text for name, text in SPIDER.items()}),
     "dev.zip": pack_bird("dev_20240627", "dev", {"dev_databases/cats/cats.sqlite": "x", "__MACOSX/._a.sqlite": ""}),
     "train.zip": pack_bird("train", "train", {"cats/cats.sqlite": "x"}),
@@ -112,6 +114,21 @@ def test_a_data_set_arrives_once_as_training_reads_it(data, requests, download, 
     assert [task.question for task in (*tasks.train, *tasks.heldout)] == ["train", "dev"]
     assert [token for _, _, token in server.asked] == [None] * requests
     assert "Licence: CC BY-SA 4.0" in capsys.readouterr().err
+
+
+def test_wikitablequestions_is_downloaded_again_only_if_a_table_is_missing(download, server):
+    assert download("wtq") == download("wtq") == 0
+    assert len(server.asked) == 1
+    Path("wtq/csv/1-csv/0.tsv").unlink()
+    assert download("wtq") == 0
+    assert len(load_tasks(WtqData(root="wtq")).train) == 20
+
+
+def test_wikitablequestions_is_copied_from_a_clone(download, server):
+    wtq.write_wtq(Path("clone"))
+    assert download("wtq", "--from", "clone") == 0
+    assert {name: Path("wtq", name).read_text() for name in wtq.FILES} == wtq.FILES
+    assert server.asked == []
 
 
 def test_a_download_is_tried_again_and_goes_on_where_it_broke(download, server, capsys):

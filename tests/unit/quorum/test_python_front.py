@@ -95,7 +95,7 @@ def test_the_jobs_refuse_what_the_commands_refuse(tmp_path):
 
 
 def test_every_benchmark_of_a_model_can_be_called():
-    assert set(_work.BENCHMARKS) == {"spider", "bird", "jsonl", "dialog", "agent", "demo", "head_to_head"}
+    assert set(_work.BENCHMARKS) == {"spider", "bird", "wtq", "jsonl", "dialog", "agent", "demo", "head_to_head"}
     assert [name for name in _work.BENCHMARKS if not callable(_work.measure_of(name))] == []
 
 

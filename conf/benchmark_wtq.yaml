@@ -1,0 +1,8 @@
+# quorum bench wtq. Defaults of single settings: conf/schema/benchmark.py.
+defaults:
+  - data: wtq
+  - prompt: finer_bird
+  - cluster: local
+  - _self_
+engine: {dtype: auto, enforce_eager: "${by_device:true,false}"}
+output: ???

@@ -1,0 +1,3 @@
+# WikiTableQuestions in its published layout: data.root=DIR.
+type: wtq
+root: ???
