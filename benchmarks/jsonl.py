@@ -39,7 +39,7 @@ from benchmarks.scoring.runner import Known, Runner, accepted, exhibit
 from benchmarks.scoring.voting import Voting
 from conf.cli import run_entrypoint
 from conf.schema.benchmark import JsonlBenchmark
-from rewards.answers.equality import is_answer
+from rewards.answers.equality import answers_task
 from rewards.answers.written import refuse_constant
 from rewards.carriers import Execution, SqlTask
 from rewards.gold_check import checked
@@ -100,10 +100,7 @@ class JsonlScorer:
         task, answer = question.task, question.task.answer
         assert answer is not None
         runs = {sql: refuse_constant(task, sql, known[task.databases[0], sql]) for sql in prediction.texts}
-        right = {
-            sql: None if run.lost else run.status == "ok" and is_answer(answer, run.rows, ordered=task.ordered, sql=sql)
-            for sql, run in runs.items()
-        }
+        right = {sql: None if run.lost else answers_task(task, sql, run) for sql, run in runs.items()}
         poll = self._voting.poll(question, prediction, runs, right)
         sql = prediction.text(poll.chosen)
         verdict = self._verdict(question, sql, right[sql], (), known)

@@ -30,7 +30,8 @@ class Scorer:
         self,
         completion: str | Messages,
         *,
-        gold: str | Sequence[str],
+        gold: str | Sequence[str] | None = None,
+        answer: Any = None,
         database: Place | Sequence[Place],
         question: str = "",
         ordered: bool = False,
@@ -42,12 +43,13 @@ class Scorer:
             completion: a query, which may follow reasoning and stand in a code fence, in tags or in prose; or messages,
                 of which the assistant's last one counts.
             gold: the right query, or several of which any is right.
+            answer: without `gold`, the right result: a value, a list of values, or a list of rows.
             database: a file, a CREATE TABLE script, postgres:NAME, mysql:NAME, or a db_id if the scorer has
                 `databases`. A list names several instances.
             question: for the components that read it, such as a judge.
             ordered: the question asks for an order, so the order of the rows counts even if the gold does not sort.
         """
-        example = {"completion": completion, "gold": gold, "database": database}
+        example = {"completion": completion, "gold": gold, "answer": answer, "database": database}
         return self.score_batch([example | {"question": question, "ordered": ordered}])[0]
 
     def score_batch(self, examples: Iterable[Mapping[str, Any]]) -> list[Score]:
@@ -121,6 +123,12 @@ class RewardFunction:
         needed = dict(self._columns)
         if needed["database"] == "database":
             needed["database"] = find_database_column(columns)
+        if "answer" in columns and needed["gold"] != "answer":
+            golds = columns.get(needed["gold"])
+            if golds is None and needed["gold"] == "sql":
+                del needed["gold"]
+            if golds is None or (isinstance(golds, list | tuple) and None in golds):
+                needed["answer"] = "answer"
         for field, column in needed.items():
             if column not in columns:
                 raise QuorumError(f"the data set has no column {column!r}: name the right one with {field}_column=")
@@ -163,7 +171,8 @@ def reward_function(
         *settings: as for `open_scorer`.
         databases: as for `open_scorer`.
         denotation: as for `open_scorer`.
-        gold_column: the column of the data set with the gold query, or a list of them.
+        gold_column: the column of the data set with the gold query, or a list of them. A row without one is
+            scored by its result in the column "answer".
         database_column: the column with the database. None: "database", "db_path" or "sql_context"; or "db_id" with
             `databases`. The columns "question" and "ordered" are read too, if the data set has them.
         name: the reward's name in TRL's metrics.

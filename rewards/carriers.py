@@ -154,6 +154,8 @@ class SqlTask:
     equality, hash or digest."""
     written: Mapping[str, Any] = field(default_factory=dict, compare=False, repr=False)
     """The same row as its file has it: with the column `prompt`, and with texts in the cells of a table."""
+    where: str = field(default="", compare=False, repr=False)
+    """The file and line of a task with an answer, for warnings about it."""
 
     def __deepcopy__(self, memo: object) -> "SqlTask":
         """A task is frozen, and a stream of 100,000 is copied at each start."""

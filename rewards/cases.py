@@ -117,10 +117,12 @@ def _cases(records: Iterable[Record | BadLine], root: Path, golds_only: bool, na
             continue
         try:
             case = parse_case(_fields(keys.rename(record), golds_only), root)
-            warn_of_doubt(case.task, f"{name} line {record.line or record.index + 1}")
+            where = f"{name} line {record.line or record.index + 1}"
+            warn_of_doubt(case.task, where)
             # A case has no prompt, so a column of that name does not decide the form of its completion.
             written = {key: value for key, value in record.written.items() if fold_key(key) != "prompt"}
-            yield replace(case, task=replace(case.task, columns=record.columns or record.fields, written=written))
+            task = replace(case.task, columns=record.columns or record.fields, written=written, where=where)
+            yield replace(case, task=task)
         except (CaseInvalid, DataError) as error:
             yield BadLine(number=record.line or record.index + 1, reason=str(error).removeprefix(f"{record.where}: "))
     keys.name_ignored(name)

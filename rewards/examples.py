@@ -1,4 +1,4 @@
-"""Scores examples that a program gives as plain values: a completion, its gold queries and its database.
+"""Scores examples that a program gives as plain values: a completion, its gold queries or answer, and its database.
 
 Guarantees: the rewards are those of `quorum score`. A completion needs no <think> unless the settings ask for it. The
 memory is read and never changed, so a reward does not depend on earlier calls.
@@ -26,8 +26,11 @@ from conf.schema.reward import RewardConfig, idle_length_penalty
 from conf.schema.reward_commands import ScoreConfig
 from conf.schema.root import TrainConfig
 from conf.server_address import server_name
+from rewards.answers.doubts import is_query
+from rewards.answers.reader import AnswerInvalid, read_known_answer
+from rewards.answers.unmatched import AnswerWatch
 from rewards.builder import check_rewards, open_scorer
-from rewards.carriers import RewardResult, ScoreRequest, SqlTask, plain_answers
+from rewards.carriers import KnownAnswer, RewardResult, ScoreRequest, SqlTask, plain_answers
 from rewards.chat_messages import is_reasoning, read_reasoning, strip_think_tags
 from rewards.combine import RemoteComponents
 from rewards.form_watch import FormWatch
@@ -134,13 +137,20 @@ class Example(BaseModel):
     model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
 
     completion: Annotated[str, BeforeValidator(_answer_text)]
-    gold: Texts
+    gold: Texts | None = None
+    answer: Any = None
+    """The expected result, as in a question file. It is read only without `gold`."""
     database: Texts
     """Instances with one schema, the primary one first."""
     question: str | None = None
     ordered: bool | None = None
     prompt: str = ""
     """Only its end is read: a <think> that it opens belongs to the completion."""
+
+    @property
+    def known_answer(self) -> KnownAnswer | None:
+        """Raises AnswerInvalid."""
+        return None if self.gold else read_known_answer(self.answer)
 
     @property
     def text(self) -> str:
@@ -161,8 +171,9 @@ class ExampleScorer:
         self._loop = opened.enter_context(asyncio.Runner())
         self._remote = opened.enter_context(closing(RemoteComponents(rules.reward)))
         self._forms = FormWatch()
+        self._answers = AnswerWatch(rules.reward.execution.budget)
         self.warning: str | None = None
-        """About the last call: why all its completions earned 0. Only one call gets it."""
+        """About the last call: why all its completions earned 0, and which answers are in doubt. Each is said once."""
 
     def score(self, examples: Sequence[object], folder: Path) -> list[RewardResult]:
         """One result for each mapping with the fields of `Example`, in order. Relative paths start at `folder`.
@@ -183,7 +194,9 @@ class ExampleScorer:
         for (task, numbers), group in zip(groups.items(), results, strict=True):
             found.update(zip(numbers, _blame_script(task, group), strict=True))
         ordered = [found[number] for number in range(len(read))]
-        self.warning = self._forms.add([example.text for example in read], ordered)
+        of_forms = self._forms.add([example.text for example in read], ordered)
+        of_answers = self._answers.check(replace(task, where=f"example {groups[task][0]}") for task in groups)
+        self.warning = "\n".join(filter(None, (of_forms, *of_answers))) or None
         return ordered
 
     def _task(self, example: Example, folder: Path) -> SqlTask:
@@ -191,13 +204,14 @@ class ExampleScorer:
         engine, *others = dict.fromkeys(map(engine_of, databases))
         if others:
             raise ExampleInvalid(f"the instances of {databases[0]} are of several engines: {engine}, {others[0]}")
-        content = ascii((databases, example.question, example.gold, example.ordered)).encode()
+        content = ascii((databases, example.question, example.gold or example.known_answer, example.ordered)).encode()
         return SqlTask(
             id=blake2b(content, digest_size=12).hexdigest(),
             db_id=Path(server_name(databases[0])).stem,
             question=example.question or "",
-            gold_sqls=tuple(map(untag_query, example.gold)),
-            databases=databases,
+            gold_sqls=tuple(map(untag_query, example.gold or ())),
+            answer=example.known_answer,
+            databases=databases if example.gold else databases[:1],  # an answer is that of one instance
             dialect=engine,
             denotation=self._rules.denotation,
             ordered=bool(example.ordered),
@@ -224,10 +238,25 @@ def _blame_script(task: SqlTask, results: Sequence[RewardResult]) -> Sequence[Re
     return results
 
 
+def _check_answer(answer: object, number: int) -> None:
+    """Raises ExampleInvalid."""
+    if answer is None:
+        raise ExampleInvalid(f"example {number}: gold: a query is required, or its result as answer")
+    if isinstance(answer, str) and is_query(answer):
+        raise ExampleInvalid(f"example {number}: answer is a query, not its result: give it as gold, or gold_column=")
+    try:
+        read_known_answer(answer)
+    except AnswerInvalid as error:
+        raise ExampleInvalid(f"example {number}: answer {error}") from error
+
+
 def _read_example(example: object, number: int) -> Example:
     if not isinstance(example, dict):
         raise ExampleInvalid(f"example {number}: a mapping with completion, gold and database expected")
     try:
-        return Example.model_validate(example)
+        read = Example.model_validate(example)
+        if read.gold is None:
+            _check_answer(read.answer, number)
+        return read
     except ValidationError as error:
         raise ExampleInvalid(f"example {number}: {first_line(error, otherwise='it cannot be read')}") from error

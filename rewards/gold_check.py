@@ -58,7 +58,7 @@ def checked_task(task: SqlTask, golds: Sequence[Gold], order_dependent: OrderDep
     if (
         task.answer is None
         or not check.usable
-        or any(agrees_with_gold(task.answer, rows, ordered=task.ordered) for rows in ran)
+        or any(agrees_with_gold(task, gold.sql, gold.executions[0]) for gold in golds if gold.usable)
     ):
         return check, counting
     found = [list(row) for row in ran[0][:SHOWN_ROWS]]

@@ -13,6 +13,7 @@ from conf.errors import DataError
 from conf.notice import warn_once
 from conf.terminal import visible
 from rewards.answers.column import NO_VALUES, check_no_queries, check_number, settle_answers
+from rewards.answers.printed import load_printed
 from rewards.prose import untag_query
 from rewards.record_layouts import EVIDENCE_COLUMNS, load_cell, unify_layout
 from rewards.sql.pasted import mend_pasted
@@ -196,6 +197,16 @@ def _mend_query(value: object) -> object:
     return mend_pasted(untag_query(value)) if isinstance(value, str) else value
 
 
+def _parse_list(text: str) -> object:
+    """The list in a cell of answers. A text such as [draft] or [Leeds, Cork] stays: only a result shows what it is."""
+    try:
+        value = load_printed(text)
+    except ValueError:
+        return text
+    has_records = isinstance(value, list) and any(isinstance(row, dict) for row in value)
+    return text if has_records else value
+
+
 def _parse_cell(key: str, text: str, where: str) -> object:
     if key in _FLAGS:
         if text.casefold() not in _TRUTH:
@@ -203,6 +214,8 @@ def _parse_cell(key: str, text: str, where: str) -> object:
         return _TRUTH[text.casefold()]
     if key in _NUMBERED and text.removesuffix(".0").isdecimal():  # pandas makes floats of a column with a gap
         return text.removesuffix(".0")
+    if key == "answer" and text[0] == "[" and "]" in text:
+        return _parse_list(text)
     if not ((key == "answer" and text[0] == "[") or (key in _NESTED and text[0] in "[{")):
         return text  # also a number: as a text it keeps its last zeros, and it is compared as a number
     try:

@@ -38,6 +38,7 @@ from conf.events import Lines, event_of, listening
 from conf.output import refuse_input
 from conf.schema.reward_commands import ScoreConfig
 from conf.terminal import say, visible
+from rewards.answers.unmatched import AnswerWatch
 from rewards.builder import check_rewards, open_scorer
 from rewards.carriers import RewardResult, ScoreRequest, plain_answers
 from rewards.cases import BadLine, Case, read_case_file
@@ -76,6 +77,7 @@ def run(config: ScoreConfig) -> int:
         raise QuorumError(f"databases={root}: no such folder; {GET_DATABASES}")
     refuse_input("output", Path(config.output), {"input": source, "reward.memory.store": config.reward.memory.store})
     check_rewards(config.reward, columns=None)
+    answers = AnswerWatch(config.reward.execution.budget)
     try:
         cases = read_case_file(source, root)
         # The scorer first: what it refuses costs no file that is there already.
@@ -87,6 +89,7 @@ def run(config: ScoreConfig) -> int:
         ):
 
             def score(requests: Sequence[ScoreRequest]) -> list[tuple[RewardResult, ...]]:
+                answers.warn(request.task for request in requests)
                 return loop.run(remote.join_all(requests, scorer.score_batch(requests)))
 
             with open(config.output, "w", encoding="utf-8") as out:

@@ -276,7 +276,7 @@ class Session:
     ) -> str:
         agrees = False
         if old.shown and said.answer is not None:
-            agrees = gives_answer(old.shown.sql, self.replier.execute(task, old.shown.sql), said.answer)
+            agrees = gives_answer(old.shown.sql, self.replier.execute(task, old.shown.sql), said.answer, task.question)
         what = "corrected" if corrected or said.answer is not None else "right" if right else said.verdict
         judgement = make_judgement(task, old, said, right, source=f"{self._verb}: {what}", agrees=agrees)
         stands_alone = old.follows is None or said.question is not None

@@ -131,7 +131,9 @@ class Desk:
             same = sql == entry.sql
             return replace(feedback, verdict="right" if same else "wrong", sql=None if same else sql)
         if feedback.answer is not None:
-            same = entry.sql is not None and gives_answer(entry.sql, self._run(entry, entry.sql), feedback.answer)
+            same = entry.sql is not None and gives_answer(
+                entry.sql, self._run(entry, entry.sql), feedback.answer, entry.question
+            )
             return replace(feedback, verdict="right" if same else "wrong")
         if feedback.verdict == "right" and entry.sql is None:
             raise QuorumError("this answer has no query: give the right query or the right answer")
@@ -174,9 +176,11 @@ def name_outcome(sql: str | None, trust: Trust) -> Outcome:
     return "no_answer" if sql is None else "fallback" if trust.author == "fallback" else trust.certainty
 
 
-def gives_answer(sql: str, ran: Execution, answer: object) -> bool:
+def gives_answer(sql: str, ran: Execution, answer: object, question: str = "") -> bool:
     """Whether the result of a query is the answer of some feedback."""
-    return ran.status == "ok" and is_answer(read_known_answer(answer), ran.rows, ordered=False, sql=sql)
+    if ran.status != "ok":
+        return False
+    return is_answer(read_known_answer(answer), ran.rows, ordered=False, sql=sql, question=question)
 
 
 def _find_right(given: Given) -> str | None:

@@ -4,6 +4,7 @@ values. Not found: a mistake that all like lines share, and a contradiction in o
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 
@@ -11,7 +12,8 @@ from conf.schema.reward import BudgetConfig
 from conf.terminal import visible
 from operate.new.answers import SHOWN, TO_CHECK
 from operate.new.questions import Usable
-from rewards.answers.equality import is_answer
+from rewards.answers.equality import answers_task, is_answer
+from rewards.answers.readings import list_results
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.equality import rows_equal
@@ -63,7 +65,10 @@ def _pair_lines(lines: Sequence[Usable]) -> Iterator[Pair]:
 
 def _contradict(first: SqlTask, second: SqlTask, budget: BudgetConfig, pool: ExecutorPool) -> bool:
     if first.answer and second.answer and not first.has_gold and not second.has_gold:
-        return not is_answer(first.answer, second.answer.rows, ordered=False)
+        results = list_results(second)
+        return not any(
+            is_answer(answer, result.rows, ordered=False) for answer in list_results(first) for result in results
+        )
     if not first.has_gold:
         first, second = second, first
     if (sql := _take_values(first, second)) is None:
@@ -75,8 +80,7 @@ def _contradict(first: SqlTask, second: SqlTask, budget: BudgetConfig, pool: Exe
     if finds_nothing or any(execution.status != "ok" for execution in (ran, *golds)):
         return False
     if not golds:
-        assert second.answer is not None
-        return not is_answer(second.answer, ran.rows, ordered=False, sql=sql)
+        return not answers_task(replace(second, ordered=False), sql, ran)
     return not any(rows_equal(gold.rows, ran.rows, denotation=second.denotation, ordered=False) for gold in golds)
 
 

@@ -1,6 +1,6 @@
 """Reads a number as people write it: with a currency, separators, a word for its size, or a percent sign.
 
-The digits have the forms of a table's cells (rewards/tables/forms.py). Other units, as in "2 years", make it a text.
+The digits have the forms of a table's cells (rewards/tables/forms.py). units.py reads other units, as in "2 years".
 """
 
 import re
@@ -33,6 +33,8 @@ class Amount(NamedTuple):
     """PERCENT, the sign of a currency, or ''."""
     bare: bool
     """The text has only the digits and their marks."""
+    power: int = 0
+    """The power of ten of its word for a size, which `values` include."""
 
     @property
     def usual(self) -> Decimal:
@@ -69,7 +71,7 @@ def read_amount(text: str) -> Amount | None:
             value = Decimal(int(value))
         values[mark] = value.scaleb(power) if power else value
     bare = text.removeprefix("-") == part["digits"]
-    return Amount(values=values, unit=units[0] if units else "", bare=bare) if values else None
+    return Amount(values=values, unit=units[0] if units else "", bare=bare, power=power) if values else None
 
 
 def _name_unit(word: str) -> str:

@@ -12,10 +12,12 @@ from unicodedata import normalize
 
 from rewards.answers.amounts import MOST_CHARS, read_amount
 from rewards.answers.moments import read_moment
-from rewards.carriers import Value
+from rewards.carriers import KnownAnswer, Value
 
 TRUTH = "truth"
 """The unit of yes and no."""
+GAPS = frozenset({"", "null", "none", "nan", "nat", "<na>", "n/a", "\\n", "-"})
+"""What programs print for NULL in a table, in lower case."""
 _TRUTHS = dict.fromkeys("true yes sim sí oui ja verdadeiro verdadero vrai wahr".split(), 1) | dict.fromkeys(
     "false no não nao non nein falso faux falsch".split(), 0
 )
@@ -64,6 +66,11 @@ def plain_cell(cell: Value) -> Plain:
         return _read_digits(text)
     truth = _TRUTHS.get((text := text.casefold()).removesuffix("."))
     return text if truth is None else Number(Decimal(truth), TRUTH)
+
+
+def list_gaps(answer: KnownAnswer) -> frozenset[str]:
+    """Returns the texts that may stand for NULL in an answer. As its only value, "none" is rather a word."""
+    return GAPS if sum(map(len, answer.rows[:2])) > 1 else frozenset({"", "null"})
 
 
 def tidy_text(text: str) -> str:

@@ -6,6 +6,7 @@ from collections.abc import Hashable, Sequence
 from dataclasses import dataclass
 
 from rewards.answers.equality import Number, Plain, is_answer, plain_cell, plain_rows
+from rewards.answers.readings import unwrap_answer
 from rewards.carriers import KnownAnswer, SqlTask
 
 GUESSES = 5
@@ -43,7 +44,7 @@ def answer_floor(tasks: Sequence[SqlTask]) -> AnswerFloor | None:
     known = [(task.answer, task.ordered) for task in tasks if task.answer is not None and not task.has_gold]
     if not known:
         return None
-    answers = [answer for answer, _ in known]
+    answers = [unwrap_answer(answer) for answer, _ in known]
     keys = [_key(answer) for answer in answers]
     guesses = [answers[keys.index(key)] for key, _ in Counter(keys).most_common(GUESSES)]
     hits = [sum(is_answer(answer, guess.rows, ordered=ordered) for answer, ordered in known) for guess in guesses]

@@ -1,4 +1,4 @@
-"""Reads several values that were written into one text: "Lamp, Desk", or a value on each line.
+"""Reads several values that were written into one text: "Lamp, Desk", "[Lamp, Desk]", or a value on each line.
 
 Only a result shows whether "Paris, Texas" is one value or two. So the text itself stays the first reading.
 """
@@ -9,6 +9,8 @@ from functools import lru_cache
 
 from rewards.answers.cells import Number, plain_cell, tidy_text
 from rewards.answers.moments import read_moment
+from rewards.answers.printed import read_literal, read_table
+from rewards.answers.units import read_measure
 from rewards.answers.wtq import WtqAnswer
 from rewards.carriers import KnownAnswer
 
@@ -16,16 +18,52 @@ _SEPARATORS = ("\t", ";", "|", ", ", ",", "、", " / ")
 """The first that a text has divides it: the values of "Lee, Ann; Roy, Bo" have commas."""
 _BULLET = re.compile(r"(?:[-*•]|[0-9]{1,3}[.)])\s+")
 _AND = re.compile(r"\s(?:and|&|e|y|und|et)\s")
+_BRACKETED = re.compile(r"\[.*\]|\{.*\}|\([^,]*,.*\)")
+_ROW = re.compile(r"[\[(]([^\[\]()]*)[\])]")
+_ITEM = re.compile(r""" ?(?:"([^"]*)"|'([^']*)'|([^,]+)) ?(?:,|$)""")
 
 
 @lru_cache(maxsize=2**10)
+def _read_text(text: str) -> tuple[KnownAnswer, ...]:
+    return tuple(dict.fromkeys((*read_bracketed(text), *_split_text(text))))
+
+
+def read_bracketed(text: str) -> list[KnownAnswer]:
+    """Returns the lists that a text in brackets may be, with or without quotes around its values.
+
+    >>> [read_bracketed(text)[0].written for text in ("[(7,)]", "[Leeds, Cork]", "[(GB, 4), (IE, 2)]")]
+    [[[7]], ['Leeds', 'Cork'], [['GB', '4'], ['IE', '2']]]
+    """
+    if isinstance(plain_cell(text), Number):  # (1,200) is a loss
+        return []
+    tidy = tidy_text(text)
+    if printed := list(read_literal(text.strip())) or list(read_literal(tidy)):
+        return printed
+    inner = tidy[1:-1].strip()
+    if not inner or not _BRACKETED.fullmatch(tidy):
+        return []
+    for listed in (inner, tidy):
+        rows = tuple(tuple(_split_items(row)) for row in _ROW.findall(listed))
+        is_table = len(set(map(len, rows))) == 1 and rows[0] and not _ROW.sub("", listed).strip(", ")
+        if is_table and (listed is inner or len(rows) > 1):
+            return [KnownAnswer(rows=rows)]
+    items = _split_items(inner)
+    return [_flat(items), *_split_text(inner)] if items else []
+
+
+def _split_items(text: str) -> list[str]:
+    if "'" in text or '"' in text:
+        return ["".join(parts).strip() for parts in _ITEM.findall(text)]
+    return _split_line(text, ", " if ", " in text else ",")
+
+
 def _split_text(text: str) -> tuple[KnownAnswer, ...]:
     lines = [line.strip() for line in text.splitlines() if line.strip()]
     if len(lines) > 1:
         if all(map(_BULLET.match, lines)):
             lines = [_BULLET.sub("", line, count=1) for line in lines]
-        return (_flat([line.rstrip(",;") for line in lines]), *_tables(lines))
-    if isinstance(plain_cell(text), Number) or _is_moment(text):
+        return (_flat([line.rstrip(",;") for line in lines]), *_tables(lines), *read_table(text))
+    if isinstance(plain_cell(text), Number) or _is_moment(text) or read_measure(text):
         return ()
     mark = next((mark for mark in _SEPARATORS if mark in text), ", ")
     values, last = _split_line(text, mark), [*_AND.finditer(text)][-1:]
@@ -45,7 +83,7 @@ def find_readings(answer: KnownAnswer) -> tuple[KnownAnswer, ...]:
     if isinstance(answer, WtqAnswer):
         return (answer,)
     text = answer.rows[0][0] if answer.flat and len(answer.rows) == 1 else None
-    return (answer, *_split_text(text)) if isinstance(text, str) else (answer,)
+    return (answer, *_read_text(text)) if isinstance(text, str) else (answer,)
 
 
 def _flat(values: list[str]) -> KnownAnswer:

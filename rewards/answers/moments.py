@@ -26,7 +26,8 @@ _TIMED = re.compile(
 )
 _YEAR_FIRST = re.compile(r"([0-9]{4})(?:([-/.])([0-9]{1,2})\2([0-9]{1,2})|年([0-9]{1,2})月([0-9]{1,2})日)")
 _YEAR_LAST = re.compile(r"([0-9]{1,2})([-/.])([0-9]{1,2})\2([0-9]{4}|[0-9]{2})")
-_PARTS = re.compile(r"([0-9]+)(?:st|nd|rd|th|er|º)?|([^\W\d_]+)|[-/., ]+|(.)")
+ORDINAL_ENDING = "st|nd|rd|th|er|º"
+_PARTS = re.compile(rf"([0-9]+)(?:{ORDINAL_ENDING})?|([^\W\d_]+)|[-/., ]+|(.)")
 _FILLERS = frozenset({"of", "the", "de", "del", "feira"})
 
 
@@ -59,6 +60,11 @@ def read_moment(text: str) -> dict[str, str]:
 def month_number(word: str) -> int | None:
     """The month that a word in lower case names, from 1."""
     return _calendar_words().get(word) or None
+
+
+def is_calendar_word(word: str) -> bool:
+    """Whether a word in lower case names a month or a weekday."""
+    return word in _calendar_words()
 
 
 def _read_clock(found: re.Match[str]) -> time | None:

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from difflib import SequenceMatcher
 from time import monotonic
 
-from rewards.answers.cells import plain_cell
+from rewards.answers.cells import plain_cell, tidy_text
 from rewards.sql.reader import Reader
 from rewards.sql.schema import DatabaseUnreadable
 
@@ -39,13 +39,18 @@ class Unstored:
     """For each text that was not found, the nearest stored one; None if none is like it."""
     unread: tuple[str, ...]
     """The columns that could not be searched to their end, within the time or at all."""
+    derived: frozenset[str] = frozenset()
+    """Those of the texts that a query can cut out of a cell as whole words, or join from two cells."""
 
 
-def find_unstored(texts: Collection[str], reader: Reader) -> Unstored:
-    """Which of the texts no cell has, by the rule of answers. Raises DatabaseUnreadable for the schema alone."""
-    search = _Search({text: own for text in texts if isinstance(own := plain_cell(text), str)}, reader)
+def find_unstored(texts: Collection[str], reader: Reader, end: float | None = None) -> Unstored:
+    """Which of the texts no cell has, by the rule of answers. `end` is the monotonic time at which the search stops;
+    None: after SECONDS. Raises DatabaseUnreadable for the schema alone.
+    """
+    end = monotonic() + SECONDS if end is None else end
+    search = _Search({text: own for text in texts if isinstance(own := plain_cell(text), str)}, reader, end)
     tables = (one for one in reader.dialect.schema(reader.database).tables if one.kind != "view")
-    columns = [(table.name, one.name) for table in tables for one in table.columns if not _NO_TEXT.match(one.type)]
+    columns = [(table.name, one.name) for table in tables for one in table.columns if holds_text(one.type)]
     large = [column for column in columns if search.missing and not search.read_sample(column)]
     for column in large:
         search.look_up(column, search.spellings())
@@ -53,12 +58,28 @@ def find_unstored(texts: Collection[str], reader: Reader) -> Unstored:
         search.look_up(column, search.slips(), needed=False)
     index = _Index(search.kept) if search.missing else None
     nearest = {text: index.find_nearest(text) for text in search.lacking() if index is not None}
-    return Unstored(nearest=nearest, unread=tuple(dict.fromkeys(search.unread)))
+    derived = frozenset(_find_derived(nearest, search.kept)) if nearest else frozenset()
+    return Unstored(nearest=nearest, unread=tuple(dict.fromkeys(search.unread)), derived=derived)
+
+
+def holds_text(column_type: str) -> bool:
+    """Whether a column of this type may hold texts."""
+    return _NO_TEXT.match(column_type) is None
+
+
+def _find_derived(nearest: Mapping[str, str | None], stored: Iterable[str]) -> Iterator[str]:
+    cells = {tidy_text(cell).casefold() for cell in stored}
+    for text, near in nearest.items():
+        plain = tidy_text(text).casefold()
+        halves = ((plain[: gap.start()], plain[gap.end() :]) for gap in re.finditer(" ", plain))
+        is_part = near and re.search(rf"(?<!\w){re.escape(plain)}(?!\w)", tidy_text(near).casefold())
+        if is_part or any(map(cells.issuperset, halves)):
+            yield text
 
 
 class _Search:
-    def __init__(self, wanted: Mapping[str, str], reader: Reader) -> None:
-        self._wanted, self._reader, self._end = wanted, reader, monotonic() + SECONDS
+    def __init__(self, wanted: Mapping[str, str], reader: Reader, end: float) -> None:
+        self._wanted, self._reader, self._end = wanted, reader, end
         self.missing = {own for own in wanted.values() if len(own) <= MOST_CHARS}
         self.kept: dict[str, None] = {}
         self.unread: list[str] = []

@@ -14,7 +14,7 @@ from decimal import Decimal
 
 from conf.schema.data import Denotation
 from conf.schema.reward import ExecutionReward
-from rewards.answers.equality import is_answer
+from rewards.answers.equality import answers_task
 from rewards.answers.written import CONSTANT, refuse_constant
 from rewards.carriers import ErrorKind, Execution, SqlTask
 from rewards.sql.agreement import Result, agreed
@@ -133,11 +133,7 @@ def _on_primary(candidate: Candidate, execution: Execution) -> _Primary:
     if execution.status != "ok":
         return _Primary(verdict=_failed(execution), matching=())
     matching = [gold for gold in candidate.golds if gold.accepts(0, execution, denotation=candidate.denotation)]
-    known = (
-        task is not None
-        and task.answer is not None
-        and is_answer(task.answer, execution.rows, ordered=task.ordered, sql=candidate.sql)
-    )
+    known = task is not None and answers_task(task, candidate.sql, execution)
     # The candidate's own ORDER BY, as in benchmarks and ask: the gold's would tell voters about the gold.
     ordered = candidate.denotation != "bird" and dialect_named(candidate.dialect).is_sorted(candidate.sql)
     verdict = ExecutionVerdict(

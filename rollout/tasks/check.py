@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from conf.schema.reward import BudgetConfig, ExecutionReward, RewardConfig
+from rewards.answers.unmatched import AnswerWatch
 from rewards.carriers import SqlTask
 from rewards.gold_check import FaultKind, GoldCheck, GoldFault
 from rewards.sql.budgets import name_limit
@@ -73,8 +74,9 @@ def describe_empty(empty: int, total: int, kind: str, first: str) -> str:
 
 def check_agreement(tasks: Sequence[SqlTask], budget: BudgetConfig) -> None:
     """Raises DataError if the gold queries of a task run and do not find its known answer. One of the two is wrong, and
-    only the user knows which.
+    only the user knows which. Warns of the answers without a gold query that no result is likely to match.
     """
+    AnswerWatch(budget).warn(tasks)
     both = list({task.id: task for task in tasks if task.has_gold and task.answer is not None}.values())
     if not both:
         return

@@ -136,8 +136,7 @@ def read_split(
             raise DataError(f"{one}: name the split on which to measure, as in {one}:test")
     rows = evenly_spaced(read_files(config, files), size)
     loaded, traces = read_rows(config, rows, split, imitates=imitates)
-    places = {_task_id(record, split): record.where for _, record in rows}
-    warn_of_doubts((task, places[task.id]) for task in loaded.tasks)
+    warn_of_doubts((task, task.where) for task in loaded.tasks)
     return loaded, traces
 
 
@@ -246,6 +245,7 @@ def read_tasks(
             transcript=row.transcript if row else None,
             columns=record.columns,
             written=record.written,
+            where=record.where if answer else "",
         )
         if record.fields.get("trace") is not None:
             traces[task_id] = _trace(record)

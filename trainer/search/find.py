@@ -11,7 +11,7 @@ from random import Random
 
 from conf.schema.reward import BudgetConfig
 from rewards.answers.equality import Number, plain_rows
-from rewards.answers.lists import find_readings
+from rewards.answers.readings import list_results, unwrap_answer
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key
@@ -54,7 +54,7 @@ class _Question:
 
     def __init__(self, task: SqlTask, databases: Databases) -> None:
         assert task.answer is not None
-        self.task, self._answer, self._tables = task, task.answer, databases.tables_of(task)
+        self.task, self._answer, self._tables = task, unwrap_answer(task.answer), databases.tables_of(task)
         self._mentions = Mentions(task.question, task.evidence, self._tables)
         self._needs, self._words = databases.needs_of(task, self._mentions), self._mentions.words
         named = {place for text in self._mentions.texts for place in text.places}
@@ -65,7 +65,7 @@ class _Question:
     def search(self, lexicon: Lexicon, late: Callable[[], bool]) -> None:
         """Keeps the earlier queries if it gets `late`, since the best one may be among those not tried."""
         # Most SELECTs lack a value, and this is quicker to see than that they do not give the answer.
-        mentions, readings = self._mentions, find_readings(self._answer)
+        mentions, readings = self._mentions, [one for one in list_results(self.task) if one.rows]
         limits = {str(len(one.rows)) for one in readings}
         said = {need.said for need in self._needs.all if need.words == {need.said} and need.said in self._words}
         said |= {self._words[at] for one in mentions.quantities if self._is_needed(one, limits) for at in one.places}
@@ -74,7 +74,10 @@ class _Question:
         if not said <= {self._words[at] for run in runs for at in run}:
             return
         selects = Selects(self._tables, self._reading(lexicon), mentions, late)
-        outputs = [Outputs(self._tables, selects, one, ordered=self.task.ordered) for one in readings]
+        outputs = [
+            Outputs(self._tables, selects, one, ordered=self.task.ordered, question=self.task.question)
+            for one in readings
+        ]
         found: list[Found] = []
         for select in selects:
             if said <= {self._words[at] for at in select.used} and not late():
@@ -94,7 +97,7 @@ class _Question:
 
     def best(self) -> str | None:
         """The best query, unless it is probably right by chance."""
-        if not self._found:
+        if not self._found or not self._answer.rows:
             return None
         fit, (first, *others) = self._found[0].fit, (cell for row in plain_rows(self._answer.rows) for cell in row)
         guessable = not others and isinstance(first, Number) and abs(first.value) < GUESSABLE and first.value % 1 == 0

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 
 from conf.schema.reward import RewardConfig
+from rewards.answers.readings import unwrap_answer
 from rewards.carriers import SqlTask
 from rewards.combine import RIGHT
 from rewards.sql.executor import ExecutorPool
@@ -86,7 +87,7 @@ def list_least_chances(tasks: Sequence[SqlTask]) -> dict[str, float]:
 def _least(task: SqlTask, share: float) -> float:
     """`share`: of the other questions, those with the same answer."""
     assert task.answer is not None
-    cells = [str(cell).lower().removesuffix(".0") for row in task.answer.rows[:2] for cell in row]
+    cells = [str(cell).lower().removesuffix(".0") for row in unwrap_answer(task.answer).rows[:2] for cell in row]
     if not cells or (len(cells) == 1 and cells[0] in ("0", "1", "", "none", "true", "false", "yes", "no")):
         return COMMON
     is_small = len(cells) == 1 and len(cells[0]) == 1

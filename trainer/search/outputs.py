@@ -47,7 +47,8 @@ class _Columns(NamedTuple):
 class Outputs:
     """Completes the SELECTs of one question."""
 
-    def __init__(self, tables: Tables, selects: Selects, answer: KnownAnswer, *, ordered: bool) -> None:
+    def __init__(self, tables: Tables, selects: Selects, answer: KnownAnswer, *, ordered: bool, question: str) -> None:
+        self._question = question
         self._tables, self._selects, self._answer, self._ordered = tables, selects, answer, ordered
         rows = plain_rows(answer.rows)
         self._wanted = [self._codes_of(cells) for cells in zip(*rows, strict=True)]
@@ -90,15 +91,17 @@ class Outputs:
         if key not in self._verdicts:
             cells = list(zip(*(map(self._tables.values.__getitem__, one.codes[rows]) for one in fields), strict=True))
             repeats = len(set(cells)) < len(cells) != len(self._answer.rows)
-            self._verdicts[key] = repeats if self._is_answer(cells) else None
+            shown = ", ".join(field.sql for field in fields)
+            self._verdicts[key] = repeats if self._is_answer(cells, shown) else None
         if self._verdicts[key] is None:
             return None
         for field in fields:
             fit |= self._selects.column("show", field)
         return fit, "DISTINCT " * bool(self._verdicts[key]) + ", ".join(field.sql for field in fields)
 
-    def _is_answer(self, rows: Sequence[Sequence[Value]]) -> bool:
-        return is_answer(self._answer, rows, ordered=self._ordered)
+    def _is_answer(self, rows: Sequence[Sequence[Value]], shown: str) -> bool:
+        """`shown` is the SELECT list, which decides whether a whole number may be rounded."""
+        return is_answer(self._answer, rows, ordered=self._ordered, sql=f"SELECT {shown}", question=self._question)
 
     def _columns(self, select: Select) -> Iterator[Found]:
         rows = select.rows[:1] if select.tail else select.rows
@@ -157,7 +160,7 @@ class Outputs:
             value = compute(select.rows) if len(select.rows) > 1 or compute is len else None
             if value is None or not any(abs(value - size) <= slack for size, slack in self._sizes):
                 continue
-            if self._is_answer([(value,)]):
+            if self._is_answer([(value,)], sql):
                 yield Found(select.fit | fit, select.sql(sql), select.used)
 
     def _groups(self, select: Select) -> Iterator[Found]:
@@ -174,7 +177,7 @@ class Outputs:
                 1 - 2 * place,
             )
             for fit, sql, compute in self._aggregates(select.sheet):
-                if self._is_answer([(value, compute(rows))[::step] for value, rows in groups]):
+                if self._is_answer([(value, compute(rows))[::step] for value, rows in groups], sql):
                     shown = ", ".join((field.sql, sql)[::step])
                     yield Found(own | fit, f"{select.sql(shown)} GROUP BY {field.sql}", select.used)
 

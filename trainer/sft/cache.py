@@ -27,6 +27,7 @@ from conf.schema.rollout import SELECTED
 from conf.schema.root import TrainConfig
 from conf.schema.stages import SFT_IRRELEVANT
 from records.digests import weights_digest
+from rewards.answers.equality import RULE
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import file_beside
 from rollout.prompt.schema import SchemaReader
@@ -110,7 +111,7 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
         if given := [task.messages for task in asked if task.messages]:
             add(given)
         if answers := [asdict(task.answer) for task in asked if task.answer is not None]:
-            add(answers)
+            add([RULE, answers])
     return digest.hexdigest()[:20]
 
 

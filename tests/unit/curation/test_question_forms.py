@@ -110,7 +110,7 @@ def test_an_answer_in_a_cell_is_one_value_or_a_json_list(cell, rows, dogs, tmp_p
 @pytest.mark.parametrize(
     ("name", "text", "told"),
     [
-        ("a.csv", "question,answer\nWho?,[Rex]\n", r"line 2: 'answer' begins with \[ and is no JSON"),
+        ("a.csv", "question,answer\nWho?,[Rex\n", r"line 2: 'answer' begins with \[ and is no JSON"),
         ("a.csv", 'question,answer\nMean?,"3,5"\n', "line 2: 'answer' 3,5 is ambiguous: write 3.5 for a number"),
         ("a.csv", "question,sql,ordered\nWho?,SELECT 1,maybe\n", "line 2: 'ordered' must be true or false"),
         ("a.csv", "question,sql,Evidense\nWho?,SELECT 1,x\n", r"'Evidense' \(did you mean evidence\?\)"),

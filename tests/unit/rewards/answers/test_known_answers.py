@@ -73,7 +73,7 @@ def score(pool: ExecutorPool, task: SqlTask, sql: str, reward: RewardConfig = RE
         ("$5", [("€5",)], False),
         ("57%", [(Decimal("57.1"),)], True),
         ("\u22124", [(-4,)], True),
-        ("2 years", [(2,)], False),
+        ("2 years", [(2,)], True),
         (1, [(float("nan"),)], False),
         (True, [(1,)], True),
         ("STRASSE  one", [(" straße\u00a0One",)], True),
@@ -97,8 +97,8 @@ def score(pool: ExecutorPool, task: SqlTask, sql: str, reward: RewardConfig = RE
         ("rex", [("Rex", 3)], False),
         ([["rex", 3]], [(3, "Rex")], False),
         ([["rex"], [3]], [("Rex", 3)], False),
-        ([[1, 5], [1, 9]], [(0.9, 9), (1.1, 5)], True),
-        ([[1, 5], [1, 9]], [(0.9, 5), (1.1, 5)], False),
+        ([[11, 5], [11, 9]], [(10.9, 9), (11.1, 5)], True),
+        ([[11, 5], [11, 9]], [(10.9, 5), (11.1, 5)], False),
     ],
 )
 def test_a_result_is_compared_as_people_write_answers(answer, rows, right):
