@@ -20,6 +20,7 @@ from rewards.quoting import quote_text
 from rewards.tables.cells import Cells, open_cells
 from rewards.tables.columns import decide_columns, describe_text
 from rewards.tables.convert import Converted, Source, convert_table
+from rewards.tables.derived_columns import add_derived_columns
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
 from rewards.tables.limits import MAX_DEPTH, FileUnreadable, check_width
 from rewards.tables.profile import SAMPLED_CHARS, profile_cells
@@ -62,10 +63,20 @@ def load_table(
         notes = []
     else:
         notes = _load_cells(connection, path, table, scratch, text)
+    notes += _derive(connection, path, table, scratch)
     made = connection.sql(f"FROM {table}")
     columns = [f"{name} {kind}" for name, kind in zip(made.columns, made.types, strict=True)]
     shown = ", ".join(columns[:_SHOWN_COLUMNS]) + (", ..." if len(columns) > _SHOWN_COLUMNS else "")
     return Loaded(summary=f"has {_count(len(made), 'row')} and {_count(len(columns), 'column')}: {shown}", notes=notes)
+
+
+def _derive(connection: duckdb.DuckDBPyConnection, path: Path, table: str, scratch: Path) -> list[str]:
+    """Adds derived columns if the table's settings ask for them. Returns the notes."""
+    try:
+        settings = read_settings(path)
+    except FileUnreadable as error:  # only a Parquet file gets here, and it needs no other setting
+        return [f"is loaded without its settings: {error}"]
+    return add_derived_columns(connection, path, table, scratch, settings) if settings.derive else []
 
 
 def _count(number: int, noun: str) -> str:

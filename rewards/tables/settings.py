@@ -29,6 +29,8 @@ class TableSettings(BaseModel):
     """The order of dates such as 03/05/24."""
     text: tuple[str, ...] = ()
     """Columns that are kept as they are written."""
+    derive: bool = False
+    """Whether the numbers and dates inside texts get columns of their own (derived.py)."""
     header: NonNegativeInt | None = None
     """The line that names the columns. 0: none does."""
     footer: NonNegativeInt = 0

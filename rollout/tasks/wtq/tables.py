@@ -7,8 +7,9 @@ import json
 import re
 import sqlite3
 import unicodedata
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import closing
+from datetime import date
 from hashlib import blake2b
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -17,9 +18,11 @@ from conf.errors import QuorumError
 from rewards.carriers import Value
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import make_own_folder
+from rewards.tables.derived import find_derivation, name_derived
+from rewards.tables.settings import TableSettings
 from rollout.tasks.wtq.files import Cells, TableKey, read_tsv, table_file, unescape
 
-WRITER_VERSION = 1
+WRITER_VERSION = 2
 """Raise it when the same cells give another database, so that the kept ones are written again."""
 NAME_CHARS = 40
 _NUMBER = re.compile(r"[-+]?(0|[1-9][0-9]{0,14}|[1-9][0-9]{0,2}(,[0-9]{3}){1,4})(\.[0-9]+)?")
@@ -27,8 +30,8 @@ _NUMBER = re.compile(r"[-+]?(0|[1-9][0-9]{0,14}|[1-9][0-9]{0,2}(,[0-9]{3}){1,4})
 
 
 def prepare_database(root: Path, table: TableKey) -> str:
-    """Returns the database of a table. It is written once for each content, among the system's temporary files, since
-    `root` may be read-only. Raises QuorumError.
+    """Returns the database of a table, with derived columns. It is written once for each content, among the system's
+    temporary files, since `root` may be read-only. Raises QuorumError.
     """
     cells = read_tsv(table_file(root, table))
     digest = blake2b(json.dumps([WRITER_VERSION, cells]).encode(), digest_size=8).hexdigest()
@@ -36,26 +39,45 @@ def prepare_database(root: Path, table: TableKey) -> str:
         file = make_own_folder("wtq") / f"{'_'.join(table)}-{digest}.sqlite"
         if not file.is_file():
             with TemporaryDirectory(dir=file.parent) as scratch:
-                write_table(Path(scratch, file.name), cells)
+                write_table(Path(scratch, file.name), cells, derive=True)
                 Path(scratch, file.name).replace(file)
     except OSError as error:
         raise QuorumError(f"the database of {table_file(root, table)} cannot be written: {error}") from error
     return str(file)
 
 
-def write_table(file: Path, cells: Cells) -> None:
-    """Writes a database with the table t. The first line of `cells` is the header. Raises QuorumError."""
+def write_table(file: Path, cells: Cells, *, derive: bool = False) -> None:
+    """Writes a database with the table t. The first line of `cells` is the header. With `derive`, the numbers and
+    dates inside texts get columns of their own. Raises QuorumError.
+    """
     header, *rows = ([unescape(cell) for cell in row] for row in cells)
-    typed = [type_column([row[place] for row in rows]) for place in range(len(header))]
-    columns = ", ".join(f"{name} {kind}" for name, (kind, _) in zip(name_columns(header), typed, strict=True))
+    texts = {name: [row[place] for row in rows] for place, name in enumerate(name_columns(header))}
+    typed = {name: type_column(column) for name, column in texts.items()}
+    for name, column in texts.items():
+        if derive and typed[name][0] == "TEXT":
+            typed |= _derive_columns(name, column, taken=typed.keys())
+    columns = ", ".join(f"{name} {kind}" for name, (kind, _) in typed.items())
     try:
         with closing(sqlite3.connect(file)) as database, database:
             database.execute("PRAGMA synchronous = OFF")
             database.execute(f"CREATE TABLE t (row_id INTEGER PRIMARY KEY, {columns})")
-            insert = f"INSERT INTO t VALUES (NULL{', ?' * len(header)})"
-            database.executemany(insert, zip(*(values for _, values in typed), strict=True))
+            insert = f"INSERT INTO t VALUES (NULL{', ?' * len(typed)})"
+            database.executemany(insert, zip(*(values for _, values in typed.values()), strict=True))
     except sqlite3.Error as error:
         raise QuorumError(f"{file} cannot be written: {error}") from error
+
+
+def _derive_columns(name: str, texts: Sequence[str], taken: Collection[str]) -> dict[str, tuple[str, list[Value]]]:
+    """The SQL type and the values of each derived column, by its name."""
+    derivation = find_derivation(name, texts, TableSettings())
+    if derivation is None:
+        return {}
+    columns = {}
+    for suffix, values in zip(derivation.suffixes, zip(*map(derivation.read, texts), strict=True), strict=True):
+        numeric = "REAL" if float in map(type, values) else "INTEGER"
+        stored: list[Value] = [value.isoformat() if isinstance(value, date) else value for value in values]
+        columns[name_derived(name, suffix, taken)] = ("DATE" if suffix == "date" else numeric, stored)
+    return columns
 
 
 def type_column(cells: Sequence[str]) -> tuple[str, list[Value]]:

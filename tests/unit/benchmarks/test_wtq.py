@@ -44,6 +44,12 @@ def test_results_are_judged_and_written_for_the_official_evaluator(root):
     assert Path("out/official/predictions.tsv").read_text() == "q3-0\t17\nq3-1\t17\nq3-2\t17.25\nq3-3\t17\t4\nq3-4\n"
 
 
+def test_numbers_and_dates_inside_texts_can_be_queried(root):
+    endings = ["ORDER BY weight LIMIT 1", "ORDER BY weight_number LIMIT 1", "WHERE born_date = '2001-05-03'"]
+    verdicts = bench(root, [f"SELECT age FROM t {ending}" for ending in endings], "limit=3")
+    assert [verdict["exec"] for verdict in verdicts] == [0, 1, 1]
+
+
 def test_intervals_and_comparisons_count_tables(root):
     bench(root, [RIGHT] * 10 + ["SELECT 0"] * 10)
     run = read_run("out")
