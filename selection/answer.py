@@ -54,6 +54,8 @@ class VotedAnswer:
     """The query as the model wrote it, if it was repaired."""
     is_guess: bool = False
     """The repair did more than write the query in the words of its engine."""
+    is_cut_off: bool = False
+    """The token limit has ended the reply that the query comes from."""
     untranslated: str | None = None
     """The query before its translation, if it has one (`Repair.untranslated`)."""
     notes: tuple[str, ...] = ()

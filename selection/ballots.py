@@ -42,6 +42,8 @@ class Entry:
     """Why that entry was amended, if for no conflict."""
     model: str = ""
     """The name of the model that wrote it."""
+    is_cut_off: bool = False
+    """The token limit has ended its completion."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

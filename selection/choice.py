@@ -24,6 +24,7 @@ from selection.inquiry import Inquiry
 from selection.lookup import Proposal
 from selection.meaning.review import Review
 from selection.replies import Sampled
+from selection.token_limit import is_cut_off
 from selection.untrained import rank_options
 from selection.voters import VOTERS, weigh_results
 from selection.weighing import GUESS_MARGIN, SIGNALS, Option, best_place, list_options
@@ -39,6 +40,8 @@ class Choice:
     ballots: Sequence[Ballot] = ()
     options: Sequence[Option] = ()
     """The different results that were weighed; none after a vote."""
+    replies: Sequence[Sampled] = ()
+    """What each model that was asked has written."""
 
 
 def choose(
@@ -171,7 +174,14 @@ def _read_replies(task: SqlTask, sampled: Sampled, carried: Carried) -> list[Ent
         sql = compile_completion(text, task, carried.prompt.language, carried.prompt.database)
         if not sql:
             sql = find_query(extract(text, carried.format).sql or "")
-        entries.append(Entry(sql=sql, logprob=completion.logprob, distinct=sampled.distinct, model=sampled.model))
+        entry = Entry(
+            sql=sql,
+            logprob=completion.logprob,
+            distinct=sampled.distinct,
+            model=sampled.model,
+            is_cut_off=completion.finish_reason == "length",
+        )
+        entries.append(entry)
     return entries
 
 
@@ -276,6 +286,7 @@ def _build_answer(
         changes=winner.changes,
         written_sql=winner.entry.sql if winner.changes else None,
         is_guess=winner.is_guess,
+        is_cut_off=is_cut_off(winner, ballots),
         untranslated=winner.untranslated,
         notes=tuple(notes),
         dialect=task.dialect,

@@ -15,6 +15,7 @@ from selection.candidate import preference
 from selection.choice import Choice, count_votes, list_model_ballots
 from selection.confidence.trust import Author, Trust
 from selection.lookup.literals import bare
+from selection.token_limit import CUT_OFF, is_cut_off
 
 FIRST_ROWS = 1_000
 _TOO_LARGE = "the whole result is too large"
@@ -42,6 +43,7 @@ def choose_first_rows(choice: Choice, probe: Probe) -> VotedAnswer | None:
     if answer is None:
         return None
     answer = replace(answer, trust=replace(answer.trust, model=ballot.entry.model or None))
+    answer = replace(answer, is_cut_off=is_cut_off(ballot, choice.ballots))
     if not ballot.changes:
         return answer
     return replace(
@@ -92,6 +94,8 @@ def keep_warning(rated: VotedAnswer, first_rows: VotedAnswer) -> VotedAnswer:
     """The answer with what its rating has found, but with no confidence: no held-out answer was cut."""
     own = first_rows.trust
     reasons = (*own.reasons, *rated.doubts.sentences)
+    if rated.is_cut_off:
+        reasons = (CUT_OFF, *reasons)
     return replace(rated, trust=replace(own, reasons=reasons))
 
 

@@ -38,6 +38,7 @@ from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verifie
 from selection.named_values import NamedValues
 from selection.replies import Proposer, Sampled, Sampler
 from selection.today import describe_periods
+from selection.token_limit import describe_cut_off
 from selection.untrained import LAST_SAMPLES, is_settled, rate_agreement
 from selection.weighing import PROPOSALS, REWORDED, count_replies
 
@@ -215,6 +216,7 @@ class Answerer:
         inquiry, sampled, answer = gathered.inquiry, gathered.sampled, choice.answer
         confidence = self.carried.confidence if inquiry.is_measured else None
         notes = () if sampled.refusal else sampled.notes + inquiry.remarks
+        notes += describe_cut_off(choice.replies)
         if isinstance(answer, NoAnswer):
             answer.trust = Trust(confidence=0.0 if confidence else None, basis=answer.sentence)
             return _add_notes(answer, notes)
@@ -307,10 +309,11 @@ class Answerer:
         return first, None if n or inquiry.task.earlier else second
 
     def _choose_once(self, gathered: Gathered, *more: Sampled) -> Choice:
+        replies = [gathered.sampled, *more]
         if self.is_untrained and gathered.inquiry.review:
             amend = self.knows_only_names and self.carried.repair  # a larger model knows better than the checks
-            return choose_untrained(gathered.inquiry, [gathered.sampled, *more], self.carried, amend=amend)
-        return choose(
+            return replace(choose_untrained(gathered.inquiry, replies, self.carried, amend=amend), replies=replies)
+        choice = choose(
             gathered.task,
             gathered.sampled,
             gathered.proposals,
@@ -319,6 +322,7 @@ class Answerer:
             budget=gathered.inquiry.probe.query.budget,
             review=gathered.inquiry.review,
         )
+        return replace(choice, replies=replies)
 
     def _recall_verdict(self, task: SqlTask, sql: str) -> str:
         if self.verdicts.is_unanswerable(task):

@@ -27,6 +27,8 @@ class Sampled:
     """The completions are the likeliest replies, and no samples."""
     model: str = ""
     """The name of the model that wrote them."""
+    max_tokens: int = 0
+    """The token limit of each. `Proposer` sets it."""
 
 
 class Sampler(Protocol):
@@ -75,4 +77,4 @@ class Proposer:
             written = find_candidates(self.sampler, tasks, n=count, sampling=self.sampling)
         else:
             written = self.sampler.sample(tasks, n=count, sampling=self.sampling)
-        return [replace(sampled, model=self.name) for sampled in written]
+        return [replace(sampled, model=self.name, max_tokens=self.sampling.max_tokens) for sampled in written]

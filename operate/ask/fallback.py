@@ -20,7 +20,7 @@ from operate.ask.samplers import UntilMigration
 from rewards.acts import act_of
 from rewards.carriers import SqlTask
 from rewards.components.format import extract
-from rewards.hosted.endpoint import SpendLimitReached
+from rewards.hosted.endpoint import Choice, SpendLimitReached
 from rewards.hosted.spending import cost_usd
 from rewards.prose import find_query
 from rewards.sql.executor import ExecutorPool
@@ -33,6 +33,7 @@ from selection.answer import VotedAnswer
 from selection.confidence.trust import Trust
 from selection.lookup import KnownQuestion
 from selection.today import describe_periods
+from selection.token_limit import CUT_OFF
 
 if TYPE_CHECKING:
     from rewards.hosted.client import OpenAIEndpoint
@@ -56,7 +57,7 @@ class Fallback:
     def answer(self, task: SqlTask, unsure: Trust, budget: BudgetConfig) -> VotedAnswer | Trust:
         """Its answer, or else `unsure` with the reason why it has none. Raises DatabaseUnreadable."""
         try:
-            text, cost = self._write(task, unsure.similar)
+            choice, cost = self._write(task, unsure.similar)
         except QuorumError as error:
             # The details name the operator's server, key and spending, which are not for whoever asks.
             say(visible(f"the fallback failed: {without_passwords(str(error))}"))
@@ -64,6 +65,9 @@ class Fallback:
             return _add_reason(
                 unsure, f"the fallback {'has reached its spending limit' if spent else 'gave no answer'}"
             )
+        text = choice.answer
+        if choice.cut:
+            unsure = _add_reason(unsure, "the token limit cut off the fallback's reply")
         unsure, sql = replace(unsure, cost_usd=cost), find_query(extract(text, FormatReward(thinking=False)).sql or "")
         if not sql or act_of(sql) != "sql":
             return _add_reason(unsure, f"the fallback wrote no query: {text[:200]!r}")
@@ -74,6 +78,8 @@ class Fallback:
             return _add_reason(unsure, f"the fallback's query failed: {ran.error}")
         basis = f"the small model was unsure, so the fallback {self._config.name} wrote this query"
         trust = Trust(basis=basis, similar=unsure.similar, author="fallback", model=self._config.name, cost_usd=cost)
+        if choice.cut:
+            trust = _add_reason(trust, CUT_OFF)
         notes = describe_periods(sql, probe)
         return VotedAnswer(
             sql=sql, execution=ran, agreeing=1, ran=1, candidates=1, notes=notes, dialect=task.dialect, trust=trust
@@ -88,7 +94,7 @@ class Fallback:
         self._thread.join()
         self._loop.close()
 
-    def _write(self, task: SqlTask, similar: Sequence[KnownQuestion]) -> tuple[str, float]:
+    def _write(self, task: SqlTask, similar: Sequence[KnownQuestion]) -> tuple[Choice, float]:
         """The reply and its cost. Raises QuorumError, also if the request could pass the spending limit."""
         shown = [(one.question, one.sql) for one in reversed(similar)]
         shown += [(question, reply.partition(OUTCOME)[0]) for question, reply in task.earlier]  # without their rows
@@ -98,13 +104,13 @@ class Fallback:
                 self._config = self._config.model_copy(update={"name": find_only_model(self._config)})
         return asyncio.run_coroutine_threadsafe(self._complete(messages), self._loop).result()
 
-    async def _complete(self, messages: list[Message]) -> tuple[str, float]:
+    async def _complete(self, messages: list[Message]) -> tuple[Choice, float]:
         from rewards.hosted.client import OpenAIEndpoint  # slow to import
 
         self._endpoint = self._endpoint or OpenAIEndpoint(self._config)
         reply = await self._endpoint.complete(messages, max_tokens=SamplingConfig().max_tokens, temperature=0.0)
         [choice] = reply.choices
-        return choice.answer, cost_usd(self._config, reply.prompt_tokens, choice.tokens)
+        return choice, cost_usd(self._config, reply.prompt_tokens, choice.tokens)
 
 
 def _add_reason(trust: Trust, reason: str) -> Trust:

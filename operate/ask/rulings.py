@@ -220,7 +220,8 @@ def _show_accepted(task: SqlTask, answer: VotedAnswer | NoAnswer, ruling: Ruling
     assert ruling.accepted is not None
     accepted = Accepted(answer=ruling.accepted.answer, date=ruling.accepted.time[:10])
     if isinstance(answer, VotedAnswer):
-        if is_answer(read_known_answer(accepted.answer), answer.execution.rows, ordered=False, sql=answer.sql):
+        known = read_known_answer(accepted.answer)
+        if is_answer(known, answer.execution.rows, ordered=False, sql=answer.sql, question=task.question):
             basis = f"the query gives the answer that was accepted on {accepted.date}"
             return replace(answer, trust=replace(answer.trust, accepted=accepted, basis=basis, reasons=()))
         if ruling.right and _gives_result(task, answer, [ruling.right], run):  # the data have changed since

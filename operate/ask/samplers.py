@@ -11,7 +11,7 @@ from typing import Any, Generic, Protocol, TypeVar, runtime_checkable
 from conf.errors import unwrap_errors
 from conf.schema.rollout import PromptConfig, SamplingConfig
 from conf.shipped import is_shipped
-from conf.terminal import say, visible
+from conf.terminal import visible
 from operate.ask.model import AskedModel
 from rewards.carriers import SqlTask
 from rewards.hosted.endpoint import EndpointError, Reply
@@ -200,8 +200,6 @@ class ChatSampler:
     ) -> list[Sampled]:
         """`more` are further fields of the requests. Raises EndpointError."""
         replies = await self.request(chats, n, sampling, **more)
-        if cut := sum(one.cut for reply in replies for one in reply.choices):
-            say(f"{cut} answers were cut off after {sampling.max_tokens:,} tokens")
         text = attrgetter("text" if self._config.thinking else "answer")  # a hosted model may reason unasked
         return [
             Sampled(completions=tuple(as_completion(text(one), one.finish_reason) for one in reply.choices))

@@ -7,6 +7,7 @@ from selection.confidence.chance import EXCHANGED, Confidence
 from selection.confidence.doubts import Doubts
 from selection.confidence.trust import Trust
 from selection.lookup import Verified
+from selection.token_limit import CUT_OFF
 
 DECLINED = "you have marked this question as one that the database cannot answer"
 REPAIRED = "the model's query had to be repaired"
@@ -28,6 +29,8 @@ def rate_answer(
     said so. `hasty`: there were fewer candidates than for the held-out questions.
     """
     reasons = doubts.sentences + _describe_result(answer)
+    if answer.is_cut_off:
+        reasons = (CUT_OFF, *reasons)
     if objection:
         reasons = (objection, *reasons)
     if confidence is None:
@@ -35,6 +38,8 @@ def rate_answer(
     signs = {**answer.signs, **doubts.signs}
     chance = 0.0 if objection else confidence.estimate(signs)
     rated = replace(answer.trust, confidence=chance)
+    if answer.is_cut_off:
+        return replace(rated, basis="this is only a best guess", reasons=reasons)
     if confidence.is_sure(chance, signs) and hasty:
         return replace(rated, basis="a sure answer needs the usual number of candidates", reasons=reasons)
     if confidence.is_sure(chance, signs):

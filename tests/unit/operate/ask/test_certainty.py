@@ -27,7 +27,9 @@ from selection.answer import NoAnswer
 from selection.confidence.chance import SIGNS, Confidence
 from selection.lookup import KnownQuestion, Lookup, write_lookup
 from selection.replies import Sampled
+from selection.token_limit import CUT_OFF
 from selection.weighing import SIGNALS
+from tests.support.answering.chat_server import Server
 from tests.support.answering.served_project import open_client
 from tests.support.databases.kennel import write_kennel
 
@@ -306,3 +308,35 @@ def test_a_blank_question_costs_only_its_line(run_ask):
     _, out, err = run_ask("--questions", "asked.csv")
     assert [one["rows"] for one in json.loads(out)] == [[[2]], [[4]]]
     assert "asked.csv line 3 has no question, and is left out" in err
+
+
+def write_replies(*replies):
+    completions = tuple(as_completion(sql, finish_reason, [-0.01]) for sql, finish_reason in replies)
+    return lambda *_, **__: [Sampled(completions=completions)]
+
+
+def test_a_query_that_the_token_limit_has_cut_says_so_and_is_never_sure(model, run_ask, monkeypatch):
+    write_lookup(model, Lookup(KNOWN[:1]))
+    sampler = SimpleNamespace(sample=write_replies((DOGS, "length")))
+    monkeypatch.setattr(command, "open_sampler", lambda *_, **__: sampler)
+    note = "1 answer was cut off after 512 tokens"
+    _, out, err = run_ask("How many dogs?")
+    assert (out.splitlines()[1], note in err) == (f"  - {CUT_OFF}", True)
+    answer = json.loads(run_ask("How many dogs?", "--format", "json")[1])
+    assert (answer["certainty"], answer["reasons"][0], answer["notes"]) == ("unsure", CUT_OFF, [note])
+
+    sampler.sample = write_replies((DOGS, "length"), (DOGS, "stop"))
+    answer = json.loads(run_ask("How many dogs?", "--format", "json")[1])
+    assert (answer["certainty"], answer["reasons"], answer["notes"]) == ("sure", [], [note])
+
+    sampler.sample = write_replies(("SELECT count(", "length"), ("", "length"))
+    code, _, err = run_ask("Sing!")
+    assert (code, "2 answers were cut off after 512 tokens" in err) == (1, True)
+
+
+def test_a_fallback_that_was_cut_off_says_so():
+    server = Server(lambda *_: (200, {"choices": [{"message": {"content": DOGS}, "finish_reason": "length"}]}, {}))
+    with server.http, open_asker(fallback={"api": server.url, "name": "large"}) as asker:
+        trust = ask(asker, "How many parrots are there?").trust
+        server.http.shutdown()
+    assert (trust.author, trust.reasons) == ("fallback", (CUT_OFF,))
