@@ -19,14 +19,17 @@ from typing import Literal
 from conf import PACKAGES
 
 EventKind = Literal[
+    "accuracy_fell",
     "adapters_idle",
     "adapters_on_random_weights",
     "candidates_collapsed",
     "checkpoint_failed",
     "data_left_out",
+    "entropy_ran_away",
     "evaluation_unscored",
     "function_constant",
     "identity_unchecked",
+    "kl_ran_away",
     "nothing_right",
     "out_of_memory",
     "outcome_not_recorded",
@@ -42,6 +45,7 @@ EventKind = Literal[
     "rollout_worker_back",
     "rollout_worker_lost",
     "schema_cut",
+    "settings_changed",
     "tokens_differ",
     "training_back",
     "update_skipped",

@@ -16,7 +16,7 @@ import json
 import os
 import re
 import shutil
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -26,6 +26,7 @@ from pydantic import FiniteFloat, NonNegativeInt, TypeAdapter, ValidationError
 
 from conf.errors import QuorumError, first_line
 from conf.output import sync_path
+from records.dependents import NEEDED_BY, has_dependents
 from records.files import Json, sync_tree, write_atomically
 
 MANIFEST = "MANIFEST.json"
@@ -110,12 +111,12 @@ class Checkpoint:
 
 class CheckpointStore:
     """The checkpoints of one run, `folder`/step-000N. It keeps the newest `keep`, the one that `latest` returned
-    last, and the one that `best` returns.
+    last, those that `spared` returns, and those from which another run has started.
     """
 
-    def __init__(self, folder: Path, *, keep: int, best: Callable[[], Path | None] | None = None) -> None:
+    def __init__(self, folder: Path, *, keep: int, spared: Callable[[], Iterable[Path]] = tuple) -> None:
         self._folder = folder
-        self._best = best
+        self._spared = spared
         self._keep = keep
         self._in_use: Path | None = None
 
@@ -136,6 +137,8 @@ class CheckpointStore:
             files = {str(f.relative_to(hidden)): f.stat().st_size for f in sorted(hidden.rglob("*")) if f.is_file()}
             sync_tree(hidden)
             write_atomically(hidden / MANIFEST, json.dumps(asdict(Manifest(step=state.step, files=files)), indent=1))
+            if has_dependents(final):  # a run that begins again writes its step 0 again
+                shutil.copytree(final / NEEDED_BY, hidden / NEEDED_BY)
             if final.is_symlink():
                 final.unlink()
             shutil.rmtree(final, ignore_errors=True)
@@ -186,9 +189,9 @@ class CheckpointStore:
         return None
 
     def _prune(self) -> None:
-        spared = (self._in_use, self._best() if self._best else None)
+        spared = {folder.resolve() for folder in (self._in_use, *self._spared()) if folder}
         for folder in finished_checkpoints(self._folder)[: -self._keep]:
-            if folder not in spared:
+            if folder.resolve() not in spared and not has_dependents(folder):
                 remove(folder)
 
 

@@ -13,11 +13,13 @@ from typing import TYPE_CHECKING
 from pydantic import TypeAdapter, ValidationError
 
 from conf.errors import first_line
+from records.comparable import GREEDY, series_of
 from records.files import RecordsDamaged, RecordsNotWritten, read_rows, write_atomically
 
 if TYPE_CHECKING:
     from records.statistics.intervals import Interval
 
+METRICS = "metrics.jsonl"
 HELDOUT = "heldout.jsonl"
 SFT_HELDOUT = "sft_heldout.jsonl"
 
@@ -115,12 +117,13 @@ def write_evaluations(file: Path, rows: Iterable[Evaluated]) -> None:
 
 
 class HeldoutHistory:
-    """The evaluations of one run, in the order of their steps."""
+    """The evaluations of one run, in the order of their steps. It compares only those of one series."""
 
     def __init__(self, run: Path) -> None:
         """Reads those that the folder `run` has. Raises RecordsDamaged."""
         self._file = run / HELDOUT
         self._rows = read_evaluations(self._file)
+        self._series = {row["step"]: series_of(row) for row in read_rows(run / METRICS) if GREEDY in row}
 
     def rewind(self, step: int | None) -> None:
         """Forgets the evaluations after `step`; None: all. Raises RecordsNotWritten."""
@@ -128,9 +131,10 @@ class HeldoutHistory:
         if kept != self._rows:
             self._write(kept)
 
-    def add(self, evaluated: Evaluated) -> None:
-        """Keeps an evaluation, unless it scored no question. Raises RecordsNotWritten."""
+    def add(self, evaluated: Evaluated, metrics: Mapping[str, float] | None = None) -> None:
+        """Keeps an evaluation, unless it scored no question. `metrics` give its series. Raises RecordsNotWritten."""
         if evaluated.verdicts:
+            self._series[evaluated.step] = series_of(metrics or {})
             self._write([*self._rows, evaluated])
 
     @property
@@ -138,14 +142,19 @@ class HeldoutHistory:
         return [row.step for row in self._rows]
 
     @property
+    def comparable(self) -> list[Evaluated]:
+        """The latest evaluation, after those that may be compared with it."""
+        return self._select_series(self._rows[-1].step) if self._rows else []
+
+    @property
     def best_step(self) -> int | None:
         """The step of the highest accuracy, the later one if two are equal; None without an evaluation."""
-        return max((row.accuracy, row.step) for row in self._rows)[1] if self._rows else None
+        return max((row.accuracy, row.step) for row in self.comparable)[1] if self._rows else None
 
     @property
     def without_gain(self) -> int:
         """The number of evaluations since the first that had the highest accuracy."""
-        scores = [row.accuracy for row in self._rows]
+        scores = [row.accuracy for row in self.comparable]
         return len(scores) - 1 - scores.index(max(scores)) if scores else 0
 
     def conclusion(self, step: int, databases: Mapping[str, str], steps: int | None = None) -> str | None:
@@ -157,7 +166,12 @@ class HeldoutHistory:
         """
         from records.statistics.intervals import clustered_difference  # with numpy
 
-        by_step = {row.step: row.verdicts for row in self._rows}
+        by_step = {row.step: row.verdicts for row in self._select_series(step)}
+        if step in by_step and 0 in self.steps and 0 not in by_step:
+            return (
+                "What GRPO added was not measured, because the model before it was evaluated on other questions or "
+                f"under other settings; the run's model is that of step {step}."
+            )
         before, after = by_step.get(0, {}), by_step.get(step, {})
         both = [name for name in before if name in after]
         if not both:
@@ -173,10 +187,15 @@ class HeldoutHistory:
         gain, low, high = clustered_difference(differences, [databases.get(name, "") for name in both])
         interval = f"95 % interval {100 * low:.1f} to {100 * high:.1f}"
         found = f"{100 * gain:.1f} points ({interval}), from {start} to {last:.1f} %"
-        chosen = f"{kept}, the best of {len(self._rows)} evaluations"
+        chosen = f"{kept}, the best of {len(by_step)} evaluations"
         if low > 0:
             return f"GRPO added {found}; {chosen}."
         return f"GRPO added nothing that chance could not explain: {found}; {chosen}."
+
+    def _select_series(self, step: int) -> list[Evaluated]:
+        unmarked = series_of({})
+        series = self._series.get(step, unmarked)
+        return [row for row in self._rows if self._series.get(row.step, unmarked) == series]
 
     def _write(self, rows: list[Evaluated]) -> None:
         write_evaluations(self._file, rows)

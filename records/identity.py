@@ -27,7 +27,7 @@ SFT_TOKENIZER = "the tokenizer of the fine-tuned policy"
 SFT_WEIGHTS = "the weights of the fine-tuned policy"
 SFT_FACTS = (SFT_TOKENIZER, SFT_WEIGHTS)
 TRACES = "the traces to imitate"
-READERS = 2
+READERS = 3
 """Raise it when the same question file gives other tasks than before (trainer/earlier_readers.py)."""
 
 

@@ -27,6 +27,7 @@ from conf.errors import QuorumError, first_line
 from conf.moved import moved
 from records.events import EVENTS, EventFile
 from records.files import Json, RecordsDamaged, RowWriter, read_rows, rewind, write_atomically
+from records.heldout import METRICS as METRICS
 from records.heldout import SFT_HELDOUT
 from records.identity import Identity
 from records.metrics import Row
@@ -38,7 +39,6 @@ from rollout.carriers import ScoredGroup
 from rollout.prompt.cut import CUT, CutPrompt, cut_lines
 from rollout.tasks.carriers import Dropped
 
-METRICS = "metrics.jsonl"
 SFT_METRICS = "sft_metrics.jsonl"
 LEDGER = "ledger.jsonl"
 SAMPLES = "samples.jsonl"

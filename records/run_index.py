@@ -6,6 +6,7 @@ whether a run is alive: if a driver is killed, its row still says "running".
 """
 
 import json
+import os
 import secrets
 import sqlite3
 from collections.abc import Iterator
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 
 LOCK_S = 30.0
 """Longest wait for another writer."""
-RUN_ID = ".run_id"
+RUN_ID, WANDB_ID = ".run_id", ".wandb_id"
 Outcome = Literal["running", "finished", "stopped", "failed"]
 
 
@@ -154,7 +155,7 @@ def _follow_copy(row: RunRow, home: Path) -> RunRow:
     """An index that was copied or moved with its runs lists those beside it, or `gc` would clear the original."""
     was = Path(row.folder)
     own = home / was.name
-    if not was.is_absolute() or own.resolve() == was or not _has_id(own, row.id):
+    if not was.is_absolute() or own.resolve() == was or not has_id(own, row.id):
         return row
     parent = row.parent
     if parent is not None and Path(parent).is_relative_to(was.parent):
@@ -162,5 +163,6 @@ def _follow_copy(row: RunRow, home: Path) -> RunRow:
     return replace(row, folder=str(own), parent=parent, config=follow_copy(row.config, own))
 
 
-def _has_id(folder: Path, id: str) -> bool:
-    return (folder / RUN_ID).is_file() and run_id(folder) == id
+def has_id(folder: Path, id: str) -> bool:
+    """Whether the folder holds the run with this id."""
+    return os.path.isfile(folder / RUN_ID) and run_id(folder) == id

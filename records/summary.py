@@ -10,6 +10,7 @@ from dataclasses import asdict, dataclass
 from importlib import metadata
 from typing import Any, Literal
 
+from records.comparable import select_comparable
 from records.metrics_keys import PREPARATION, STAGES
 
 Status = Literal["finished", "stopped", "failed"]
@@ -89,6 +90,11 @@ def _at(rows: Rows, key: str, step: int) -> float | None:
     return found[-1] if found else None
 
 
+def _at_start(rows: Rows, key: str) -> float | None:
+    """The score of step 0, unless it cannot be compared with the latest one."""
+    return _at(select_comparable(rows, key), key, 0)
+
+
 def summarise(
     rows: Rows,
     *,
@@ -106,7 +112,7 @@ def summarise(
 
     `selection` is evaluation.selection, the voter behind the key eval/vote_ex. `pending` are seconds by stage that are
     in no row yet. "before" is the evaluation of step 0, and "after" that of the last step; either is None if it was not
-    made. `sft_rows`: those of an SFT stage before GRPO.
+    made, and "before" also if it is not comparable. `sft_rows`: those of an SFT stage before GRPO.
     """
     steps = max((row["step"] for row in rows), default=0)
     stages = {
@@ -128,9 +134,9 @@ def summarise(
         completions=int(completions),
         completions_per_s=completions / training_s if training_s > 0 else 0.0,
         tokens_trained=int(_total(rows, "perf/tokens_trained")),
-        greedy_ex_before=_at(rows, "eval/greedy_ex", 0),
+        greedy_ex_before=_at_start(rows, "eval/greedy_ex"),
         greedy_ex_after=_at(rows, "eval/greedy_ex", steps) if steps else None,
-        mean_at_n_before=_at(rows, "eval/mean_at_n", 0),
+        mean_at_n_before=_at_start(rows, "eval/mean_at_n"),
         mean_at_n_after=_at(rows, "eval/mean_at_n", steps) if steps else None,
         vav_ex_after=_at(rows, "eval/vote_ex", steps) if steps and selection == VALUE_AWARE else None,
         recall_at_n_after=_at(rows, "eval/recall_at_n", steps) if steps else None,

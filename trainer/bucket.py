@@ -18,10 +18,9 @@ from records.bucket.lease import read_lease, wait_for_writer
 from records.bucket.store import Bucket, BucketFailed
 from records.bucket.upload import WRITER, Uploads, writer_of
 from records.checkpoint import remove
-from records.index.collect import best_checkpoint, checkpoints
-from records.index.register import index_path
+from records.index.collect import checkpoints, list_best_checkpoints
+from records.index.register import open_index
 from records.run_folder import CONFIG, LEDGER, METRICS, is_open
-from records.run_index import RunIndex
 from trainer.sft.begun import FILE as BEGUN
 
 _INPUTS = re.compile(rf"/({re.escape(INPUTS)}/[0-9a-f]{{20}})/")
@@ -60,7 +59,7 @@ def uploading(config: TrainConfig) -> AbstractContextManager[object]:
     if key is None:
         return nullcontext()
     before = partial(_upload_stage, config, folder)
-    return Uploads(Bucket(key), folder, _index(config), keep=config.checkpoint.keep, before=before)
+    return Uploads(Bucket(key), folder, open_index(config), keep=config.checkpoint.keep, before=before)
 
 
 def _download(config: TrainConfig, bucket: Bucket, folder: Path) -> None:
@@ -68,14 +67,14 @@ def _download(config: TrainConfig, bucket: Bucket, folder: Path) -> None:
     download_records(bucket, folder)
     download_manifests(bucket, folder)
     listed = checkpoints(folder)
-    needed = (*listed[-1:], best_checkpoint(folder))  # the others stay in the bucket
+    needed = (*listed[-1:], *list_best_checkpoints(folder))  # the others stay in the bucket
     for place in listed:
         if place in needed:
             download_checkpoint(bucket, place)
         else:
             remove(place)
     if row := read_row(bucket):
-        _index(config).put(replace(row, folder=str(folder)))
+        open_index(config).put(replace(row, folder=str(folder)))
     if stage := _stage(config, folder):
         download_folder(*stage)
 
@@ -96,7 +95,3 @@ def _stage(config: TrainConfig, folder: Path) -> tuple[str, Path] | None:
         return None
     key = key_of(place)
     return None if key is None else (key, place)
-
-
-def _index(config: TrainConfig) -> RunIndex:
-    return RunIndex(index_path(config.run.dir, config.run.index))

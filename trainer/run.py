@@ -31,7 +31,8 @@ from conf.events import Lines, listening, report
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint, CheckpointStore
 from records.identity import Identity, setting_facts
-from records.index.collect import best_checkpoint
+from records.index.copies import separate_copy
+from records.index.register import open_index
 from records.metrics import Sink, Sinks
 from records.run_folder import CHECKPOINTS, SFT_METRICS, RunFolder
 from records.sinks.console import RunConsole, open_console
@@ -41,15 +42,17 @@ from records.summary import Status
 from rollout.cluster import local_ray
 from rollout.tasks import TaskSet
 from trainer.bucket import fetch_run, uploading
+from trainer.changes import extend_segments, report_changes
 from trainer.data import PreparedData, check_heldout, checked, rendered, restore
 from trainer.ending import has_ended
 from trainer.evaluation.known_questions import build_lookup
 from trainer.guard import Recovery, last_checkpoint
 from trainer.hosts import check_room_for_sft, placed_near_data
-from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_selector, with_sft
+from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_fitting_prompt, with_selector, with_sft
 from trainer.kept import keep_processes
 from trainer.learned_database import with_database
 from trainer.out_of_memory import add_memory_advice
+from trainer.parent import SparedCheckpoints, hold_parent
 from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices
 from trainer.preemption import Preempted, Preemption
@@ -79,8 +82,8 @@ def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
     missing = missing_folders(path)
     resume = config.resume == "auto"
     with RunFolder(path, resume=resume) as folder, uploading(config) if in_bucket else nullcontext():
-        best = partial(best_checkpoint, path) if config.checkpoint.best else None
-        checkpoints = CheckpointStore(path / CHECKPOINTS, keep=config.checkpoint.keep, best=best)
+        spared = SparedCheckpoints(config, path)
+        checkpoints = CheckpointStore(path / CHECKPOINTS, keep=config.checkpoint.keep, spared=spared)
         resumed = checkpoints.latest() if resume else None
         if resumed and (sft_alone or resumed.state.step >= config.pipeline.steps):
             more = "choose another run.name for another stage" if sft_alone else "raise pipeline.steps to go on"
@@ -97,8 +100,8 @@ def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
             folder.check(resumed.state.step if resumed else None)
             before.check(setting_facts(config), config.learner)
         record = RunRecord(config, folder, resumed)
-        with remove_if_refused(missing, record):
-            _Session(config, folder, record, checkpoints, resumed, before, sft_alone=sft_alone).run()
+        with remove_if_refused(missing, record), hold_parent(config, path, record, continues=bool(before)) as pinned:
+            _Session(pinned, folder, record, checkpoints, resumed, before, sft_alone=sft_alone).run()
     return 0
 
 
@@ -173,16 +176,12 @@ class _Session:
     def _prepare_and_train(self, console: RunConsole, memory: MemoryWatch) -> None:
         inputs = load_inputs(self._config, self._before)
         self._started += inputs.fetch_s
-        self._config = with_cluster_devices(self._config)
-        self._config = with_choices(self._config, inputs.policy, None if self._sft_alone else inputs.tasks)
-        check_inputs(self._config, inputs, console, sft_alone=self._sft_alone)
-        if self._config.prompt.lacks_selector:
-            self._config, inputs = with_selector(self._config, inputs, console)
-        self._config, inputs = with_database(self._config, inputs)
-        self._record.keep_prompt(self._config.prompt)
-        config = self._config = located(self._config, inputs)
+        config, inputs = self._complete_settings(inputs, console)
+        self._config = config
+        self._record.keep_prompt(config.prompt)
         if config.pipeline.minutes is not None and not self._sft_alone:
             logger.info(f"the run ends within pipeline.minutes={config.pipeline.minutes:g}")
+        separate_copy(self._folder.path, open_index(config))
         with ExitStack() as opened:
             sinks = self._open_sinks(console, opened)
             if self._before is None:  # there is nothing to go on from, and so nothing to lose
@@ -230,6 +229,19 @@ class _Session:
             )
             with add_memory_advice(config, "GRPO"):
                 asyncio.run(recovery.train(training, data, self._resumed))
+
+    def _complete_settings(self, inputs: Inputs, console: RunConsole) -> tuple[TrainConfig, Inputs]:
+        """Returns the settings with what the model, the machine and the data decide, after a check of all three."""
+        config = self._config
+        if self._before is None:
+            config, inputs = with_fitting_prompt(config, inputs)
+        config = with_cluster_devices(config)
+        config = with_choices(config, inputs.policy, None if self._sft_alone else inputs.tasks)
+        check_inputs(config, inputs, console, sft_alone=self._sft_alone)
+        if config.prompt.lacks_selector:
+            config, inputs = with_selector(config, inputs, console)
+        config, inputs = with_database(config, inputs)
+        return located(config, inputs), inputs
 
     def _check_and_start(self, tasks: TaskSet, console: RunConsole, opened: ExitStack) -> TaskSet:
         """Starts Ray, and returns the checked tasks with the queries that a search has found."""
@@ -341,10 +353,21 @@ class _Session:
         return data
 
     def _check_resumed(self, identity: Identity, data: PreparedData) -> None:
-        """Raises ResumeRefused or StreamMismatch when the run was made from other inputs."""
+        """Reports what changes. Raises ResumeRefused or StreamMismatch when the run was made from other inputs."""
         if self._before is not None:
             self._before.check_policy(identity, self._config)
         if self._resumed:
             report("resumed", f"run {self._config.run.name}", f"resuming after step {self._resumed.state.step}")
             # On a copy: each training restores its own.
             restore(deepcopy(data.stream), self._resumed, identity, data.prompts)
+            path, saved_facts = self._folder.path, self._before.facts if self._before else {}
+            segments = extend_segments(
+                path,
+                self._resumed,
+                self._config,
+                saved_facts=saved_facts,
+                facts=identity.facts,
+                questions=len(data.heldout),
+            )
+            report_changes(path, self._resumed, *segments[-2:])
+            self._record.keep_segments(segments)

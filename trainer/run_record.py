@@ -11,6 +11,7 @@ from pathlib import Path
 from conf.errors import QuorumError
 from conf.events import report
 from conf.load import to_yaml
+from conf.options import flat
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint, step_of
@@ -20,10 +21,13 @@ from records.identity import Identity
 from records.index.collect import best_checkpoint, checkpoints
 from records.index.register import Registration
 from records.no_effect import has_nothing_right
+from records.parent import write_parent
 from records.project_paths import find_project
 from records.questions import write_questions
+from records.report.health import describe_optimism
 from records.report.run_page import write_curve, write_report
 from records.run_folder import DROPPED, SFT_METRICS, RunFolder
+from records.segments import Segment, write_segments
 from records.summary import Status, engine_versions, summarise
 from records.weighed import read_weighed
 from rewards.carriers import SqlTask
@@ -54,6 +58,8 @@ class RunRecord:
         self._dropped_before: list[Dropped] = []
         self._deferred: DeferredPrompts | None = None
         self._stage: BegunStage | None = None
+        self._parent: Path | None = None
+        self._segments: Sequence[Segment] = ()
         self._databases: dict[str, str] = {}
         self._examples: tuple[SqlTask, ...] = ()
         """Questions for the command in the last lines, the preferred ones first."""
@@ -68,7 +74,10 @@ class RunRecord:
             self._dropped_before = self._folder.dropped()
         if self._config.resume == "auto":
             self._folder.rewind(self._resumed.state.step if self._resumed else None)
-        self._entry = Registration(self._config, self._folder.path)
+        self._entry = Registration(self._config, self._folder.path, self._parent)
+        write_segments(self._folder.path, self._segments)
+        if self._parent is not None:
+            write_parent(self._folder.path, self._parent)
         if self._stage is not None:  # first: the earlier config.yaml may be all that names the stage
             self._stage.write(self._folder.path)
         self._folder.write_config(to_yaml(self._config))
@@ -82,6 +91,14 @@ class RunRecord:
     def keep_prompt(self, prompt: PromptConfig) -> None:
         """Before `begin`: the prompt with the selector that the run has learned."""
         self._config = self._config.model_copy(update={"prompt": prompt})
+
+    def keep_parent(self, checkpoint: Path) -> None:
+        """Before `begin`: the checkpoint of another run from which this one starts."""
+        self._parent = checkpoint
+
+    def keep_segments(self, segments: Sequence[Segment]) -> None:
+        """Before `begin`: the parts of a resumed run, with the one that begins now."""
+        self._segments = segments
 
     def keep_stage(self, stage: BegunStage) -> None:
         """Writes which SFT stage the run has, once the run has begun."""
@@ -178,6 +195,8 @@ class RunRecord:
             logger.info(line)
         for line in describe_result(rows, step_of(best) if best else None, stage=stage):
             logger.info(line)
+        if optimism := describe_optimism(path, rows, dict(flat(self._config.model_dump(mode="json")))):
+            logger.info(optimism)
         if has_nothing_right(rows) and not any(row.get("eval/greedy_ex") for row in rows):
             logger.warning("not one completion of this run was right: its report says what to try")
         elif checkpoints(path):

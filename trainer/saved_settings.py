@@ -22,7 +22,7 @@ from conf.functions import parse_function
 from conf.hub_data import on_hub
 from conf.moved import moved
 from conf.options import FOLDER, chosen_groups, flat, groups, option_values, settings_of
-from conf.paths import kinds
+from conf.paths import kinds, split_checkpoint
 from conf.schema.base import Kind
 from conf.schema.root import TrainConfig
 from conf.schema.selector import SELECTOR_MARKS
@@ -174,7 +174,9 @@ def _found_paths(saved: Mapping[str, Any], today: Mapping[str, Any]) -> Iterator
             default = now.get(name) if now.get(variant) == before.get(variant) else None
             yield name, _found(value, was, here) or default or os.path.abspath(value)
         elif isinstance(value, str):  # a model, perhaps by its name on the hub
-            yield name, _found(value, was, here) or value
+            run, which = split_checkpoint(Path(value))
+            found = _found(str(run), was, here)
+            yield name, f"{found}@{which}" if found and which else found or value
 
 
 def _find_function(entry: str, was: Path, here: Path) -> str:

@@ -15,8 +15,11 @@ from records.adapter_base import Base, find_base, read_base
 from records.checkpoint import read_as
 from records.digests import weights_digest
 from records.identity import FILE, SFT_WEIGHTS, Identity
+from records.index.register import index_path
 from records.merged import list_carried
 from records.model_folder import model_folder
+from records.parent import pin_to_parent
+from records.run_index import RunIndex
 from records.trained_run import TrainedRun
 from rollout.models.hub import NAME
 from rollout.models.lora_folder import PREFIX, WEIGHTS, is_adapter, list_targets, name_for_peft, write_config
@@ -112,6 +115,8 @@ def _find_start(run: TrainedRun) -> Path:
         return stage
     named = facts.get(_MODEL_WEIGHTS)
     if fact and named and named.value == fact.value and model.type == "pretrained":
+        index = RunIndex(index_path(str(run.folder.resolve().parent), run.config.index))
+        model = pin_to_parent(model, run.folder, index)
         if weights_digest(folder := model_folder(model)) == fact.value:
             return folder
     shown = fact.shown if fact else "the model from which GRPO started"

@@ -20,6 +20,7 @@ from conf.errors import QuorumError
 from conf.options import flat
 from conf.terminal import aligned, tell_errors, visible
 from records.bucket.reading import copy_index
+from records.dependents import list_dependents
 from records.digests import WeightsUnreadable, digest_of, weights_digest
 from records.index.collect import checkpoints, collect, garbage
 from records.index.ranking import ranking
@@ -143,12 +144,17 @@ def _list(index: RunIndex, arguments: argparse.Namespace) -> str:
     return listing(rows) if rows else f"{index.path} lists no runs\n"
 
 
+def _describe_checkpoint(checkpoint: Path) -> str:
+    gone = ", ".join(map(str, list_dependents(checkpoint)))
+    return f"{checkpoint} (the start of {gone}, which is gone or was moved)" if gone else str(checkpoint)
+
+
 def _gc(index: RunIndex, arguments: argparse.Namespace) -> str:
     rows = index.rows()
     found = garbage(rows, [checkpoint for row in rows for checkpoint in list_kept(Path(row.folder))])
     if not found.folders and not found.rows:
         return "nothing to delete\n"
-    lines = [f"{size / 2**20:8.1f} MiB  {visible(str(folder))}" for folder, size in found.folders]
+    lines = [f"{size / 2**20:8.1f} MiB  {visible(_describe_checkpoint(folder))}" for folder, size in found.folders]
     lines += [f"         row  {visible(f'{row.id} {row.name}: {row.folder}')} is gone" for row in found.rows]
     if arguments.yes:
         collect(found, index)

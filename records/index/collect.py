@@ -1,6 +1,6 @@
 """Finds and deletes checkpoints that nothing needs, and rows of the index whose folder no longer exists.
 
-Kept are a run's newest checkpoint, its best evaluated one, and every checkpoint that another run started from. Runs
+Kept are a run's newest checkpoint, its best evaluated ones, and every checkpoint that another run started from. Runs
 that are being written are left alone. Logs, metrics, ledgers and reports are never deleted.
 """
 
@@ -9,7 +9,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from records.checkpoint import finished_checkpoints, remove, step_of
+from records.comparable import split_series
 from records.files import read_rows
+from records.parent import is_needed
 from records.run_folder import CHECKPOINTS, METRICS, is_open
 from records.run_index import RunIndex, RunRow
 
@@ -37,12 +39,22 @@ def checkpoints(run: Path) -> list[Path]:
 
 def best_checkpoint(run: Path) -> Path | None:
     """The checkpoint with the best evaluation, the later one if two are equal; None when no checkpoint was
-    evaluated.
+    evaluated. Only the latest series of comparable evaluations that has a checkpoint counts.
     """
-    scores = {row["step"]: row[BEST] for row in read_rows(run / METRICS) if row.get(BEST) is not None}
-    steps = {step_of(folder): folder for folder in checkpoints(run)}
-    scored = [(scores[step], step) for step in steps if step in scores]
-    return steps[max(scored)[1]] if scored else None
+    best = list_best_checkpoints(run)
+    return best[-1] if best else None
+
+
+def list_best_checkpoints(run: Path) -> list[Path]:
+    """Returns the best checkpoint of each series, that of the latest last. No score says which of them is better."""
+    folders = {step_of(folder): folder for folder in checkpoints(run)}
+    best = []
+    for series in split_series(read_rows(run / METRICS), BEST):
+        scores = {row["step"]: row[BEST] for row in series if row["step"] in folders}
+        if scores:
+            _, step = max((score, step) for step, score in scores.items())
+            best.append(folders[step])
+    return best
 
 
 def garbage(rows: Sequence[RunRow], spared: Iterable[Path] = ()) -> Garbage:
@@ -54,7 +66,7 @@ def garbage(rows: Sequence[RunRow], spared: Iterable[Path] = ()) -> Garbage:
         if not run.is_dir() or is_open(run):
             continue
         whole = checkpoints(run)
-        kept = {*whole[-1:], best_checkpoint(run)}
+        kept = {*whole[-1:], *list_best_checkpoints(run), *filter(is_needed, whole)}
         loose = [folder for folder in whole if folder not in kept and folder.resolve() not in parents]
         # Left behind by a driver that was killed while it wrote.
         loose += sorted((run / CHECKPOINTS).glob(".step-*.writing"))

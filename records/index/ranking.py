@@ -21,6 +21,8 @@ class _Score:
     """None if the run did not record their number."""
     answers: Evaluated | None = None
     """None for runs of earlier releases."""
+    asked: int | None = None
+    """Questions of this evaluation. A resume may have changed evaluation.tasks since."""
 
 
 def ranking(rows: Sequence[RunRow]) -> list[str]:
@@ -30,7 +32,7 @@ def ranking(rows: Sequence[RunRow]) -> list[str]:
     scores = [score for score in map(_score, rows) if score is not None]
     if len(scores) < 2:
         return ["not ranked: fewer than two of the runs were evaluated"] if len(rows) > 1 else []
-    if len({_questions_of(score.run) for score in scores}) > 1:
+    if len({_questions_of(score) for score in scores}) > 1:
         return ["not ranked: the runs were evaluated on different held-out questions"]
     scores.sort(key=lambda score: -score.share)
     table = [("rank", "run", "greedy EX", "95 % interval", "questions")]
@@ -49,22 +51,25 @@ def _score(row: RunRow) -> _Score | None:
         step = step_of(best)
         *_, metrics = (one for one in read_rows(folder / METRICS) if one["step"] == step and one.get(BEST) is not None)
         questions = int(metrics.get("eval/scored") or 0) or None
-        return _Score(run=row, share=metrics[BEST], questions=questions, answers=read_answers(folder, step))
+        asked = int(metrics.get("eval/tasks") or 0) or None
+        answers = read_answers(folder, step)
+        return _Score(run=row, share=metrics[BEST], questions=questions, answers=answers, asked=asked)
     share = row.scores.get("greedy_ex_after")
     return None if share is None else _Score(run=row, share=share, questions=None)
 
 
-def _questions_of(row: RunRow) -> tuple[str | None, int]:
-    """What decides the questions of a run's evaluations: the held-out split, and how many of it are asked."""
-    heldout = row.data.get("heldout", {})
+def _questions_of(score: _Score) -> tuple[str | None, int]:
+    """What decides the questions of an evaluation: the held-out split, and how many of it are asked."""
+    heldout = score.run.data.get("heldout", {})
     count = heldout.get("tasks", 0)
-    return heldout.get("sha256"), min(count, row.config.get("evaluation", {}).get("tasks") or count)
+    configured = score.run.config.get("evaluation", {}).get("tasks") or count
+    return heldout.get("sha256"), score.asked or min(count, configured)
 
 
 def _interval(score: _Score) -> tuple[str, str]:
     from records.statistics.intervals import share_interval  # `quorum runs list` does without numpy
 
-    count = score.questions or _questions_of(score.run)[1]
+    count = score.questions or _questions_of(score)[1]
     if not count:
         return "-", "-"
     _, low, high = score.answers.interval if score.answers else share_interval(score.share, count)

@@ -15,7 +15,7 @@ from conf.schema.root import TrainConfig
 from records.checkpoint import MANIFEST, MERGED, POLICY
 from records.digests import split_digest
 from records.files import Json, RecordsDamaged, read_rows, write_atomically
-from records.model_folder import policy_of
+from records.index.copies import write_home
 from records.run_folder import CHECKPOINTS, CONFIG, METRICS, SUMMARY, is_open, read_config, read_summary
 from records.run_index import RunIndex, RunRow, now, run_id
 from records.states import FILE as STATES
@@ -80,12 +80,19 @@ def index_path(run_dir: str, index: str | None) -> Path:
     return Path(index) if index is not None else Path(run_dir) / "index.db"
 
 
+def open_index(config: TrainConfig) -> RunIndex:
+    """Returns the index that lists a training."""
+    return RunIndex(index_path(config.run.dir, config.run.index))
+
+
 class Registration:
     """The row of one run. Every method raises IndexUnusable when the index cannot be written."""
 
-    def __init__(self, config: TrainConfig, folder: Path) -> None:
-        self._index = RunIndex(index_path(config.run.dir, config.run.index))
+    def __init__(self, config: TrainConfig, folder: Path, parent: Path | None = None) -> None:
+        """`parent`: the checkpoint of another run from which this one has started."""
+        self._index = open_index(config)
         identity = run_id(folder)
+        write_home(folder)
         earlier = [row for row in self._index.rows() if row.id == identity]
         self._row = RunRow(
             id=identity,
@@ -94,7 +101,7 @@ class Registration:
             config=config.model_dump(mode="json"),
             code=code_version(FOLDER.parent),
             data={},
-            parent=None if config.model.type == "tiny" else parent_checkpoint(policy_of(Path(config.model.path))),
+            parent=str(parent) if parent else None,
             job=os.environ.get(JOB_ID),
             outcome="running",
             error=None,

@@ -19,6 +19,7 @@ from records.files import Json, read_rows, write_atomically
 from records.heldout import SFT_HELDOUT, read_answers, read_evaluations
 from records.metrics import Row
 from records.run_folder import SFT_METRICS, sample_row
+from records.run_index import WANDB_ID
 from records.sinks.wandb_tables import list_answers, list_completions
 from rollout.carriers import ScoredGroup
 
@@ -166,7 +167,7 @@ def _set_variables(folder: Path, opened: ExitStack) -> None:
 
 def _run_id(folder: Path) -> str:
     """The wandb id of the run. It is created on first use and kept in the run folder."""
-    file = folder / ".wandb_id"
+    file = folder / WANDB_ID
     if not file.is_file():
         write_atomically(file, secrets.token_hex(8))
     return file.read_text(encoding="utf-8").strip()

@@ -13,6 +13,7 @@ from conf.schema.stages import EvaluationConfig
 from records.carried import carried_by_training, write_carried
 from records.checkpoint import CheckpointFailed, CheckpointStore
 from records.heldout import HeldoutHistory
+from records.segments import read_latest_segment
 from records.weighed import add_weighed, read_weighed
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
@@ -89,7 +90,8 @@ class Evaluator:
         """
         evaluation = self.config.evaluation.model_copy(update={"n": candidates})
         metrics, answers = await self._answer(self.prompts, answering, evaluation, voted)
-        self.heldout.add(record_answers(step, answers))
+        metrics |= read_latest_segment(self.run).metrics
+        self.heldout.add(record_answers(step, answers), metrics)
         if self.lookup is not None and self.heldout.best_step == step:
             asked = list(zip(self.prompts, answers, strict=True))
             tokens = metrics["eval/tokens_mean"]

@@ -33,6 +33,7 @@ from trainer.learner.packing import PackedBatch
 from trainer.learner.passes import Passes
 from trainer.learner.policy import Policy, gathered_weights, quiet_transformers
 from trainer.learner.reference import WithoutAdapters
+from trainer.learner.schedule import learning_rate
 from trainer.learner.spec import (
     PASS_LIMIT,
     REFERENCE_CACHE_BYTES,
@@ -49,7 +50,6 @@ from trainer.learner.update import (
     Update,
     by_pass,
     highest_entropy,
-    learning_rate,
     reduce_statistics,
     tokens_per_update,
 )
@@ -301,6 +301,7 @@ class LearnerRank:
         """Continues from the files of `save`. Raises LearnerError when they are incomplete or of another learner."""
         self._clear_cache()
         self._progress = load_state(folder, self._engine, self._spec, rank=self._rank, world_size=self._world)
+        self._set_rate()  # or a step without an update would log the highest rate
         screen_output_layers(self._spec, self.policy, self._reference)
         dist.barrier()
 
@@ -405,13 +406,16 @@ class LearnerRank:
         self._engine.backward(part.loss * self._world, scale_wrt_gas=False)
         return part.statistics
 
+    def _set_rate(self) -> None:
+        rate = learning_rate(self._progress.applied, self._spec.learner, self._spec.total_updates)
+        for group in self._engine.optimizer.param_groups:
+            group["lr"] = rate
+
     def _step(self) -> float:
         """Applies the accumulated gradient. Returns its global norm before clipping (inf or nan when the update was
         skipped).
         """
-        rate = learning_rate(self._progress.applied, self._spec.learner, self._spec.total_updates)
-        for group in self._engine.optimizer.param_groups:
-            group["lr"] = rate
+        self._set_rate()
         self._engine.step()
         if self._spec.learner.zero_stage == 0:
             applied, norm = self._engine.optimizer.applied, self._engine.optimizer.grad_norm

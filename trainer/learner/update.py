@@ -1,12 +1,11 @@
 """One optimizer update on a rank: its forward passes, the old log-probabilities, the tokens of highest entropy, token
-counts over all ranks, and the optimizer with its learning rate.
+counts over all ranks, and the optimizer.
 
 The tokens of highest entropy are chosen over the whole update, however it is divided among ranks and forward passes:
 "High-entropy minority tokens drive effective reinforcement learning" (arXiv 2506.01939). The threshold is that of TRL's
 top_entropy_quantile, but TRL computes it for each micro-batch.
 """
 
-import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -203,14 +202,3 @@ def build_optimizer(module: nn.Module, config: LearnerConfig) -> torch.optim.Ada
     if config.zero_stage == 0:
         return GuardedAdamW(groups, max_grad_norm=config.max_grad_norm, **keywords)
     return torch.optim.AdamW(groups, **keywords)
-
-
-def learning_rate(applied: int, config: LearnerConfig, total: int) -> float:
-    """The rate for the update after `applied` ones: a linear warm-up, then constant, or falling to 0 at `total`,
-    linearly or along a cosine.
-    """
-    if applied < config.warmup_steps:
-        return config.learning_rate * (applied + 1) / config.warmup_steps
-    progress = min(1.0, (applied - config.warmup_steps) / max(1, total - config.warmup_steps))
-    factor = {"constant": 1.0, "linear": 1.0 - progress, "cosine": 0.5 * (1.0 + math.cos(math.pi * progress))}
-    return config.learning_rate * factor[config.schedule]

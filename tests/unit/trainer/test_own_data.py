@@ -13,7 +13,7 @@ from conf.schema.root import TrainConfig
 from conf.schema.stages import PipelineConfig, SftConfig
 from records.checkpoint import CheckpointStore, RunState
 from records.heldout import Evaluated, HeldoutHistory
-from records.index.collect import best_checkpoint, checkpoints
+from records.index.collect import checkpoints, list_best_checkpoints
 from records.model_folder import policy_of
 from records.report.run_page import view
 from records.summary import summarise
@@ -115,7 +115,7 @@ async def write_policy(folder: Path) -> None:
 
 
 def test_the_best_checkpoint_outlives_newer_ones_and_step_0_is_not_resumed(tmp_path):
-    store = CheckpointStore(tmp_path / "checkpoints", keep=1, best=partial(best_checkpoint, tmp_path))
+    store = CheckpointStore(tmp_path / "checkpoints", keep=1, spared=partial(list_best_checkpoints, tmp_path))
 
     def save(step: int, accuracy: float) -> list[str]:
         with (tmp_path / "metrics.jsonl").open("a") as file:

@@ -52,7 +52,9 @@ class Run:
 
     def __init__(self, folder, bucket, step=0):
         self.step = step
-        self.store = CheckpointStore(folder / "checkpoints", keep=3, best=lambda: folder / "checkpoints/step-000001")
+        self.store = CheckpointStore(
+            folder / "checkpoints", keep=3, spared=lambda: [folder / "checkpoints/step-000001"]
+        )
         self.uploads = Uploads(bucket, folder, RunIndex(folder / ".index.sqlite"), keep=3, before=lambda: None)
 
     def save(self, count=1):
