@@ -137,7 +137,7 @@ class Example(BaseModel):
     model_config = ConfigDict(extra="forbid", strict=True, frozen=True)
 
     completion: Annotated[str, BeforeValidator(_answer_text)]
-    gold: Texts | None = None
+    gold: Texts | None
     answer: Any = None
     """The expected result, as in a question file. It is read only without `gold`."""
     database: Texts
@@ -254,7 +254,7 @@ def _read_example(example: object, number: int) -> Example:
     if not isinstance(example, dict):
         raise ExampleInvalid(f"example {number}: a mapping with completion, gold and database expected")
     try:
-        read = Example.model_validate(example)
+        read = Example.model_validate({"gold": None} | example if "answer" in example else example)
         if read.gold is None:
             _check_answer(read.answer, number)
         return read

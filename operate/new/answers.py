@@ -32,7 +32,7 @@ def review_answers(
     answers = [(one, one.task.answer) for one in found.usable if one.task.answer and not one.task.has_gold]
     if not answers:
         return found, []
-    review = review_database([one.task for one, _ in answers], budget, pool, monotonic() + SECONDS)
+    review = review_database([one.task for one, _ in answers], budget, pool, monotonic() + SECONDS, whole_cells=True)
     unstored = review.unstored
     lacking = {tidy_text(text) for text in unstored.nearest}
     problems, remarks = [], []

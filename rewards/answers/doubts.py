@@ -11,11 +11,13 @@ from rewards.answers.amounts import PERCENT, read_amount
 from rewards.answers.cells import tidy_text
 from rewards.answers.lists import find_readings
 from rewards.answers.moments import read_moment
+from rewards.answers.units import read_measure
 from rewards.carriers import KnownAnswer, SqlTask
 from rewards.prose import untag_query
 
 SHOWN = 10
 _SERIAL = re.compile(r"[2-5][0-9]{4}")
+_THOUSANDS = re.compile(r"[1-9][0-9]{0,2}\.[0-9]{2}0(?![0-9.,])")
 _DAY_ZERO = date(1899, 12, 30)
 _ASKS_DAY = re.compile(r"(?:when|(?:on )?(?:what|which) (?:date|day))\b", re.IGNORECASE)
 _QUERY = re.compile(
@@ -87,5 +89,8 @@ def _doubts(text: str) -> Iterator[Doubt]:
                 f"query that multiplies by 100; write {amount.usual} if the database stores that"
             )
             yield Doubt(text=text, clause=clause, unmatched=False)
+    elif (measure := read_measure(text)) and _THOUSANDS.match(text):
+        clause = f"{text} is read as {measure.value.normalize():f}: write {measure.value.scaleb(3):f} if that is meant"
+        yield Doubt(text=text, clause=clause, unmatched=False)
     elif len(days := sorted(set(read_moment(text.casefold()).values()))) > 1:
         yield Doubt(text=text, clause=f"{text} is ambiguous: write {' or '.join(days)}")

@@ -6,7 +6,7 @@ such as "12.4 million" that the database seems to hold as 12.4.
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
 from time import monotonic
 
@@ -40,9 +40,11 @@ class Review:
     unstored: Unstored
 
 
-def review_database(tasks: Sequence[SqlTask], budget: BudgetConfig, pool: ExecutorPool, end: float) -> Review:
+def review_database(
+    tasks: Sequence[SqlTask], budget: BudgetConfig, pool: ExecutorPool, end: float, *, whole_cells: bool = False
+) -> Review:
     """Looks for the answers of tasks in the database that they share. No query is begun after the monotonic time `end`.
-    Raises DatabaseUnreadable.
+    `whole_cells`: a text is named even if a query can cut it out of a cell, or join it. Raises DatabaseUnreadable.
     """
     database = tasks[0].databases[0]
     timed = answering_budget(budget, database, tasks[0].dialect, QUERY_SECONDS)
@@ -50,6 +52,8 @@ def review_database(tasks: Sequence[SqlTask], budget: BudgetConfig, pool: Execut
     results = [list_results(task) for task in tasks]
     texts = dict.fromkeys(text for readings in results for reading in readings for text in _list_texts(reading))
     unstored = find_unstored(texts, reader, end)
+    if whole_cells:
+        unstored = replace(unstored, derived=frozenset())
     scales = _Scales(reader, end)
     remarks = [
         _describe_unstored(readings, task.question, unstored) or scales.describe(readings)

@@ -20,9 +20,11 @@ from conf.schema.reward import BudgetConfig, RewardConfig
 from rewards.answers import unmatched
 from rewards.answers.equality import is_answer
 from rewards.answers.floor import answer_floor
+from rewards.answers.origin import Origin
 from rewards.answers.reader import read_known_answer
 from rewards.carriers import SqlTask, plain_answers
 from rewards.scorer import Scorer
+from rewards.sql.dialect import DIALECTS
 from rewards.sql.executor import ExecutorPool
 from rollout.tasks import load_tasks
 from rollout.tasks.check import check_agreement
@@ -193,6 +195,18 @@ def test_question_and_query_decide_what_an_answer_leaves_open(question, answer, 
 @pytest.mark.parametrize(("answer", "gold"), [(1991, "SELECT avg(built) FROM ship"), ("NO", f"SELECT active {TERN}")])
 def test_beside_a_gold_query_an_answer_is_read_in_its_favour(answer, gold, ships, pool):
     assert judge(pool, replace(make_task(ships, answer), gold_sqls=(gold,)), gold) == [True]
+
+
+@pytest.mark.parametrize("dialect", list(DIALECTS))
+def test_a_query_of_any_engine_shows_where_its_result_comes_from(dialect):
+    def describe(output: str) -> tuple:
+        origin = Origin(sql=f"SELECT {output} FROM ship WHERE built > (SELECT avg(built) FROM ship)", dialect=dialect)
+        return origin.calculates, origin.gives_truth, set(origin.powers)
+
+    assert describe("max(speed)") == (False, False, set())
+    assert describe("sum(CASE WHEN speed > 1 THEN 1 END)") == (True, False, set())
+    assert describe("count(*) > 0") == (True, True, set())
+    assert describe("cargo / 1e6") == (True, False, {6})
 
 
 def test_only_the_lines_that_no_result_is_likely_to_match_are_named(ships, tmp_path, capsys):

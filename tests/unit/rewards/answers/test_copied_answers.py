@@ -275,13 +275,16 @@ def review(answers: list[object], database: str, folder: Path, pool: ExecutorPoo
 
 def test_new_names_a_text_that_no_cell_has_and_leaves_out_an_ambiguous_one(dogs, tmp_path, pool):
     answers = ["REX", "Bo Peap", "Rex, Bo Peep", "Rex; Bo Pep", "Yes", "1/2/2020", "3/4/2020", "May 5, 2021", "Qzq"]
+    answers += ["Peep", "1.500 km", "42.195 km"]
     found, remarks = review(answers, dogs, tmp_path, pool)
     assert remarks == [
         "line 3: no cell has 'Bo Peap'; the nearest is 'Bo Peep'",
         "line 5: no cell has 'Bo Pep'; the nearest is 'Bo Peep'",
         "line 10: no cell has 'Qzq'",
+        "line 11: no cell has 'Peep'; the nearest is 'Bo Peep'",
+        "line 12: 'answer' 1.500 km is read as 1.5: write 1500 if that is meant",
     ]
-    assert (len(found.usable), [one.index for one in found.problems]) == (8, [6])
+    assert (len(found.usable), [one.index for one in found.problems]) == (11, [6])
     assert "line 8: 'answer' 3/4/2020 is ambiguous" in found.problems[0].sentence
 
 
