@@ -95,7 +95,7 @@ def overview(family: Verb = (), *, everything: bool = False) -> list[str]:
     verbs that begin with it.
 
     >>> overview(("data",))[2:4]
-    ['Make data', '  data download      get Spider or BIRD, or unpack an archive of it']
+    ['Make data', '  data download      get or unpack Spider, BIRD or WikiTableQuestions']
     """
     start = " ".join(("quorum", *family))
     lines = [f"{start} VERB [ARGUMENTS] ({start} VERB --help explains a verb)"]

@@ -362,6 +362,10 @@ class JsonlSource(_Weighted, JsonlData):
     """Your own questions, as part of a mix."""
 
 
+class WtqSource(_Weighted, WtqData):
+    """WikiTableQuestions, as part of a mix."""
+
+
 class MixData(Section):
     """Training on several sources together. Each source has its own settings and a weight. A source takes part when one
     of its settings is given: data=mix data.spider.root=DIR data.jsonl.train=FILE data.jsonl.weight=0.5.
@@ -372,6 +376,15 @@ class MixData(Section):
     spider: SpiderSource | None = None
     bird: BirdSource | None = None
     jsonl: JsonlSource | None = None
+    wtq: WtqSource | None = None
+
+    @model_serializer(mode="wrap")
+    def _omit_unused_wtq(self, dump: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        """The dump names SFT caches and identifies runs, which a source that takes no part must not rename."""
+        values: dict[str, Any] = dump(self)
+        if self.wtq is None:
+            values.pop("wtq", None)
+        return values
 
     @model_validator(mode="after")
     def _mixes(self) -> "MixData":
@@ -383,9 +396,9 @@ class MixData(Section):
         return self
 
     @property
-    def sources(self) -> dict[str, DemoSource | SpiderSource | BirdSource | JsonlSource]:
+    def sources(self) -> dict[str, DemoSource | SpiderSource | BirdSource | JsonlSource | WtqSource]:
         """The sources that take part, by name."""
-        found = {"demo": self.demo, "spider": self.spider, "bird": self.bird, "jsonl": self.jsonl}
+        found = {"demo": self.demo, "spider": self.spider, "bird": self.bird, "jsonl": self.jsonl, "wtq": self.wtq}
         return {name: source for name, source in found.items() if source is not None}
 
     @property

@@ -17,6 +17,7 @@ from conf.schema.root import TrainConfig
 from conf.terminal import say
 from records.bucket.folders import INPUTS, upload_folder
 from records.model_folder import policy_of, whole_model
+from rewards.answers.wtq import WtqAnswer
 from rewards.sql.files import on_server
 from rewards.sql.glossary import file_beside
 from rewards.sql.scripts.rows import is_row_script
@@ -92,9 +93,9 @@ def _files_in(path: Path) -> list[Path]:
 
 def _databases(config: TrainConfig) -> set[Path]:
     tasks = load_tasks(config.data, transcripts_suffice=True)
-    if config.data.type == "wtq":  # the job makes them of the tables below data.root
-        return set()
-    named = {one for task in (*tasks.sft, *tasks.train, *tasks.heldout) for one in task.databases}
+    # The job makes the databases of WikiTableQuestions from the tables below data.root.
+    sent = (task for task in (*tasks.sft, *tasks.train, *tasks.heldout) if not isinstance(task.answer, WtqAnswer))
+    named = {one for task in sent for one in task.databases}
     # The script of a row travels in its file of questions.
     paths = {Path(os.path.abspath(one)) for one in named if not on_server(one) and not is_row_script(one)}
     return {path for path in paths if key_of(path) is None}  # the job makes the demo's databases itself

@@ -10,7 +10,7 @@ from benchmarks.wtq import measure
 from conf.errors import ConfigError, DataError
 from conf.load import load
 from conf.schema.benchmark import WtqBenchmark
-from conf.schema.data import WtqData
+from conf.schema.data import MixData, WtqData
 from rewards.answers.wtq import read_value
 from rollout.tasks import load_tasks
 from rollout.tasks.wtq import files
@@ -82,6 +82,13 @@ def test_training_holds_out_whole_tables_and_needs_nothing_of_the_test(root, hel
     assert sorted([*trained, *heldout]) == ["1_0", "1_1", "1_2"]
     assert [task.split for task in tasks.heldout] == ["heldout"] * heldout_questions
     assert tasks.train[0].answer.canonical == ("17",)
+
+
+def test_a_mix_keeps_the_official_rule_and_other_mixes_keep_their_dump(root):
+    demo = {"sft_size": 5, "train_size": 5, "heldout_size": 5}
+    tasks = load_tasks(MixData(demo=demo, wtq={"root": str(root)}))
+    assert [task.answer.canonical for task in tasks.train if task.source == "wtq"] == [("17",)] * 20
+    assert "wtq" not in MixData(demo=demo, jsonl={"train": "own.jsonl"}).model_dump()
 
 
 def test_training_prefers_the_published_canonical_answers(root):
