@@ -171,6 +171,9 @@ class RunRecord:
                 summary = replace(summary, conclusion=self._conclusion(summary.steps))
                 if advice := advise_sft(self._config, self._folder.path):
                     logger.info(advice)
+                settings = dict(flat(self._config.model_dump(mode="json")))
+                if optimism := describe_optimism(self._folder.path, rows, settings):
+                    logger.info(optimism)
             self._folder.finish(summary)
             logger.info(f"report: {write_report(self._folder.path)}")
             if curve := write_curve(self._folder.path):
@@ -195,8 +198,6 @@ class RunRecord:
             logger.info(line)
         for line in describe_result(rows, step_of(best) if best else None, stage=stage):
             logger.info(line)
-        if optimism := describe_optimism(path, rows, dict(flat(self._config.model_dump(mode="json")))):
-            logger.info(optimism)
         if has_nothing_right(rows) and not any(row.get("eval/greedy_ex") for row in rows):
             logger.warning("not one completion of this run was right: its report says what to try")
         elif checkpoints(path):
