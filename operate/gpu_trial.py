@@ -43,6 +43,7 @@ _LARGE = (
 )
 _OFFLOAD, _SLEEP = "learner.offload_optimizer=true", "rollout.sleep=true"
 _BY_HOST, _ADAPTERS = "rollout.weight_transfer=shared_memory", "learner.lora.rank=8"
+_BFLOAT16 = "learner.update_dtype=bfloat16"
 _TRANSFER = "the weight transfer"
 _SHARED = ("single_gpu",)
 
@@ -58,7 +59,7 @@ class Variant:
 
 PLAIN = Variant()
 VARIANTS = (
-    Variant(name="ZeRO-2, checkpointing, CUDA graphs and asynchronous scheduling", settings=_LARGE),
+    Variant(name="ZeRO-2, checkpointing, CUDA graphs and asynchronous scheduling", settings=(*_LARGE, _BFLOAT16)),
     Variant(name="ZeRO-2 and sleep", settings=(*_LARGE, _SLEEP, _BY_HOST), clusters=_SHARED),
     Variant(name="ZeRO-2, offload and sleep", settings=(*_LARGE, _OFFLOAD, _SLEEP), clusters=_SHARED),
     Variant(name="ZeRO-2 and offload", settings=(*_LARGE, _OFFLOAD, _BY_HOST)),

@@ -42,6 +42,8 @@ class EngineSpec:
     """Whether it can give up its GPU memory."""
     drops_weights: bool = False
     """Whether it sleeps without saving its weights. Each update must then have all weights, and be replayable."""
+    cache_bytes: int | None = None
+    """Size of the key-value cache on each GPU. None: what vLLM finds left of gpu_memory_utilization."""
     answers: bool = False
     """Whether it answers a user's questions, so that its steps have few rows."""
     exact: bool = False

@@ -318,6 +318,8 @@ def engine_arguments(spec: EngineSpec) -> dict[str, Any]:
             arguments["kv_transfer_config"] = SHARED_PROMPTS
     else:
         arguments["gpu_memory_utilization"] = engine.gpu_memory_utilization
+        if spec.cache_bytes is not None:  # vLLM then uses the share only to check that so much is free
+            arguments["kv_cache_memory_bytes"] = spec.cache_bytes
         if spec.sleeps:
             arguments["enable_sleep_mode"] = True
         # vLLM cannot schedule ahead with these drafts, and gives up its CUDA graphs of whole steps for them.

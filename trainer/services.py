@@ -14,6 +14,7 @@ from typing import NoReturn
 
 from conf.schema.root import TrainConfig
 from records.checkpoint import Checkpoint
+from records.segments import count_total_updates
 from rewards.actor import ray_actors
 from rewards.client import RewardClient
 from rollout.environments.builder import open_multi_turn
@@ -26,7 +27,14 @@ from rollout.port import PortFactory
 from rollout.prompt.tokenizer import load_tokenizer
 from rollout.token_audit import TokenAudit
 from rollout.vllm_backend import may_round
-from rollout.weights.transport import choose_transport, drops_weights, sends_adapters, sends_in_place, transfer_backend
+from rollout.weights.transport import (
+    choose_transport,
+    drops_weights,
+    lends_weights,
+    sends_adapters,
+    sends_in_place,
+    transfer_backend,
+)
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.kept import find_kept
 from trainer.learner.actor import import_deepspeed
@@ -35,6 +43,7 @@ from trainer.learner.group import LearnerGroup, LearnerPolicy
 from trainer.learner.saved_limit import SavedLimit
 from trainer.learner.spec import LearnerSpec
 from trainer.pace import evaluates_natively
+from trainer.plan.machine import plan_cache
 from trainer.weights.sender import NcclOptions, WeightSender, sender_factory
 
 
@@ -187,6 +196,7 @@ def _list_workers(config: TrainConfig, folder: str, version: int, *, seed_offset
         version=version,
         log_dir=str((Path(config.run.dir) / config.run.name / "logs").resolve()),
         drops_weights=drops_weights(config),
+        cache_bytes=plan_cache(config, Path(folder)),
     )
 
 
@@ -262,12 +272,12 @@ def _learner_spec(config: TrainConfig, folder: str, reference: str) -> LearnerSp
         algo=config.algo,
         completion_budget=sampling.max_tokens,
         longest_sequence=config.prompt.max_tokens + sampling.max_tokens,
-        total_updates=config.pipeline.steps * config.algo.updates_per_step,
+        total_updates=count_total_updates(config),
         temperature=sampling.temperature,
         top_k=sampling.top_k,
         top_p=sampling.top_p,
         accelerator=config.cluster.accelerator,
-        sender=weight_sender(config),
+        sender=weight_sender(config, lends=lends_weights(config)),
         adapter_base=reference if sends_adapters(config) else None,
         max_logprob_difference=_choose_difference_limit(config, folder),
         seed=config.seed,
@@ -291,12 +301,12 @@ def can_expand_segments(config: TrainConfig) -> bool:
     return config.cluster.accelerator == "gpu" and choose_transport(config) != "ipc"
 
 
-def weight_sender(config: TrainConfig) -> Callable[[], WeightSender]:
-    """A function with which the training process makes the sender of its weights."""
+def weight_sender(config: TrainConfig, *, lends: bool = False) -> Callable[[], WeightSender]:
+    """A function with which the training process makes the sender of its weights. `lends`: see `lends_weights`."""
     options = NcclOptions(
         loopback=config.cluster.address is None,
         ranks_per_engine=config.rollout.engine.tensor_parallel_size,
         timeout_s=config.rollout.group_timeout_s,
-        in_place=sends_in_place(config),
+        in_place=lends or sends_in_place(config),
     )
     return sender_factory(choose_transport(config), config.rollout.engine.dtype, options)

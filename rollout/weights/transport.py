@@ -49,6 +49,16 @@ def sends_in_place(config: TrainConfig) -> bool:
     return choose_transport(config) == "nccl" and not config.learner.lora.rank and config.learner.zero_stage < 3
 
 
+def lends_weights(config: TrainConfig) -> bool:
+    """Whether engines read the learner's own weights by ipc. Those must be whole and in the engines' format. A replaced
+    engine may read them during a step, so nothing may be sampled between that step and its update.
+    """
+    learner = config.learner
+    if choose_transport(config) != "ipc" or config.pipeline.max_staleness:
+        return False
+    return learner.zero_stage in (1, 2) and not learner.lora.rank and learner.dtype == config.rollout.engine.dtype
+
+
 def nccl_environment(cluster: ClusterConfig) -> dict[str, str]:
     """NCCL's switches for every process on a GPU of its own. Both ends of a broadcast must agree on them, so the
     driver's values go to all machines. The cuMem allocator is off by default, as in verl, against hangs in updates.

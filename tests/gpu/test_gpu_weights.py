@@ -11,7 +11,7 @@ from conf.schema.rollout import EngineConfig, SamplingConfig
 from rollout.port import EngineSpec, GenerationRequest
 from rollout.vllm_backend import environment
 from trainer.learner.policy import gathered_weights
-from trainer.weights.sender import sender_factory
+from trainer.weights.sender import NcclOptions, sender_factory
 
 pytestmark = [
     pytest.mark.gpu,
@@ -36,14 +36,16 @@ def engine_logprobs(spec: EngineSpec, prompt: tuple[int, ...], handles: list[obj
     return [completion.token_ids, completion.logprobs]
 
 
-def test_ipc_update_gives_the_learners_log_probabilities(tiny_policy: Path) -> None:
+@pytest.mark.parametrize("in_place", [False, True])
+def test_ipc_update_gives_the_learners_log_probabilities(tiny_policy: Path, in_place: bool) -> None:
     import ray
 
     model = AutoModelForCausalLM.from_pretrained(tiny_policy, dtype=torch.float32).cuda()
     with torch.no_grad():
         for parameter in model.parameters():
             parameter.add_(torch.randn_like(parameter) * 0.02)
-    sender = sender_factory("ipc", "float32")()
+    sending = NcclOptions(loopback=True, ranks_per_engine=1, timeout_s=60, in_place=in_place)
+    sender = sender_factory("ipc", "float32", sending)()
     handle = sender.publish(gathered_weights(model, sharded=False), 1)
     settings = EngineConfig(dtype="float32", gpu_memory_utilization=0.1, max_num_seqs=8)
     spec = EngineSpec(
@@ -58,7 +60,7 @@ def test_ipc_update_gives_the_learners_log_probabilities(tiny_policy: Path) -> N
     ray.init(include_dashboard=False)
     try:
         options = {"num_gpus": 0.4, "runtime_env": {"env_vars": environment(settings, "gpu")}}
-        call = ray.remote(engine_logprobs).options(**options).remote(spec, prompt, [handle])
+        call = ray.remote(engine_logprobs).options(**options).remote(spec, prompt, [handle, handle])
         tokens, logprobs = asyncio.run(asyncio.wait_for(_result(call), 300))
     finally:
         ray.shutdown()

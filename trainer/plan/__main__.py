@@ -36,6 +36,7 @@ from trainer.plan.recipe import find_misfits
 from trainer.plan.scaling import scaled
 from trainer.plan.stages import without_skipped_sft
 from trainer.plan.text import MODELLED, chosen, cost, describe_disk, describe_slow_embedding, places, table, transport
+from trainer.published_rate import describe_float32_rate
 
 MACHINE = ("plan.gpu_memory_gib", "plan.node_memory_gib", "cluster.gpus_per_node", "cluster.nodes")
 
@@ -53,6 +54,8 @@ def _plan(config: TrainConfig) -> int:
     machine_of = here if _is_for_these_devices(config, settings) else assumed
     shape, machine = _find_shape(config, folder), machine_of(config)
     for sentence in find_misfits(config, shape):
+        say(f"warning: {sentence}")
+    if sentence := describe_float32_rate(config.learner):
         say(f"warning: {sentence}")
     if change := choose(config, shape, machine):
         sys.stdout.write(chosen(shown(change), machine) + "\n")

@@ -105,8 +105,12 @@ def estimate_step(config: TrainConfig, shape: ModelShape, machine: Machine, *, d
 
 def lent_bytes(config: TrainConfig, shape: ModelShape) -> float:
     """Device memory that the learner needs only while the engines sleep."""
-    memory = learner_memory(shape, learner_of(config))
-    in_pass = max(0.0, memory.activations + memory.logits + memory.update - count_merging(config, shape))
+    learner = learner_of(config)
+    memory = learner_memory(shape, learner)
+    freed = memory.activations + memory.logits + memory.update
+    if learner.in_place:
+        freed += memory.gradients
+    in_pass = max(0.0, freed - count_merging(config, shape))
     return config.engines_sleep * config.learner.ranks * (in_pass + count_asleep(config, shape))
 
 
@@ -166,4 +170,4 @@ def checkpoint_bytes(config: TrainConfig, shape: ModelShape) -> float:
         return float(learner.frozen_bytes * shape.parameters + MASTER_AND_MOMENTS * trained)
     if learner.zero_stage == 0:
         return 4.0 * shape.parameters + 8.0 * trained
-    return float(learner.weight_bytes * shape.parameters + MASTER_AND_MOMENTS * trained)
+    return float(learner.weight_bytes * shape.parameters + 3 * learner.state_bytes * trained)

@@ -30,6 +30,10 @@ class Learner:
     on_gpu: bool = False
     longest: int = 0
     """Tokens of the longest sequence."""
+    state_bytes: int = 4
+    """Bytes of a master weight, and of each of Adam's moments."""
+    in_place: bool = False
+    """Whether it needs neither master weights nor a second buffer of gradients (trainer/learner/in_place.py)."""
 
     def trained(self, shape: ModelShape) -> int:
         """Number of parameters with a gradient."""
@@ -71,4 +75,5 @@ class Device:
     prefill_flops: float
     decode_bytes: float
     link_bytes: float
+    """Between the learner's ranks."""
     dollars_hour: float

@@ -1,8 +1,8 @@
 """Fits a run to its GPUs: chooses the settings of plan.choose, which cost time and do not change what is learned.
 
-Guarantees: of the layouts that fit with room to spare, the run gets the one with the shortest calculated step. If none
-is faster than its own, it stays as it is, and so does every run on a CPU. In each layout the engine has the share that
-a step's completions need, or what the learner leaves of that.
+Guarantees: of the layouts that fit with room to spare, the run gets the one with the shortest calculated step (but see
+`_rank_layout`). If none is faster than its own, it stays as it is, and so does every run on a CPU. In each layout the
+engine has the share that a step's completions need, or what the learner leaves of that.
 """
 
 import dataclasses
@@ -11,6 +11,7 @@ import math
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from pydantic import ValidationError
@@ -41,6 +42,9 @@ SLEEP, LEARNER_SLEEP = "rollout.sleep", "learner.sleep"
 EMBEDDER = "reward.memory.embedder.device"
 FILLED = 0.95
 """Share of a device that a choice may fill. The rest is for fragmentation."""
+WIDER_STATE = 1.25
+"""Factor on the time of a layout that offloads bfloat16 state. On the host that state is float32, so the run needs four
+times the host memory and nearly twice the disk, which a small gain of time is not worth."""
 
 
 def checked_plan(config: TrainConfig, shape: ModelShape, machine_of: MachineOf) -> Plan:
@@ -92,7 +96,7 @@ def choose(config: TrainConfig, shape: ModelShape, machine: Machine) -> dict[str
 def find_choice(config: TrainConfig, shape: ModelShape, machine: Machine) -> dict[str, Any] | None:
     """Like `choose`, for a run on GPUs; None if it fits in none of the ways."""
     fitting = list(_list_fitting(config, _valid_variants(config), shape, machine))
-    return min(fitting, key=_rank_layout)[0] if fitting else None
+    return min(fitting, key=partial(_rank_layout, config))[0] if fitting else None
 
 
 _Variant = tuple[dict[str, Any], TrainConfig]
@@ -122,10 +126,11 @@ def _list_fitting(
             yield change, cost
 
 
-def _rank_layout(layout: tuple[dict[str, Any], StepCost]) -> tuple[bool, float]:
+def _rank_layout(config: TrainConfig, layout: tuple[dict[str, Any], StepCost]) -> tuple[bool, float]:
     """Lower is better. An embedder whose time is not modelled goes to the CPU only if nothing else fits."""
     change, cost = layout
-    return EMBEDDER in change and not cost.embed_s, round(cost.step_s, 3)
+    factor = WIDER_STATE if OFFLOAD in change and config.learner.has_bfloat16_state else 1.0
+    return EMBEDDER in change and not cost.embed_s, round(factor * cost.step_s, 3)
 
 
 def _with_share(config: TrainConfig, share: float) -> TrainConfig:
@@ -168,10 +173,15 @@ def _engine_share(config: TrainConfig, shape: ModelShape, machine: Machine, comp
     return math.ceil(100 * (fixed + cache) / machine.gpu_bytes) / 100
 
 
-def _share(config: TrainConfig, shape: ModelShape, machine: Machine) -> float:
-    """The share for all of an engine's completions in a step, or what the learner leaves of it."""
+def share_for_step(config: TrainConfig, shape: ModelShape, machine: Machine) -> float:
+    """The share for all of an engine's completions in a step."""
     groups = math.ceil(config.pipeline.prompts_per_step / config.rollout.workers)
-    wanted = _engine_share(config, shape, machine, groups * config.rollout.group_size)
+    return _engine_share(config, shape, machine, groups * config.rollout.group_size)
+
+
+def _share(config: TrainConfig, shape: ModelShape, machine: Machine) -> float:
+    """The share for a step, or what the learner leaves of it."""
+    wanted = share_for_step(config, shape, machine)
     context = config.plan.device_overhead_gib * GIB
     if not config.cluster.colocate:
         engines = max(1, int(1 / config.cluster.rollout_gpus)) if config.cluster.rollout_gpus else 1

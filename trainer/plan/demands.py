@@ -5,11 +5,11 @@ from dataclasses import asdict, replace
 from conf.schema.data import DataConfig, DemoData, JsonlData, MixData
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
-from rollout.weights.transport import choose_transport
+from rollout.weights.transport import choose_transport, lends_weights
 from trainer.learner.spec import LOWER_OUTPUT_BYTES
 from trainer.plan.carriers import Learner
 from trainer.plan.embedding import EMBEDDER_WEIGHTS, count_on_device
-from trainer.plan.estimate import GIB, engine_weights, kv_bytes_per_token, learner_memory, offloaded_bytes
+from trainer.plan.estimate import GIB, SUB_GROUP, engine_weights, kv_bytes_per_token, learner_memory, offloaded_bytes
 from trainer.plan.inputs import learner_of, rollout_of
 from trainer.plan.layout import Demand, Machine
 from trainer.plan.transfer import count_chunks, count_offered, count_shared
@@ -41,7 +41,7 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     process = ("process", config.plan.process_gib * GIB)
     # Rank 0 gathers the policy in host memory to write it, and where its device or shared memory offers it to engines.
     gathered = _find_second_copy(config, shape, learner, writes=not config.checkpoint.adapters_only)
-    offered = ("weights to send", count_offered(config, shape, learner.frozen))
+    offered = ("weights to send", 0.0 if lends_weights(config) else count_offered(config, shape, learner.frozen))
     # Weights are sent between steps, when the room of a pass is free.
     chunks = max(0.0, count_chunks(config, shape) - memory.activations - memory.logits)
     sending = (offered, ("chunks to send", chunks))
@@ -51,7 +51,7 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
     by_host = choose_transport(config) == "shared_memory"
     copies = gpu or learner.zero_stage or learner.adapter_rank
     on_host = (*((gathered,) if copies else ()), *((offered,) if by_host else ()), *_asleep(config, shape))
-    offloaded = (("optimizer", offloaded_bytes(shape, learner)),) if learner.offload else ()
+    optimizer = _optimizer_on_host(config, shape, learner)
     remedy = (
         "lower learner.micro_batch_tokens or learner.logprob_chunk_tokens, set learner.gradient_checkpointing=true, or "
         "shard with a higher learner.zero_stage over more learner.ranks"
@@ -61,7 +61,7 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
             name=f"learner rank {rank}",
             gpus=config.cluster.learner_gpus if gpu else 0.0,
             gpu_parts=(*device, *(sending if rank == 0 and not by_host else ()), *embedders) if gpu else (),
-            host_parts=(process, *(offloaded if gpu else tensors), *(on_host if rank == 0 else ())),
+            host_parts=(process, *(optimizer if gpu else tensors), *(on_host if rank == 0 else ())),
             remedy=remedy,
             host_remedy=MORE_HOST if gpu else "",
             fewer=("learner.ranks",) if learner.ranks > 1 else (),
@@ -69,6 +69,21 @@ def rank_demands(config: TrainConfig, shape: ModelShape) -> list[Demand]:
         )
         for rank in range(learner.ranks)
     ]
+
+
+def _optimizer_on_host(config: TrainConfig, shape: ModelShape, learner: Learner) -> tuple[tuple[str, float], ...]:
+    """Host memory for the optimizer of a rank on a GPU: all of it if it is offloaded, and otherwise one of DeepSpeed's
+    flat tensors, which torch copies whole to write a checkpoint.
+    """
+    if learner.offload:
+        return (("optimizer", offloaded_bytes(shape, learner)),)
+    checkpoint = config.checkpoint
+    if not learner.zero_stage or not (checkpoint.every or checkpoint.last or checkpoint.best):
+        return ()
+    flat = learner.trained(shape) / learner.ranks
+    if learner.zero_stage == 3 and learner.state_bytes != learner.weight_bytes:  # or the masters are in one buffer
+        flat = min(flat, SUB_GROUP)
+    return (("optimizer to write", learner.state_bytes * flat),)
 
 
 def _embedders_on_device(config: TrainConfig) -> tuple[tuple[str, float], ...]:

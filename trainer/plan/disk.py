@@ -7,6 +7,7 @@ from pathlib import Path
 from conf.schema.root import TrainConfig
 from records.checkpoint import finished_checkpoints, step_of
 from records.run_folder import CHECKPOINTS
+from trainer.evaluation.schedule import count_evaluations
 from trainer.plan.layout import GIB, PlanImpossible
 
 logger = logging.getLogger(__name__)
@@ -23,7 +24,13 @@ def count_checkpoints(config: TrainConfig, *, spared: int) -> int:
 
 def count_most(config: TrainConfig) -> int:
     """The same for a run that keeps the checkpoint from which it was resumed, and its best one if it is to."""
-    return count_checkpoints(config, spared=1 + config.checkpoint.best)
+    checkpoint = config.checkpoint
+    regular = count_checkpoints(config, spared=1)
+    if not checkpoint.best:
+        return regular
+    # Each evaluation may find a new best one, which is then written.
+    evaluations = sum(count_evaluations(config.evaluation, config.pipeline.steps))
+    return min(regular + evaluations, checkpoint.keep + 3)
 
 
 def check_disk(config: TrainConfig, each: float, *, warns: bool = True) -> None:

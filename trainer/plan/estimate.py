@@ -65,7 +65,7 @@ def learner_memory(shape: ModelShape, learner: Learner) -> LearnerMemory:
     """The peak memory of one rank on its device, bytes.
 
     Stage 0 keeps float32 weights and converts them when needed. Higher stages keep weights in `weight_bytes`, and
-    divide the float32 copies and the moments among the ranks. Stage 2 also divides gradients, and stage 3 weights.
+    divide the master weights and the moments among the ranks. Stage 2 also divides gradients, and stage 3 weights.
     """
     ranks, stage, adapters = learner.ranks, learner.zero_stage, shape.adapter_parameters(learner.adapter_rank)
     count = shape.parameters + adapters
@@ -76,7 +76,8 @@ def learner_memory(shape: ModelShape, learner: Learner) -> LearnerMemory:
     if stage > 0:
         weights = learner.weight_bytes * count / (ranks if stage == 3 else 1)
         gradients = learner.weight_bytes * trained / (ranks if stage >= 2 else 1)
-        optimizer = MASTER_AND_MOMENTS * trained / ranks
+        only_moments = learner.in_place or (stage == 3 and learner.state_bytes == 2)
+        optimizer = learner.state_bytes * (2 if only_moments else 3) * trained / ranks
     if learner.offload:
         gradients, optimizer = gradients * (stage == 1), 0.0
     activations = activation_bytes(shape, learner) + score_bytes(shape, learner)
@@ -108,18 +109,21 @@ def _copies(shape: ModelShape, learner: Learner) -> tuple[float, float]:
     own, bucket = trained / learner.ranks, min(BUCKET, trained)
     if stage == 0:
         return 0.0, 4.0 * bucket
-    # The gradients are joined into one tensor, which is then converted to float32.
-    flat = size + 4 * (size != 4)
+    # The gradients are joined into one tensor, which is then converted to the format of the master weights.
+    flat = size if size == learner.state_bytes else size + learner.state_bytes
     if stage == 3:
         gathered = min(SUB_GROUP, shape.parameters) * (learner.ranks > 1)
         return size * (3.0 * bucket + gathered), size * bucket + flat * min(own, SUB_GROUP) * (not learner.offload)
+    largest = max(shape.vocabulary, shape.intermediate) * shape.hidden
+    if learner.adapter_rank:
+        largest = learner.adapter_rank * max(shape.intermediate, shape.hidden)
+    if learner.in_place:
+        # A new gradient is added to its sum at once. The step moves all sums to one buffer, and takes norms in float64.
+        return size * (bucket + largest), max(8.0 * largest, size * (bucket + own))
     if not learner.offload:
         # From the second pass on, the new gradients exist beside the sum of the earlier ones.
         return size * (bucket + own), flat * own
     # Gradients pass to the host one at a time, through a buffer. Their norms are taken in float64.
-    largest = max(shape.vocabulary, shape.intermediate) * shape.hidden
-    if learner.adapter_rank:
-        largest = learner.adapter_rank * max(shape.intermediate, shape.hidden)
     return size * (bucket + 2.0 * largest), (2.0 * size + 8) * largest
 
 
@@ -177,7 +181,7 @@ def score_bytes(shape: ModelShape, learner: Learner) -> float:
 
 def kv_bytes_per_token(shape: ModelShape, weight_bytes: int) -> int:
     """Bytes for the keys and values of all layers."""
-    return 2 * shape.layers * shape.kv_heads * shape.head_dim * weight_bytes
+    return shape.cached_numbers * weight_bytes
 
 
 def engine_weights(shape: ModelShape, rollout: Rollout) -> float:

@@ -3,10 +3,16 @@
 from dataclasses import replace
 
 from conf.schema.root import TrainConfig
+from trainer.learner.in_place import updates_in_place
 from trainer.plan.cards import Card, assume_card
 from trainer.plan.carriers import Device, Learner, Rollout, StepLoad
 from trainer.plan.layout import GIB, Machine
 from trainer.plan.transfer import BYTES
+
+LINK_BYTES_S = 50e9
+"""Assumed between two devices of one machine."""
+TCP_BYTES_S = 1.25e9
+"""Assumed for all TCP connections of a machine together: 10 Gbit/s. NCCL uses them too, unless it finds RDMA."""
 
 
 def learner_of(config: TrainConfig) -> Learner:
@@ -26,6 +32,8 @@ def learner_of(config: TrainConfig) -> Learner:
         frozen_bytes=(2 if config.bfloat16_base else 4) if learner.lora.rank else BYTES[learner.dtype],
         on_gpu=config.cluster.accelerator == "gpu",
         longest=rollout_of(config).max_len,
+        state_bytes=2 if learner.has_bfloat16_state else 4,
+        in_place=updates_in_place(learner, learner.ranks),
     )
 
 
@@ -59,12 +67,26 @@ def card_of(config: TrainConfig, machine: Machine | None = None) -> Card:
     return replace(card, tflops=plan.peak_tflops or card.tflops, memory_gb_s=plan.memory_gb_s or card.memory_gb_s)
 
 
+def spans_machines(config: TrainConfig) -> bool:
+    """Whether the engines are taken to be on other machines than the learner."""
+    cluster = config.cluster
+    return cluster.address is not None and not cluster.colocate and cluster.nodes != 1
+
+
+def link_speed(config: TrainConfig, *, between_machines: bool) -> float:
+    """Bytes a second from one device to another."""
+    if config.plan.link_gb_s is not None:
+        return config.plan.link_gb_s * 1e9
+    return TCP_BYTES_S if between_machines else LINK_BYTES_S
+
+
 def device_of(config: TrainConfig, machine: Machine | None = None) -> Device:
     plan, card = config.plan, card_of(config, machine)
+    ranks_apart = spans_machines(config) and config.learner.ranks > config.cluster.gpus_per_node
     return Device(
         train_flops=card.tflops * 1e12 * plan.train_efficiency,
         prefill_flops=card.tflops * 1e12 * plan.prefill_efficiency,
         decode_bytes=card.memory_gb_s * 1e9 * plan.decode_efficiency,
-        link_bytes=plan.link_gb_s * 1e9,
+        link_bytes=link_speed(config, between_machines=ranks_apart),
         dollars_hour=plan.price_gpu_hour,
     )

@@ -17,6 +17,7 @@ from trainer.plan.choice import checked_plan, choose
 from trainer.plan.devices import visible_devices
 from trainer.plan.disk import check_disk
 from trainer.plan.duration import describe_duration
+from trainer.plan.engine_cache import count_cache
 from trainer.plan.layout import GIB, Machine, PlanImpossible
 from trainer.plan.recipe import find_misfits
 from trainer.plan.stages import without_skipped_sft
@@ -121,6 +122,18 @@ def with_choices(config: TrainConfig, policy: Path | None, tasks: TaskSet | None
         return config
     logger.info(f"plan: {chosen(shown(change), machine)}")
     return applied(config, change)
+
+
+def plan_cache(config: TrainConfig, policy: Path) -> int | None:
+    """The bytes of an engine's cache on a GPU that it shares with the learner (engine_cache.py). It is None too if no
+    plan can be made, and `check_plan` says why.
+    """
+    if not config.shares_gpu:
+        return None
+    try:
+        return count_cache(config, _shape(config, policy), _machine(config))
+    except (*_NO_SHAPE, PlanImpossible):
+        return None
 
 
 def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None = None) -> None:

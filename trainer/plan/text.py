@@ -13,10 +13,10 @@ from trainer.plan.demands import HELDOUT_TASKS
 from trainer.plan.disk import count_most
 from trainer.plan.embedding import count_on_device
 from trainer.plan.estimate import count_running, generate_seconds
-from trainer.plan.inputs import card_of, device_of, load_of, rollout_of
+from trainer.plan.inputs import TCP_BYTES_S, card_of, device_of, load_of, rollout_of, spans_machines
 from trainer.plan.layout import GIB, Demand, Machine
 from trainer.plan.scaling import Scaled
-from trainer.plan.traffic import TCP_BYTES_S, count_traffic
+from trainer.plan.traffic import count_traffic
 from trainer.plan.transfer import count_read, count_sent, keeps_adapters
 
 TRANSPORTS = {"shared_memory": "shared memory", "ipc": "CUDA IPC", "nccl": "NCCL"}
@@ -127,13 +127,12 @@ def _sample_seconds(config: TrainConfig, plan: Plan, load: StepLoad) -> float:
 
 
 def _describe_network(config: TrainConfig, shape: ModelShape) -> str:
-    """A line if a broadcast may cross a network that is slower than the plan assumes; otherwise ''."""
-    sent, assumed = count_traffic(config, shape).link, config.plan.link_gb_s
-    if not sent or config.cluster.address is None or assumed * 1e9 <= TCP_BYTES_S:
+    """A line if a broadcast may cross a network whose speed the settings do not give; otherwise ''."""
+    if not count_traffic(config, shape).link or not spans_machines(config) or config.plan.link_gb_s is not None:
         return ""
     return (
-        f"the weights' time assumes plan.link_gb_s={assumed:g} between machines too; over Ethernet of 10 Gbit/s "
-        f"(plan.link_gb_s={TCP_BYTES_S / 1e9:g}) it is {sent / TCP_BYTES_S:.1f} s\n"
+        f"the weights' time assumes Ethernet of 10 Gbit/s between machines ({TCP_BYTES_S / 1e9:g} GB/s): set "
+        "plan.link_gb_s for a faster network\n"
     )
 
 

@@ -4,14 +4,16 @@ from dataclasses import dataclass
 
 from conf.schema.root import TrainConfig
 from rollout.shape import ModelShape
-from rollout.weights.transport import choose_transport, drops_weights, sends_adapters
+from rollout.weights.transport import choose_transport, drops_weights, lends_weights, sends_adapters
 from trainer.plan.carriers import Device
 from trainer.plan.demands import count_asleep
 from trainer.plan.estimate import COPY_BYTES_S
+from trainer.plan.inputs import TCP_BYTES_S, link_speed, spans_machines
 from trainer.plan.transfer import BYTES, count_read, count_sent
 
-TCP_BYTES_S = 1.25e9
-"""Assumed for all TCP connections of the learner's machine together: 10 Gbit/s."""
+SEGMENT_BYTES_S = 1e9
+"""Assumed for writing a segment of shared memory and reading it. One thread does each, through pages that it touches
+for the first time. A Xeon of 2 GHz reached 0.5e9 with a new tensor for each weight, and 1.5e9 without."""
 SLEEP_S = 0.5
 """Assumed for a sleep and a wake-up besides their copies. Each runs Python's garbage collector, and maps memory."""
 
@@ -27,6 +29,8 @@ class Traffic:
     link: float = 0.0
     """Broadcast to other devices."""
     tcp: float = 0.0
+    segment: float = 0.0
+    """Written to shared memory, and read from it."""
 
 
 def count_traffic(config: TrainConfig, shape: ModelShape) -> Traffic:
@@ -40,11 +44,11 @@ def count_traffic(config: TrainConfig, shape: ModelShape) -> Traffic:
     if transport == "nccl":
         return Traffic(host=host, link=sent)
     if transport == "ipc":
+        copies = in_turn if lends_weights(config) else 1 + in_turn
         # The learner merges adapters into a base that sleeps on the host.
-        return Traffic(host=host + count_asleep(config, shape), device=(1 + in_turn) * sent)
+        return Traffic(host=host + count_asleep(config, shape), device=copies * sent)
     host += _count_downloaded(config, sent) + in_turn * (sent + count_read(config, shape))
-    remote = cluster.address is not None and not cluster.colocate
-    return Traffic(host=host, tcp=workers * sent if remote else 0.0)
+    return Traffic(host=host, tcp=workers * sent if spans_machines(config) else 0.0, segment=sent)
 
 
 def _count_downloaded(config: TrainConfig, sent: float) -> float:
@@ -58,7 +62,8 @@ def _count_downloaded(config: TrainConfig, sent: float) -> float:
 def sync_seconds(config: TrainConfig, shape: ModelShape, device: Device) -> float:
     """Time of a step's weight update, with that of sleeping and waking."""
     traffic = count_traffic(config, shape)
-    seconds = traffic.host / COPY_BYTES_S + traffic.link / device.link_bytes
+    link = link_speed(config, between_machines=spans_machines(config))
+    seconds = traffic.host / COPY_BYTES_S + traffic.segment / SEGMENT_BYTES_S + traffic.link / link
     seconds += 2 * traffic.device / device.decode_bytes  # a copy reads and writes
-    seconds += traffic.tcp / min(TCP_BYTES_S, device.link_bytes)
+    seconds += traffic.tcp / min(TCP_BYTES_S, link)
     return seconds + (SLEEP_S if config.engines_sleep else 0.0)

@@ -1,13 +1,14 @@
 """Sends weights from the learner's GPU: by CUDA IPC to engines on the same GPU, by NCCL broadcast to engines on others.
 
-IPC keeps a copy of every weight on the GPU of learner rank 0, in the engines' element type (`trainer/plan` counts it).
-NCCL needs that copy only under ZeRO-3 and for merged adapters. Otherwise it packs the learner's own weights, a chunk at
-a time. Written for vLLM 0.26 to 0.32. IPC has been run with 0.26; NCCL has not been run on GPUs.
+Both read the learner's own weights where they can (rollout/weights/transport.py). Otherwise they keep a copy of every
+weight on the GPU of learner rank 0, in the engines' element type, which `trainer/plan` counts. Written for vLLM 0.26 to
+0.32. Only IPC with a copy has been run on a GPU, with 0.26.
 """
 
 import threading
 import time
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 import torch
 from torch.multiprocessing.reductions import reduce_tensor
@@ -27,7 +28,7 @@ class DeviceCopies:
         self.tensors: dict[str, torch.Tensor] = {}
 
     def fill(self, weights: NamedTensors) -> None:
-        """Copies all weights. Returns when the copies are complete."""
+        """Copies all weights. Returns when the copies, and all earlier work of the GPU, are complete."""
         for name, tensor in weights:
             if name not in self.tensors:
                 self.tensors[name] = torch.empty(tensor.shape, dtype=self.dtype, device="cuda")
@@ -39,6 +40,12 @@ def describe_tensors(tensors: Mapping[str, torch.Tensor], dtype: torch.dtype) ->
     """What the engines must know of tensors that travel as `dtype`."""
     kind = str(dtype).removeprefix("torch.")
     return tuple(TensorSpec(name=name, dtype=kind, shape=tuple(tensor.shape)) for name, tensor in tensors.items())
+
+
+def _export(tensors: Mapping[str, torch.Tensor], dtype: torch.dtype, version: int) -> IpcHandle:
+    device = str(torch.cuda.get_device_properties(torch.cuda.current_device()).uuid)
+    handles = tuple({device: reduce_tensor(tensor)[1]} for tensor in tensors.values())
+    return IpcHandle(version=version, tensors=describe_tensors(tensors, dtype), handles=handles)
 
 
 class IpcSender:
@@ -57,16 +64,52 @@ class IpcSender:
         """Copies all weights on the GPU and returns their handles. Must not run while an engine still reads."""
         began = time.perf_counter()
         self._copies.fill(weights)
-        device = str(torch.cuda.get_device_properties(torch.cuda.current_device()).uuid)
-        handles = tuple({device: reduce_tensor(copy)[1]} for copy in self._copies.tensors.values())
+        handle = _export(self._copies.tensors, self._copies.dtype, version)
         self.seconds = time.perf_counter() - began
-        tensors = describe_tensors(self._copies.tensors, self._copies.dtype)
-        return IpcHandle(version=version, tensors=tensors, handles=handles)
+        return handle
 
     def close(self) -> None:
         """Frees the memory of the copies."""
         self._copies.tensors.clear()
         torch.cuda.ipc_collect()
+
+
+class InPlaceIpcSender:
+    """Sends handles of the learner's own weights, as vLLM's IPC sender does without chunks. That takes no memory.
+
+    A handle shows the weights as they are when it is read. Unlike a chunk it can be read again, which a restarted
+    worker needs, and so does an engine that has dropped its weights to sleep.
+    """
+
+    def __init__(self, dtype: torch.dtype) -> None:
+        """`dtype` is the engines' element type. Only a tensor of another one, such as a buffer, is copied."""
+        self._copies = DeviceCopies(dtype)
+        self._exported: dict[str, torch.Tensor] = {}
+        self._handle: IpcHandle | None = None
+        self.seconds = 0.0
+        """Duration of the last publication."""
+
+    def publish(self, weights: NamedTensors, version: int, *, engines: Sequence[Incarnation] = ()) -> IpcHandle:
+        """Returns the handles when the GPU has finished the optimizer's step."""
+        began, dtype = time.perf_counter(), self._copies.dtype
+        tensors = {name: tensor.detach() for name, tensor in weights}
+        self._copies.fill((name, tensor) for name, tensor in tensors.items() if tensor.dtype != dtype)
+        tensors |= self._copies.tensors
+        # torch keeps a record of each export for as long as its tensor lives, so a long run must not repeat them.
+        if self._handle is None or _list_addresses(tensors) != _list_addresses(self._exported):
+            self._handle, self._exported = _export(tensors, dtype, version), tensors
+        self.seconds = time.perf_counter() - began
+        return replace(self._handle, version=version)
+
+    def close(self) -> None:
+        """Lets go of the weights. torch may keep their memory until the process ends."""
+        self._handle, self._exported = None, {}
+        self._copies.tensors.clear()
+        torch.cuda.ipc_collect()
+
+
+def _list_addresses(tensors: Mapping[str, torch.Tensor]) -> list[tuple[str, int]]:
+    return [(name, tensor.data_ptr()) for name, tensor in tensors.items()]
 
 
 class NcclSender:

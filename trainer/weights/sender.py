@@ -56,7 +56,8 @@ class NcclOptions:
     timeout_s: float
     """Longest wait for the previous broadcast to end, seconds."""
     in_place: bool = False
-    """The published tensors are on the GPU and stay unchanged until the engines have them, so no copy is needed."""
+    """The published tensors are on the GPU and stay unchanged until the engines have them, so no copy is needed. It
+    holds for ipc too."""
 
 
 def reserve_address(*, loopback: bool) -> tuple[str, int]:
@@ -102,8 +103,10 @@ def _shared_memory(engine_dtype: str, options: NcclOptions | None) -> WeightSend
 
 
 def _ipc(engine_dtype: str, options: NcclOptions | None) -> WeightSender:
-    from trainer.weights.gpu import IpcSender
+    from trainer.weights.gpu import InPlaceIpcSender, IpcSender
 
+    if options is not None and options.in_place:
+        return InPlaceIpcSender(_dtype(engine_dtype))
     return IpcSender(_dtype(engine_dtype))
 
 

@@ -22,6 +22,7 @@ import peft  # noqa: F401  # libraries must be imported before torch is patched
 import pytest
 import torch
 from torch.testing._internal.distributed.fake_pg import FakeStore
+from torch.utils._pytree import tree_leaves
 from transformers import AutoConfig, AutoModelForCausalLM
 from transformers.initialization import no_init_weights
 
@@ -33,7 +34,7 @@ from rollout.weights.handle import SharedMemoryHandle
 from tests.support.models.fake_card import CARD, FakeCard
 from tests.support.models.full_size import attend, attend_backward
 from trainer.batch.sequences import TrainingSequence
-from trainer.learner import fused, loading, logprobs, rank
+from trainer.learner import fused, loading, logprobs, rank, state
 from trainer.learner.attention import flash
 from trainer.learner.policy import attention_name
 from trainer.learner.spec import Rendezvous
@@ -134,6 +135,25 @@ def load_segment(handle: SharedMemoryHandle) -> None:
         weight.to(CARD)
 
 
+def count_checkpoint(learner: rank.LearnerRank, patch: pytest.MonkeyPatch, folder: Path) -> dict[str, float]:
+    """Bytes of a checkpoint, which is not written. torch saves whole storages, and copies them to the host in turn."""
+    found = {}
+
+    def save_policy(_folder: Path, _model: object, weights: dict[str, torch.Tensor], *_: object) -> None:
+        found["policy to write"] = sum(weight.nbytes for weight in weights.values())
+
+    def save_optimizer(payload: object, _file: Path) -> None:
+        tensors = list(filter(torch.is_tensor, tree_leaves(payload)))
+        on_card = [tensor.untyped_storage().nbytes() for tensor in tensors if tensor.is_cuda]
+        found["optimizer to write"] = max(on_card, default=0)
+        found["optimizer's file"] = sum(tensor.untyped_storage().nbytes() for tensor in tensors)
+
+    patch.setattr(state, "save_policy", save_policy)
+    patch.setattr(torch, "save", save_optimizer)
+    learner.save(folder / "checkpoint")
+    return found
+
+
 def rehearse(config: TrainConfig, shape: ModelShape, folder: Path) -> dict[str, float]:
     """Bytes: the card's peak at the start and in training, what stays between steps, and a step's traffic."""
     card, ranks = FakeCard(), config.learner.ranks
@@ -162,6 +182,8 @@ def rehearse(config: TrainConfig, shape: ModelShape, folder: Path) -> dict[str, 
         if isinstance(handle, SharedMemoryHandle):
             load_segment(handle)
         found["moved"] += card.moved
+        if not config.learner.lora.rank:
+            found |= count_checkpoint(learner, patch, folder)
         learner.close()
     return found
 

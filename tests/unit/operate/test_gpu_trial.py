@@ -65,6 +65,7 @@ def test_the_variants_use_what_large_models_use(jobs, capsys):
 
     assert techniques(large) == techniques(saving) == techniques(main) != techniques(plain)
     assert [(job.learner.offloads, job.engines_sleep) for job in (large, saving)] == [(False, False), (True, True)]
+    assert large.learner.has_bfloat16_state
     assert (adapters.learner.lora.rank, adapters.engines_sleep) == (8, True)
     assert "no effect" not in capsys.readouterr().err
     assert gpu_trial.configuration("split", Path("/runs"), gpu_trial.VARIANTS[0]).learner.zero_stage == 2

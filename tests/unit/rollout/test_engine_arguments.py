@@ -45,6 +45,7 @@ def test_memory_is_a_share_on_a_gpu_and_a_size_on_the_cpu() -> None:
     assert "kv_cache_memory_bytes" not in on_gpu
     assert on_cpu["kv_cache_memory_bytes"] == SPEC.engine.kv_cache_gib * 2**30
     assert "gpu_memory_utilization" not in on_cpu
+    assert engine_arguments(replace(SPEC, cache_bytes=2**29)) == on_gpu | {"kv_cache_memory_bytes": 2**29}
 
 
 def test_prompts_are_shared_on_a_cpu_with_prefix_caching_alone() -> None:

@@ -46,12 +46,12 @@ def test_missing_data_or_gpu_is_reported_first(
 
 
 def test_so_is_a_disk_that_cannot_hold_the_checkpoints(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    usage = shutil.disk_usage(tmp_path)._replace(free=160 * 2**30)
+    usage = shutil.disk_usage(tmp_path)._replace(free=91 * 2**30)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
     monkeypatch.setattr(inputs, "model_folder", lambda _: pytest.fail("the model was fetched"))
     write_spider(tmp_path)
     config = load(TrainConfig, "train", ["experiment=finer_3b_spider", f"data.root={tmp_path}", "cluster=local"])
-    with pytest.raises(QuorumError, match="has 160.0 GiB free for 4 at a time"):
+    with pytest.raises(QuorumError, match="has 91.0 GiB free for 4 at a time"):
         inputs.load_inputs(config, None)
 
 

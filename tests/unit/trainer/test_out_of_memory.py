@@ -130,5 +130,5 @@ def test_the_measured_peak_stands_beside_the_plan_for_a_pass_of_that_size(caplog
         for tokens in (8192, 32768):
             log_trial(configure(), "GRPO", PassTrial(tokens=tokens, peak_bytes=60 * 2**30, limit=None))
     small, large = map(float, re.findall(r"measured peak is 60.0 GiB .* the plan has (\S+) GiB", caplog.text))
-    weights_and_optimizer_gib = 3.09e9 * (2 + 2 + 2 + 12) / 2**30
-    assert weights_and_optimizer_gib < small < large < 80
+    weights_and_optimizer_gib = 3.09e9 * (2 + 2 + 2 + 4) / 2**30
+    assert weights_and_optimizer_gib < small < large < 45

@@ -5,13 +5,17 @@ so an offloaded optimizer is compared by their sum.
 import json
 import subprocess
 import sys
+from dataclasses import replace
 
 import pytest
 
+from conf.load import load
+from conf.schema.root import TrainConfig
 from rollout.shape import from_config
 from tests.support.models.live_tensors import BUCKET
 from tests.support.paths import ROOT
 from trainer.plan import estimate
+from trainer.plan.inputs import learner_of
 
 CASES = [
     (stage, offload, adapters, reference)
@@ -19,6 +23,7 @@ CASES = [
     for offload in ((False, True) if stage else (False,))
     for adapters, reference in ((0, stage != 2), (32, True))
 ]
+BFLOAT16_CASES = [(stage, "bfloat16") for stage in (2, 3)]
 
 
 @pytest.fixture(scope="module")
@@ -29,11 +34,15 @@ def counted(tmp_path_factory):
         {"learner": usual | {"zero_stage": stage, "offload_optimizer": offload, "lora": {"rank": rank}}, "kl": 0.1 * kl}
         for stage, offload, rank, kl in CASES
     ]
+    cases += [
+        {"learner": usual | {"zero_stage": stage, "update_dtype": dtype, "lora": {"rank": 0}}, "kl": 0.0}
+        for stage, dtype in BFLOAT16_CASES
+    ]
     command = [sys.executable, "-m", "tests.support.models.live_tensors", str(folder), json.dumps(cases)]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0, done.stderr
     shape = from_config(json.loads((folder / "config.json").read_text()))
-    return shape, dict(zip(CASES, json.loads((folder / "found.json").read_text()), strict=True))
+    return shape, dict(zip(CASES + BFLOAT16_CASES, json.loads((folder / "found.json").read_text()), strict=True))
 
 
 @pytest.mark.parametrize("case", CASES, ids=str)
@@ -57,6 +66,17 @@ def test_the_plan_is_within_a_tenth_of_the_live_tensors(counted, case, monkeypat
     )
     planned = estimate.learner_memory(shape, learner).total + estimate.offloaded_bytes(shape, learner)
     assert planned == pytest.approx(found[case]["peak"], rel=0.1)
+
+
+@pytest.mark.parametrize("case", BFLOAT16_CASES, ids=str)
+def test_bfloat16_state_has_no_master_copy_and_resumes(counted, case, monkeypatch):
+    shape, found = counted
+    monkeypatch.setattr(estimate, "BUCKET", BUCKET)
+    config = load(TrainConfig, "train", ["experiment=finer_3b_spider", "data.root=x", f"learner.zero_stage={case[0]}"])
+    memory = estimate.learner_memory(shape, replace(learner_of(config), micro_batch_tokens=8, reference=False))
+    assert memory.optimizer == 4 * shape.parameters
+    assert memory.total == pytest.approx(found[case]["peak"], rel=0.1)
+    assert found[case]["again"] == found[case]["last"] != found[case]["first"]
 
 
 def test_an_offloaded_optimizer_learns_the_same(counted):

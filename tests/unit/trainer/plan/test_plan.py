@@ -153,15 +153,15 @@ def test_two_that_share_a_device_too_small_are_refused_with_the_sum():
     larger = config("plan.gpu_memory_gib=140", "rollout.engine.gpu_memory_utilization=0.4")
     plan = build(larger, shape_of(larger.model), assumed(larger))
     assert {one.devices for one in plan.places if one.devices} == {(0,)}
-    # Rank 0 keeps a bfloat16 copy that the engines read.
-    assert dict(plan.places[0].demand.gpu_parts)["weights to send"] == 2 * shape_of(larger.model).parameters
+    # The engines read the learner's own weights.
+    assert dict(plan.places[0].demand.gpu_parts)["weights to send"] == 0
     assert "together" in cost(larger, plan)
 
 
 def test_a_rank_that_no_device_holds_is_refused_part_by_part():
     settings = config("cluster=split", "plan.gpu_memory_gib=24")
     with pytest.raises(
-        PlanImpossible, match=r"weights 5\.7 \+ gradients 5\.7 \+ optimizer 34\.5 .* a device has 24\.0"
+        PlanImpossible, match=r"weights 5\.7 \+ gradients 5\.7 \+ optimizer 11\.5 .* a device has 24\.0"
     ):
         build(settings, shape_of(settings.model), assumed(settings))
 
@@ -246,8 +246,8 @@ def test_a_want_of_devices_names_the_settings_that_ask_for_them(asked, said, adv
 def test_an_engine_whose_share_holds_not_one_sequence_is_refused():
     settings = config("cluster=split", "rollout.engine.gpu_memory_utilization=0.05", "plan.gpu_memory_gib=80")
     # 80 x 0.05 - 1.5 GiB; a sequence is 3,548 tokens x 36 layers x 2 x 2 heads x 128 x 2 bytes.
-    assert rollout_of(settings).max_len == 3548
-    with pytest.raises(PlanImpossible, match=r"holds 2\.5 GiB .* weights 5\.7 \+ one sequence of 3548 tokens 0\.12"):
+    assert rollout_of(settings).max_len == 6144
+    with pytest.raises(PlanImpossible, match=r"holds 2\.5 GiB .* weights 5\.7 \+ one sequence of 6144 tokens 0\.21"):
         build(settings, shape_of(settings.model), assumed(settings))
 
 
@@ -328,10 +328,10 @@ def test_what_a_refusal_advises_is_accepted_on_the_command_line(gib: int) -> Non
 
 
 def test_advice_costs_speed_before_devices_and_devices_before_what_is_learned() -> None:
-    settings = experiment("finer_3b_bird", ON_HOST)
-    # The optimizer step takes 76 GiB, however few tokens a pass has.
-    assert advised(on_devices_of(settings, 100)) == ["rollout.engine.gpu_memory_utilization=0.2"]
-    assert advised(on_devices_of(settings, 80)) == ["cluster=split"]
+    settings = experiment("finer_3b_bird", ON_HOST, "learner.update_dtype=float32")
+    # The optimizer step takes 70 GiB, however few tokens a pass has.
+    assert advised(on_devices_of(settings, 100)) == ["rollout.engine.gpu_memory_utilization=0.25"]
+    assert advised(on_devices_of(settings, 75)) == ["cluster=split"]
     many = advised(on_devices_of(settings, 40))
     assert many is not None
     assert many[0] == "cluster=split"

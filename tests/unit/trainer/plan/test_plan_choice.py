@@ -1,5 +1,6 @@
 """What the plan chooses for the devices that a job will see."""
 
+import json
 import logging
 import os
 import re
@@ -17,7 +18,7 @@ from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
 from operate import serve
 from operate.ask.model import PLAIN, AskedModel
-from rollout.shape import PUBLISHED, shape_of
+from rollout.shape import PUBLISHED, shape_of, to_config
 from trainer.command import TrainingCommand
 from trainer.plan import machine
 from trainer.plan.advice import applied
@@ -36,12 +37,13 @@ from trainer.plan.choice import (
 from trainer.plan.devices import fit_share, visible_devices
 from trainer.plan.estimate import score_bytes
 from trainer.plan.layout import GIB, PlanImpossible
-from trainer.plan.machine import assumed, check_plan, here, with_choices
+from trainer.plan.machine import assumed, check_plan, here, plan_cache, with_choices
 from trainer.plan.recipe import find_misfits
 from trainer.plan.text import cost
 from trainer.weights.sender import BUFFER_BYTES
 
 SPIDER = "experiment=finer_3b_spider data.root=x"
+FLOAT32 = f"{SPIDER} learner.update_dtype=float32"
 LORA = "learner.lora.rank=32"
 LARGE = "experiment=one_database_large data.train=x cluster=single_gpu"
 
@@ -104,11 +106,11 @@ def test_a_model_of_two_billion_weights_fits_24_gb_with_its_sft_stage():
 
 
 def test_what_the_user_wrote_stays():
-    assert choice(configured(SPIDER)).keys() == {SLEEP, TRANSFER, SHARE}
-    assert choice(configured(f"{SPIDER} {SLEEP}=false")).keys() == {OFFLOAD, SHARE}
-    assert choice(configured(f"{SPIDER} {SHARE}=0.4")) == {OFFLOAD: True}
-    assert choice(configured(f"{SPIDER} {OFFLOAD}=false rollout.sleep=false")) == {}
-    assert OFFLOAD not in choice(configured(f"{SPIDER} {OFFLOAD}=false"))
+    assert choice(configured(FLOAT32)).keys() == {SLEEP, SHARE}
+    assert choice(configured(f"{FLOAT32} {SLEEP}=false")).keys() == {OFFLOAD, SHARE}
+    assert choice(configured(f"{FLOAT32} {SHARE}=0.4")) == {OFFLOAD: True}
+    assert choice(configured(f"{FLOAT32} {OFFLOAD}=false rollout.sleep=false")) == {}
+    assert OFFLOAD not in choice(configured(f"{FLOAT32} {OFFLOAD}=false"))
     assert choice(configured(f"{SPIDER} plan.choose=[]")) == {}
     assert choice(configured("experiment=quickstart")) == {}
 
@@ -134,7 +136,7 @@ def test_the_recipe_for_large_models_fits_gaming_cards_beside_a_desktop(size, gi
 
 
 def test_a_refusal_names_the_host_memory_and_the_device_that_the_choices_need():
-    job = f"{SPIDER} plan.gpu_memory_gib=45 plan.node_memory_gib=64"
+    job = f"{FLOAT32} plan.gpu_memory_gib=45 plan.node_memory_gib=64"
     config = configured(job)
     with pytest.raises(PlanImpossible, match="^on a device of 45 GiB the run needs 67 GiB of host memory") as told:
         checked_plan(config, shape_of(config.model), assumed)
@@ -250,14 +252,29 @@ def test_only_visible_devices_count(cards, monkeypatch):
 def test_a_training_and_the_command_choose_the_same_for_this_machine(cards, caplog, capsys, monkeypatch):
     caplog.set_level(logging.INFO)
     config = with_choices(configured(f"{SPIDER} checkpoint.on_failure=continue"), None)
-    assert config.learner.offloads
+    assert config.engines_sleep
     said = caplog.messages[-1].removeprefix("plan: ")
-    assert said.startswith(f"chosen for 45 GiB a device: {SLEEP}=true {OFFLOAD}=true")
+    assert said.startswith(f"chosen for 45 GiB a device: {SLEEP}=true {TOKENS}=16384")
     check_plan(config, None)
     monkeypatch.setattr(trainer.plan.__main__, "local_folder", lambda path: None)
     monkeypatch.setattr(sys, "argv", ["plan", *SPIDER.split()])
     assert trainer.plan.__main__.main() == 0
     assert capsys.readouterr().out.startswith(said)
+
+
+def test_a_share_that_the_plan_cut_to_size_reaches_the_engine_as_bytes(cards, tmp_path):
+    shape = shape_of(configured(SPIDER).model)
+    (tmp_path / "config.json").write_text(json.dumps(to_config(shape)))
+
+    def count_tokens(more: str) -> float | None:
+        cache = plan_cache(with_choices(configured(f"{SPIDER} {more}"), tmp_path), tmp_path)
+        return cache and cache / (2 * 36 * 2 * 128 * 2)
+
+    # A step's prompt and completions, rounded up to a hundredth of the card.
+    assert 0 <= count_tokens("") - (4096 + 32 * 2048) <= 13_200
+    for left_to_vllm in (f"{SHARE}=0.22", "plan.choose=[]", "cluster=local"):
+        assert count_tokens(left_to_vllm) is None
+    assert plan_cache(configured(SPIDER), tmp_path) is None  # half of the card
 
 
 def test_the_disk_must_hold_one_checkpoint_more_than_are_kept(cards, tmp_path, monkeypatch):

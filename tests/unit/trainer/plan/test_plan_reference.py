@@ -24,7 +24,7 @@ EIGHT = ("cluster=split", "pipeline.prompts_per_step=8", "learner.ranks=4", "rol
 
 
 def reference(*settings: str) -> TrainConfig:
-    usual = ("experiment=finer_3b_spider", "data.root=x", "plan.completion_tokens=300")
+    usual = ("experiment=finer_3b_spider", "data.root=x", "plan.prompt_tokens=1500", "plan.completion_tokens=300")
     return load(TrainConfig, "train", [*usual, *settings])
 
 
@@ -66,8 +66,34 @@ def choose_layout(*settings: str) -> TrainConfig:
     return applied(config, choose(config, shape_of(config.model), assumed(config)))
 
 
-def test_on_80_gb_a_sleeping_engine_is_chosen_because_an_offloaded_optimizer_is_slower() -> None:
-    chosen = choose_layout()
+@pytest.mark.parametrize("gib", [44.4, 45, 48, 79.6])
+@pytest.mark.parametrize("tokens", [150, 2048])
+def test_the_published_update_stays_on_the_card_and_needs_little_host_memory(gib: float, tokens: int) -> None:
+    chosen = choose_layout(f"plan.gpu_memory_gib={gib}", "plan.prompt_tokens=null", f"plan.completion_tokens={tokens}")
+    assert (chosen.engines_sleep, chosen.learner.has_bfloat16_state) == (gib < 79, True)
+    assert chosen.rollout.weight_transfer == "auto"
+    assert make_plan(chosen).peak_bytes / GIB == pytest.approx(14.5, abs=0.1)
+
+
+@pytest.mark.parametrize(
+    "setting",
+    ["pipeline.max_staleness=1", "learner.zero_stage=0", "learner.zero_stage=3", "learner.lora.rank=8"],
+)
+def test_ipc_needs_a_copy_of_weights_that_engines_cannot_read_in_place(setting: str) -> None:
+    plan = make_plan(reference(setting, f"{TRANSFER}=ipc", "plan.gpu_memory_gib=300"))
+    assert dict(plan.places[0].demand.gpu_parts)["weights to send"] == 2 * plan.shape.parameters
+
+
+def test_a_host_that_cannot_write_a_checkpoint_is_refused() -> None:
+    small = applied(choose_layout("learner.update_dtype=float32"), {"plan.node_memory_gib": 16})
+    with pytest.raises(PlanImpossible, match="optimizer to write 11.5"):
+        make_plan(small)
+    unsaved = applied(small, {"checkpoint.every": 0, "checkpoint.last": False, "checkpoint.best": False})
+    assert make_plan(unsaved).peak_bytes < 9 * GIB
+
+
+def test_with_a_float32_copy_a_sleeping_engine_is_chosen_because_an_offloaded_optimizer_is_slower() -> None:
+    chosen = choose_layout("learner.update_dtype=float32")
     offloading = applied(reference(), {OFFLOAD: True, SHARE: 0.14})
     assert (chosen.engines_sleep, chosen.learner.offloads) == (True, False)
     assert make_plan(chosen).cost.step_s <= 0.65 * make_plan(offloading).cost.step_s
@@ -83,15 +109,25 @@ def test_separate_cards_keep_nccl(layout: tuple[str, ...]) -> None:
 def test_weights_between_machines_take_the_time_of_the_network() -> None:
     config = reference("cluster=nodes")
     by_tcp = make_plan(applied(config, {TRANSFER: "shared_memory"}))
-    assert by_tcp.cost.sync_s == pytest.approx(2 * by_tcp.shape.parameters * (2 / 10e9 + 1 / 1.25e9))
-    assert "(plan.link_gb_s=1.25) it is 4.9 s" in cost(config, make_plan(config))
+    assert by_tcp.cost.sync_s == pytest.approx(2 * by_tcp.shape.parameters * (2 / 10e9 + 1 / 1e9 + 1 / 1.25e9))
+    said = cost(config, make_plan(config))
+    assert "weights 4.94 s" in said
+    assert "assumes Ethernet of 10 Gbit/s" in said
+    for change in ({"plan.link_gb_s": 50}, {"cluster.nodes": 1}, {"cluster.address": None}):
+        assert make_plan(applied(config, change)).cost.sync_s == pytest.approx(0.12, abs=0.005)
+
+
+def test_ranks_use_the_network_only_if_one_machine_cannot_hold_them() -> None:
+    config = reference("cluster=nodes", *EIGHT[1:])
+    speeds = [device_of(applied(config, {"cluster.gpus_per_node": count})).link_bytes for count in (4, 2)]
+    assert speeds == [50e9, 1.25e9]
 
 
 def test_sampling_slows_gradually_as_the_cache_shrinks_and_much_without_cuda_graphs() -> None:
     def sample_seconds(share: float, *settings: str) -> float:
         return make_plan(reference("cluster=split", f"{SHARE}={share}", *settings)).cost.generate_s
 
-    # The share 0.1 holds 6 separate sequences of full length, but 32 completions of 300 tokens with their prompt.
+    # The share 0.1 holds 3 separate sequences of full length, but 32 completions of 300 tokens with their prompt.
     assert sample_seconds(0.1) == pytest.approx(sample_seconds(0.5))
     long = "plan.completion_tokens=2048"
     assert 1 < sample_seconds(0.115, long) / sample_seconds(0.5, long) < 1.05
@@ -111,10 +147,14 @@ def test_the_disk_has_room_for_the_checkpoint_that_a_resumed_run_keeps(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     config, usage = reference(f"run.dir={tmp_path}"), shutil.disk_usage(tmp_path)
-    assert "up to 5 of 40.2 GiB at a time, 201.2 GiB" in describe_disk(config, shape_of(config.model))
+    shape = shape_of(config.model)
+    assert "up to 6 of 23.0 GiB at a time, 138.0 GiB" in describe_disk(config, shape)
+    assert "up to 6 of 40.2 GiB" in describe_disk(applied(config, {OFFLOAD: True}), shape)
+    # Before checkpoint.every, each evaluation may still write a best one.
+    assert "up to 6 of" in describe_disk(applied(config, {"pipeline.steps": 30}), shape)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: usage._replace(free=4.5 * GIB))
     check_disk(config, GIB)
-    assert "too little for 5 at a time" in caplog.text
+    assert "too little for 6 at a time" in caplog.text
     for step in (100, 200, 300):
         folder = tmp_path / config.run.name / "checkpoints" / f"step-{step:06d}"
         folder.mkdir(parents=True)

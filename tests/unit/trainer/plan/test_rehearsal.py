@@ -18,7 +18,7 @@ from rollout.shape import shape_of
 from tests.support.models.fake_card import LARGE, FakeCard, WrongDevice
 from tests.support.paths import ROOT
 from trainer.plan.advice import applied
-from trainer.plan.build import lent_bytes, rank_demands
+from trainer.plan.build import checkpoint_bytes, lent_bytes, rank_demands
 from trainer.plan.choice import find_choice
 from trainer.plan.estimate import count_offload_copies
 from trainer.plan.inputs import learner_of
@@ -30,8 +30,9 @@ OWN = "experiment=one_database_large data.train=x cluster=single_gpu model.path=
 LAYOUTS = {
     "80 GB": f"{REFERENCE} plan.gpu_memory_gib=79.6",
     "48 GB": f"{REFERENCE} plan.gpu_memory_gib=45",
+    "80 GB in float32": f"{REFERENCE} plan.gpu_memory_gib=79.6 learner.update_dtype=float32",
     "24 GB with adapters": f"{REFERENCE} plan.gpu_memory_gib=22.5 learner.lora.rank=32",
-    "SmolLM3 in two passes": f"{REFERENCE} plan.gpu_memory_gib=45 model=smollm3_3b learner.micro_batch_tokens=8192",
+    "SmolLM3 in two passes": f"{REFERENCE} plan.gpu_memory_gib=32 model=smollm3_3b learner.micro_batch_tokens=9216",
     "two nodes": f"{REFERENCE} plan.gpu_memory_gib=79.6 cluster=nodes",
     "8 cards": f"{REFERENCE} cluster=split pipeline.prompts_per_step=8 learner.ranks=4 rollout.workers=4",
     "16 cards": f"{REFERENCE} cluster=nodes pipeline.prompts_per_step=16 learner.ranks=8 rollout.workers=8",
@@ -57,13 +58,17 @@ def rehearsals(request, tmp_path_factory):
     return folder, subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=1800).stderr
 
 
-@pytest.mark.timeout(1900)  # the first one waits for all rehearsals
-@pytest.mark.parametrize("name", LAYOUTS)
-def test_a_layout_trains_within_its_plan(rehearsals, name):
+def read_rehearsal(rehearsals, name):
     folder, errors = rehearsals
     assert (folder / f"{name}.json").is_file(), errors
     config, shape = pickle.loads((folder / f"{name}.pickle").read_bytes())
-    counted = json.loads((folder / f"{name}.json").read_text())
+    return config, shape, json.loads((folder / f"{name}.json").read_text())
+
+
+@pytest.mark.timeout(1900)  # the first one waits for all rehearsals
+@pytest.mark.parametrize("name", LAYOUTS)
+def test_a_layout_trains_within_its_plan(rehearsals, name):
+    config, shape, counted = read_rehearsal(rehearsals, name)
 
     planned = plan_tensors(config, shape)
     # The plan's excess comes from the output layer, so it is set against the model with all its layers.
@@ -76,6 +81,28 @@ def test_a_layout_trains_within_its_plan(rehearsals, name):
     offloaded = count_offload_copies(shape, learner_of(config), passes=2 if "two passes" in name else 1)
     assert traffic.host + offloaded == pytest.approx(counted["moved"], rel=0.1, abs=1e7)  # it leaves out the tokens
     assert traffic.link == counted["broadcast"]
+
+
+@pytest.mark.timeout(1900)
+@pytest.mark.parametrize("name", ["80 GB", "48 GB"])
+def test_the_reference_job_keeps_its_weights_and_its_optimizer_on_the_card(rehearsals, name):
+    config, shape, counted = read_rehearsal(rehearsals, name)
+    assert config.learner.has_bfloat16_state
+    assert config.engines_sleep == (name == "48 GB")
+    assert counted["moved"] < 1e7
+    # The policy, its reference and two moments.
+    assert 8 * shape.parameters <= counted["between steps"] < 8.1 * shape.parameters
+
+
+@pytest.mark.timeout(1900)
+@pytest.mark.parametrize("name", ["48 GB", "80 GB in float32", "SmolLM3 in two passes", "8 cards"])
+def test_a_checkpoint_takes_the_planned_host_memory_and_disk(rehearsals, name):
+    config, shape, counted = read_rehearsal(rehearsals, name)
+    planned = dict(rank_demands(config, shape)[0].host_parts)
+    for part in ("policy to write", "optimizer to write"):
+        assert planned.get(part, 0) == pytest.approx(counted[part], rel=0.001)
+    written = counted["policy to write"] + config.learner.ranks * counted["optimizer's file"]
+    assert checkpoint_bytes(config, shape) == pytest.approx(written, rel=0.001)
 
 
 @pytest.mark.parametrize("size", [3, LARGE])
