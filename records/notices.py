@@ -89,6 +89,15 @@ class _Windows:
     first: Sequence[Row]
     latest: Sequence[Row]
     evaluations: Sequence[Row]
+    step_count: int
+
+    @property
+    def standard_errors(self) -> float:
+        """Those that a rise needs. A long run compares ever new windows, and the largest of n normal values is about
+        sqrt(2 ln n).
+        """
+        comparisons = max(1.0, self.step_count / (3 * MAX_WINDOW))
+        return STANDARD_ERRORS + math.sqrt(2 * math.log(comparisons))
 
     def compare(self, key: str) -> _Change | None:
         """None unless most steps of both windows have the metric."""
@@ -133,7 +142,7 @@ def _find_paid(windows: _Windows, right: _Change, settings: Settings) -> str | N
     total, wrong, spread = windows.compare(TOTAL), windows.compare(WRONG), windows.compare("reward/total/std")
     if total is None or wrong is None or spread is None:
         return None
-    if total.rise <= 0 or wrong.rise <= STANDARD_ERRORS * wrong.error:
+    if total.rise <= 0 or wrong.rise <= windows.standard_errors * wrong.error:
         return None
     # The mean is right * (what a right one earns) + (1 - right) * wrong. This is the part of its rise due to `wrong`.
     added = (1 - fmean((right.before, right.after))) * wrong.rise
@@ -230,7 +239,9 @@ class Detector:
 
     def _find(self, size: int) -> dict[EventKind, str | None]:
         steps = self.history.rows
-        windows = _Windows(first=steps[:size], latest=steps[-size:], evaluations=self._evaluations)
+        windows = _Windows(
+            first=steps[:size], latest=steps[-size:], evaluations=self._evaluations, step_count=self.history.count
+        )
         right, unsolved = windows.compare(RIGHT), windows.compare(UNSOLVED)
         if right is None or unsolved is None or _may_learn(windows, right, unsolved, self._settings):
             return {}

@@ -6,6 +6,7 @@ here ever changes them. A folder is not written atomically: each caller writes i
 """
 
 import json
+import os
 import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -72,6 +73,14 @@ def copy_model(folder: Path, source: Path) -> None:
         for file in source.glob(pattern):
             shutil.copyfile(file, folder / file.name)
     copy_tokenizer(folder, source)
+
+
+def link_or_copy(source: str, target: str) -> None:
+    """Makes a hard link to a file that is never changed. Raises OSError."""
+    try:
+        os.link(source, target)
+    except OSError:  # another disk, or one without links
+        shutil.copy2(source, target)
 
 
 def copy_tokenizer(folder: Path, source: Path) -> None:

@@ -65,7 +65,7 @@ _CHARTS: tuple[tuple[str, tuple[MetricChart, ...]], ...] = (
             ),
             MetricChart(
                 title="Groups that teach nothing",
-                note="No completion has an advantage, and no gold query is imitated",
+                note="No advantage, and no gold query to imitate",
                 keys=((ALL_RIGHT, "all right"), (OTHER_IDLE, "not all right")),
                 kind="stack",
             ),

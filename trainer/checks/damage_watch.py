@@ -24,7 +24,8 @@ class DamageWatch:
         self._config = config
         self._run = run
         self._runaway = RunawayDetector(dict(flat(config.model_dump(mode="json"))))
-        self._told = {(event["kind"], event["subject"]) for event in events if event["kind"] in KINDS}
+        self._told = {(event["kind"], event["subject"]): event["step"] for event in events if event["kind"] in KINDS}
+        """The step of each notice."""
         self._step = 0
         self._tested_step: int | None = None
         self._fall: Damage | None = None
@@ -41,7 +42,7 @@ class DamageWatch:
         found = [damage for damage in (self._fall, *self._runaway.find()) if damage is not None]
         untold = [damage for damage in found if (damage.kind, _name_subject(damage)) not in self._told]
         for damage in untold:
-            self._told.add((damage.kind, _name_subject(damage)))
+            self._told[damage.kind, _name_subject(damage)] = self._step
             report(damage.kind, _name_subject(damage), self._describe(damage, evaluations))
         if last and found and not untold:  # the notice may be thousands of lines back
             logger.warning(self._describe(found[0], evaluations))
@@ -49,7 +50,7 @@ class DamageWatch:
     def _describe(self, damage: Damage, evaluations: Sequence[Evaluated]) -> str:
         accuracies = {earlier.step: earlier.accuracy for earlier in evaluations if earlier.step < self._step}
         try:
-            advice = prepare_retry(self._config, self._run, accuracies, damage.sound_step)
+            advice = prepare_retry(self._config, self._run, accuracies, damage.sound_step, self._told.values())
         except (OSError, RecordsDamaged) as error:
             advice = f"Try a lower learner.learning_rate. The files for such a run could not be written: {error}"
         return f"step {self._step}: {damage.seen}. {advice}"

@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Collection, Mapping
 from itertools import count
 from pathlib import Path
-from shutil import rmtree
+from shutil import copytree, rmtree
 from typing import Any
 
 from omegaconf import OmegaConf
@@ -19,10 +19,11 @@ from conf.schema.root import TrainConfig
 from records.checkpoint import POLICY, step_of
 from records.files import read_rows, write_atomically
 from records.index.collect import checkpoints
+from records.parent import read_parent
 from records.project_paths import make_relative
 from records.run_folder import METRICS, read_config
+from trainer.model_folder import link_or_copy
 from trainer.result import find_program
-from trainer.sft.record import link_policy
 
 RETRY = "retry"
 RATE_DIVISORS = {"float32": 10, "bfloat16": 3}
@@ -48,9 +49,11 @@ def choose_start(accuracies: Mapping[int, float], saved_steps: Collection[int], 
     return max(evaluated, key=lambda step: (accuracies[step], step <= sound_step, step))
 
 
-def prepare_retry(config: TrainConfig, run: Path, accuracies: Mapping[int, float], sound_step: int) -> str:
+def prepare_retry(
+    config: TrainConfig, run: Path, accuracies: Mapping[int, float], sound_step: int, notice_steps: Collection[int] = ()
+) -> str:
     """Writes the new run's files, and returns advice whose last line is the command. `accuracies` are those of the
-    run's earlier evaluations, by step. Raises OSError and RecordsDamaged.
+    run's earlier evaluations, by step. At `notice_steps` it has reported damage. Raises OSError and RecordsDamaged.
     """
     run = run.absolute()
     saved = {step_of(checkpoint): checkpoint for checkpoint in checkpoints(run)}
@@ -65,8 +68,8 @@ def prepare_retry(config: TrainConfig, run: Path, accuracies: Mapping[int, float
         values["sft"] = {"enabled": False} | {name: values["sft"][name] for name in SFT_SETTINGS}
         values["pipeline"]["steps"] -= step
     else:
-        values["model"] = read_config(run)["model"]  # `config` has the folder in place of its name
-    name, rate = _find_free_name(run), _lower_rate(config, run, step)
+        values["model"] = _read_first_model(run)
+    name, rate = _find_free_name(run), _lower_rate(config, run, step, notice_steps)
     values["run"]["name"] = name
     values["learner"]["learning_rate"] = rate
     del values["resume"]
@@ -76,13 +79,20 @@ def prepare_retry(config: TrainConfig, run: Path, accuracies: Mapping[int, float
     return f"{_describe_start(config, step, accuracies)}\n{shlex.join(words)}"
 
 
+def _read_first_model(run: Path) -> dict[str, Any]:
+    """The model as the user named it. If that is another run, its best checkpoint may have changed since."""
+    model: dict[str, Any] = read_config(run)["model"]
+    parent = next((checkpoint for checkpoint in read_parent(run) if checkpoint.is_dir()), None)
+    return model if parent is None else model | {"path": str(parent)}
+
+
 def _keep_policy(checkpoint: Path, folder: Path) -> None:
     if (folder / POLICY).is_dir():  # a run may have started from it already
         return
     hidden = folder / f".{POLICY}.writing"
     rmtree(hidden, ignore_errors=True)
     try:
-        link_policy(checkpoint / POLICY, hidden)
+        copytree(checkpoint / POLICY, hidden, copy_function=link_or_copy)
         hidden.rename(folder / POLICY)
     finally:
         rmtree(hidden, ignore_errors=True)
@@ -93,9 +103,13 @@ def _find_free_name(run: Path) -> str:
     return next(name for name in names if not run.with_name(name).exists())
 
 
-def _lower_rate(config: TrainConfig, run: Path, step: int) -> float:
-    """Starts from the rates that were used after `step`, which a schedule may have kept far below the setting."""
-    used = (row.get("policy/learning_rate") or 0.0 for row in read_rows(run / METRICS) if row["step"] > step)
+def _lower_rate(config: TrainConfig, run: Path, step: int, notice_steps: Collection[int]) -> float:
+    """Starts from the rates that were used between `step` and the next notice, because these did the damage. A schedule
+    may have kept them far below the setting.
+    """
+    noticed = min((later for later in notice_steps if later > step), default=config.pipeline.steps)
+    rows = (row for row in read_rows(run / METRICS) if step < row["step"] <= noticed)
+    used = (row.get("policy/learning_rate") or 0.0 for row in rows)
     highest = max(used, default=0.0) or config.learner.learning_rate
     update_dtype = "bfloat16" if config.learner.updates_in_bfloat16 else "float32"
     return float(f"{highest / RATE_DIVISORS[update_dtype]:.2g}")

@@ -5,7 +5,6 @@ Either way the answers of its evaluations are in sft_heldout.jsonl.
 
 import json
 import logging
-import os
 import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -18,6 +17,7 @@ from records.identity import Identity
 from records.metrics import Sinks, StepMetrics
 from records.run_folder import SFT_METRICS
 from selection.lookup import Lookup, write_lookup
+from trainer.model_folder import link_or_copy
 from trainer.sft.cache import HISTORY, has_history, history_of
 from trainer.sft.progress import SftProgress, choose_step, replay_history
 from trainer.sft.task import show
@@ -155,11 +155,4 @@ async def keep_policy(policy: Path, identity: Identity, carried: Carried, lookup
 def link_policy(policy: Path, folder: Path) -> None:
     """Makes `folder` with the files of a cached policy. Raises OSError."""
     # The history has held-out questions, which must not travel with a model.
-    shutil.copytree(policy, folder, copy_function=_link, ignore=shutil.ignore_patterns(HISTORY))
-
-
-def _link(source: str, target: str) -> None:
-    try:
-        os.link(source, target)
-    except OSError:  # another disk, or one without links
-        shutil.copy2(source, target)
+    shutil.copytree(policy, folder, copy_function=link_or_copy, ignore=shutil.ignore_patterns(HISTORY))

@@ -8,6 +8,7 @@ import pytest
 from records.damage import ENTROPY, KL, RunawayDetector, find_accuracy_fall
 from records.heldout import HELDOUT, Evaluated, write_evaluations
 from records.no_effect import has_nothing_right
+from records.notices import find_notices
 from records.report.curves import sections
 from records.report.health import describe_optimism, judge_health
 from records.report.run_page import view, write_report
@@ -72,6 +73,19 @@ def test_a_lasting_rise_is_found_until_it_is_over(key: str, kind: str) -> None:
         for damage in detector.find():
             found[step] = (damage.kind, damage.sound_step)
     assert found == dict.fromkeys(range(111, 210), (kind, 90))
+
+
+@pytest.mark.parametrize(("rise", "kinds"), [(0.0, []), (0.6, ["wrong_answers_paid"])])
+def test_in_4000_steps_wrong_answers_must_earn_more_than_by_chance(rise: float, kinds: list[str]) -> None:
+    unchanged = {"reward/accuracy": 0.3, "reward/all_wrong_share": 0.2, "reward/total/std": 0.2}
+    for seed in range(3):
+        draw = random.Random(seed)
+        rows = []
+        for step in range(1, 4001):
+            earned = draw.gauss(1 + rise if step > 3000 else 1, 0.4)
+            wrong = dict.fromkeys(("reward/wrong/total", "reward/wrong/execution"), earned)
+            rows.append({"step": step, "reward/total/mean": 0.9 + 0.7 * earned} | wrong | unchanged)
+        assert [notice.kind for notice in find_notices(rows, {"pipeline.steps": 4000})] == kinds
 
 
 def test_the_history_stays_small_and_remembers_a_single_right_answer() -> None:

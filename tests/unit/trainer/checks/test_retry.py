@@ -13,7 +13,8 @@ from conf.own_files import read_command_line
 from conf.schema.root import TrainConfig
 from records.checkpoint import MANIFEST
 from records.heldout import Evaluated
-from records.run_folder import RunFolder
+from records.parent import write_parent
+from records.run_folder import LedgerRow, RunFolder
 from trainer.checks.notice_watch import NoticeWatch
 from trainer.checks.retry import choose_start, prepare_retry
 from trainer.command import TrainingCommand
@@ -100,6 +101,14 @@ def test_a_lost_best_is_named_and_an_earlier_retry_is_spared(tmp_path: Path) -> 
     assert paste(advice).run.name == "7-retry2"
 
 
+def test_a_run_that_began_from_another_begins_again_from_the_same_checkpoint(tmp_path: Path) -> None:
+    _, other = store_run(tmp_path / "other")
+    config, run = store_run(tmp_path, "model=pretrained", f"model.path={other}")
+    parent = other / "checkpoints" / "step-000020"
+    write_parent(run, parent)
+    assert paste(prepare_retry(config, run, {}, 0)).model.path == str(parent)
+
+
 def watch_run(config: TrainConfig, run: Path, rights: list[int]) -> list[str]:
     """Returns what a process says that evaluates every 20 steps, with so many right answers."""
     said: list[str] = []
@@ -108,8 +117,9 @@ def watch_run(config: TrainConfig, run: Path, rights: list[int]) -> list[str]:
         folder.rewind(None)
         watch = NoticeWatch(config, folder)
         for place, right in enumerate(rights):
-            row = {"step": 20 * place, "version": 0, "policy/learning_rate": 1e-4}
+            row = {"step": 20 * place, "version": 0, "policy/learning_rate": 5e-5 * place}
             folder.write(row)
+            folder.write_ledger(LedgerRow(step=row["step"], version=0, trained=()))
             watch.add(row)
             evaluations.append(Evaluated(step=row["step"], right=TASK_IDS[:right], wrong=TASK_IDS[right:]))
             watch.close_step(evaluations=evaluations, last=row["step"] == config.pipeline.steps)
@@ -124,6 +134,7 @@ def test_a_fall_is_told_once_also_over_a_resume_and_recalled_at_the_end(tmp_path
     assert paste(notice).learner.learning_rate == 1e-5
     (reminder,) = watch_run(config, run, [40, 60, 10, 5, 5, 5])
     assert reminder.startswith("step 100: validation accuracy has fallen")
+    assert paste(reminder).learner.learning_rate == 1e-5  # although the warm-up has gone on
 
 
 def test_a_fall_from_a_new_best_is_told_too(tmp_path: Path) -> None:
