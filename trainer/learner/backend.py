@@ -13,6 +13,7 @@ import torch
 from torch import nn
 
 from conf.schema.learner import LearnerConfig
+from trainer.learner.in_place import choose_stage, share_masters, updates_in_place
 from trainer.learner.rounding import round_updates
 from trainer.learner.spec import BUCKET, LearnerSpec, Rendezvous
 from trainer.learner.update import build_optimizer
@@ -59,6 +60,8 @@ def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -
             # exchange their gradients in float32.
             config["torch_autocast"] = {"enabled": True, "dtype": "bfloat16", "lower_precision_safe_modules": []}
         engine, *_ = deepspeed.initialize(model=module, optimizer=optimizer, config=config)
+    if updates_in_place(spec.learner, rendezvous.world_size):
+        share_masters(engine)
     _restore_buffers(engine.module, buffers)
     return engine
 
@@ -124,7 +127,7 @@ def _engine_config(config: LearnerConfig, world_size: int, trained: int) -> dict
         "managed_gradient_accumulation": False,
         "gradient_clipping": config.max_grad_norm if sharded else 0.0,
         "zero_optimization": {
-            "stage": config.zero_stage,
+            "stage": choose_stage(config, world_size),
             "overlap_comm": False,
             "stage3_param_persistence_threshold": WHOLE_UP_TO,
             # DeepSpeed allocates the whole bucket, however few gradients there are.
