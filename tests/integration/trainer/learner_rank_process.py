@@ -19,6 +19,7 @@ import torch
 
 from conf.schema.algo import AlgoConfig
 from conf.schema.learner import LearnerConfig
+from tests.support.models.bfloat16_updates import train_beside_torch
 from tests.support.models.failed_allocations import inject_failure
 from trainer.batch.sequences import TrainingSequence, divide
 from trainer.learner import backend
@@ -83,9 +84,12 @@ def run_case(case: dict, rank: int, world_size: int, port: int, folder: Path) ->
         seed=1,
         sender=Names,
     )
-    learner = LearnerRank(
-        spec, Rendezvous(rank=rank, world_size=world_size, address="127.0.0.1", port=port, timeout_s=60.0)
-    )
+    rendezvous = Rendezvous(rank=rank, world_size=world_size, address="127.0.0.1", port=port, timeout_s=60.0)
+    if "resumed_with" in case:
+        own = [sequence for sequence in sequences() if sequence.group_index % world_size == rank]
+        checkpoint = folder / f"{case['name']}-{world_size}"
+        return train_beside_torch(spec, rendezvous, [own], checkpoint, case["resumed_with"])
+    learner = LearnerRank(spec, rendezvous)
     forwards = 0
 
     def count(*_: object) -> None:

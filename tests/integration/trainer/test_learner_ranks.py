@@ -87,6 +87,26 @@ TRIED = [disturb(like, "trial", trial=True) for like in ("grpo", "options", "zer
 RESTARTED = disturb("zero2", "limited", limit=30)
 UNFIT = disturb("shared", "unfit", failure=["forward", list(range(100))])
 
+# One pass and no clipping, so that autograd's gradients are those of the update.
+PUBLISHED = {"dtype": "bfloat16", "update_dtype": "bfloat16", "zero_stage": 2, "packing": "shared_prefix"}
+PUBLISHED |= {"learning_rate": 8e-6, "schedule": "linear", "max_grad_norm": 1e6}
+
+
+def beside_torch(name, learner=None, resumed_with=None, sizes=(1,)):
+    settings = PUBLISHED | (learner or {})
+    return {"name": name, "learner": settings, "algo": {}, "resumed_with": resumed_with or {}, "sizes": sizes}
+
+
+BESIDE_TORCH = [
+    beside_torch("published", sizes=(1, 2)),
+    beside_torch("published_zero0", {"zero_stage": 0}),
+    beside_torch("published_zero1", {"zero_stage": 1}),
+    beside_torch("published_zero3", {"zero_stage": 3}),
+    beside_torch("published_then_offloaded", resumed_with={"offload_optimizer": True}),
+    beside_torch("published_first_offloaded", {"offload_optimizer": True}, {"offload_optimizer": False}),
+    beside_torch("float32_copy", {"update_dtype": "float32"}),
+]
+
 
 @pytest.fixture(scope="module")
 def results(tmp_path_factory: pytest.TempPathFactory) -> dict[int, list[dict[str, Any]]]:
@@ -94,7 +114,7 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> dict[int, list[dict[str
     folder = tmp_path_factory.mktemp("ranks")
     # Exact in bfloat16, as published weights are: so frozen ones are stored in it.
     tiny_qwen2().bfloat16().float().save_pretrained(folder / "policy")
-    (folder / "cases.json").write_text(json.dumps([*CASES, *REPEATED, *TRIED, RESTARTED, UNFIT]))
+    (folder / "cases.json").write_text(json.dumps([*CASES, *REPEATED, *TRIED, RESTARTED, UNFIT, *BESIDE_TORCH]))
     environment = os.environ | {
         "PYTHONPATH": str(ROOT),
         "OMP_NUM_THREADS": "1",
@@ -324,3 +344,28 @@ def test_a_trial_of_the_largest_pass_changes_no_bit_of_the_updates(results, trie
 def test_all_ranks_stop_without_an_update_when_a_sequence_does_not_fit_on_one(results):
     for rank in (*results[1], *results[2]):
         assert rank[UNFIT["name"]] == {"error": "SequenceDoesNotFit", "applied": 0}
+
+
+@pytest.mark.parametrize(
+    ("name", "size", "state_bytes"),
+    [
+        ("published", 1, 2),
+        ("published", 2, 2),
+        ("published_zero0", 1, 4),
+        ("published_zero1", 1, 2),
+        ("published_zero3", 1, 2),
+        ("published_then_offloaded", 1, 4),
+        ("published_first_offloaded", 1, 2),
+    ],
+)
+def test_50_updates_over_a_resume_equal_torchs_adamw_on_bfloat16_weights(results, name, size, state_bytes):
+    for rank in results[size]:
+        assert rank[name]["moved"] > 300
+        assert rank[name]["different"] == 0
+        assert rank[name]["state_bytes"] == [state_bytes, state_bytes]
+
+
+def test_a_float32_copy_moves_many_times_as_many_weights(results):
+    (rank,) = results[1]
+    assert rank["float32_copy"]["moved"] > 5 * rank["published"]["moved"]
+    assert rank["float32_copy"]["different"] > 3000

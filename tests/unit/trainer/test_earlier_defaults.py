@@ -135,3 +135,10 @@ def test_a_begun_plan_of_the_3b_experiment_that_names_no_steps_keeps_its_32(tmp_
     (kept,) = with_earlier_defaults([plan])
     check_earlier_runs([kept])
     assert load(TrainConfig, "train", kept.arguments).pipeline.steps == 32
+
+
+def test_a_study_that_began_with_a_float32_copy_and_short_prompts_keeps_both(tmp_path):
+    begin(plan_study(tmp_path)[0], "learner.update_dtype=float32", "prompt.max_tokens=1500")
+    plans = plan_study(tmp_path)
+    check_earlier_runs(plans)
+    assert {(plan.config.learner.update_dtype, plan.config.prompt.max_tokens) for plan in plans} == {("float32", 1500)}
