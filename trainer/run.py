@@ -54,7 +54,7 @@ from trainer.learned_database import with_database
 from trainer.out_of_memory import add_memory_advice
 from trainer.parent import SparedCheckpoints, hold_parent
 from trainer.plan.cluster import with_cluster_devices
-from trainer.plan.machine import with_choices
+from trainer.plan.machine import with_choices, with_planned_cache
 from trainer.preemption import Preempted, Preemption
 from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders, remove_if_refused
@@ -241,6 +241,7 @@ class _Session:
         if config.prompt.lacks_selector:
             config, inputs = with_selector(config, inputs, console)
         config, inputs = with_database(config, inputs)
+        config = with_planned_cache(config, inputs.policy)
         return located(config, inputs), inputs
 
     def _check_and_start(self, tasks: TaskSet, console: RunConsole, opened: ExitStack) -> TaskSet:

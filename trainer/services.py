@@ -43,7 +43,6 @@ from trainer.learner.group import LearnerGroup, LearnerPolicy
 from trainer.learner.saved_limit import SavedLimit
 from trainer.learner.spec import LearnerSpec
 from trainer.pace import evaluates_natively
-from trainer.plan.machine import plan_cache
 from trainer.weights.sender import NcclOptions, WeightSender, sender_factory
 
 
@@ -196,7 +195,7 @@ def _list_workers(config: TrainConfig, folder: str, version: int, *, seed_offset
         version=version,
         log_dir=str((Path(config.run.dir) / config.run.name / "logs").resolve()),
         drops_weights=drops_weights(config),
-        cache_bytes=plan_cache(config, Path(folder)),
+        cache_bytes=config.plan.cache_bytes,
     )
 
 

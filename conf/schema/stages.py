@@ -3,9 +3,9 @@ cluster and plan.
 """
 
 from collections.abc import Iterator
-from typing import Annotated, Literal, get_args
+from typing import Annotated, Literal, Self, get_args
 
-from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt, field_validator
+from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt, PrivateAttr, field_validator
 
 from conf.passwords import NO_PASSWORD
 from conf.schema.base import ON_CPU, ON_GPU, Needs, PathText, Section, Word
@@ -346,3 +346,16 @@ class PlanConfig(Section):
     """GPU memory that a process uses before it loads anything, GiB."""
     process_gib: NonNegativeFloat = 0.6
     """Memory of a process with torch before it loads a model, GiB."""
+    _cache_bytes: int | None = PrivateAttr(default=None)
+
+    @property
+    def cache_bytes(self) -> int | None:
+        """The size that the plan has given an engine's cache on a GPU; None: vLLM chooses. It is no setting and is not
+        saved, because it holds only for the present devices.
+        """
+        return self._cache_bytes
+
+    def with_cache_bytes(self, cache_bytes: int | None) -> Self:
+        planned = self.model_copy()
+        planned._cache_bytes = cache_bytes
+        return planned

@@ -6,6 +6,7 @@ Unicode CLDR, in the languages of dates. No unit is converted into another.
 
 import re
 from functools import cache, lru_cache
+from typing import Any
 
 from rewards.answers.amounts import MOST_CHARS, read_amount
 from rewards.answers.cells import Number, plain_cell, tidy_text
@@ -81,7 +82,8 @@ def _list_units() -> frozenset[str]:
 
     patterns: list[str] = []
     for language in (*LANGUAGES, "en_GB"):
-        for by_width in LocaleDataDict(load(language))["unit_patterns"].values():
+        stored: dict[Any, Any] = load(language)
+        for by_width in LocaleDataDict(stored)["unit_patterns"].values():
             for by_count in by_width.values():
                 patterns += by_count.values()
     return frozenset(tidy_text(pattern.replace("{0}", "")).casefold().removesuffix(".") for pattern in patterns)

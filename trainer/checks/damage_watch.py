@@ -8,9 +8,9 @@ from conf.events import report
 from conf.options import flat
 from conf.schema.root import TrainConfig
 from records.damage import KINDS, Damage, RunawayDetector, find_accuracy_fall
+from records.equal_rewards import Row
 from records.files import Json, RecordsDamaged
 from records.heldout import Evaluated
-from records.metrics import Row
 from trainer.checks.retry import prepare_retry
 
 logger = logging.getLogger(__name__)

@@ -124,16 +124,17 @@ def with_choices(config: TrainConfig, policy: Path | None, tasks: TaskSet | None
     return applied(config, change)
 
 
-def plan_cache(config: TrainConfig, policy: Path) -> int | None:
-    """The bytes of an engine's cache on a GPU that it shares with the learner (engine_cache.py). It is None too if no
-    plan can be made, and `check_plan` says why.
+def with_planned_cache(config: TrainConfig, policy: Path | None) -> TrainConfig:
+    """The configuration with the size of an engine's cache on a GPU that it shares with the learner (engine_cache.py).
+    It is unchanged if no plan can be made, and `check_plan` says why.
     """
     if not config.shares_gpu:
-        return None
+        return config
     try:
-        return count_cache(config, _shape(config, policy), _machine(config))
+        cache_bytes = count_cache(config, _shape(config, policy), _machine(config))
     except (*_NO_SHAPE, PlanImpossible):
-        return None
+        return config
+    return config.model_copy(update={"plan": config.plan.with_cache_bytes(cache_bytes)})
 
 
 def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None = None) -> None:

@@ -37,7 +37,7 @@ from trainer.plan.choice import (
 from trainer.plan.devices import fit_share, visible_devices
 from trainer.plan.estimate import score_bytes
 from trainer.plan.layout import GIB, PlanImpossible
-from trainer.plan.machine import assumed, check_plan, here, plan_cache, with_choices
+from trainer.plan.machine import assumed, check_plan, here, with_choices, with_planned_cache
 from trainer.plan.recipe import find_misfits
 from trainer.plan.text import cost
 from trainer.weights.sender import BUFFER_BYTES
@@ -267,14 +267,14 @@ def test_a_share_that_the_plan_cut_to_size_reaches_the_engine_as_bytes(cards, tm
     (tmp_path / "config.json").write_text(json.dumps(to_config(shape)))
 
     def count_tokens(more: str) -> float | None:
-        cache = plan_cache(with_choices(configured(f"{SPIDER} {more}"), tmp_path), tmp_path)
+        cache = with_planned_cache(with_choices(configured(f"{SPIDER} {more}"), tmp_path), tmp_path).plan.cache_bytes
         return cache and cache / (2 * 36 * 2 * 128 * 2)
 
     # A step's prompt and completions, rounded up to a hundredth of the card.
     assert 0 <= count_tokens("") - (4096 + 32 * 2048) <= 13_200
     for left_to_vllm in (f"{SHARE}=0.22", "plan.choose=[]", "cluster=local"):
         assert count_tokens(left_to_vllm) is None
-    assert plan_cache(configured(SPIDER), tmp_path) is None  # half of the card
+    assert with_planned_cache(configured(SPIDER), tmp_path).plan.cache_bytes is None  # half of the card
 
 
 def test_the_disk_must_hold_one_checkpoint_more_than_are_kept(cards, tmp_path, monkeypatch):
