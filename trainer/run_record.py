@@ -166,14 +166,14 @@ class RunRecord:
         try:
             self._leave_out_drawn()
             if status == "finished":
+                settings = dict(flat(self._config.model_dump(mode="json")))
+                if optimism := describe_optimism(self._folder.path, rows, settings):
+                    logger.info(optimism)
                 if self._config.pipeline.paced and summary.training_share is not None:
                     logger.info(f"steps of SFT and GRPO took {100 * summary.training_share:.0f} % of the run's time")
                 summary = replace(summary, conclusion=self._conclusion(summary.steps))
                 if advice := advise_sft(self._config, self._folder.path):
                     logger.info(advice)
-                settings = dict(flat(self._config.model_dump(mode="json")))
-                if optimism := describe_optimism(self._folder.path, rows, settings):
-                    logger.info(optimism)
             self._folder.finish(summary)
             logger.info(f"report: {write_report(self._folder.path)}")
             if curve := write_curve(self._folder.path):
