@@ -45,7 +45,7 @@ def test_auto_is_bfloat16_only_where_it_is_known_to_be_fast(
     pretend(*cores)
     config = load(TrainConfig, "train", [*AUTO, *settings])
     assert (config.learner.dtype, config.rollout.engine.dtype) == (expected, expected)
-    assert to_yaml(config).count(f"dtype: {expected}") == 2
+    assert to_yaml(config).count(f" dtype: {expected}") == 2
 
 
 def test_the_tiny_policy_keeps_float32_on_every_processor(pretend: Pretend) -> None:
