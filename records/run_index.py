@@ -95,7 +95,10 @@ class RunIndex:
         own |= {name: make_relative(own[name], self.path.parent) for name in _PATHS}
         values = {name: json.dumps(value) if name in _JSON else value for name, value in own.items()}
         with self._open(make=True) as database:
+            # The upsert reads the schema first, and SQLite does not wait for the write lock after a read.
+            database.conn.execute("BEGIN IMMEDIATE")
             database["runs"].upsert(values, pk="id", alter=True)  # type: ignore[union-attr]
+            database.conn.commit()
 
     def rows(self) -> list[RunRow]:
         """All runs, oldest first; none when the index does not exist yet. Raises IndexUnusable."""

@@ -4,6 +4,8 @@ import dataclasses
 import json
 import subprocess
 import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import torch
@@ -33,6 +35,20 @@ def test_a_row_comes_back_as_it_was_put(tmp_path):
     index.put(ROW)
     index.put(row(steps=80))
     assert index.rows() == [row(steps=80)]
+
+
+def test_runs_that_start_at_the_same_moment_all_get_their_row(tmp_path):
+    names, together = "abcd", threading.Barrier(4)
+
+    def register(index, name):
+        together.wait()
+        index.put(row(id=name))
+
+    with ThreadPoolExecutor(len(names)) as pool:
+        for attempt in range(15):
+            index = RunIndex(tmp_path / f"{attempt}.db")
+            list(pool.map(register, [index] * len(names), names))
+            assert [found.id for found in index.rows()] == list(names)
 
 
 def test_runs_of_earlier_versions_are_compared_by_the_names_of_today(tmp_path):
