@@ -91,7 +91,7 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
         add([{name: value for name, value in own if value or name not in _OPTIONAL} for own in columns])
         if file := file_beside(task.databases[0]):  # its glossary and joins are in the prompts
             add(file.read_bytes().hex())
-        if prompt.rows or prompt.linking in ("values", *SELECTED):
+        if prompt.rows or prompt.linking in ("values", "cells", *SELECTED):
             add(dialect_of(task).content_key(task.databases[0]))
     for task in tasks.sft:
         if task.transcript is not None:
