@@ -147,8 +147,10 @@ def say(line: str) -> None:
 
 def tell(error: QuorumError) -> int:
     """Writes the error's message to stderr and returns its exit code. All errors are printed here."""
-    kind = "configuration" if isinstance(error, ConfigError) else "error"
-    sys.stderr.write(f"{kind}: {visible(without_passwords(str(error)), lines=True)}\n")
+    label = "configuration: " if isinstance(error, ConfigError) else "error: "
+    if error.exit_code == Terminated.exit_code:  # a stop that was asked for is no fault
+        label = ""
+    sys.stderr.write(f"{label}{visible(without_passwords(str(error)), lines=True)}\n")
     return error.exit_code
 
 

@@ -7,6 +7,7 @@ nothing to save, so SIGTERM ends the run at once, with the same exit code.
 """
 
 import asyncio
+import os
 import signal
 from collections.abc import Coroutine, Iterator
 from contextlib import contextmanager
@@ -14,6 +15,7 @@ from types import FrameType
 from typing import Any, ClassVar, TypeVar
 
 from conf.errors import QuorumError, Terminated
+from records.index.register import JOB_ID
 
 T = TypeVar("T")
 
@@ -24,6 +26,12 @@ class Preempted(QuorumError):
     """
 
     exit_code: ClassVar[int] = 128 + signal.SIGTERM
+
+
+def describe_resume() -> str:
+    """The command that continues this run, in words for its log."""
+    job = os.environ.get(JOB_ID)
+    return f"quorum jobs resume {job}" if job else "the same command with resume=auto"
 
 
 class Preemption:

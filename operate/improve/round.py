@@ -79,7 +79,8 @@ def _without_advice() -> Iterator[None]:
     """Drops the lines in which a training says how to continue it. A round is continued by the next one."""
 
     def is_shown(record: logging.LogRecord) -> bool:
-        return not any(words in record.getMessage() for words in ("resume=auto", "the same command with"))
+        advice = ("resume=auto", "the same command with", "quorum jobs resume")
+        return not any(words in record.getMessage() for words in advice)
 
     with ExitStack() as added:
         for logger in map(logging.getLogger, ("trainer.run", "trainer.run_record", "trainer.training")):

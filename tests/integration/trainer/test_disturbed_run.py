@@ -169,7 +169,7 @@ def test_ctrl_c_ends_with_one_sentence_and_no_orphans(interrupted):
 
 def test_sigterm_writes_a_checkpoint_of_the_last_step(interrupted, preempted):
     assert preempted.code == 143
-    assert preempted.errors.strip().endswith("error: stopped by SIGTERM")
+    assert preempted.errors.splitlines()[-1] == "stopped by SIGTERM"
     assert set(preempted.checkpoints) - set(interrupted.checkpoints) == {len(preempted.tasks)}
     assert preempted.status == "stopped"
     assert len(preempted.tasks) <= preempted.steps_at_signal + 1, "it has begun another step"

@@ -6,7 +6,9 @@ import signal
 
 import pytest
 
-from trainer.preemption import Preempted, Preemption
+from conf.terminal import tell
+from records.index.register import JOB_ID
+from trainer.preemption import Preempted, Preemption, describe_resume
 
 
 def terminate() -> None:
@@ -133,3 +135,15 @@ def test_before_the_job_sigterm_cancels_what_an_event_loop_does_as_ctrl_c_would(
     finally:
         signal.signal(signal.SIGINT, before)
     assert seen == ["CancelledError", "closed"]
+
+
+def test_a_stop_is_not_called_an_error(capsys):
+    assert tell(Preempted("stopped by SIGTERM")) == 143
+    assert capsys.readouterr().err == "stopped by SIGTERM\n"
+
+
+def test_a_job_is_continued_by_another_command_than_a_training_in_a_shell(monkeypatch):
+    monkeypatch.delenv(JOB_ID, raising=False)
+    assert describe_resume() == "the same command with resume=auto"
+    monkeypatch.setenv(JOB_ID, "mine-0103-120000-ab12")
+    assert describe_resume() == "quorum jobs resume mine-0103-120000-ab12"
