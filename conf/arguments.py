@@ -179,7 +179,7 @@ def _runs(to: ArgumentParser) -> None:
 
 
 JOBS = {
-    "list": "a line a job",
+    "list": "each job's run, submitter, state, resources, step and validation accuracy",
     "status": "one job",
     "logs": "what a job prints",
     "stop": "ask a job to end: it stops its actors and writes its summary",
@@ -196,8 +196,14 @@ def _jobs(to: ArgumentParser) -> None:
             "--address",
             help="http://HEAD:8265 (default: $RAY_API_SERVER_ADDRESS, or the head that `quorum submit` started here)",
         )
-        if verb not in ("list", "shutdown"):
-            one.add_argument("job", help="the job's id")
+        if verb in ("list", "status"):
+            one.add_argument("--json", action="store_true", help="print JSON")
+        if verb == "list":
+            one.add_argument("run", nargs="?", help="list only the jobs of the run with this name")
+        if verb == "stop":
+            one.add_argument("jobs", nargs="+", metavar="job", help="the job's id, or the name of its run")
+        if verb in ("status", "logs", "resume"):
+            one.add_argument("job", help="the job's id, or the name of its run")
         if verb in ("logs", "resume"):
             one.add_argument("--follow", action="store_true", help="go on until the job ends")
 
@@ -210,6 +216,9 @@ def _submit(to: ArgumentParser) -> None:
         help="train (default), improve PROJECT, or a benchmark, such as bench spider; then its settings, name=value",
     )
     to.add_argument("--follow", action="store_true", help="show what the job prints until it ends")
+    to.add_argument(
+        "-m", "--multirun", action="store_true", help="a training job for each combination of values, written name=A,B"
+    )
     to.add_argument(
         "--base", metavar="FOLDER", type=Path, help="folder, seen by every machine, from which relative paths are taken"
     )

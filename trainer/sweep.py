@@ -5,6 +5,7 @@ do. Runs whose SFT stages are equal find the first one's in the cache (trainer/s
 """
 
 import hashlib
+import os
 import re
 import shlex
 import sys
@@ -16,12 +17,14 @@ from pathlib import Path
 from conf.errors import ConfigError, QuorumError
 from conf.load import to_yaml
 from conf.own_files import CommandLine, read_command_line
+from conf.paths import runs_bucket
 from conf.schema.root import TrainConfig
 from conf.sweep import Combination, combinations
 from conf.terminal import say, tell
+from records.bucket.store import Bucket
 from records.index.ranking import ranking
 from records.index.register import index_path
-from records.run_folder import has_rows
+from records.run_folder import LEDGER, METRICS, has_rows
 from records.run_index import RunIndex
 from trainer.preemption import Preempted
 
@@ -40,20 +43,22 @@ class SweepRun:
 
 
 def planned_sweep(arguments: Sequence[str], configure: Callable[[CommandLine], TrainConfig]) -> list[SweepRun]:
-    """The runs of a sweep. Raises ConfigError.
+    """The runs of a sweep. Raises ConfigError."""
+    found = combinations(arguments)
+    lines = name_runs([read_command_line(one.arguments, "train") for one in found], found)
+    return [SweepRun(config=configure(line), swept=one.swept) for line, one in zip(lines, found, strict=True)]
+
+
+def name_runs(lines: Sequence[CommandLine], found: Sequence[Combination]) -> list[CommandLine]:
+    """Checks the command line of each combination, and gives it a run.name of its own. Raises ConfigError.
 
     Runs that would share a name get their values added to it. So a name does not depend on the other runs' values, and
     a sweep with one more value and resume=auto trains only the new runs.
     """
-    found = combinations(arguments)
-    lines = [read_command_line(one.arguments, "train") for one in found]
     names = [_own_name(line, one) for line, one in zip(lines, found, strict=True)]
     if len(set(names)) < len(names):
         names = _distinct(names, found)
-    return [
-        SweepRun(config=configure(replace(line, typed=(*line.typed, f"run.name={name}"))), swept=one.swept)
-        for line, name, one in zip(lines, names, found, strict=True)
-    ]
+    return [replace(line, typed=(*line.typed, f"run.name={name}")) for line, name in zip(lines, names, strict=True)]
 
 
 def _own_name(line: CommandLine, combination: Combination) -> str:
@@ -92,13 +97,28 @@ def show_sweep(runs: Sequence[SweepRun]) -> int:
     return 0
 
 
+def check_sweep(configs: Sequence[TrainConfig]) -> None:
+    """Raises ConfigError if the folder of a new run is taken. Says if seeds keep the runs from sharing their SFT."""
+    for config in configs:
+        if config.resume != "auto" and (folder := _find_earlier_run(config)):
+            raise ConfigError(f"{folder} holds a run: add resume=auto to go on, or choose another run.name")
+    if len({config.seed for config in configs if config.sft.enabled and config.sft.seed is None}) > 1:
+        say("each seed gets an SFT stage of its own: with sft.seed=0 the runs share one")
+
+
+def _find_earlier_run(config: TrainConfig) -> str | None:
+    """The folder of the run, if it has rows already. Raises BucketFailed."""
+    if key := runs_bucket(config):
+        bucket = Bucket(f"{key}/{config.run.name}")
+        sizes = {name: size for name, (size, _) in bucket.files(deep=False).items()}
+        return bucket.address if sizes.get(METRICS) or sizes.get(LEDGER) else None
+    folder = Path(config.run.dir) / config.run.name
+    return str(folder) if os.access(folder, os.X_OK) and has_rows(folder) else None
+
+
 def run_sweep(runs: Sequence[SweepRun], command: Callable[[TrainConfig], int]) -> int:
     """Returns 0, or 1 if a run has failed. Raises ConfigError before the first run, if a folder is taken."""
-    taken = [run.folder for run in runs if run.config.resume != "auto" and has_rows(run.folder)]
-    if taken:
-        raise ConfigError(f"{taken[0]} holds a run: add resume=auto to go on, or choose another run.name")
-    if len({run.config.seed for run in runs if run.config.sft.enabled and run.config.sft.seed is None}) > 1:
-        say("each seed gets an SFT stage of its own: with sft.seed=0 the runs share one")
+    check_sweep([run.config for run in runs])
     failed = []
     for number, run in enumerate(runs, start=1):
         say(f"run {number} of {len(runs)}: {run.config.run.name}")
@@ -125,6 +145,11 @@ def _rank(runs: Sequence[SweepRun]) -> None:
     for path in dict.fromkeys(index_path(run.config.run.dir, run.config.run.index) for run in runs):
         rows = list({row.folder: row for row in RunIndex(path).rows() if row.folder in folders}.values())
         if len(rows) > 1:
-            index = [] if path == Path("runs/index.db").absolute() else ["--index", str(path)]
             sys.stdout.writelines(f"{line}\n" for line in ranking(rows))
-            say(f"what differs: {shlex.join(['quorum', 'runs', *index, 'compare', *(row.name for row in rows)])}")
+            say(f"what differs: {write_compare_command(str(path), [row.name for row in rows])}")
+
+
+def write_compare_command(index: str, names: Sequence[str]) -> str:
+    """The command that ranks these runs. `index` is the absolute path of their index, or their run.dir in a bucket."""
+    option = [] if Path(index) == Path("runs/index.db").absolute() else ["--index", index]
+    return shlex.join(["quorum", "runs", *option, "compare", *names])

@@ -1,7 +1,10 @@
 """quorum jobs: lists, follows, stops and resumes jobs on a Ray cluster.
 
+JOB is the id of a job, or the name of a run, which means that run's newest job.
+
 Examples:
   quorum jobs list
+  quorum jobs list --json
   quorum jobs logs JOB --follow
   quorum jobs resume JOB
 """
@@ -9,16 +12,19 @@ Examples:
 import argparse
 import json
 import os
+import shutil
 import sys
-import time
 from collections.abc import Callable, Sequence
 
 from conf.arguments import parser
 from conf.errors import QuorumError
 from conf.events import Lines, listening
-from conf.terminal import aligned, coloured, say, tell_errors, visible
-from operate.jobs.client import ADDRESS_VARIABLE, ARGUMENTS, CODE, FOLDER, JobInfo, JobsClient, JobsUnavailable
+from conf.terminal import coloured, say, tell_errors, visible
+from operate.jobs.client import ADDRESS_VARIABLE, ARGUMENTS, FOLDER, JobInfo, JobsClient, JobsUnavailable
 from operate.jobs.head import running_head
+from operate.jobs.listing import format_for_pipe, format_for_terminal, format_status
+from operate.jobs.names import find_job, select_jobs
+from operate.jobs.overview import inspect_jobs
 
 
 def _client(address: str | None) -> JobsClient:
@@ -35,40 +41,44 @@ def _client(address: str | None) -> JobsClient:
 
 
 def _list(arguments: argparse.Namespace) -> int:
-    jobs = _client(arguments.address).jobs()
-    rows = [(job.id, job.status, _seconds(job), job.metadata.get(FOLDER, job.entrypoint)) for job in jobs]
-    lines = aligned(rows, right=[2]) if rows else ["no jobs"]
-    sys.stdout.writelines(f"{line}\n" for line in lines)
+    client = _client(arguments.address)
+    jobs = select_jobs(client.jobs(), arguments.run) if arguments.run else client.jobs()
+    if arguments.json:
+        _write_json([overview.as_json() for overview in inspect_jobs(client, jobs)])
+    elif not jobs:
+        _write_lines(["no jobs"])
+    elif sys.stdout.isatty():
+        _write_lines(format_for_terminal(inspect_jobs(client, jobs), shutil.get_terminal_size().columns))
+    else:
+        _write_lines(format_for_pipe(inspect_jobs(client, jobs, with_progress=False)))
     return 0
 
 
 def _status(arguments: argparse.Namespace) -> int:
-    job = _client(arguments.address).job(arguments.job)
-    pairs = {
-        "id": job.id,
-        "status": job.status,
-        "message": job.message,
-        "time": _seconds(job),
-        "results": job.metadata.get(FOLDER, ""),
-        "code": job.metadata.get(CODE, ""),
-        "command": job.entrypoint,
-    }
-    sys.stdout.writelines(f"{name:<8} {visible(value)}\n" for name, value in pairs.items() if value)
+    client = _client(arguments.address)
+    (overview,) = inspect_jobs(client, [find_job(client, arguments.job)])
+    if arguments.json:
+        _write_json(overview.as_json())
+    else:
+        _write_lines(format_status(overview))
     return 0
 
 
 def _logs(arguments: argparse.Namespace) -> int:
     client = _client(arguments.address)
+    job = find_job(client, arguments.job)
     if arguments.follow:
-        return _follow(client, arguments.job)
-    sys.stdout.write(coloured(client.logs(arguments.job)))
+        return _follow(client, job.id)
+    sys.stdout.write(coloured(client.logs(job.id)))
     return 0
 
 
 def _stop(arguments: argparse.Namespace) -> int:
     client = _client(arguments.address)
-    running = client.stop(arguments.job)
-    sys.stdout.write("asked to stop\n" if running else f"it has ended: {client.job(arguments.job).status.lower()}\n")
+    jobs = [find_job(client, name) for name in arguments.jobs]  # a wrong name stops none
+    for job in jobs:
+        running = client.stop(job.id)
+        sys.stdout.write("asked to stop\n" if running else f"it has ended: {client.job(job.id).status.lower()}\n")
     return 0
 
 
@@ -77,7 +87,7 @@ def _resume(arguments: argparse.Namespace) -> int:
     cluster.
     """
     client = _client(arguments.address)
-    job = client.job(arguments.job)
+    job = find_job(client, arguments.job)
     identity = resubmit(client, job)
     sys.stdout.write(f"{visible(identity)}\n")
     return _follow(client, identity) if arguments.follow else 0
@@ -106,7 +116,7 @@ def resubmit(client: JobsClient, job: JobInfo) -> str:
         python=python,
         module=module,
         arguments=arguments,
-        name=job.id.rsplit("-", 3)[0],
+        name=job.run or job.id,
         folder=folder,
         starter=starter,
         functions=json.loads(job.metadata.get(FUNCTIONS, "[]")),
@@ -136,11 +146,12 @@ def _follow(client: JobsClient, identity: str) -> int:
     return follow(client, identity)
 
 
-def _seconds(job: JobInfo) -> str:
-    if job.started_s is None:
-        return "-"
-    seconds = int((job.ended_s or time.time()) - job.started_s)
-    return f"{seconds // 3600}:{seconds // 60 % 60:02}:{seconds % 60:02}"
+def _write_lines(lines: Sequence[str]) -> None:
+    sys.stdout.writelines(f"{line}\n" for line in lines)
+
+
+def _write_json(value: object) -> None:
+    sys.stdout.write(json.dumps(value, indent=2) + "\n")
 
 
 VERBS: dict[str, Callable[[argparse.Namespace], int]] = {

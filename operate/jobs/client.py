@@ -5,6 +5,7 @@ refusal becomes an error with one sentence. The cluster's token comes from RAY_A
 ~/.ray/auth_token, unless RAY_AUTH_MODE=disabled. Ray is imported at the first request, which takes about a second.
 """
 
+import getpass
 import logging
 import os
 import re
@@ -20,6 +21,7 @@ from urllib.parse import quote
 from conf.errors import QuorumError, first_line
 from conf.passwords import NO_PASSWORD
 from conf.web.address import keep_from_proxy
+from rollout.reservations import GROUPS_ROUTE, Reservation, read_reservations
 
 ADDRESS_VARIABLE = "RAY_API_SERVER_ADDRESS"
 """The environment variable from which Ray's own command takes the address."""
@@ -31,6 +33,8 @@ LOST_S = 60.0
 ENDED = ("SUCCEEDED", "FAILED", "STOPPED")
 ARGUMENTS, FOLDER, CODE = "quorum_arguments", "quorum_folder", "quorum_code"
 """Keys of a job's metadata: its command (JSON list), the folder of its results, the version of its code."""
+RUN, SUBMITTER = "quorum_run", "quorum_submitter"
+"""More keys: the name of its run, and of the user who submitted it. Jobs of releases before 0.8 lack them."""
 
 _REFUSAL = re.compile(r"Request failed with status code (\d+): (.*)", re.DOTALL)
 """How Ray's client reports an error status."""
@@ -59,6 +63,25 @@ class JobInfo:
     @property
     def ended(self) -> bool:
         return self.status in ENDED
+
+    @property
+    def run(self) -> str | None:
+        """The name of its run; None for a job that `quorum submit` did not make."""
+        if FOLDER not in self.metadata:
+            return None
+        return self.metadata.get(RUN) or self.id.rsplit("-", 3)[0]
+
+    @property
+    def submitter(self) -> str | None:
+        return self.metadata.get(SUBMITTER)
+
+
+def name_submitter() -> str:
+    """This user's login name. It tells teammates apart, and proves nothing."""
+    try:
+        return getpass.getuser()
+    except (KeyError, OSError):  # a container's user may have no name
+        return str(os.getuid())
 
 
 def token_file() -> Path | None:
@@ -106,6 +129,11 @@ class JobsClient:
         """Everything that the job has printed. Raises JobUnknown, JobsUnavailable."""
         with self.connection() as client:
             return str(client.get_job_logs(quote(identity, safe="")))
+
+    def reservations(self) -> dict[str, Reservation]:
+        """What each job holds or waits for, by its id. Raises JobUnknown, JobsUnavailable."""
+        with self.connection() as client:
+            return read_reservations(client.get_json(GROUPS_ROUTE))
 
     def stop(self, identity: str) -> bool:
         """Asks the job to end, with SIGTERM. Returns False when it had already ended. Raises JobUnknown,
@@ -176,6 +204,13 @@ class JobsClient:
             def _do_request(self, method: str, endpoint: str, **options: Any) -> Any:
                 """Sets a time limit: Ray's own client waits for ever."""
                 return super()._do_request(method, endpoint, timeout=REQUEST_S, **options)
+
+            def get_json(self, route: str) -> Any:
+                """Asks a route of the dashboard that is no part of the Jobs API."""
+                reply = self._do_request("GET", route)
+                if reply.status_code != 200:
+                    self._raise_error(reply)
+                return reply.json()
 
         for talkative in ("ray.dashboard.modules.dashboard_sdk", "ray._private.runtime_env.packaging"):
             logging.getLogger(talkative).setLevel(logging.WARNING)

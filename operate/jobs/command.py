@@ -5,23 +5,26 @@ runs here.
 
 Examples:
   quorum submit experiment=quickstart --follow
+  quorum submit --multirun experiment=quickstart learner.learning_rate=1e-4,3e-4
   quorum submit bench demo model.path=FOLDER output=RUN
   quorum submit improve shop pipeline.minutes=30
   quorum submit experiment=quickstart cluster.address=http://HEAD:8265
 """
 
 import argparse
+import os
+import shlex
 import sys
-from pathlib import Path
+from collections.abc import Sequence
 
 from conf.arguments import parser
-from conf.errors import ConfigError
+from conf.errors import ConfigError, QuorumError
 from conf.own_files import read_command_line
-from conf.terminal import coloured, tell_errors, visible
-from operate.jobs.client import JobsClient
+from conf.terminal import coloured, say, tell_errors, visible
+from operate.jobs.client import ADDRESS_VARIABLE, JobsClient
 from operate.jobs.head import running_head, start_head
-from operate.jobs.settings import KINDS, prepare, take_address
-from operate.jobs.submit import submit
+from operate.jobs.settings import KINDS, JobSettings, choose_base, prepare, take_address
+from operate.jobs.submit import SubmitFailed, submit
 
 EXAMPLE = "quorum submit experiment=quickstart --follow"
 IMPROVE = "improve"
@@ -36,16 +39,17 @@ def main() -> int:
     try:
         if not any("=" in word or word == IMPROVE for word in arguments.words):
             raise ConfigError(f"nothing was chosen to submit, for instance experiment=quickstart as in: {EXAMPLE}")
-        return _run(arguments)
+        words = [word for word in arguments.words if not _is_setting(word)]
+        typed = [*filter(_is_setting, arguments.words)]
+        command = _submit_sweep if arguments.multirun else _submit_one
+        return command(arguments, words, typed)
     except KeyboardInterrupt:
         sys.stderr.write("interrupted; a job that was submitted goes on\n")
         raise
 
 
-def _run(arguments: argparse.Namespace) -> int:
-    words = [word for word in arguments.words if not _is_setting(word)]
-    typed = [*filter(_is_setting, arguments.words)]
-    if words[:1] == [IMPROVE]:
+def _submit_one(arguments: argparse.Namespace, words: Sequence[str], typed: Sequence[str]) -> int:
+    if words and words[0] == IMPROVE:
         from operate.jobs.improve import MODULE, prepare_round  # slow to import
 
         module, (address, settings) = MODULE, prepare_round(words[1:], typed, arguments.base)
@@ -55,13 +59,50 @@ def _run(arguments: argparse.Namespace) -> int:
             known = ", ".join(" ".join(verb) for verb in KINDS)
             raise ConfigError(f"{' '.join(words)} cannot be submitted: choose one of {known}, {IMPROVE} PROJECT")
         address, overrides = take_address(read_command_line(typed, kind.primary).settings)
-        base = arguments.base or (None if address else Path())
-        module, settings = kind.module, prepare(kind, overrides, base.resolve() if base else None)
-    python = arguments.python or ("python" if address else sys.executable)
-    if address is None:
-        address = _local(settings.cpus)
-    identity = submit(
-        address,
+        module, settings = kind.module, prepare(kind, overrides, choose_base(arguments.base, address))
+    client = JobsClient(address or _local(settings.cpus))
+    identity = _send(client, _choose_python(arguments, address), module, settings)
+    _write_id(identity)
+    say(f"results: {settings.folder}; watch with: {_write_jobs_command(address, 'logs', identity, '--follow')}")
+    return follow(client, identity) if arguments.follow else 0
+
+
+def _submit_sweep(arguments: argparse.Namespace, words: Sequence[str], typed: Sequence[str]) -> int:
+    if list(words) not in ([], ["train"]):
+        raise ConfigError(f"only trainings take --multirun: submit {' '.join(words)} once for each value")
+    from operate.jobs.sweep import TRAINING, find_submitted, list_compare_commands, prepare_sweep  # slow to import
+
+    address, sweep = prepare_sweep(typed, arguments.base)
+    client = JobsClient(address or _local(max(job.settings.cpus for job in sweep)))
+    python = _choose_python(arguments, address)
+    ids = find_submitted(sweep, client.jobs())
+    for job in sweep:
+        name = job.settings.name
+        if name not in ids:
+            try:
+                ids[name] = _send(client, python, TRAINING.module, job.settings)
+            except SubmitFailed as error:
+                done = f"{len(ids)} of {len(sweep)} runs have a job, and resume=auto submits the others"
+                raise SubmitFailed(f"{error}; {done}") from error
+        _write_id(ids[name])
+    say(f"watch with: {_write_jobs_command(address, 'list')}")
+    for command in list_compare_commands(sweep):
+        say(f"compare with: {command}")
+    if arguments.follow:
+        failed = [name for name, identity in ids.items() if follow(client, identity) != 0]
+        if failed:
+            names = ", ".join(failed)
+            raise QuorumError(f"{len(failed)} of {len(ids)} runs did not finish: {names}; resume=auto tries again")
+    return 0
+
+
+def _choose_python(arguments: argparse.Namespace, address: str | None) -> str:
+    return arguments.python or ("python" if address else sys.executable)
+
+
+def _send(client: JobsClient, python: str, module: str, settings: JobSettings) -> str:
+    return submit(
+        client.address,
         python=python,
         module=module,
         arguments=settings.arguments,
@@ -70,10 +111,17 @@ def _run(arguments: argparse.Namespace) -> int:
         starter=settings.starter,
         functions=settings.functions,
     )
-    sys.stdout.write(f"{identity}\n")
-    sys.stderr.write(f"results: {settings.folder}; watch with: quorum jobs logs {identity} --follow\n")
+
+
+def _write_id(identity: str) -> None:
+    sys.stdout.write(f"{visible(identity)}\n")
     sys.stdout.flush()
-    return follow(JobsClient(address), identity) if arguments.follow else 0
+
+
+def _write_jobs_command(address: str | None, *words: str) -> str:
+    """A command of `quorum jobs` that finds the cluster from this shell."""
+    option = ["--address", address] if address and address != os.environ.get(ADDRESS_VARIABLE) else []
+    return shlex.join(["quorum", "jobs", *words, *option])
 
 
 def _is_setting(word: str) -> bool:

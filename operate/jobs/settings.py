@@ -36,6 +36,9 @@ class Kind:
     primary: str
 
 
+ON_CLUSTER = "++cluster.address=auto"
+"""With this setting, a job joins the cluster on which it runs."""
+
 KINDS = {
     ("train",): Kind(module="trainer", schema=TrainConfig, primary="train"),
     ("bench", "spider"): Kind(module="benchmarks.spider", schema=SpiderBenchmark, primary="benchmark_spider"),
@@ -87,11 +90,18 @@ def unquoted(value: str) -> str:
     return value[1:-1] if len(value) > 1 and value[0] == value[-1] and value[0] in "\"'" else value
 
 
+def choose_base(base: Path | None, address: str | None) -> Path | None:
+    """The folder at which relative paths start: --base, or the working directory for a head on this machine."""
+    if base is not None:
+        return base.resolve()
+    return None if address else Path.cwd()
+
+
 def prepare(kind: Kind, overrides: Sequence[str], base: Path | None) -> JobSettings:
     """Validates the settings here and completes them. Relative paths start at `base`. Without one, a training in
     a bucket gets its inputs through that bucket. Raises QuorumError.
     """
-    inside = [*overrides, "++cluster.address=auto"]
+    inside = [*overrides, ON_CLUSTER]
     config = load(kind.schema, kind.primary, inside)
     specs = config.reward.function_specs if isinstance(config, TrainConfig) else []
     functions, must_send = find_functions(specs, base)

@@ -23,7 +23,17 @@ from pathlib import Path
 from conf import PACKAGES
 from conf.errors import QuorumError
 from conf.options import FOLDER as CONF
-from operate.jobs.client import ARGUMENTS, CODE, FOLDER, JobsClient, JobsUnavailable, JobUnknown
+from operate.jobs.client import (
+    ARGUMENTS,
+    CODE,
+    FOLDER,
+    RUN,
+    SUBMITTER,
+    JobsClient,
+    JobsUnavailable,
+    JobUnknown,
+    name_submitter,
+)
 from operate.jobs.functions import pack_functions
 from records.index.register import CODE_VERSION, JOB_ID, code_version
 from rollout.models.starter import SHIPPED, list_starter_files, starter_file
@@ -126,7 +136,13 @@ def submit(
     with tempfile.TemporaryDirectory(prefix="quorum-package-") as package:
         stage(CONF.parent, Path(package), module, starter)
         packed = stage_functions(functions, Path(package))
-        metadata = {ARGUMENTS: json.dumps([python, module, *arguments]), FOLDER: folder, CODE: code}
+        metadata = {
+            ARGUMENTS: json.dumps([python, module, *arguments]),
+            FOLDER: folder,
+            CODE: code,
+            RUN: name,
+            SUBMITTER: name_submitter(),
+        }
         if functions:
             metadata[FUNCTIONS] = json.dumps(functions)
         job = {

@@ -30,6 +30,7 @@ FOREIGN = {
     "operate/jobs/submit.py": "the cluster's interpreter, in the package's folder",
     "measure/checkouts.py": "another checkout's, with -P",
     "conf/cli.py": "the short form of --multirun, which starts nothing",
+    "conf/arguments.py": "the same for quorum submit",
 }
 """Where python -m is meant: modules that are not ours, or another machine's."""
 
@@ -177,6 +178,7 @@ def proxy(monkeypatch):
 
 
 def test_questions_to_a_local_head_pass_no_proxy_and_others_do(proxy, monkeypatch):
+    monkeypatch.setenv("RAY_AUTH_TOKEN", "any")
     with pytest.raises(JobsUnavailable):
         JobsClient("http://127.0.0.1:9").jobs()
     assert proxy.asked == []

@@ -4,11 +4,8 @@ import json
 import os
 import socket
 import sys
-import threading
 from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -27,81 +24,21 @@ from operate.jobs.submit import (
     submit_when_ready,
 )
 from tests.support.commands.imports import SLOW, started
-
-TOKEN = "t0ken"
-
-
-class Api(BaseHTTPRequestHandler):
-    """Ray's Jobs API, as far as these tests ask it."""
-
-    server: "ApiServer"
-
-    def do_GET(self) -> None:
-        if self.headers.get("Authorization") != f"Bearer {TOKEN}":
-            self._answer(401, "Unauthorized")
-        elif self.path == "/api/version":
-            self._answer(200, json.dumps({"ray_version": "2.55.0"}))
-        elif self.path == "/api/jobs/":
-            self._answer(200, json.dumps(list(self.server.jobs.values())))
-        else:
-            name, _, what = self.path.removeprefix("/api/jobs/").partition("/")
-            job = self.server.jobs.get(name)
-            if job is None:
-                self._answer(404, f"Job {name} does not exist")
-            elif what == "logs":
-                self.server.asked += 1
-                self._answer(200, json.dumps({"logs": "one\ntwo\nthree\n"[: 5 * self.server.asked]}))
-            else:
-                self._answer(200, json.dumps(job | {"status": "SUCCEEDED" if self.server.asked > 1 else "RUNNING"}))
-
-    def do_POST(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-        if self.path == "/api/jobs/":
-            self.server.submitted = json.loads(body)
-            name = self.server.submitted["submission_id"]
-            self._answer(200, json.dumps({"job_id": name, "submission_id": name}))
-        else:
-            self._answer(200, json.dumps({"stopped": True}))
-
-    def do_PUT(self) -> None:
-        self.server.packages[self.path] = len(self.rfile.read(int(self.headers["Content-Length"])))
-        self._answer(200, "{}")
-
-    def _answer(self, status: int, text: str) -> None:
-        self.send_response(status)
-        self.end_headers()
-        self.wfile.write(text.encode())
-
-    def log_message(self, format: str, *args: Any) -> None:
-        pass
-
-
-class ApiServer(ThreadingHTTPServer):
-    asked = 0
-    jobs: dict[str, dict[str, Any]]
-    packages: dict[str, int]
-    submitted: dict[str, Any]
+from tests.support.commands.jobs_api import Api, serve_jobs_api
 
 
 @pytest.fixture
 def api(monkeypatch: pytest.MonkeyPatch) -> Iterator[JobsClient]:
-    monkeypatch.setenv("RAY_AUTH_TOKEN", TOKEN)
-    monkeypatch.delenv("RAY_AUTH_MODE", raising=False)
-    monkeypatch.setattr("operate.jobs.client.POLL_S", 0.01)
     job = {"type": "SUBMISSION", "entrypoint": "python -m trainer", "status": "RUNNING", "metadata": None}
-    server = ApiServer(("127.0.0.1", 0), Api)
-    server.packages = {}
-    server.jobs = {
-        "late": job | {"submission_id": "late", "start_time": 2000, "end_time": 3500},
-        "early": job | {"submission_id": "early", "start_time": 1000, "end_time": None},
-        "driver": job | {"type": "DRIVER", "submission_id": None},
-    }
-    threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02}, daemon=True).start()
-    client = JobsClient(f"http://127.0.0.1:{server.server_port}/")
-    client.server = server  # type: ignore[attr-defined]
-    yield client
-    server.shutdown()
-    server.server_close()
+    with serve_jobs_api(monkeypatch) as server:
+        server.jobs = {
+            "late": job | {"submission_id": "late", "start_time": 2000, "end_time": 3500},
+            "early": job | {"submission_id": "early", "start_time": 1000, "end_time": None},
+            "driver": job | {"type": "DRIVER", "submission_id": None},
+        }
+        client = JobsClient(f"{server.address}/")
+        client.server = server  # type: ignore[attr-defined]
+        yield client
 
 
 def test_submitted_jobs_are_listed_oldest_first(api):
@@ -163,6 +100,7 @@ def test_the_cluster_that_was_named_is_asked_whatever_the_environment_says(api, 
 
 def test_a_cluster_that_takes_a_request_and_says_nothing_is_not_waited_for(monkeypatch):
     monkeypatch.setattr("operate.jobs.client.REQUEST_S", 0.2)
+    monkeypatch.setenv("RAY_AUTH_TOKEN", "any")
     with socket.create_server(("127.0.0.1", 0)) as silent:
         with pytest.raises(JobsUnavailable, match="no Ray Jobs API answers.*timed out"):
             JobsClient(f"http://127.0.0.1:{silent.getsockname()[1]}").jobs()

@@ -1,0 +1,116 @@
+"""Writes jobs as lines of text. Scripts read the lines of a pipe by position, so new facts go to their end."""
+
+import textwrap
+import time
+from collections.abc import Sequence
+
+from rich.cells import cell_len
+
+from conf.terminal import aligned, visible
+from operate.jobs.client import CODE, FOLDER, JobInfo
+from operate.jobs.overview import JobOverview
+from operate.jobs.progress import Progress
+from rollout.reservations import describe_resources
+
+HEADER = ("run", "submitter", "state", "resources", "step", "accuracy", "time", "id")
+_NUMBERS = (4, 5, 6)
+_LAST_COLUMNS = ("id", "time", "accuracy")
+"""With which column the table may end, the widest table first."""
+
+
+def format_for_pipe(overviews: Sequence[JobOverview]) -> list[str]:
+    """For each job its id, Ray's status, its time, its results, and what it waits for."""
+    rows = []
+    for overview in overviews:
+        job = overview.job
+        results = job.metadata.get(FOLDER, job.entrypoint)
+        rows.append((job.id, job.status, _format_time(job), results, overview.waiting or ""))
+    return aligned(rows, right=[2])
+
+
+def format_for_terminal(overviews: Sequence[JobOverview], width: int) -> list[str]:
+    """A table for a terminal of `width` columns, and below it a sentence for each job that waits."""
+    table = _fit_table([HEADER, *map(_format_row, overviews)], width)
+    wrapper = textwrap.TextWrapper(width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
+    notes = []
+    for overview in overviews:
+        if overview.waiting:
+            notes += wrapper.wrap(visible(f"{overview.job.run or overview.job.id} is {overview.waiting}"))
+    return [*table, "", *notes] if notes else table
+
+
+def format_status(overview: JobOverview) -> list[str]:
+    """One line for each known fact about a job."""
+    job = overview.job
+    facts = {
+        "id": job.id,
+        "status": job.status,
+        "message": job.message,
+        "time": _format_time(job),
+        "results": job.metadata.get(FOLDER),
+        "code": job.metadata.get(CODE),
+        "command": job.entrypoint,
+        "run": job.run,
+        "by": job.submitter,
+        "holds": None if overview.waiting else _format_resources(overview),
+        "queue": overview.waiting,
+        "step": _format_step(overview.progress),
+        "accuracy": _format_accuracy(overview.progress),
+    }
+    return [f"{name:<8} {visible(value)}" for name, value in facts.items() if value]
+
+
+def _fit_table(rows: Sequence[Sequence[str]], width: int) -> list[str]:
+    """Leaves out the last columns where room is short. A name is never cut, because other commands take it."""
+    for last in _LAST_COLUMNS:
+        rows = [row[: HEADER.index(last) + 1] for row in rows]
+        lines = aligned(rows, right=_NUMBERS)
+        excess = max(map(cell_len, lines)) - width
+        if excess <= 0:
+            return lines
+    names = [visible(row[0]) for row in rows]
+    room = max(map(cell_len, names)) - excess
+    long_names = {name for name in names if cell_len(name) > room}
+    narrow = [("" if name in long_names else name, *row[1:]) for name, row in zip(names, rows, strict=True)]
+    lines = []
+    for name, line in zip(names, aligned(narrow, right=_NUMBERS), strict=True):
+        lines += [name, line] if name in long_names else [line]
+    return lines
+
+
+def _format_row(overview: JobOverview) -> list[str]:
+    job = overview.job
+    cells = (
+        job.run or job.id,
+        job.submitter,
+        overview.state,
+        _format_resources(overview),
+        _format_step(overview.progress),
+        _format_accuracy(overview.progress),
+        _format_time(job),
+        job.id,
+    )
+    return [cell or "-" for cell in cells]
+
+
+def _format_resources(overview: JobOverview) -> str | None:
+    return describe_resources(overview.resources).replace(" and ", ", ") if overview.resources else None
+
+
+def _format_step(progress: Progress) -> str | None:
+    if progress.step is None:
+        return None
+    count = f"{progress.step}/{progress.steps}" if progress.steps else str(progress.step)
+    return f"SFT {count}" if progress.stage == "sft" else count
+
+
+def _format_accuracy(progress: Progress) -> str | None:
+    accuracy = progress.validation_accuracy
+    return None if accuracy is None else f"{100 * accuracy:.1f} %"
+
+
+def _format_time(job: JobInfo) -> str:
+    if job.started_s is None:
+        return "-"
+    seconds = max(0, int((job.ended_s or time.time()) - job.started_s))  # the head's clock may be ahead
+    return f"{seconds // 3600}:{seconds // 60 % 60:02}:{seconds % 60:02}"

@@ -1,0 +1,42 @@
+"""Reads how far a training is from its job's log, because the machine that asks may not see the run's folder.
+
+The lines are those of records/sinks/console.py, trainer/sft/task.py and trainer/run.py. A job with
+logging.progress=off prints none of them.
+"""
+
+import re
+from dataclasses import dataclass, replace
+from typing import Literal
+
+_STEP = re.compile(r"(?P<prefix>SFT |resuming after )?step (?P<step>\d+)(?:/(?P<steps>\d+))?(?:  |$)")
+_ACCURACY = re.compile(r"  greedy EX (\d+\.\d) %")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Progress:
+    """Each field is None until the job has printed it."""
+
+    stage: Literal["sft", "grpo"] | None = None
+    step: int | None = None
+    steps: int | None = None
+    """The steps that the stage plans. A training with a time limit has no such number."""
+    validation_accuracy: float | None = None
+    """The share of right greedy answers in the latest evaluation, from 0 to 1."""
+
+
+def read_progress(log: str) -> Progress:
+    """The latest step and the latest evaluation in a log."""
+    progress = Progress()
+    for line in reversed(log.splitlines()):
+        found = _STEP.match(line)
+        if found is None:
+            continue
+        if progress.step is None:
+            progress = Progress(
+                stage="sft" if found["prefix"] == "SFT " else "grpo",
+                step=int(found["step"]),
+                steps=int(found["steps"]) if found["steps"] else None,
+            )
+        if percent := _ACCURACY.search(line):
+            return replace(progress, validation_accuracy=round(float(percent[1]) / 100, 3))
+    return progress

@@ -1,0 +1,78 @@
+"""submit --multirun: a training job for each combination of values, named as trainer/sweep.py names its runs.
+
+All runs are checked before the first job is submitted. The cluster decides when each of them starts.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from conf.errors import ConfigError
+from conf.load import load
+from conf.own_files import CommandLine, read_command_line
+from conf.paths import runs_bucket
+from conf.schema.root import TrainConfig
+from conf.sweep import combinations
+from conf.terminal import say
+from operate.jobs.client import FOLDER, JobInfo
+from operate.jobs.settings import KINDS, ON_CLUSTER, JobSettings, choose_base, prepare, take_address
+from records.index.register import index_path
+from trainer.sweep import check_sweep, name_runs, write_compare_command
+
+TRAINING = KINDS[("train",)]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SweepJob:
+    settings: JobSettings
+    config: TrainConfig
+
+
+def prepare_sweep(typed: Sequence[str], base: Path | None) -> tuple[str | None, list[SweepJob]]:
+    """The address of the cluster, and the jobs. Raises QuorumError."""
+    found = combinations(typed)
+    addresses, lines = set(), []
+    for combination in found:
+        address, overrides = take_address(read_command_line(combination.arguments, TRAINING.primary).settings)
+        addresses.add(address)
+        lines.append(CommandLine(typed=(*overrides, ON_CLUSTER)))
+    if len(addresses) > 1:
+        raise ConfigError("a sweep goes to one cluster: give cluster.address one value")
+    (address,) = addresses
+    jobs = []
+    for line in name_runs(lines, found):
+        overrides = [setting for setting in line.settings if setting != ON_CLUSTER]
+        settings = prepare(TRAINING, overrides, choose_base(base, address))
+        jobs.append(SweepJob(settings=settings, config=load(TrainConfig, TRAINING.primary, settings.arguments)))
+    check_sweep([job.config for job in jobs])
+    return address, jobs
+
+
+def find_submitted(sweep: Sequence[SweepJob], jobs: Sequence[JobInfo]) -> dict[str, str]:
+    """The ids of the cluster's unfinished jobs that train runs of the sweep, by the run's name. Raises ConfigError
+    unless these runs have resume=auto.
+    """
+    unfinished = {job.metadata.get(FOLDER): job.id for job in jobs if not job.ended}
+    submitted = {}
+    for job in sweep:
+        identity = unfinished.get(job.settings.folder)
+        if identity is None:
+            continue
+        if job.config.resume != "auto":
+            raise ConfigError(
+                f"{job.settings.folder} is in use by the job {identity}: add resume=auto to submit only the other "
+                "runs, or choose another run.name"
+            )
+        say(f"{job.settings.name} has a job already")
+        submitted[job.settings.name] = identity
+    return submitted
+
+
+def list_compare_commands(sweep: Sequence[SweepJob]) -> list[str]:
+    """The command that ranks the runs; one for each run index, if the sweep has several."""
+    names: dict[str, list[str]] = {}
+    for job in sweep:
+        run = job.config.run
+        index = run.dir if runs_bucket(job.config) else str(index_path(run.dir, run.index))
+        names.setdefault(index, []).append(run.name)
+    return [write_compare_command(index, listed) for index, listed in names.items()]
