@@ -1,7 +1,7 @@
 """quorum doctor: shows what is installed, and what it allows.
 
 It reads versions, asks the driver and the compiler, and imports the engines in another process, which takes some
-seconds. It changes nothing. The exit code is 1 if no model can be trained here.
+seconds. It prints its findings as it goes, and changes nothing. The exit code is 1 if no model can be trained here.
 
 With --gpu it also trains the tiny model for two steps on this machine's GPUs, in a temporary folder, and names the part
 that fails. Further jobs add what large models use: ZeRO-2, offload, adapters, checkpointing, CUDA graphs and sleep.
@@ -21,10 +21,11 @@ import sqlite3
 import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import redirect_stdout
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
+from typing import TextIO
 
 from conf.arguments import parser
 from conf.installation import InstallationBroken, built_version, check_engines, installed, installer, misfits
@@ -57,8 +58,12 @@ MYSQL, DUMPS = "MySQL and MariaDB servers", "MySQL and MariaDB dumps, in a priva
 TRIAL = "two steps of training with cluster="
 
 
-def examine() -> Findings:
-    """Looks at this environment and this machine."""
+def _show_nothing(findings: Findings) -> None:
+    """For a caller that wants only the final findings."""
+
+
+def examine(show: Callable[[Findings], None] = _show_nothing) -> Findings:
+    """Looks at this environment and this machine. `show` gets what is installed before the slow imports begin."""
     compiler, devices, server = _compiler(), _devices(), programs()
     mysqld = mysql_program()
     facts = {
@@ -74,6 +79,7 @@ def examine() -> Findings:
         "PostgreSQL": (server and _first_line((str(server / "postgres"), "--version"))) or "no server installed",
         "MySQL": (mysqld and _first_line((str(mysqld), "--version"))) or "no server installed",
     }
+    show(Findings(installed=facts, obstacles={}))
     cpu, gpu = _build_obstacle("cpu"), _build_obstacle("gpu")
     if cpu is None or gpu is None:
         broken = _import_obstacle()
@@ -92,9 +98,11 @@ def examine() -> Findings:
     return Findings(installed=facts, obstacles=obstacles)
 
 
-def with_trials(findings: Findings, clusters: Sequence[str]) -> Findings:
+def with_trials(
+    findings: Findings, clusters: Sequence[str], show: Callable[[Findings], None] = _show_nothing
+) -> Findings:
     """Adds short jobs for each value of `cluster=`; without any, for those that the visible devices allow. No job
-    starts if something is known to prevent it.
+    starts if something is known to prevent it. `show` gets the findings so far, before the first job and after each.
     """
     from operate.gpu_trial import layouts, try_layout
 
@@ -104,10 +112,14 @@ def with_trials(findings: Findings, clusters: Sequence[str]) -> Findings:
     count = len(_devices()) if visible is None else len([one for one in visible.split(",") if one not in ("", "-1")])
     if not count:
         return replace(findings, obstacles=findings.obstacles | {GPU: "CUDA_VISIBLE_DEVICES hides every device"})
+    show(findings)
     with redirect_stdout(sys.stderr):  # the findings alone are the output
-        trials = [one for cluster in clusters or layouts(count) for one in try_layout(cluster)]
-    tried = {f"{TRIAL}{one.title}": one.obstacle for one in trials}
-    return replace(findings, obstacles=findings.obstacles | tried)
+        for cluster in clusters or layouts(count):
+            for trial in try_layout(cluster):
+                tried = {f"{TRIAL}{trial.title}": trial.obstacle}
+                findings = replace(findings, obstacles=findings.obstacles | tried)
+                show(findings)
+    return findings
 
 
 def _describe_bfloat16() -> str:
@@ -180,11 +192,31 @@ def lines(findings: Findings) -> list[str]:
     return [*shown, "", "It allows", *(f"  {line}" for line in aligned(uses))]
 
 
+class FindingsPrinter:
+    """Prints findings that grow, each line once."""
+
+    def __init__(self, output: TextIO) -> None:
+        self._output = output
+        self._printed = 0
+
+    def show(self, findings: Findings) -> None:
+        """Prints the lines that are new since the last call."""
+        for line in lines(findings)[self._printed :]:
+            self._output.write(f"{line}\n")
+            self._printed += 1
+        self._output.flush()
+
+
 def main() -> int:
     arguments = parser("operate.doctor").parse_args()
     cluster = vars(arguments).get("gpu")
-    findings = examine() if cluster is None else with_trials(examine(), [] if cluster == "all" else [cluster])
-    sys.stdout.write((json.dumps(asdict(findings), indent=2) if arguments.json else "\n".join(lines(findings))) + "\n")
+    show = _show_nothing if arguments.json else FindingsPrinter(sys.stdout).show
+    findings = examine(show)
+    if cluster is not None:
+        findings = with_trials(findings, [] if cluster == "all" else [cluster], show)
+    show(findings)
+    if arguments.json:
+        sys.stdout.write(json.dumps(asdict(findings), indent=2) + "\n")
     if cluster is not None:
         return int(any(why for use, why in findings.obstacles.items() if use == GPU or use.startswith(TRIAL)))
     return 1 if findings.obstacles[CPU] and findings.obstacles[GPU] else 0

@@ -7,6 +7,7 @@ Further runs add what large models use, so that a failure also tells which setti
 import json
 import shutil
 import tempfile
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -116,10 +117,12 @@ def configuration(cluster: str, folder: Path, variant: Variant = PLAIN) -> Train
     return absolute(load(TrainConfig, "train", [*SETTINGS, *variant.settings, f"cluster={cluster}"]), folder)
 
 
-def try_layout(cluster: str) -> list[Trial]:
+def try_layout(cluster: str) -> Iterator[Trial]:
     """The plain job, and if that ends well, each variant for this value of `cluster=`."""
     plain = trial(cluster)
-    return [plain, *(trial(cluster, one) for one in VARIANTS if cluster in one.clusters and plain.failed is None)]
+    yield plain
+    if plain.failed is None:
+        yield from (trial(cluster, variant) for variant in VARIANTS if cluster in variant.clusters)
 
 
 def trial(cluster: str, variant: Variant = PLAIN) -> Trial:

@@ -50,6 +50,26 @@ def test_each_layout_is_tried_with_its_transfer_and_only_a_failure_leaves_its_lo
         assert all(Path(one).is_relative_to(tmp_path) for one in (job.run.dir, job.sft.cache))
 
 
+def test_doctor_prints_each_finding_before_the_next_slow_step(jobs, monkeypatch, capsys):
+    printed = []
+
+    def take_output(*_):
+        printed.append(capsys.readouterr().out)
+
+    monkeypatch.setattr(doctor, "_build_obstacle", lambda accelerator: None)
+    monkeypatch.setattr(doctor, "_import_obstacle", take_output)
+    monkeypatch.setitem(sys.modules, "trainer.run", SimpleNamespace(run=take_output))
+    monkeypatch.setattr(sys, "argv", ["doctor", "--gpu", "single_gpu"])
+    assert doctor.main() == 0
+    take_output()
+    before_imports, before_jobs, *after_each_job = printed
+    assert before_imports.startswith("Installed\n  quorum ")
+    assert before_imports.endswith("\nIt allows\n")
+    assert before_jobs.startswith(f"  yes  {doctor.CPU}\n")
+    assert after_each_job[0] == f"  yes  {doctor.TRIAL}single_gpu, weights by ipc\n"
+    assert {text.count("\n") for text in after_each_job} == {1}
+
+
 def test_the_variants_use_what_large_models_use(jobs, capsys):
     found = doctor.with_trials(READY, ["single_gpu"]).obstacles
     assert f"{doctor.TRIAL}single_gpu, weights by ipc, ZeRO-2, offload and sleep" in found
