@@ -6,7 +6,7 @@ import os
 import shutil
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -51,6 +51,8 @@ class TrainingState:
     epochs_per_step: float = 0.0
     known: Mapping[str, Any] = field(default_factory=dict)
     """Further fields of transformers' `TrainerState`."""
+    releases: Mapping[str, str] = field(default_factory=dict)
+    """By a function's name, the earlier release that began the run with it, and whose arguments it keeps."""
 
     def build_trainer_state(self) -> dict[str, Any]:
         """The fields of `TrainerState` that have a value here."""
@@ -63,6 +65,79 @@ class TrainingState:
         }
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Convention:
+    """How a function gets the arguments in which TRL and release 0.6.0 differ. The defaults are TRL's.
+
+    >>> Convention(form="texts").describe_change(Convention())
+    'prompts and completions as texts'
+    """
+
+    form: str | None = None
+    """Either "texts" or "messages"; None: that of each row."""
+    earlier_prompt: bool = False
+    written_cells: bool = False
+    script: bool = False
+
+    def describe_change(self, before: "Convention") -> str:
+        changes = {
+            f"prompts and completions as {self.form}": self.form != before.form,
+            "cells as the file has them, without conversion": self.written_cells != before.written_cells,
+            "the SQL script as its database": self.script != before.script,
+        }
+        return " and ".join(words for words, is_changed in changes.items() if is_changed)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class PromptForms:
+    """A prompt in both forms, and the `form` that its row asks for."""
+
+    text: str
+    messages: list[dict[str, Any]]
+    form: str
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Call:
+    """The arguments for one group, in every convention."""
+
+    arguments: dict[str, Any]
+    """TRL's, without the prompts, and with the completions as texts."""
+    prompt: PromptForms
+    earlier: PromptForms
+    """The prompt of release 0.6.0, which a column `prompt` did not decide."""
+    written_cells: dict[str, object]
+    """The cells that have another type in the file."""
+    script: str | None
+    """The SQL script from which the argument `database` was made."""
+
+    def find_form(self, convention: Convention) -> str:
+        return convention.form or self._choose_prompt(convention).form
+
+    def build(self, convention: Convention) -> tuple[dict[str, Any], str]:
+        """The arguments of `Caller.call` (child.py)."""
+        prompt, form = self._choose_prompt(convention), self.find_form(convention)
+        texts = self.arguments["completions"]
+        row = dict(self.written_cells) if convention.written_cells else {}
+        if convention.script and self.script:
+            row["database"] = self.script
+        row["prompts"] = prompt.text
+        given = self.arguments | {name: [value] * len(texts) for name, value in row.items()}
+        if form == "messages":
+            given["prompts"] = [list(prompt.messages) for _ in texts]
+            given["completions"] = [[{"role": "assistant", "content": text}] for text in texts]
+        return given, form
+
+    def blank_texts(self) -> "Call":
+        """The same call with a prompt and completions that say nothing."""
+        messages = [message | {"content": "?"} for message in self.prompt.messages]
+        arguments = self.arguments | {"completions": ["?"] * len(self.arguments["completions"])}
+        return replace(self, arguments=arguments, prompt=replace(self.prompt, text="?", messages=messages))
+
+    def _choose_prompt(self, convention: Convention) -> PromptForms:
+        return self.earlier if convention.earlier_prompt else self.prompt
+
+
 def list_columns(tasks: Iterable[SqlTask]) -> frozenset[str]:
     return frozenset(name for task in tasks for name in task.columns)
 
@@ -73,11 +148,8 @@ def build_call(
     results: Sequence[RewardResult],
     sampled: Sampled | None,
     state: TrainingState,
-) -> tuple[dict[str, Any], list[dict[str, Any]], str, dict[str, list[str]]]:
-    """The arguments of `Caller.call` (child.py) for one group. `sampled` is None outside of a training.
-
-    Raises DatabaseUnreadable, OSError.
-    """
+) -> Call:
+    """`sampled` is None outside of a training. Raises DatabaseUnreadable, OSError."""
     count = len(answers)
     database = _prepare_database(task)
     row: dict[str, Any] = dict.fromkeys(state.columns) | {
@@ -91,31 +163,42 @@ def build_call(
     }
     arguments: dict[str, Any] = {name: [value] * count for name, value in row.items()}
     opened = sampled.opened if sampled else ""
-    text, messages, form = _find_prompt(task, sampled)
-    arguments |= {
-        "prompts": [text] * count,
+    of_group = {
         "completions": [answer.text.removeprefix(opened) for answer in answers],
         "completion_ids": list(map(list, sampled.token_ids)) if sampled else [None] * count,
         "completion_sql": [result.sql for result in results],
         "completion_correct": [result.correct for result in results],
         "trainer_state": state.build_trainer_state(),
     }
-    typed = (name for name, value in task.columns.items() if not isinstance(value, str))
-    cell_texts = {name: [str(task.written[name])] * count for name in typed if isinstance(task.written.get(name), str)}
-    return arguments, messages, form, cell_texts
+    written = {name: task.written.get(name, value) for name, value in task.columns.items() if name not in of_group}
+    prompt = _find_prompt(task, sampled)
+    is_made = database != task.databases[0] and "database" not in task.columns
+    return Call(
+        arguments=arguments | of_group,
+        prompt=_follow_prompt_column(task, prompt),
+        earlier=prompt,
+        written_cells={name: cell for name, cell in written.items() if type(cell) is not type(task.columns[name])},
+        script=task.databases[0] if is_made else None,
+    )
 
 
-def _find_prompt(task: SqlTask, sampled: Sampled | None) -> tuple[str, list[dict[str, Any]], str]:
-    """The prompt as a text and as messages, and the data's form. As in TRL, a column `prompt` decides that."""
-    text = sampled.prompt if sampled else task.question
+def _find_prompt(task: SqlTask, sampled: Sampled | None) -> PromptForms:
     said = task.messages or (("user", task.question),)
-    messages = [{"role": role, "content": content} for role, content in said]
+    return PromptForms(
+        text=sampled.prompt if sampled else task.question,
+        messages=[{"role": role, "content": content} for role, content in said],
+        form="messages" if task.messages else "texts",
+    )
+
+
+def _follow_prompt_column(task: SqlTask, prompt: PromptForms) -> PromptForms:
+    """As in TRL, a column `prompt` decides the form."""
     column = read_prompt_column(task.written)
-    if isinstance(column, str):
-        return column if task.messages else text, messages, "texts"
     if column is None:
-        return text, messages, "messages" if task.messages else "texts"
-    return text, column if "role" in column[0] else messages, "messages"
+        return prompt
+    if isinstance(column, str):
+        return replace(prompt, text=column if task.messages else prompt.text, form="texts")
+    return replace(prompt, messages=column if "role" in column[0] else prompt.messages, form="messages")
 
 
 def _prepare_database(task: SqlTask) -> str:

@@ -12,7 +12,6 @@ import inspect
 import json
 import math
 import os
-import re
 import signal
 import sys
 import traceback
@@ -23,15 +22,7 @@ from types import ModuleType
 from typing import Any
 
 PR_SET_PDEATHSIG = 1
-OTHER_FORM = {"texts": "messages", "messages": "texts"}
-WRONG_FORM = {
-    "texts": re.compile(r"string indices must be integers|'str' object has no attribute 'get'"),
-    "messages": re.compile(
-        r"""bytes-like object, got 'list'|'list' object has no attribute|concatenate str \(not "list"\)"""
-        r"""|concatenate list \(not "str"\)|must be str[\w ,]*, not list|expected str instance, list found"""
-    ),
-}
-"""What Python says when code that was written for the other form gets this one."""
+MENTIONS = os.path.join(os.path.dirname(__file__), "mentions.py")
 
 
 class Unfit(Exception):
@@ -103,6 +94,10 @@ def import_source(root: str, module: str, file: str) -> ModuleType:
     if not file or os.path.dirname(file) != root:
         return importlib.import_module(module)
     # By its place: a file's name may have dots, or be that of a module that is loaded already.
+    return import_file(module, file)
+
+
+def import_file(module: str, file: str) -> ModuleType:
     spec = importlib.util.spec_from_file_location(module, file)
     assert spec is not None
     assert spec.loader is not None
@@ -118,13 +113,11 @@ class Caller:
     def __init__(self) -> None:
         self.notes: set[str] = set()
         """What the user should know about the calls so far."""
-        self._form: str | None = None
-        """The form that the function has turned out to need; None: that of the data."""
-        self._needs_cell_texts = False
         self._loop = asyncio.Runner()
 
     def load(self, root: str, module: str, file: str, name: str) -> dict[str, bool]:
         """Returns the names of its arguments, each with whether it is required."""
+        self._module = module
         found = getattr(import_source(root, module, file), name)
         self._function = _instantiate(found, name) if inspect.isclass(found) else found
         if not callable(self._function):
@@ -135,45 +128,16 @@ class Caller:
         self._takes_all = any(one.kind == one.VAR_KEYWORD for one in parameters)
         return {one.name: one.default is one.empty for one in named}
 
-    def call(
-        self, arguments: dict[str, Any], messages: list[dict[str, Any]], form: str, cell_texts: dict[str, list[str]]
-    ) -> dict[str, Any]:
-        """Returns the fields of `Reply` (process.py). `arguments` has prompts and completions as texts, and `messages`
-        is the prompt in the other form. `cell_texts` has the typed columns of a table as they are written.
-        """
-        if self._needs_cell_texts or not cell_texts:
-            return self._call_in_its_form(arguments | cell_texts, messages, form)
-        try:
-            return self._call_in_its_form(arguments, messages, form)
-        except (TypeError, AttributeError, KeyError) as error:
-            try:
-                reply = self._call_in_its_form(arguments | cell_texts, messages, form)
-            except Exception:  # the types were not the cause, so the first error is the one to report
-                raise error from None
-            self._needs_cell_texts = True
-            self.notes.add(f"gets all cells as texts, because it fails on typed ones: {describe_error(error)}")
-            return reply
+    def find_mentions(self) -> Any:
+        return import_file("_quorum_mentions", MENTIONS).find_mentions(self._function, self._module)
 
-    def _call_in_its_form(self, arguments: dict[str, Any], messages: list[dict[str, Any]], form: str) -> dict[str, Any]:
-        try:
-            return self._invoke(arguments, messages, self._form or form)
-        except (TypeError, AttributeError) as error:
-            if self._form is not None or not WRONG_FORM[form].search(str(error)):
-                raise
-        reply = self._invoke(arguments, messages, OTHER_FORM[form])
-        self._form = OTHER_FORM[form]
-        self.notes.add(f"gets prompts and completions as {self._form}, because it cannot read {form}")
-        return reply
-
-    def _invoke(self, arguments: dict[str, Any], messages: list[dict[str, Any]], form: str) -> dict[str, Any]:
+    def call(self, arguments: dict[str, Any], form: str) -> dict[str, Any]:
+        """Returns the fields of `Reply` (process.py)."""
         count, log = len(arguments["completions"]), Log(self.notes)
         state = TrainerState(**arguments["trainer_state"])
         if library := sys.modules.get("transformers.trainer_callback"):  # the function may check the class
             state = library.TrainerState(**vars(state))
         given = arguments | {"trainer_state": state, "log_metric": log.log_metric, "log_extra": log.log_extra}
-        if form == "messages":
-            given["prompts"] = [list(messages) for _ in arguments["prompts"]]
-            given["completions"] = [[{"role": "assistant", "content": text}] for text in arguments["completions"]]
         if not self._takes_all:
             given = {name: value for name, value in given.items() if name in self._names}
         returned = self._function(**given)
@@ -231,7 +195,7 @@ def describe_error(error: BaseException) -> str:
 
 def serve(connection: Connection) -> None:
     caller = Caller()
-    jobs: dict[str, Callable[..., object]] = {"load": caller.load, "call": caller.call}
+    jobs: dict[str, Callable[..., object]] = {"load": caller.load, "call": caller.call, "scan": caller.find_mentions}
     while True:
         try:
             job, arguments = connection.recv()

@@ -23,6 +23,10 @@ class FunctionFailed(QuorumError):
     """A reward function could not be imported, or gave no values."""
 
 
+class FunctionRaised(FunctionFailed):
+    """A reward function raised an error, or returned something else than its values. Its process lives on."""
+
+
 class FunctionHung(FunctionFailed):
     """A reward function did not return in time, and its process was killed."""
 
@@ -41,6 +45,23 @@ class Reply:
     """From `log_metric`."""
     columns: dict[str, list[Any]]
     """From `log_extra`: a JSON value for each completion."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Mentions:
+    """The short texts in a function's code and tables, and the names that it reads, each with its place.
+
+    >>> Mentions(texts={"True": "mine.py, line 3"}, names={"hard": "mine.py, line 2"}).locate("level", "hard")
+    'mine.py, line 2'
+    """
+
+    texts: dict[str, str]
+    names: dict[str, str]
+
+    def locate(self, *names: str) -> str | None:
+        """Where the function reads one of these, by its name or as `kwargs["name"]`."""
+        places = (self.names.get(name) or self.texts.get(name) for name in names)
+        return next(filter(None, places), None)
 
 
 class FunctionProcess:
@@ -73,6 +94,10 @@ class FunctionProcess:
             raise
         return required
 
+    def find_mentions(self, timeout_s: float) -> Mentions:
+        """Raises FunctionFailed."""
+        return Mentions(**self._ask("scan", (), "server", timeout_s))
+
     def call(self, arguments: tuple[Any, ...], timeout_s: float) -> Reply:
         """Calls the function with the arguments of `Caller.call`. Raises FunctionFailed."""
         return Reply(**self._ask("call", arguments, "remote", timeout_s))
@@ -96,7 +121,7 @@ class FunctionProcess:
             self.kill()
             raise FunctionFailed(f"its process ended with exit code {self._process.returncode}") from None
         if error is not None:
-            raise FunctionFailed(visible(error))
+            raise FunctionRaised(visible(error))
         return value
 
 

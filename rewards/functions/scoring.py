@@ -11,15 +11,16 @@ import time
 from collections.abc import Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from typing import Any
 
 from conf.errors import ConfigError
 from conf.events import report
 from conf.functions import FunctionSpec
 from conf.schema.reward import LOST_LIMIT, RewardConfig
+from conf.terminal import visible
 from rewards.carriers import Answer, RewardResult, SqlTask
 from rewards.functions.advice import SIGNATURE, add_remedy, advise_verl
-from rewards.functions.arguments import ALWAYS_GIVEN, Sampled, TrainingState, build_call
+from rewards.functions.arguments import ALWAYS_GIVEN, Call, Convention, Sampled, TrainingState, build_call
+from rewards.functions.conventions import ConventionChooser
 from rewards.functions.process import FunctionFailed, FunctionHung, FunctionProcess, Reply
 from rewards.sql.schema import DatabaseUnreadable
 
@@ -60,16 +61,18 @@ class _Function:
         self._subject = f"reward function {spec.name}"
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="reward-function")
         self._process: FunctionProcess | None = None
+        self._chooser: ConventionChooser | None = None
         self._closed = False
         self._noted: set[str] = set()
         self._failures = 0
         self._hangs: list[float] = []
         """When it hung, since it last returned."""
 
-    async def fetch(self, call: tuple[Any, ...]) -> Reply | str:
+    async def fetch(self, call: Call, state: TrainingState) -> Reply | str:
         """The values of a group, or a sentence that says why there are none."""
+        release = state.releases.get(self.spec.name)
         try:
-            reply, notes = await asyncio.wrap_future(self._thread.submit(self._call, call, time.monotonic()))
+            reply, notes = await asyncio.wrap_future(self._thread.submit(self._call, call, release, time.monotonic()))
         except FunctionFailed as error:
             why = f"the {self._subject} failed: {add_remedy(self.spec, str(error))}"
             if not self._failures:
@@ -81,7 +84,7 @@ class _Function:
             report("reward_component_back", self._subject, why)
             self._failures = 0
         for note in sorted(notes - self._noted):
-            logger.warning(f"the {self._subject} {note}")
+            logger.warning(visible(f"the {self._subject} {note}"))
         self._noted |= notes
         self.form = reply.form
         return reply
@@ -92,19 +95,25 @@ class _Function:
         if self._process is not None:
             self._process.kill()
 
-    def _call(self, call: tuple[Any, ...], queued_at: float) -> tuple[Reply, set[str]]:
+    def _call(self, call: Call, release: str | None, queued_at: float) -> tuple[Reply, set[str]]:
         timeout_s = self._config.remote.timeout_s
         # Otherwise a function that always hangs would use up its time limit for every group of the step.
         if len(self._hangs) >= LOST_LIMIT and queued_at < self._hangs[-1]:
             raise FunctionHung(f"{len(self._hangs)} calls took longer than reward.remote.timeout_s={timeout_s:g}")
         try:
             process = self._start()
-            reply = process.call(call, timeout_s)
+            if self._chooser is None:
+                mentions = process.find_mentions(self._config.server.timeout_s)
+                self._chooser = ConventionChooser(self._invoke, mentions, release)
+            reply = self._chooser.fetch(call)
         except FunctionHung:
             self._hangs.append(time.monotonic())
             raise
         self._hangs.clear()
-        return reply, process.notes
+        return reply, process.notes | self._chooser.notes
+
+    def _invoke(self, call: Call, convention: Convention) -> Reply:
+        return self._start().call(call.build(convention), self._config.remote.timeout_s)
 
     def _start(self) -> FunctionProcess:
         if self._process is None or not self._process.alive:
@@ -142,7 +151,7 @@ class RewardFunctions:
         except (DatabaseUnreadable, OSError) as error:
             why = f"the database cannot be given to reward.functions: {error}"
             return tuple(_make_unscorable(result, self._functions[0].spec.component, why) for result in results)
-        replies = await asyncio.gather(*(function.fetch(call) for function in self._functions))
+        replies = await asyncio.gather(*(function.fetch(call, self.state) for function in self._functions))
         returned = []
         for function, reply in zip(self._functions, replies, strict=True):
             if isinstance(reply, str):
