@@ -5,6 +5,7 @@ hundred. Plain values get the types that DuckDB's `read_csv` gives them, and a n
 is a code, so text.
 """
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import combinations
@@ -15,6 +16,10 @@ from rewards.tables.currencies import CURRENCY, SIZE
 
 Family = Literal["number", "date", "time", "boolean"]
 
+TOTAL = re.compile(
+    r"(?i)(grand |sub-?)?(totals?|totale|sum|summe|gesamt|gesamtsumme|soma|suma|totaal)( geral| general)?:?"
+)
+"""Matches the label of a row that sums up other rows."""
 SLOT = "{0}"
 STORED = "\x1f"
 """Follows a fraction that a workbook stores as a number."""

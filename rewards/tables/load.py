@@ -21,6 +21,7 @@ from rewards.tables.cells import Cells, open_cells
 from rewards.tables.columns import decide_columns, describe_text
 from rewards.tables.convert import Converted, Source, convert_table
 from rewards.tables.derived_columns import add_derived_columns
+from rewards.tables.forms import TOTAL
 from rewards.tables.header import HEAD_ROWS, Row, count_filled, is_data, name_columns
 from rewards.tables.limits import MAX_DEPTH, FileUnreadable, check_width
 from rewards.tables.profile import SAMPLED_CHARS, profile_cells
@@ -33,9 +34,6 @@ _CHANGES = {
     "missing": "has cells such as NA among numbers or dates, which were read as NULL",
     "padded": "has texts with spaces around them, which were removed",
 }
-_TOTAL = re.compile(
-    r"(?i)(grand |sub-?)?(totals?|totale|sum|summe|gesamt|gesamtsumme|soma|suma|totaal)( geral| general)?:?"
-)
 _LAST_ROWS = 1000
 """So many rows at the end are searched for totals."""
 _SHOWN_COLUMNS = 40
@@ -201,7 +199,7 @@ def _find_totals(connection: duckdb.DuckDBPyConnection, path: Path, table: str) 
     renamed = f"{table} AS t({', '.join(f'c{place}' for place in range(len(made.types)))})"  # one may be called rowid
     last = f"SELECT {', '.join(texts)} FROM {renamed} WHERE rowid >= {len(made) - _LAST_ROWS} ORDER BY rowid"
     rows = connection.execute(last).fetchall()
-    found = [(place, cell) for place, row in enumerate(rows) for cell in row if cell and _TOTAL.fullmatch(cell)]
+    found = [(place, cell) for place, row in enumerate(rows) for cell in row if cell and TOTAL.fullmatch(cell)]
     if not found:
         return []
     place, label = found[-1]

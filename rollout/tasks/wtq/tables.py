@@ -19,12 +19,15 @@ from rewards.carriers import Value
 from rewards.sql.dialect import dialect_named
 from rewards.sql.files import make_own_folder
 from rewards.tables.derived import find_derivation, name_derived
+from rewards.tables.forms import TOTAL
 from rewards.tables.settings import TableSettings
 from rollout.tasks.wtq.files import Cells, TableKey, read_tsv, table_file, unescape
 
-WRITER_VERSION = 2
+WRITER_VERSION = 3
 """Raise it when the same cells give another database, so that the kept ones are written again."""
 NAME_CHARS = 40
+LABEL_COLUMNS = 3
+"""The label of a row of totals stands in one of so many first columns."""
 _NUMBER = re.compile(r"[-+]?(0|[1-9][0-9]{0,14}|[1-9][0-9]{0,2}(,[0-9]{3}){1,4})(\.[0-9]+)?")
 """Without leading zeros: 007 is a code."""
 
@@ -39,11 +42,21 @@ def prepare_database(root: Path, table: TableKey) -> str:
         file = make_own_folder("wtq") / f"{'_'.join(table)}-{digest}.sqlite"
         if not file.is_file():
             with TemporaryDirectory(dir=file.parent) as scratch:
-                write_table(Path(scratch, file.name), cells, derive=True)
+                write_table(Path(scratch, file.name), drop_totals(cells), derive=True)
                 Path(scratch, file.name).replace(file)
     except OSError as error:
         raise QuorumError(f"the database of {table_file(root, table)} cannot be written: {error}") from error
     return str(file)
+
+
+def drop_totals(cells: Cells) -> Cells:
+    """Leaves out a last row of totals, which would count as a row, hold every maximum and double every sum.
+
+    >>> drop_totals([["Nation", "Gold"], ["Peru", "2"], ["Chile", "1"], ["Total", "3"]])[-1]
+    ['Chile', '1']
+    """
+    is_total = len(cells) > 2 and any(TOTAL.fullmatch(unescape(cell)) for cell in cells[-1][:LABEL_COLUMNS])
+    return cells[:-1] if is_total else cells
 
 
 def write_table(file: Path, cells: Cells, *, derive: bool = False) -> None:
