@@ -169,13 +169,14 @@ class PromptConfig(Section):
     rows: Annotated[NonNegativeInt, Needs(".schema_format!=names")] = 0
     """Rows of each table after the schema: those that share most words with the question (0: none). A prompt that is
     too long shows fewer."""
-    linking: Literal["none", "values", "predicted", "oracle", "names", "more_names", "typed"] = "none"
+    linking: Literal["none", "values", "predicted", "oracle", "names", "more_names", "typed", "cells"] = "none"
     """Hints after the schema. values: the stored texts that the question mentions in another spelling. predicted: the
     tables, columns, joins and stored values that `selector` expects the question to need; a prompt that is too long
     loses the columns that it expects least. oracle: those of the gold query, which gives away a part of the answer,
     and is marked. names: a few of the columns and values of `predicted`, in one short line. more_names: also
     less likely names, misspelt values and examples, for databases that the model has not learned. typed:
-    as more_names, for schema_format=typed; in a large database it adds the dates, amounts and categories nearby."""
+    as more_names, for schema_format=typed; in a large database it adds the dates, amounts and categories nearby. cells:
+    for small tables, a condition for each text or number that the question names, whole or in part."""
     selector: Annotated[
         Word | None, BeforeValidator(read_selector), Needs(*(f".linking={linking}" for linking in SELECTED))
     ] = None
@@ -223,7 +224,7 @@ class PromptConfig(Section):
 
     @model_validator(mode="after")
     def _check_selector(self) -> Self:
-        if self.linking in (*SELECTED, "oracle") and self._hides_hints:
+        if self.linking in (*SELECTED, "oracle", "cells") and self._hides_hints:
             raise ValueError("the hints of prompt.linking stand in the place {evidence}: add it to your own user text")
         return self
 

@@ -101,6 +101,13 @@ def _values(config: PromptConfig) -> Linker:
     return lambda task, columns: (add_evidence(task, spellings.hint(task, columns, _names(config, task), dot)), None)
 
 
+def _cells(config: PromptConfig) -> Linker:
+    from rollout.linking.cells import NamedCells
+
+    cells = NamedCells()
+    return lambda task, columns: (add_evidence(task, cells.hint(task, columns, _names(config, task))), None)
+
+
 def _names(config: PromptConfig, task: SqlTask) -> Quoted:
     """A name in the hint has the same tokens as in the schema."""
     quoted = dialect_of(task).quoted
@@ -121,5 +128,6 @@ LINKERS: dict[str, Callable[[PromptConfig], Linker]] = {
     "names": _few_names,
     "more_names": _more_names,
     "typed": _typed,
+    "cells": _cells,
 }
 """By prompt.linking."""

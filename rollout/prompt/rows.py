@@ -4,21 +4,16 @@ The rows are those that share the rarest words with the question, among the firs
 SQL literals in one line, so that a query can copy them, and no cell can add a line to the prompt.
 """
 
-import atexit
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from functools import cache
 
-from conf.schema.reward import BudgetConfig
 from rewards.carriers import SqlTask, Value
 from rewards.quoting import quote_text
 from rewards.sql.dialect import dialect_of
 from rewards.sql.examples import MAX_VALUE_CHARS, literal
-from rewards.sql.executor import ExecutorPool
-from rewards.sql.query import Query
-from rewards.sql.schema import DatabaseUnreadable
-from rollout.described import Described, by_table, lower_case
+from rollout.described import Described, lower_case
+from rollout.first_rows import read_first_rows
 from rollout.linking.stems import words
 
 SEARCHED_ROWS = 200
@@ -62,23 +57,11 @@ def _choose_rows(rows: Sequence[_Row], asked: frozenset[str], count: int) -> lis
 
 
 def _read_rows(task: SqlTask, columns: Described) -> dict[str, list[_Row]]:
-    """Views have no rows here, as they have no example values. Nor has a table whose rows exceed the default budget."""
-    quoted, database = dialect_of(task).quoted, task.databases[0]
-    statements = {
-        table: f"SELECT {', '.join(quoted(column.name) for column in own)} FROM {quoted(table)} LIMIT {SEARCHED_ROWS}"
-        for table, own in by_table(columns).items()
-        if not own[0].view
-    }
-    runs = _pool().run(
-        [Query(database=database, sql=sql, budget=BudgetConfig(), dialect=task.dialect) for sql in statements.values()]
-    )
-    if lost := next((run for run in runs if run.lost), None):
-        raise DatabaseUnreadable(f"rows of {database} cannot be read: {lost.error}")
+    tables = read_first_rows(task.databases[0], task.dialect, columns, SEARCHED_ROWS)
     quote = dialect_of(task).quote_text
-    texts = ([", ".join(write_cell(cell, quote) for cell in row) for row in run.rows] for run in runs)
+    texts = ([", ".join(write_cell(cell, quote) for cell in row) for row in rows] for rows in tables.values())
     return {
-        table: [_Row(text=text, words=words(text)) for text in own]
-        for table, own in zip(statements, texts, strict=True)
+        table: [_Row(text=text, words=words(text)) for text in own] for table, own in zip(tables, texts, strict=True)
     }
 
 
@@ -95,11 +78,3 @@ def write_cell(cell: Value, quote: Callable[[str], str] = quote_text) -> str:
     start = cell[:MAX_VALUE_CHARS]
     start = start[: next((place for place, letter in enumerate(start) if not letter.isprintable()), len(start))]
     return (literal(start, quote) or "") + ("" if start == cell else "...")
-
-
-@cache
-def _pool() -> ExecutorPool:
-    """One executor for all prompts of a process: starting one costs more than reading a small table."""
-    pool = ExecutorPool(1)
-    atexit.register(pool.close)
-    return pool
