@@ -81,6 +81,9 @@ class SftConfig(Section):
     search_minutes: NonNegativeFloat = 0.0
     """Longest search, without a model, for queries that give the answers of questions without SQL. The stage imitates
     what is found (0: no search)."""
+    templates: Annotated[NonNegativeInt, Needs(".search_minutes>0", off=0)] = 0
+    """Number of questions that are written from English templates about the searched tables, and imitated too. They
+    teach forms of queries that the search seldom finds (0: none)."""
     spellings: Annotated[PositiveInt, Needs("prompt.thinking=false")] = 1
     """In how many ways the names of each database are written, such as pet_type and PetType (1: only its own). Tables
     and columns then also change places. So a small model learns to copy names instead of remembering databases.
@@ -98,10 +101,10 @@ class SftConfig(Section):
 
 
 SFT_IRRELEVANT = frozenset(
-    ("enabled", "cache", "seed", "threads", "stall_timeout_s", "search_minutes", "scripts", "plans")
+    ("enabled", "cache", "seed", "threads", "stall_timeout_s", "search_minutes", "templates", "scripts", "plans")
 )
 """Settings of SftConfig that do not change the result of an SFT stage, or are recorded in another way (the seed,
-the search by what it found, and the scripts and plans by their texts)."""
+the search by what it found, and the templates, scripts and plans by their texts)."""
 
 
 class PipelineConfig(Section):

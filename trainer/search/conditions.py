@@ -1,7 +1,8 @@
 """The conditions of a WHERE that compare a column with a text, a number or a period that the question names."""
 
 import operator
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from itertools import combinations
 from typing import NamedTuple
 
 import numpy as np
@@ -42,18 +43,26 @@ class Condition(NamedTuple):
     """The column that has one value in all rows that it keeps."""
     excludes: bool = False
     """It is `!=`, which holds for almost every row. So it must remove one that the other conditions keep."""
+    choice: Field | None = None
+    """The column that it allows two named values."""
 
 
 def fit_column(reading: Reading, role: str, field: Field) -> Fit:
     """The fit of a column in a role. Of many columns of numbers, one often fits by chance. So such a column
     needs a word, and an id needs one to sort by.
     """
+    return reading.of(_column_part(role, field))
+
+
+def _column_part(role: str, field: Field) -> Part:
+    if role == "order" and field is field.sheet.position:  # people see the order of the rows, and do not name it
+        return Part(f"{role} {field.sql}", frozenset(), IMPLIED)
     is_measure = role in ("order", "compare") or (role == "show" and field.numeric and not field.identifies)
     if (is_measure and field.sheet.is_wide) or (role == "order" and field.identifies):
         stems = field.stems if role == "compare" else field.stems - field.sheet.stems or field.stems
-        return reading.of(Part(f"{role} {field.sql}", stems, needs_word=True))
+        return Part(f"{role} {field.sql}", stems, needs_word=True)
     label = role == "show" and field.stems - field.sheet.stems <= _LABELS
-    return reading.of(Part(f"{role} {field.sql}", field.stems, IMPLIED if label else UNNAMED))
+    return Part(f"{role} {field.sql}", field.stems, IMPLIED if label else UNNAMED)
 
 
 class Conditions:
@@ -67,7 +76,20 @@ class Conditions:
         found = [*self._on_texts(), *self._on_flags()]
         for quantity in self._mentions.quantities:
             found += [*self._on_number(quantity), *self._on_period(quantity), *self._on_month_and_year(quantity)]
-        return (one for one in found if one.mask.any())
+        found = [condition for condition in found if condition.mask.any()]
+        return iter((*found, *self._on_two_values(found)))
+
+    def _on_two_values(self, conditions: Sequence[Condition]) -> Iterator[Condition]:
+        """Two values of one column cannot both hold, so a question that names them means either."""
+        equalities = [condition for condition in conditions if condition.equal and condition.used]
+        for first, second in combinations(sorted(equalities, key=lambda condition: min(condition.used)), 2):
+            field = first.equal
+            if not field or field is not second.equal or first.used & second.used or (first.mask & second.mask).any():
+                continue
+            values = ", ".join(condition.sql.removeprefix(f"{field.sql} = ") for condition in (first, second))
+            fit = first.fit | self._reading.of_value(second.used)
+            sql = f"{field.sql} IN ({values})"
+            yield Condition(fit, field.sheet, sql, first.mask | second.mask, first.used | second.used, choice=field)
 
     def _where_named(self, field: Field, places: range) -> Fit:
         """Many columns can hold a number. It most likely belongs to one whose name stands beside it."""

@@ -71,8 +71,22 @@ OPERATIONS = {
         _operation("<", "less fewer under below before previous lower smaller shorter younger cheaper earlier"),
         _operation(">=", "least since"),
         _operation("<=", "most until"),
+        _operation("difference", "difference"),
     )
 }
+_COMPARING = OPERATIONS[">"].cues | OPERATIONS["<"].cues
+RELATIONS = {
+    name: Part(f"of two: {name}", frozenset(), UNCUED, needs_word=True, cues=cues)
+    for name, cues in {
+        "next row": _COMPARING,
+        "previous row": _COMPARING,
+        "max": _COMPARING | OPERATIONS["max"].cues,
+        "min": _COMPARING | OPERATIONS["min"].cues,
+        "difference": _COMPARING | OPERATIONS["difference"].cues,
+    }.items()
+}
+"""The operations between two rows. Any comparison may call for one, and the lexicon learns for which: the row "above"
+has the lower position."""
 
 
 class Fit(NamedTuple):

@@ -8,6 +8,7 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from decimal import Decimal
+from functools import lru_cache
 from typing import NamedTuple
 
 from rewards.sql.dialect import Dialect
@@ -153,6 +154,16 @@ def _find_spans(mentions: Mentions) -> Iterator[Need]:
             yield Need(text_key(match[0]), frozenset(words.split()))
 
 
+@lru_cache(maxsize=2**14)
+def _read_token(kind: str, text: str, *, negated: bool) -> _Written:
+    words = {*text_key(text).split(), *text_key(spoken(text)).split(), name_stem(text)}
+    numbers = {Decimal(digits) for digits in _DIGITS.findall(text.replace(",", ""))}
+    numbers.update(map(Decimal, re.findall("[0-9]+", text) if kind != "number" else ()))
+    negatives = {-number for number in numbers if negated or text[1:2] == "-"}
+    percentages = {100 * number for number in numbers if number < 1}
+    return _Written(frozenset(words), frozenset(numbers | negatives | percentages))
+
+
 def _read_query(sql: str, dialect: Dialect) -> _Written:
     words: set[str] = set()
     numbers: set[Decimal] = set()
@@ -161,11 +172,9 @@ def _read_query(sql: str, dialect: Dialect) -> _Written:
         if kind == "op":
             words.add(text)
         else:
-            words.update(text_key(text).split(), text_key(spoken(text)).split(), [name_stem(text)])
-            own = {Decimal(digits) for digits in _DIGITS.findall(text.replace(",", ""))}
-            own.update(map(Decimal, re.findall("[0-9]+", text) if kind != "number" else ()))
-            numbers |= own | {-one for one in own if before == "-" or text[1:2] == "-"}
-            numbers |= {100 * one for one in own if one < 1}  # a share, for a percentage
+            token = _read_token(kind, text, negated=before == "-")
+            words |= token.words
+            numbers |= token.numbers
         before = text
     numbers |= {Decimal(number) for number, month in enumerate(MONTHS, 1) if month in words or month[:3] in words}
     return _Written(frozenset(words), frozenset(numbers))

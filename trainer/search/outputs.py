@@ -1,4 +1,4 @@
-"""What a SELECT must show to give a known answer: columns, a count or another aggregate, or one for each group."""
+"""What a SELECT must show to give a known answer: columns, an aggregate, one for each group, or a difference."""
 
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice, product
@@ -59,6 +59,7 @@ class Outputs:
         alone = rows[0][0] if len(rows) == len(rows[0]) == 1 else None
         self._sizes = _sizes(alone)
         self._known: dict[Sheet, list[_Aggregate]] = {}
+        self._matching: dict[tuple[Sheet, bytes], list[tuple[Fit, str]]] = {}
         self._verdicts: dict[tuple[tuple[Field, ...], bytes], bool | None] = {}
 
     def complete(self, select: Select) -> Iterator[Found]:
@@ -67,6 +68,7 @@ class Outputs:
         if not select.extreme:
             yield from self._sorted(select)
             yield from self._aggregate(select)
+            yield from self._difference(select)
             yield from self._groups(select)
 
     def _codes_of(self, cells: Sequence[Plain]) -> NDArray[np.bool_]:
@@ -156,12 +158,35 @@ class Outputs:
     def _aggregate(self, select: Select) -> Iterator[Found]:
         if not self._sizes:
             return
-        for fit, sql, compute in self._aggregates(select.sheet):
-            value = compute(select.rows) if len(select.rows) > 1 or compute is len else None
-            if value is None or not any(abs(value - size) <= slack for size, slack in self._sizes):
-                continue
-            if self._is_answer([(value,)], sql):
-                yield Found(select.fit | fit, select.sql(sql), select.used)
+        key = select.sheet, select.rows.tobytes()  # many SELECTs keep the same rows
+        if key not in self._matching:
+            self._matching[key] = [
+                (fit, sql)
+                for fit, sql, compute in self._aggregates(select.sheet)
+                if (len(select.rows) > 1 or compute is len) and self._is_number(compute(select.rows), sql)
+            ]
+        for fit, sql in self._matching[key]:
+            yield Found(select.fit | fit, select.sql(sql), select.used)
+
+    def _difference(self, select: Select) -> Iterator[Found]:
+        """How far two named rows are apart, or the highest and the lowest row of a table."""
+        is_pair = select.choice is not None and len(select.rows) == 2
+        if not self._sizes or (select.conditions and not is_pair):
+            return
+        fit = select.fit | (self._selects.relation if is_pair else self._selects.operation)("difference")
+        for field in select.sheet.fields:
+            if field.numeric and not field.identifies and field.order is not None:
+                values = field.order[select.rows]
+                sql = f"max({field.sql}) - min({field.sql})"
+                distance = float(np.fmax.reduce(values) - np.fmin.reduce(values))
+                if distance > 0 and self._is_number(distance, sql):
+                    yield Found(fit | self._selects.column("show", field), select.sql(sql), select.used)
+
+    def _is_number(self, value: float | None, shown: str) -> bool:
+        """Whether a computed number is the answer."""
+        if value is None or not any(abs(value - size) <= slack for size, slack in self._sizes):
+            return False
+        return self._is_answer([(value,)], shown)
 
     def _groups(self, select: Select) -> Iterator[Found]:
         count = len(self._answer.rows)

@@ -3,6 +3,7 @@
     SELECT ... FROM t WHERE <a few conditions on named values> [AND <a subquery>] [<the highest or lowest>]
 
 A subquery is such a SELECT itself: `c [NOT] IN (...)` along a link of two columns, or `c > (...)` on the same column.
+In a table with positions, `row_id = (...) + 1` is the next row.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -14,7 +15,7 @@ from typing import NamedTuple, TypeVar
 import numpy as np
 
 from trainer.search.conditions import COMPARE, Condition, Conditions, fit_column
-from trainer.search.lexicon import IMPLIED, OPERATIONS, Fit, Part, Reading
+from trainer.search.lexicon import IMPLIED, OPERATIONS, RELATIONS, Fit, Part, Reading
 from trainer.search.mentions import Mentions
 from trainer.search.tables import NULL, Field, Rows, Sheet, Tables
 
@@ -44,6 +45,8 @@ class Select(NamedTuple):
     group: Field | None = None
     equal: tuple[Field, ...] = ()
     """The columns that its conditions set to one value."""
+    choice: Field | None = None
+    """The column that a condition allows two named values."""
 
     def sql(self, shown: str) -> str:
         where = f" WHERE {' AND '.join(self.conditions)}" if self.conditions else ""
@@ -74,6 +77,7 @@ class Selects:
 
     def __init__(self, tables: Tables, reading: Reading, mentions: Mentions, late: Callable[[], bool]) -> None:
         self._tables, self._reading, self._late = tables, reading, late
+        self._columns: dict[tuple[str, Field], Fit] = {}
         self.numbers = [one for one in mentions.quantities if one.kind == "number"]
         by_value: dict[frozenset[int], list[Condition]] = {}
         for one in Conditions(tables, reading, mentions):
@@ -84,7 +88,9 @@ class Selects:
         self._conditions = sorted(kept, key=lambda one: one.excludes)
 
     def column(self, role: str, field: Field) -> Fit:
-        return fit_column(self._reading, role, field)
+        if (role, field) not in self._columns:
+            self._columns[role, field] = fit_column(self._reading, role, field)
+        return self._columns[role, field]
 
     def is_unasked_id(self, field: Field) -> bool:
         """Whether a column is the id of something that the question does not speak of."""
@@ -109,6 +115,9 @@ class Selects:
     def operation(self, name: str) -> Fit:
         return self._reading.of(OPERATIONS[name])
 
+    def relation(self, name: str) -> Fit:
+        return self._reading.of(RELATIONS[name])
+
     def value(self, places: range) -> Fit:
         return self._reading.of_value(places)
 
@@ -131,7 +140,8 @@ class Selects:
 
     def _around(self, level: Sequence[Select]) -> Iterator[Select]:
         """The SELECTs that have one of `level` as a subquery."""
-        for condition in _best((*self._memberships(level), *self._comparisons(level)), SELECTS):
+        conditions = (*self._memberships(level), *self._comparisons(level), *self._neighbours(level))
+        for condition in _best(conditions, SELECTS):
             for select in _narrowed(self._whole(condition.sheet), condition):
                 yield from self._with_conditions(select, SIDE_BY_SIDE // 2)
 
@@ -188,6 +198,17 @@ class Selects:
                 sql = f"{field.sql} {sign} ({select.sql(field.sql)})"
                 yield Condition(fit | self.operation(sign), field.sheet, sql, mask, select.used)
 
+    def _neighbours(self, level: Sequence[Select]) -> Iterator[Condition]:
+        for select in level:
+            position = select.sheet.position
+            if position is None or len(select.rows) != 1 or not select.equal or select.extreme:
+                continue
+            assert position.order is not None
+            for name, sign, step in (("next row", "+", 1), ("previous row", "-", -1)):
+                mask = position.order == position.order[select.rows[0]] + step
+                sql = f"{position.sql} = ({select.sql(position.sql)}) {sign} 1"
+                yield Condition(select.fit | self.relation(name), select.sheet, sql, mask, select.used)
+
     def _with_extremes(self, selects: Iterable[Select]) -> list[Select]:
         """The fit of an extreme is known before its rows, so only the rows of the best ones are computed."""
         kept = _best(selects, SELECTS)
@@ -198,7 +219,7 @@ class Selects:
 
     def _ways_to_rank(self, select: Select) -> Iterator[tuple[Fit, Callable[[Fit], Iterator[Select]]]]:
         for name in DIRECTIONS:
-            fit = select.fit | self.operation(name)
+            fit = select.fit | (self.relation(name) if select.choice else self.operation(name))
             grouped = fit | self.operation("group")
             summed = grouped | self.operation("sum")
             for field in _ordered(select.sheet):
@@ -260,4 +281,5 @@ def _narrowed(select: Select, condition: Condition) -> Iterator[Select]:
             (*select.conditions, condition.sql),
             select.used | condition.used,
             equal=(*select.equal, condition.equal) if condition.equal else select.equal,
+            choice=select.choice or condition.choice,
         )

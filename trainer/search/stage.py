@@ -28,6 +28,7 @@ from trainer.search.find import Searcher
 from trainer.search.given import Given, choose_guesses, read_given
 from trainer.search.known import TOGETHER, LookupSearcher
 from trainer.search.labels import Labels
+from trainer.search.templates.write import write_questions
 from trainer.search.turns import Worker, take_turns
 from trainer.searchable import can_search as can_search
 from trainer.searchable import list_open_tasks
@@ -35,6 +36,7 @@ from trainer.searchable import list_open_tasks
 logger = logging.getLogger(__name__)
 
 FILE = "found_queries.jsonl"
+TEMPLATES_FILE = "template_questions.jsonl"
 HEAD_START, TRIAL, SEARCH_END = 0.4, 0.08, 0.85
 """Shares of sft.search_minutes: what the look-up has before the search may begin; over which the finds of each are
 counted; and after which the search ends, so that the engine can execute its queries."""
@@ -60,15 +62,29 @@ def with_found_queries(config: TrainConfig, tasks: TaskSet, run: Path, *, again:
                 _Stage(config, tasks, asked, labels, pool).run(given)
         else:
             labels.confirm(_read(file))
+        tasks = _add_templates(config, tasks, asked, pool, run / TEMPLATES_FILE)
     found = [labels.tasks[task.id] for task in asked if task.id in labels.tasks]
     traces = {task.id: labels.traces[task.id] for task in found}
-    lines = (_Line(id=task.id, question=task.question, sql=task.gold_sqls[0]).model_dump() for task in found)
-    write_atomically(file, "".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines))
+    _write(file, found)
     logger.info(
         f"a search found a query for {len(found)} of {len(asked)} questions without SQL. Each gives its answer, some "
         f"by chance: {file} lists them"
     )
     return replace(tasks, sft=(*tasks.sft, *found), traces={**tasks.traces, **traces})
+
+
+def _add_templates(
+    config: TrainConfig, tasks: TaskSet, asked: Sequence[SqlTask], pool: ExecutorPool, file: Path
+) -> TaskSet:
+    """The tasks with sft.templates further SFT tasks, which `file` lists for the user."""
+    if not config.sft.templates:
+        return tasks
+    written = write_questions(asked, config.sft.templates, pool, config.reward.execution.budget)
+    labels = Labels(config, written, pool)
+    labels.add({task.id: task.gold_sqls[0] for task in written})
+    _write(file, written)
+    logger.info(f"templates gave {len(written)} further questions for SFT: {file} lists them")
+    return replace(tasks, sft=(*tasks.sft, *written), traces={**tasks.traces, **labels.traces})
 
 
 class _Stage:
@@ -129,6 +145,11 @@ class _Stage:
             right = self._labels.confirm(dict(new[start : start + TOGETHER]))
             self._lookup.learn(right)
             yield len(right)
+
+
+def _write(file: Path, tasks: Sequence[SqlTask]) -> None:
+    lines = (_Line(id=task.id, question=task.question, sql=task.gold_sqls[0]).model_dump() for task in tasks)
+    write_atomically(file, "".join(json.dumps(line, ensure_ascii=False) + "\n" for line in lines))
 
 
 def _read(file: Path) -> dict[str, str]:

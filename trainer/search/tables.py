@@ -29,6 +29,8 @@ SHARED_TEXTS, SHARED_SHARE = 3, 0.5
 """Two columns of texts name the same things if they share this many texts, and this share of the smaller one's."""
 NARROW = 3
 """A table with more columns of numbers and dates, apart from ids, is wide."""
+POSITION = "row_id"
+"""The name of a column that numbers the rows in the order in which people see them."""
 NULL = 0
 
 Rows = NDArray[np.intp]
@@ -40,6 +42,7 @@ class Field:
     """A column with at least one value."""
 
     sheet: "Sheet"
+    name: str
     sql: str
     """Its name after that of its table, as a query needs them."""
     key: str
@@ -87,6 +90,14 @@ class Sheet:
     stems: frozenset[str]
     rows: Rows
     fields: list[Field] = field(default_factory=list)
+
+    @cached_property
+    def position(self) -> Field | None:
+        """The column POSITION, if it counts the rows from 1."""
+        for column in self.fields:
+            if fold(column.name) == POSITION and column.numeric and column.order is not None:
+                return column if np.array_equal(np.sort(column.order), self.rows + 1) else None
+        return None
 
     @cached_property
     def is_wide(self) -> bool:
@@ -158,6 +169,7 @@ class Tables:
                 numeric = not is_bool and all(isinstance(cell, int | float | Decimal) for cell in present)
                 one = Field(
                     sheet=sheet,
+                    name=column.name,
                     sql=f"{source}.{quoted(column.name)}",
                     key=name_stem(column.name),
                     stems=stems_of_name(column.name),

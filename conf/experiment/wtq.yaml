@@ -1,0 +1,48 @@
+# @package _global_
+# From answers alone to a model, on WikiTableQuestions: a search for queries, SFT on these and on template questions,
+# and GRPO on all questions. It needs data.root (docs/learning.md).
+defaults:
+  - override /data: wtq
+  - override /model: smollm2_135m_sql_grpo
+  - override /prompt: cells
+  - override /reward: binary
+run: {name: wtq}
+sft:
+  enabled: true
+  search_minutes: 15.0
+  templates: 3000
+  epochs: 1.0
+  batch_size: 16
+  databases: 2
+  packing: shared_prefix
+  learning_rate: 3.0e-4
+  frozen: [embeddings, mlp]
+  frozen_layers: 8
+  answers: plain
+  # Checkpoints come by the clock.
+  every: 10000
+  # All seeds of GRPO start from one stage.
+  seed: 0
+algo:
+  sampler: {type: by_database, questions: 8}
+reward:
+  format: {thinking: false}
+rollout:
+  workers: 1
+  group_size: 8
+  sampling: {temperature: 1.0, max_tokens: 96}
+  engine: {dtype: "${by_device:float32,auto}", kv_cache_gib: 1.0}
+learner:
+  dtype: auto
+  threads: 1
+  micro_batch_tokens: ${by_device:2048,8192}
+  frozen: [embeddings, mlp]
+  frozen_layers: 8
+  learning_rate: 7.0e-5
+  warmup_steps: 3
+pipeline:
+  steps: 300
+  prompts_per_step: 32
+  max_staleness: ${by_device:1,0}
+evaluation: {every: 0, n: 0, tasks: 500}
+checkpoint: {every: 25, keep: 1}
