@@ -20,6 +20,16 @@ spec:
     rayVersion: "2.61.0"
     authOptions:
       mode: token
+    enableInTreeAutoscaling: true
+    autoscalerOptions:
+      version: v2
+      idleTimeoutSeconds: 120
+      securityContext:
+        allowPrivilegeEscalation: false
+        capabilities: {drop: [ALL]}
+      # Only the autoscaler's container may call Kubernetes. The containers that run jobs get no token for it.
+      volumeMounts:
+        - {name: autoscaler-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
     headGroupSpec:
       rayStartParams:
         num-cpus: "0"
@@ -50,14 +60,21 @@ spec:
                 - {name: data, mountPath: /data, readOnly: true}
                 - {name: runs, mountPath: /runs}
                 - {name: shm, mountPath: /dev/shm}
-          volumes: &volumes
-            - {name: data, persistentVolumeClaim: {claimName: quorum-data, readOnly: true}}
-            - {name: runs, persistentVolumeClaim: {claimName: quorum-runs}}
-            - {name: shm, emptyDir: {medium: Memory, sizeLimit: 16Gi}}
+          volumes:
+            - &data {name: data, persistentVolumeClaim: {claimName: quorum-data, readOnly: true}}
+            - &runs {name: runs, persistentVolumeClaim: {claimName: quorum-runs}}
+            - &shm {name: shm, emptyDir: {medium: Memory, sizeLimit: 16Gi}}
+            - name: autoscaler-account
+              projected:
+                sources:
+                  - serviceAccountToken: {path: token}
+                  - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
     workerGroupSpecs:
       - groupName: gpu
-        replicas: 2
-        minReplicas: 2
+        # Workers exist only while a job needs them. So a run is planned before it sees their GPUs: tell it their size
+        # with plan.gpu_memory_gib, unless that is 80.
+        replicas: 0
+        minReplicas: 0
         maxReplicas: 2
         rayStartParams: {}
         template:
@@ -74,4 +91,4 @@ spec:
                   requests: {cpu: "16", memory: 128Gi, nvidia.com/gpu: "1"}
                 securityContext: *restricted
                 volumeMounts: *mounts
-            volumes: *volumes
+            volumes: [*data, *runs, *shm]

@@ -5,6 +5,7 @@ what it gets, and rewards/replica.py how long it may make no progress. The execu
 however it ends, because their stdin closes.
 """
 
+import itertools
 import logging
 from collections.abc import Sequence
 from contextlib import ExitStack
@@ -17,7 +18,7 @@ from rewards.builder import open_scorer
 from rewards.carriers import ScoreRequest
 from rewards.components.memory.trace import VerifiedTrace
 from rewards.ray_calls import CallErrors, answer
-from rewards.ray_nodes import choose_scoring_nodes, near_options, select_nodes
+from rewards.ray_nodes import choose_scoring_nodes, keep_preferred, near_options, select_nodes
 from rewards.replica import ActorCannotStart, ActorFailed, ActorGone, PortFactory, Reply
 from rewards.same_code import check_same_code
 
@@ -66,16 +67,19 @@ class RewardActor:
 
 def ray_actors(config: RewardConfig) -> PortFactory:
     """Makes reward actors. Ray must be initialised."""
-    return lambda: RayActorPort(config)
+    made = itertools.count()
+    return lambda: RayActorPort(config, replaces=next(made) >= config.server.actors)
 
 
-def _place(config: RewardConfig) -> dict[str, Any]:
+def _place(config: RewardConfig, *, replaces: bool) -> dict[str, Any]:
     """Options that choose the actor's machine. They are made for each actor, since machines come and go."""
     embedder = config.memory.embedder
     device = embedder.device if embedder.type in ("transformers", "sentence_transformers") else "cpu"
     wants_gpu = config.memory.enabled and (device != "cpu" or embedder.type == "vllm")
     living = {node["NodeID"]: node for node in ray.nodes() if node["Alive"]}
     chosen = choose_scoring_nodes(list(living.values()), gpu=wants_gpu)
+    if not replaces:  # the job's own machine may be the one that was lost
+        chosen = keep_preferred(chosen)
     if wants_gpu and device == "auto" and not any(living[one]["Resources"].get("GPU") for one in chosen):
         logger.warning(
             "no machine with a GPU sees the databases, so the memory reward may embed on a CPU, which is slow: share "
@@ -87,8 +91,8 @@ def _place(config: RewardConfig) -> dict[str, Any]:
 class RayActorPort:
     """The driver's handle to one actor. The process starts at once, and the first call waits until it is ready."""
 
-    def __init__(self, config: RewardConfig) -> None:
-        actor: Any = ray.remote(**OPTIONS, **_place(config))(RewardActor).remote(config)
+    def __init__(self, config: RewardConfig, *, replaces: bool = False) -> None:
+        actor: Any = ray.remote(**OPTIONS, **_place(config, replaces=replaces))(RewardActor).remote(config)
         self._actor = actor
         self._progress = actor.progress.options(concurrency_group=WATCHED)
         self._methods = {

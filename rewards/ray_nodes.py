@@ -21,6 +21,9 @@ LOOK_S = 60.0
 SILENT_S, KNOCK_S = 30.0, 2.0
 """A machine is lost if it takes no connection for the first of these times; it is tried after the second. Ray itself
 needs a minute."""
+NODE_LABEL = "ray.io/node-id"
+_preferred: list[str] = []
+"""The nodes on which the job has reserved resources."""
 _near: list[str] = []
 """The nodes that see the files of `near_files`; empty if all do."""
 
@@ -45,6 +48,7 @@ def near_files(folder: Path, files: Sequence[str]) -> Iterator[list[Node]]:
         nodes = _look_for(mark, {file: os.path.getsize(file) for file in files})
     finally:
         mark.unlink()
+    _near.clear()
     if any(node.lacks for node in nodes):
         _near[:] = [node.id for node in nodes if not node.lacks]
     try:
@@ -71,9 +75,21 @@ def choose_scoring_nodes(nodes: Sequence[Mapping[str, Any]], *, gpu: bool) -> li
     return []
 
 
+def prefer_nodes(ids: Sequence[str]) -> None:
+    """Names the job's own nodes for `keep_preferred`."""
+    _preferred[:] = ids
+
+
+def keep_preferred(ids: Sequence[str]) -> list[str]:
+    """The job's own nodes among these, or all if it has none of them. On another node, an actor would take from another
+    job, or keep the autoscaler from removing the machine.
+    """
+    return [node for node in ids if node in _preferred] or list(ids)
+
+
 def select_nodes(ids: Sequence[str]) -> dict[str, Any]:
     """Options that hold an actor to these nodes."""
-    return {"label_selector": {"ray.io/node-id": f"in({','.join(ids)})"}}
+    return {"label_selector": {NODE_LABEL: f"in({','.join(ids)})"}}
 
 
 def first_missing(mark: Path, sizes: Mapping[str, int]) -> str | None:

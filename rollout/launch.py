@@ -8,11 +8,12 @@ import dataclasses
 import itertools
 import shutil
 import zlib
+from functools import partial
 from typing import Any
 
 from conf.schema.rollout import ROUNDED_DIFFERENCE, EngineConfig, RolloutConfig
 from conf.schema.stages import ClusterConfig
-from rollout.placement import on_reserved_device
+from rollout.placement import place_engine, wait_for_engine_machine
 from rollout.port import EngineSpec, PortFactory
 from rollout.processor import cpu_environment
 from rollout.vllm_backend import environment
@@ -39,7 +40,7 @@ def worker_options(engine: EngineConfig, cluster: ClusterConfig) -> dict[str, An
     if cluster.accelerator == "cpu":
         return options | {"num_cpus": 0 if cluster.address is None else engine.threads}
     share = cluster.rollout_gpus if engine.tensor_parallel_size == 1 else float(engine.tensor_parallel_size)
-    return options | {"num_cpus": 1, "num_gpus": share} | on_reserved_device(cluster)
+    return options | {"num_cpus": 1, "num_gpus": share}
 
 
 def ray_workers(
@@ -100,8 +101,11 @@ def _factory(spec: EngineSpec, index: int, options: dict[str, Any], log_dir: str
     incarnations = itertools.count()
 
     def port() -> RayWorkerPort:
-        seed = engine_seed(spec.seed, worker=index, version=spec.version, incarnation=next(incarnations))
+        incarnation = next(incarnations)
+        seed = engine_seed(spec.seed, worker=index, version=spec.version, incarnation=incarnation)
         own = dataclasses.replace(spec, seed=seed, log_file=log_file)
-        return RayWorkerPort(own, options, name=f"rollout worker {index}", said=said)
+        placed = options | place_engine(index)
+        wait = partial(wait_for_engine_machine, index) if incarnation else None
+        return RayWorkerPort(own, placed, name=f"rollout worker {index}", said=said, wait_for_machine=wait)
 
     return port

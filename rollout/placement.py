@@ -1,51 +1,207 @@
-"""Holds the actors that share a GPU to one device of a cluster.
+"""Gives a job on a cluster all its resources or none, as one placement group of Ray.
 
-Ray may give two halves of a GPU on two machines, and ipc handles open only on the device that made them. A private Ray
-has one machine, where it fills a device before it takes the next.
+Each engine and each learner rank has its bundle there, and so has whatever replaces it. Ray frees the group when the
+driver ends, however it ends. If a machine is lost, Ray places its bundles again, before those of waiting jobs.
+
+A private Ray has one job and needs no group. Without one, the functions here change nothing.
 """
 
+import asyncio
+import logging
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
 from typing import Any
 
-from conf.schema.stages import ClusterConfig
-from rewards.ray_nodes import near_options
+from rewards.ray_nodes import NODE_LABEL, prefer_nodes
+from rollout.autoscaler import ask_autoscaler
+from rollout.capacity import read_capacity
+from rollout.reservations import Resources, add_resources, describe_resources, name_group
+from rollout.waiting import WaitLimit, WaitLog
+
+logger = logging.getLogger(__name__)
+
+POLL_S = 0.2
+EXPLAIN_S = 2.0
+"""Pause between two looks at the whole cluster, seconds."""
+SETTLE_S = 5.0
+"""How long Ray may take to move a lost bundle to a machine that is free, seconds."""
+_open: list["Placement"] = []
+"""The placement of this driver, if it has one."""
 
 
-def reserve_device(cluster: ClusterConfig, *, actors: int) -> None:
-    """Asks the cluster for one GPU and a core for each actor, once for a job. It does not wait: the actors do, within
-    their own limits. Ray frees the device when the job ends.
-    """
-    if _shares(cluster) and _reserved() is None:
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Demand:
+    """The resources of a job's processes."""
+
+    engines: tuple[Resources, ...] = ()
+    ranks: tuple[Resources, ...] = ()
+    one_device: bool = False
+    """All share one GPU. Ray may give two halves of a GPU on two machines, and ipc handles open only on the device
+    that made them."""
+    ranks_avoid: tuple[str, ...] = ()
+    """Ids of the nodes on which no rank may run."""
+    missing_s: float
+    """Longest wait for machines that the cluster lacks."""
+
+    @property
+    def bundles(self) -> list[dict[str, float]]:
+        processes = (*self.engines, *self.ranks)
+        if self.one_device:
+            return [add_resources(processes) | {"GPU": 1.0}]
+        return [add_resources([process]) for process in processes]
+
+    def engine_bundle(self, worker: int) -> int:
+        return 0 if self.one_device else worker
+
+    def rank_bundle(self, rank: int) -> int:
+        return 0 if self.one_device else len(self.engines) + rank
+
+
+def resources_of(options: Mapping[str, Any]) -> Resources:
+    """What an actor with these options takes."""
+    return {"CPU": options["num_cpus"], "GPU": options.get("num_gpus", 0)}
+
+
+class Placement:
+    """The placement group of a job. Ray must be connected."""
+
+    def __init__(self, job: str) -> None:
+        """`job` is the name under which other jobs see this one."""
+        self._job = job
+        self._group: Any = None
+        self.demand: Demand | None = None
+        """What the job holds or waits for."""
+
+    async def reserve(self, demand: Demand) -> None:
+        """Gives back what the job holds, and waits until it has all of `demand`. Raises ResourcesMissing."""
         import ray
 
-        # The SFT stage runs on this device too, and opens the databases.
-        near = {f"bundle_{name}": [value] for name, value in near_options().items()}
-        ray.util.placement_group([{"GPU": 1, "CPU": actors}], name=_name(), **near)
+        self.release()
+        bundles = demand.bundles
+        selectors: list[dict[str, str]] = [{} for _ in bundles]
+        if demand.ranks_avoid:
+            for selector in selectors[demand.rank_bundle(0) :]:
+                selector[NODE_LABEL] = f"!in({','.join(demand.ranks_avoid)})"
+        name = name_group(self._job)
+        self._group = ray.util.placement_group(bundles, "PACK", name=name, bundle_label_selector=selectors)
+        self.demand = demand
+        log, limit = WaitLog(), WaitLimit(bundles=bundles, missing_s=demand.missing_s)
+        group_id = self._group.id.hex()
+        while not await self._is_whole_within(EXPLAIN_S):
+            log.tell(limit.check(read_capacity(group_id), ask_autoscaler(group_id), log.seconds))
+        prefer_nodes(self.list_nodes())
+        log.end(f"got {describe_resources(add_resources(bundles))}")
+
+    async def restore(self, *, missing_s: float) -> None:
+        """Returns when all bundles can take new actors; the old ones must have ended. A job that has lost a machine for
+        which none is free queues again, since two jobs might else wait for each other's rest. Raises ResourcesMissing.
+        """
+        assert self.demand is not None
+        reached = asyncio.ensure_future(self._reach(range(len(self.demand.bundles))))
+        deadline = asyncio.get_running_loop().time() + missing_s
+        try:
+            while await self._is_whole_within(SETTLE_S) and asyncio.get_running_loop().time() < deadline:
+                if reached.done():
+                    prefer_nodes(self.list_nodes())
+                    return
+                await asyncio.sleep(POLL_S)
+        finally:
+            reached.cancel()
+        logger.info("the job has lost a machine, so it gives back its other resources and asks for all again")
+        await self.reserve(replace(self.demand, missing_s=missing_s))
+
+    async def wait_for_bundle(self, bundle: int, who: str) -> None:
+        """Returns when the bundle can take a new actor. It has no time limit."""
+        reached, log = asyncio.ensure_future(self._reach([bundle])), WaitLog()
+        try:
+            while not (await asyncio.wait([reached], timeout=SETTLE_S))[0]:
+                log.tell(f"a machine for {who}")
+        finally:
+            if log.reason is not None:
+                log.end(f"{who} has {'a' if reached.done() else 'no'} machine")
+            reached.cancel()
+
+    def is_displaced(self) -> bool:
+        """Whether the job has lost a machine, and the remaining ones would do if other jobs did not hold them."""
+        if self.demand is None or self._describe()["state"] == "CREATED":
+            return False
+        return read_capacity(self._group.id.hex()).could_hold(self.demand.bundles)
+
+    def list_nodes(self) -> list[str]:
+        """The id of each bundle's node."""
+        return [node for _, node in sorted(self._describe()["bundles_to_node_id"].items())]
+
+    def options(self, bundle: int) -> dict[str, Any]:
+        """Options that put an actor into a bundle."""
+        from ray.util.scheduling_strategies import PlacementGroupSchedulingStrategy
+
+        return {"scheduling_strategy": PlacementGroupSchedulingStrategy(self._group, bundle)}
+
+    def release(self) -> None:
+        """Gives the resources back, or leaves the queue. Actors that still use them are killed."""
+        import ray
+
+        group, self._group, self.demand = self._group, None, None
+        prefer_nodes([])
+        if group is not None:
+            ray.util.remove_placement_group(group)
+
+    async def _reach(self, bundles: Sequence[int]) -> None:
+        """Runs an empty task in each bundle. Ray takes a minute to give up a silent machine. An actor that was sent
+        there meanwhile is lost, while a task is tried again. Any other failure is left to the actor, which names it.
+        """
+        import ray
+
+        task = ray.remote(num_cpus=0, max_calls=1, max_retries=-1)(lambda: None)
+        calls = [task.options(**self.options(bundle)).remote() for bundle in bundles]
+        try:
+            while ray.wait(calls, num_returns=len(calls), timeout=0)[1]:
+                await asyncio.sleep(POLL_S)
+        finally:
+            for call in calls:
+                ray.cancel(call)
+
+    async def _is_whole_within(self, seconds: float) -> bool:
+        for _ in range(round(seconds / POLL_S)):
+            if self._describe()["state"] == "CREATED":
+                return True
+            await asyncio.sleep(POLL_S)
+        return False
+
+    def _describe(self) -> dict[str, Any]:
+        import ray
+
+        return dict(ray.util.placement_group_table(self._group))
 
 
-def on_reserved_device(cluster: ClusterConfig) -> dict[str, Any]:
-    """Options that put an actor on the device of `reserve_device`; none if the job has reserved none."""
-    group = _reserved() if _shares(cluster) else None
-    if group is None:
-        return {}
-    from ray.util.scheduling_strategies import PlacementGroupSchedulingStrategy
-
-    return {"scheduling_strategy": PlacementGroupSchedulingStrategy(group, placement_group_bundle_index=0)}
-
-
-def _shares(cluster: ClusterConfig) -> bool:
-    return cluster.accelerator == "gpu" and cluster.colocate and cluster.address is not None
-
-
-def _reserved() -> Any:
-    import ray
-
+@contextmanager
+def open_placement(job: str) -> Iterator[Placement]:
+    """In the block, engines and ranks start in what the placement has reserved. After it, the job holds nothing."""
+    placement = Placement(job)
+    _open.append(placement)
     try:
-        return ray.util.get_placement_group(_name())
-    except ValueError:
-        return None
+        yield placement
+    finally:
+        _open.remove(placement)
+        placement.release()
 
 
-def _name() -> str:
-    import ray
+def place_engine(worker: int) -> dict[str, Any]:
+    """Options that put a rollout worker into its bundle."""
+    if not _open or (demand := _open[-1].demand) is None:
+        return {}
+    return _open[-1].options(demand.engine_bundle(worker))
 
-    return f"quorum-device-{ray.get_runtime_context().get_job_id()}"
+
+def place_rank(rank: int) -> dict[str, Any]:
+    """Options that put a learner rank into its bundle. The SFT stage uses that of rank 0."""
+    if not _open or (demand := _open[-1].demand) is None:
+        return {}
+    return _open[-1].options(demand.rank_bundle(rank))
+
+
+async def wait_for_engine_machine(worker: int) -> None:
+    """Returns when a lost rollout worker can be replaced. It has no time limit."""
+    if _open and (demand := _open[-1].demand) is not None:
+        await _open[-1].wait_for_bundle(demand.engine_bundle(worker), f"rollout worker {worker}")

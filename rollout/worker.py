@@ -272,8 +272,20 @@ def _with_local_files(spec: EngineSpec) -> EngineSpec:
 class RayWorkerPort:
     """The driver's handle to one actor."""
 
-    def __init__(self, spec: EngineSpec, options: dict[str, Any], *, name: str, said: set[str] | None = None) -> None:
-        """`said`: the notes that other workers have logged. Each is logged once."""
+    def __init__(
+        self,
+        spec: EngineSpec,
+        options: dict[str, Any],
+        *,
+        name: str,
+        said: set[str] | None = None,
+        wait_for_machine: Callable[[], Awaitable[None]] | None = None,
+    ) -> None:
+        """`said`: the notes that other workers have logged. Each is logged once.
+
+        `wait_for_machine` returns when the actor can be placed.
+        """
+        self._wait_for_machine = wait_for_machine
         self._said = set() if said is None else said
         self.spec = spec
         """What the actor starts."""
@@ -282,11 +294,13 @@ class RayWorkerPort:
         self._actor: Any = None
 
     async def start(self, timeout_s: float) -> int:
-        self._actor = ray.remote(RolloutWorker).options(**self._options).remote(self.spec)
         late = StartTimeout(
             f"{self._name} was not ready within rollout.start_timeout_s={timeout_s:g}: the cluster lacks its resources"
             f" ({self._resources()}), or the model loads more slowly"
         )
+        if self._wait_for_machine is not None:
+            await self._answer(self._wait_for_machine(), timeout_s, late)
+        self._actor = ray.remote(RolloutWorker).options(**self._options).remote(self.spec)
         version: int = await self._answer(self._actor.start.remote(), timeout_s, late)
         for note in await self._answer(self._actor.notes.remote(), timeout_s, late):
             if note not in self._said:

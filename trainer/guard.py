@@ -35,6 +35,7 @@ from trainer.learner.spec import (
 from trainer.out_of_memory import log_trial
 from trainer.pipeline.loop import PipelineStalled
 from trainer.preemption import Preemption
+from trainer.resources import RunResources
 from trainer.resume import saved
 from trainer.services import Services, open_services
 from trainer.timing import StageClock
@@ -86,6 +87,9 @@ class Recovery:
     """The folder from which GRPO starts. None: it is gone, and the run's checkpoints have all that it needs."""
     current_identity: Callable[[], Identity]
     """The run's identity, computed from its files as they are now."""
+    resources: RunResources
+    started: float
+    """time.monotonic() at the run's start."""
     _lost_at: float | None = None
 
     async def train(self, training: Callable[..., Training], data: PreparedData, resumed: Checkpoint | None) -> None:
@@ -96,7 +100,8 @@ class Recovery:
         while True:
             try:
                 # A stream that has seen outcomes of a lost try is not the checkpoint's.
-                one = training(data=replace(data, stream=deepcopy(data.stream)), resumed=resumed)
+                fresh = replace(data, stream=deepcopy(data.stream))
+                one = training(data=fresh, resumed=resumed, started=self.started + self.resources.waited_s)
                 policy = self._find_policy(resumed)
                 if not await one.begin(policy):
                     self.preemption.phase = "after training had ended"
@@ -111,7 +116,10 @@ class Recovery:
                     finally:
                         self.preemption.phase = "after training had ended"
                 return
-            except RECOVERABLE as error:
+            except RECOVERABLE + CONSEQUENCES as error:
+                # A worker that was not replaced only because other jobs hold the machines is no reason to fail.
+                if not isinstance(error, RECOVERABLE) and not self.resources.is_displaced():
+                    raise
                 if isinstance(error, PassTooLarge):
                     SavedLimit(self.config, "GRPO").lower(error.limit)
                 else:
@@ -123,6 +131,7 @@ class Recovery:
                 self.preemption.phase = "while its services were started again"
                 start = last_checkpoint(self.checkpoints)
                 report("rolled_back", "learner and engines", f"{error}; going on from {start}")
+            await self.resources.restore()
             resumed = self._roll_back()
 
     async def _try_largest_pass(self, services: Services) -> None:

@@ -36,9 +36,14 @@ def placed_near_data(config: TrainConfig, tasks: TaskSet, folder: Path) -> Itera
         yield nodes
 
 
+def sft_resources(config: TrainConfig) -> dict[str, float]:
+    """What the process of an SFT stage takes."""
+    return {"CPU": 1.0, "GPU": config.cluster.learner_gpus if config.cluster.accelerator == "gpu" else 0.0}
+
+
 def check_room_for_sft(config: TrainConfig, nodes: Sequence[Node]) -> None:
     """Raises QuorumError if no machine that sees the run's files has the devices of an SFT stage."""
-    needs = {"CPU": 1.0, "GPU": config.cluster.learner_gpus if config.cluster.accelerator == "gpu" else 0.0}
+    needs = sft_resources(config)
     able = [node for node in nodes if all(node.resources.get(name, 0.0) >= count for name, count in needs.items())]
     if able and all(node.lacks for node in able):
         raise QuorumError(

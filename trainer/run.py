@@ -4,7 +4,8 @@
    new run leaves no folder behind.
 2. The run begins: its configuration is written to its folder, and a row to the run index. The data is checked.
 3. Ray starts, and the process that trains (trainer/kept.py). Queries are searched, the SFT stage makes the policy, and
-   the prompts are rendered. A continued run keeps the stage with which it began (trainer/tuning.py).
+   the prompts are rendered. A continued run keeps the stage with which it began (trainer/tuning.py). On a cluster, the
+   run waits in the queue before the first stage that needs resources (trainer/resources.py).
 4. The services start (trainer/services.py), and the training uses them (trainer/training.py). If the learner is lost,
    both start again from the last checkpoint. A run that can evaluate without them may find that it needs none.
 5. However the run ends, its actors are stopped, summary.json and report.html are written, and the last checkpoint stays
@@ -47,7 +48,7 @@ from trainer.data import PreparedData, check_heldout, checked, rendered, restore
 from trainer.ending import has_ended
 from trainer.evaluation.known_questions import build_lookup
 from trainer.guard import Recovery, last_checkpoint
-from trainer.hosts import check_room_for_sft, placed_near_data
+from trainer.hosts import check_room_for_sft
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_fitting_prompt, with_selector, with_sft
 from trainer.kept import keep_processes
 from trainer.learned_database import with_database
@@ -55,7 +56,8 @@ from trainer.out_of_memory import add_memory_advice
 from trainer.parent import SparedCheckpoints, hold_parent
 from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices, with_planned_cache
-from trainer.preemption import Preempted, Preemption
+from trainer.preemption import Preempted, Preemption, describe_resume
+from trainer.resources import RunResources
 from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders, remove_if_refused
 from trainer.search.stage import with_found_queries
@@ -130,6 +132,7 @@ class _Session:
         self._tuned: Path | None = None
         """The policy of a run that is only an SFT stage."""
         self._clock = StageClock()
+        self._resources = RunResources()
         self._wandb: WandbSink | None = None
         self._preemption = Preemption(grace_s=config.checkpoint.grace_s)
         self._started = time.monotonic() - (resumed.state.wall_s if resumed else 0.0)
@@ -160,15 +163,15 @@ class _Session:
                 raise
             finally:
                 memory.close()
-                wall_s = time.monotonic() - self._started
+                wall_s = time.monotonic() - self._started - self._resources.waited_s
                 has_rows = self._record.end(status, cause, wall_s=wall_s, pending=self._clock.take_step())
                 had_trained = (self._folder.path / SFT_METRICS).is_file()
                 if self._preemption.phase == IN_SFT and (status == "stopped" or had_trained):
                     start = "the stage's last checkpoint, if it has one"
-                    logger.info(f"stopped {IN_SFT}; to go on from {start}: the same command with resume=auto")
+                    logger.info(f"stopped {IN_SFT}; to go on from {start}: {describe_resume()}")
                 elif status != "finished" and has_rows:
                     start = "the stage's last checkpoint" if self._sft_alone else last_checkpoint(self._checkpoints)
-                    logger.info(f"to go on from {start}: the same command with resume=auto")
+                    logger.info(f"to go on from {start}: {describe_resume()}")
                 console.close()
         if self._tuned is not None:  # scripts read it from the last line
             sys.stdout.write(f"{self._tuned}\n")
@@ -214,7 +217,6 @@ class _Session:
                 memory=memory,
                 preemption=self._preemption,
                 clock=self._clock,
-                started=self._started,
                 lookup=build_lookup(config, tasks),
             )
             recovery = Recovery(
@@ -226,7 +228,10 @@ class _Session:
                 preemption=self._preemption,
                 policy=policy,
                 current_identity=current_identity,
+                resources=self._resources,
+                started=self._started,
             )
+            self._resources.reserve_for_grpo()
             with add_memory_advice(config, "GRPO"):
                 asyncio.run(recovery.train(training, data, self._resumed))
 
@@ -271,10 +276,10 @@ class _Session:
         config = self._config
         with self._clock.stage("start"):
             opened.enter_context(local_ray(config.cluster, metrics=config.logging.prometheus))
-            nodes = opened.enter_context(placed_near_data(config, tasks, self._folder.path))
+            self._resources.join(config, tasks, self._folder.path, opened)
         has_work = config.sft.enabled and (tasks.sft or can_search(config, tasks))
         if has_work and self._resumed is None and not may_hold(Path(config.sft.cache)):
-            check_room_for_sft(config, nodes)
+            check_room_for_sft(config, self._resources.nodes)
 
     def _open_sinks(self, console: RunConsole, opened: ExitStack) -> Sinks:
         """The sinks for metrics. `opened` closes them."""
@@ -317,6 +322,7 @@ class _Session:
             sft_alone=self._sft_alone,
             started=self._started,
             fine_tune=fine_tuned,
+            resources=self._resources,
             wandb=self._wandb,
         )
 
@@ -333,8 +339,11 @@ class _Session:
         data = self._rendered(tasks, inputs.policy, console) if inputs.policy is not None else None
         policy = inputs.policy
         if self._config.sft.enabled and tasks.sft:
-            with console.stage("SFT"), self._clock.stage("sft"):
-                policy = self._plan_tuning().make_policy(tasks, inputs)
+            try:
+                with console.stage("SFT"), self._clock.stage("sft"):
+                    policy = self._plan_tuning().make_policy(tasks, inputs)
+            finally:  # the run's first wait lies in this stage
+                self._clock.add("sft", 0.0, -self._resources.waited_s)
             if policy is None:
                 assert self._resumed is not None
                 data = data or self._rendered(tasks, self._resumed.policy, console)

@@ -21,7 +21,6 @@ from rollout.environments.builder import open_multi_turn
 from rollout.episodes import MultiTurn
 from rollout.launch import ray_workers
 from rollout.models.lora_folder import is_adapter
-from rollout.placement import reserve_device
 from rollout.pool import RolloutPool
 from rollout.port import PortFactory
 from rollout.prompt.tokenizer import load_tokenizer
@@ -33,7 +32,6 @@ from rollout.weights.transport import (
     lends_weights,
     sends_adapters,
     sends_in_place,
-    transfer_backend,
 )
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.kept import find_kept
@@ -86,7 +84,6 @@ async def open_services(config: TrainConfig, policy: Path, resumed: Checkpoint |
     # Nothing is merged on the disk for a checkpoint of adapters: engines start from the base, and get the learner's.
     catches_up = resumed is not None and is_adapter(resumed.policy)
     folder = str(resumed.policy if resumed and not catches_up else policy)
-    hold_shared_device(config)
     async with AsyncExitStack() as stack:
         rewards = RewardClient(config.reward, ray_actors(config.reward))
         evaluation = evaluation_reward(config.reward, config.evaluation.instances)
@@ -165,12 +162,6 @@ async def open_measured(config: TrainConfig, policy: Path) -> AsyncIterator[Meas
         await verdicts.start()
         pool = await _start_pool(config, str(policy), 0, stack)
         yield Measured(pool=pool, verdicts=verdicts, multi_turn=stack.enter_context(_multi_turn(config, policy)))
-
-
-def hold_shared_device(config: TrainConfig) -> None:
-    """Must precede the start of actors that pass weights inside one device, or take turns with its memory."""
-    if config.engines_sleep or transfer_backend(config.rollout, config.cluster) == "ipc":
-        reserve_device(config.cluster, actors=config.rollout.workers + config.learner.ranks)
 
 
 def _multi_turn(config: TrainConfig, policy: Path) -> AbstractContextManager[MultiTurn | None]:

@@ -5,7 +5,7 @@ import logging
 import time
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -24,6 +24,7 @@ from trainer.inputs import Inputs, with_sft
 from trainer.out_of_memory import add_memory_advice, log_trial
 from trainer.pace import with_sft_minutes
 from trainer.preemption import Preemption
+from trainer.resources import RunResources
 from trainer.resume import Saved
 from trainer.run_record import RunRecord
 from trainer.sft.begun import BegunStage, stage_name, stage_with
@@ -56,6 +57,7 @@ class Tuning:
     fine_tune: Callable[..., Coroutine[Any, Any, Path]]
     """Trains the stage, and gives its policy: `trainer.sft.task.fine_tuned`."""
     wandb: WandbSink | None = None
+    resources: RunResources = field(default_factory=RunResources)
 
     def skip(self) -> None:
         """Says that there is nothing to imitate. Raises DataError if the run cannot do without."""
@@ -82,9 +84,9 @@ class Tuning:
             return None
         self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         rows = StageRows(self.folder.path)
-        with self._in_sft_stage():
+        with self.resources.for_sft(name, alone=False), self._in_sft_stage():
             # After its name is known: another machine, with other minutes left, still finds the stage in the cache.
-            paced = with_sft_minutes(config, tasks, elapsed_s=time.monotonic() - self.started)
+            paced = with_sft_minutes(config, tasks, elapsed_s=self._elapsed_s)
             policy = asyncio.run(self.fine_tune(paced, tasks, self._with_trial(partial(self._report, rows)), name=name))
         rows.end(policy)
         if self.wandb is not None:
@@ -92,6 +94,10 @@ class Tuning:
         if rows.sentence:
             logger.info(rows.sentence)
         return policy
+
+    @property
+    def _elapsed_s(self) -> float:
+        return time.monotonic() - self.started - self.resources.waited_s
 
     def _with_trial(self, record: Callable[[SftProgress], None]) -> Callable[[SftProgress | PassTrial], None]:
         """Returns a receiver of the stage's messages, which logs its trial and gives its progress to `record`."""
@@ -122,7 +128,12 @@ class Tuning:
         name, _ = stage_name(self.config, tasks, self.folder.path, inputs.identity.facts)
         self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         try:
-            with console.stage("SFT"), self.clock.stage("sft"), self._in_sft_stage():
+            with (
+                self.resources.for_sft(name, alone=True),
+                console.stage("SFT"),
+                self.clock.stage("sft"),
+                self._in_sft_stage(),
+            ):
                 policy = asyncio.run(
                     self.fine_tune(self.config, tasks, self._with_trial(record), name=name, whole=True)
                 )
@@ -134,7 +145,7 @@ class Tuning:
         self.record.leave_out(left_out(policy))
         identity = with_sft(self.config, inputs, policy)
         record.end(self.clock.take_step())
-        state = record.state(wall_s=time.monotonic() - self.started)
+        state = record.state(wall_s=self._elapsed_s)
         keep = partial(
             keep_policy, policy, identity, carried_by_training(self.config), build_lookup(self.config, tasks)
         )

@@ -16,6 +16,7 @@ from benchmarks.agent.verdicts import record_episode
 from benchmarks.carriers import BenchmarkError, Question
 from benchmarks.generation.policy import QUESTIONS_UNDER_WAY, pool_of
 from benchmarks.generation.progress import Progress, folder_identity, template_identity
+from benchmarks.generation.resources import reserve_engines
 from conf.errors import QuorumError, unwrap_errors
 from conf.events import Lines, listening
 from conf.schema.agent import AgentBenchmark
@@ -98,7 +99,7 @@ def _play_missing(
         prompts = [(question, renderer.render(question.task)) for question in questions]
     except PromptTooLong as error:
         raise BenchmarkError(f"{error}: raise it") from error
-    with local_ray(config.cluster):
+    with local_ray(config.cluster), reserve_engines(config.cluster, config.engine, config.workers, output):
         return asyncio.run(_sample(config, folder, prompts, progress, output, length))
 
 

@@ -15,6 +15,7 @@ from typing import Any
 from benchmarks.carriers import BenchmarkError, Predictions, Question
 from benchmarks.generation.history import rounds
 from benchmarks.generation.progress import Progress, folder_identity, settings, template_identity
+from benchmarks.generation.resources import reserve_engines
 from conf.errors import unwrap_errors
 from conf.events import Lines, listening
 from conf.schema.benchmark import BenchmarkConfig
@@ -57,7 +58,11 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
         if (first := next(later, None)) is not None:
             prompts = chain([first], later)  # what is wrong with a prompt is known before an engine starts
             try:
-                with local_ray(config.cluster):
+                with (
+                    local_ray(config.cluster),
+                    reserve_engines(config.cluster, config.engine, config.workers, output) as waited_s,
+                ):
+                    started += waited_s
                     start_s, seconds = asyncio.run(_sample(config, folder, prompts, progress, output, started))
             except RolloutError as error:
                 raise BenchmarkError(

@@ -15,7 +15,7 @@ from conf.processes import module_command
 from conf.schema.measure import ChaosConfig, FaultName
 from measure.chaos.faults import FAULTS
 from measure.chaos.ledgers import Consumed, account, read_ledger
-from measure.chaos.scene import Noticed, NotPossible, Scene, TrainerRun, TrialFailed
+from measure.chaos.scene import Noticed, NotPossible, Opening, Scene, TrainerRun, TrialFailed
 from records.files import read_rows
 
 PASSED = "passed"
@@ -131,12 +131,12 @@ def read_reference(folder: Path) -> Reference:
     return Reference(consumed=consumed, step_s=usual_step(folder))
 
 
-def try_fault(name: FaultName, lab: Lab, reference: Reference) -> Row:
-    """Causes the fault. The result is a row in every case."""
+def try_fault(name: FaultName, lab: Lab, reference: Reference, variant: Opening | None = None) -> Row:
+    """Causes the fault, or a `variant` of it. The result is a row in every case."""
     folder = lab.clear(name)
     trial = _Trial(name, lab, reference, folder)
     try:
-        with FAULTS[name](folder) as scene:
+        with (variant or FAULTS[name])(folder) as scene:
             return trial.through(scene)
     except NotPossible as error:
         return trial.row(f"{NOT_RUN}: {error}")

@@ -1,10 +1,11 @@
 """A Ray cluster on hosts, started by the commands of docker/compose.yaml and with the variables of its image."""
 
 import secrets
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 
 from measure.hosts.network import Host, Network, wait_for
+from rewards.ray_start import START_TRIES
 
 HEAD = "python -m rewards.ray_quiet start --head --block --port=6379 --dashboard-host=0.0.0.0 --disable-usage-stats"
 WORKER = "ray start --block --address=head:6379 --disable-usage-stats"
@@ -28,14 +29,28 @@ class Cluster:
         host.variables |= self.variables
         return host
 
-    def start_head(self, host: Host, *, cpus: int) -> None:
-        """Returns when it takes workers. Raises HostFailed."""
-        server = host.start(*HEAD.split(), f"--num-cpus={cpus}", _STORE)
-        wait_for(lambda: host.expect(_READY), server)
+    def start_head(self, host: Host, *, cpus: int, options: Sequence[str] = ()) -> None:
+        """Returns when it takes workers. `options` are further ones of `ray start`. Raises HostFailed."""
+        _start_node(host, [*HEAD.split(), f"--num-cpus={cpus}", _STORE, *options])
         host.run(*HEALTH.split())
 
     def start_workers(self, *hosts: Host, cpus: int, wait: bool = True) -> None:
         """They join the host `head`. Raises HostFailed."""
-        servers = [host.start(*WORKER.split(), f"--num-cpus={cpus}", _STORE) for host in hosts]
-        for host in hosts if wait else ():
-            wait_for(partial(host.expect, _READY), *servers)
+        command = [*WORKER.split(), f"--num-cpus={cpus}", _STORE]
+        for host in hosts:
+            if wait:
+                _start_node(host, command)
+            else:
+                host.start(*command)
+
+
+def _start_node(host: Host, command: Sequence[str]) -> None:
+    """Ray gives a node 30 s to start, which may be too short on a busy machine, so there are several tries."""
+    for tries_left in reversed(range(START_TRIES)):
+        server = host.start(*command)
+        try:
+            wait_for(partial(host.expect, _READY), server)
+            return
+        except HostFailed:
+            if not tries_left or server.poll() is None:
+                raise

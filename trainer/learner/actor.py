@@ -18,7 +18,6 @@ from conf.schema.stages import ClusterConfig
 from records.checkpoint import CheckpointFailed
 from rewards.ray_files import FilesNotCopied, fetch_folder, writing_for_driver
 from rewards.same_code import check_same_code
-from rollout.placement import on_reserved_device
 from rollout.processor import training_environment
 from rollout.weights.handle import Incarnation
 from rollout.weights.transport import nccl_environment
@@ -60,7 +59,7 @@ def rank_options(config: LearnerConfig, cluster: ClusterConfig, *, beside_engine
         variables["GLOO_SOCKET_IFNAME"] = "lo"
     options: dict[str, Any] = {"max_restarts": 0, "runtime_env": {"env_vars": variables}}
     if cluster.accelerator == "gpu":
-        return options | {"num_cpus": 1, "num_gpus": cluster.learner_gpus} | on_reserved_device(cluster)
+        return options | {"num_cpus": 1, "num_gpus": cluster.learner_gpus}
     return options | {"num_cpus": 0 if cluster.address is None else config.threads}
 
 

@@ -20,6 +20,7 @@ from conf.errors import QuorumError
 from conf.schema.stages import ClusterConfig
 from rewards.ray_calls import CallErrors, answer
 from rewards.ray_nodes import SILENT_S, node_addresses, until_silent
+from rollout.placement import place_rank
 from rollout.pool import RolloutPool
 from rollout.weights.handle import Incarnation, SyncReport, WeightHandle, base_of
 from trainer.batch.pass_limit import PassTrial
@@ -73,11 +74,12 @@ class LearnerGroup:
     async def start(self) -> None:
         """Starts all ranks. Raises PolicyNotLoadable, LearnerError, LearnerNotStarted, LearnerLost, LearnerStalled."""
         config = self._spec.learner
-        actor = ray.remote(LearnerActor).options(
-            **rank_options(config, self._cluster, beside_engines=self._spec.beside_engines)
-        )
+        options = rank_options(config, self._cluster, beside_engines=self._spec.beside_engines)
+        actor = ray.remote(LearnerActor)
         first = await self._take_first() if self._take_first else None
-        self._actors = [actor.remote() if rank or first is None else first for rank in range(config.ranks)]
+        self._actors = [] if first is None else [first]
+        for rank in range(len(self._actors), config.ranks):
+            self._actors.append(actor.options(**options, **place_rank(rank)).remote())
         loopback = self._cluster.address is None
         ((address, port),) = await self._gather(
             "starting",

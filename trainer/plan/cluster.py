@@ -1,16 +1,20 @@
 """Asks the machines of a cluster for their GPUs, so that the plan of a run is made for them."""
 
 import logging
+from collections.abc import Collection
 
 from conf.schema.root import TrainConfig
 from rewards.ray_nodes import ask_nodes
 from rollout.cluster import local_ray
+from trainer.plan.cards import assume_card
 from trainer.plan.devices import visible_devices
 from trainer.plan.layout import GIB
 from trainer.plan.machine import host_memory
 
 logger = logging.getLogger(__name__)
 
+_SAME_CARD = 0.9
+"""A driver shows at least this share of a card's nominal memory."""
 _ALL_DEVICES = {"env_vars": {"RAY_EXPERIMENTAL_NOSET_CUDA_VISIBLE_DEVICES": "1"}}
 """A task without a GPU then sees those that its node was started with."""
 
@@ -24,18 +28,36 @@ def with_cluster_devices(config: TrainConfig) -> TrainConfig:
     with local_ray(config.cluster):
         sizes = ask_for_memory()
     if not sizes:
-        assumed = f"plan.gpu_memory_gib={config.plan.gpu_memory_gib:g}"
-        logger.info(f"plan: no machine of the cluster names the memory of a GPU now, so {assumed} is assumed")
+        gib = config.plan.gpu_memory_gib
+        logger.info(
+            f"plan: no machine of the cluster names the memory of a GPU now, so plan.gpu_memory_gib={gib:g} is assumed,"
+            f" a card like the {assume_card(gib).name}; set it to the size of the workers' GPUs"
+        )
         return config
     logger.info(f"plan: from the cluster's machines: {' '.join(f'plan.{n}={size:g}' for n, size in sizes.items())}")
     return config.model_copy(update={"plan": config.plan.model_copy(update=sizes)})
 
 
-def ask_for_memory() -> dict[str, float]:
+def warn_of_smaller_devices(config: TrainConfig, nodes: Collection[str]) -> None:
+    """Compares the plan with the GPUs of nodes that have joined since it was made. Ray must be connected."""
+    if config.cluster.accelerator != "gpu":
+        return
+    planned = config.plan.gpu_memory_gib
+    found = ask_for_memory(nodes).get("gpu_memory_gib", planned)
+    if found < _SAME_CARD * planned:
+        logger.warning(
+            f"plan: it was made for GPUs of {planned:g} GiB, but the job got one of {found:g} GiB and may run out of "
+            f"memory: set plan.gpu_memory_gib={found:g}"
+        )
+
+
+def ask_for_memory(among: Collection[str] | None = None) -> dict[str, float]:
     """Settings of the plan; empty if no node knows the size of a GPU. Ray must be connected."""
     import ray
 
     nodes = [node["NodeID"] for node in ray.nodes() if node["Alive"] and node["Resources"].get("GPU")]
+    if among is not None:
+        nodes = [node for node in nodes if node in among]
     answers = ask_nodes(nodes, _memory, runtime_env=_ALL_DEVICES).values()
     devices = [size for sizes, _ in answers for size in sizes if size]
     if not devices:

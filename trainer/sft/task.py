@@ -27,9 +27,8 @@ from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from records.heldout import Evaluated
 from rewards.ray_calls import CallErrors, answer
-from rewards.ray_nodes import near_options
 from rollout.episodes import Episodes
-from rollout.placement import on_reserved_device
+from rollout.placement import place_rank
 from rollout.processor import training_environment
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import open_tokenizer
@@ -40,10 +39,11 @@ from rollout.weights.handle import Incarnation
 from rollout.weights.transport import nccl_environment
 from trainer.batch.pass_limit import PassTrial
 from trainer.evaluation.evaluate import GreedyAnswer, evaluate, nothing_scored, record_answers
+from trainer.hosts import sft_resources
 from trainer.kept import find_kept
 from trainer.learner.actor import LearnerActor, import_rank
 from trainer.learner.saved_limit import SavedLimit
-from trainer.services import Measured, hold_shared_device, open_measured, start_ahead
+from trainer.services import Measured, open_measured, start_ahead
 from trainer.sft.cache import may_hold
 from trainer.sft.process import Due, SftProcess, import_stage
 from trainer.sft.progress import LoweredLimit, SftProgress
@@ -127,8 +127,7 @@ def _open_process(config: TrainConfig) -> Iterator[Any]:
         yield process
         process.dismiss.options(num_returns=0).remote()
         return
-    hold_shared_device(config)
-    options = _options(config) | (on_reserved_device(config.cluster) or near_options())
+    options = _options(config) | place_rank(0)
     process = ray.remote(LearnerActor).options(**options).remote()
     try:
         yield process
@@ -173,9 +172,14 @@ def _options(config: TrainConfig) -> dict[str, Any]:
         "OMP_NUM_THREADS": str(config.sft.threads),
         "TOKENIZERS_PARALLELISM": "false",
     }
-    gpus = cluster.learner_gpus if cluster.accelerator == "gpu" else 0
+    needs = sft_resources(config)
     # Ray would begin a lost process again, silently and from its start.
-    return {"num_cpus": 1, "num_gpus": gpus, "runtime_env": {"env_vars": variables}, "max_restarts": 0}
+    return {
+        "num_cpus": needs["CPU"],
+        "num_gpus": needs["GPU"],
+        "runtime_env": {"env_vars": variables},
+        "max_restarts": 0,
+    }
 
 
 async def watched(

@@ -124,10 +124,17 @@ def test_composes_default_folders_are_in_the_checkout_and_not_beside_its_file():
 
 
 @pytest.mark.parametrize("name", ["raycluster.yaml", "rayjob.yaml"])
-def test_a_cluster_without_an_autoscaler_names_no_range_of_workers(name):
+def test_a_cluster_grows_from_no_workers_and_only_its_autoscaler_may_call_kubernetes(name):
     spec = read(name)["spec"]
-    (group,) = spec.get("rayClusterSpec", spec)["workerGroupSpecs"]
-    assert group["minReplicas"] == group["replicas"] == group["maxReplicas"]
+    cluster = spec.get("rayClusterSpec", spec)
+    (group,) = cluster["workerGroupSpecs"]
+    assert cluster["enableInTreeAutoscaling"] is True
+    assert 0 == group["minReplicas"] == group["replicas"] < group["maxReplicas"]
+    (account,) = cluster["autoscalerOptions"]["volumeMounts"]
+    head, worker = pods(name)
+    assert account["name"] in [volume["name"] for volume in head["volumes"]]
+    for container in (*head["containers"], *worker["containers"]):
+        assert account["name"] not in [mount["name"] for mount in container["volumeMounts"]]
 
 
 def test_no_file_shows_a_container_gpus_that_it_has_not_asked_for():

@@ -12,7 +12,6 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-import ray
 
 from benchmarks.generation import policy
 from conf import driver, installation
@@ -30,7 +29,6 @@ from rollout.port import EngineSpec
 from tests.support.paths import ROOT
 from trainer import inputs
 from trainer.learner.actor import rank_options
-from trainer.services import hold_shared_device
 
 
 def config(*settings: str) -> TrainConfig:
@@ -53,7 +51,7 @@ def snapshot(tmp_path: Path) -> Path:
 def test_workers_of_a_cluster_need_nothing_of_the_drivers_cache(
     on_cluster, by_name, copied, snapshot, tmp_path, monkeypatch
 ):
-    monkeypatch.setattr(inputs, "model_folder", lambda _: snapshot)
+    monkeypatch.setattr("trainer.model_commit.model_folder", lambda _: snapshot)
     monkeypatch.setattr(inputs, "identity_of", lambda *_: None)
     settings = ["model=pretrained", f"model.path={'org/name' if by_name else snapshot}", f"run.dir={tmp_path}/runs"]
     job = config(*settings, *(["cluster.address=auto"] if on_cluster else []))
@@ -75,35 +73,6 @@ def test_a_model_is_copied_once_and_whole(snapshot, tmp_path):
     (tmp_path / "home" / "blob").unlink()
     assert shared_copy(snapshot, tmp_path / "runs") == first
     assert (first / "model.safetensors").read_text() == "weights"
-
-
-@pytest.mark.parametrize(
-    ("settings", "held"),
-    [
-        (["cluster=single_gpu", "cluster.address=auto"], True),
-        (["cluster=single_gpu"], False),
-        (["cluster=nodes"], False),
-    ],
-)
-def test_engine_and_learner_that_share_a_gpu_of_a_cluster_are_in_one_bundle(settings, held, monkeypatch):
-    groups = []
-
-    def find(name):
-        if not (found := [group for group in groups if group.name == name]):
-            raise ValueError(name)
-        return found[0]
-
-    monkeypatch.setattr(ray, "get_runtime_context", lambda: SimpleNamespace(get_job_id=lambda: "01"))
-    monkeypatch.setattr(ray.util, "get_placement_group", find)
-    monkeypatch.setattr(
-        ray.util, "placement_group", lambda bundles, name: groups.append(SimpleNamespace(bundles=bundles, name=name))
-    )
-    job = config("learner.dtype=bfloat16", "rollout.workers=1", *settings)
-    hold_shared_device(job)
-    hold_shared_device(job)  # as after a lost learner
-    both = worker_options(job.rollout.engine, job.cluster), rank_options(job.learner, job.cluster, beside_engines=False)
-    assert [group.bundles for group in groups] == ([[{"GPU": 1, "CPU": 2}]] if held else [])
-    assert [one["scheduling_strategy"].placement_group for one in both if "scheduling_strategy" in one] == groups * 2
 
 
 @pytest.mark.parametrize(("own", "expected"), [(None, "0"), ("1", "1")])
