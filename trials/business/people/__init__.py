@@ -1,0 +1,1 @@
+"""Public databases of several tables, with questions and queries that people wrote."""
