@@ -1,6 +1,7 @@
 """Turns a pydantic validation error into sentences that name the setting and the nearest valid choice."""
 
 import difflib
+import shlex
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, get_args
 
@@ -8,19 +9,11 @@ from pydantic import BaseModel, ValidationError
 from pydantic.fields import FieldInfo
 
 from conf.options import flat
+from conf.other_trainers import GUIDE, SYNONYMS, VERL_SECTIONS, VERL_SETTINGS
 
-SYNONYMS: dict[str, tuple[str, ...]] = {
-    **dict.fromkeys(("lr", "learning_rate"), ("learner.learning_rate", "sft.learning_rate")),
-    **dict.fromkeys(("steps", "max_steps"), ("pipeline.steps", "sft.steps")),
-    **dict.fromkeys(("lora_rank", "lora_r", "lora.r"), ("learner.lora.rank",)),
-    "batch_size": ("pipeline.prompts_per_step", "sft.batch_size"),
-    "num_train_epochs": ("sft.epochs",),
-    "num_generations": ("rollout.group_size",),
-    "resume_from_checkpoint": ("resume",),
-    "beta": ("algo.kl.coefficient",),
-    "output_dir": ("run.dir", "output"),
-}
-"""What other trainers call our settings. These words only get a suggestion."""
+NAMING_SETTINGS = ("path", "root", "questions", "name")
+"""The settings that say which model, data or run a section is about. The first that a section has is its main one."""
+URL_SETTINGS = ("api", "url", "address")
 SECTION_EXPECTED = ("model_type", "model_attributes_type", "dict_type")
 """pydantic's names for the error "a section was given a single value"."""
 
@@ -37,9 +30,17 @@ def explain_flag(schema: type[BaseModel], flag: str) -> str | None:
     keys = dotted_keys(schema)
     if name.startswith(("resume", "continue")) and "resume" in keys:
         return "resume=auto"
-    meant = [key for key in (name, *SYNONYMS.get(name, ())) if key in keys]
+    meant = [key for key in (name, VERL_SETTINGS.get(name, ""), *SYNONYMS.get(name, ())) if key in keys]
     meant = meant or [key for key in keys if key.endswith(f".{name}")]
     return " or ".join(f"{key}=VALUE" for key in meant[:3]) or None
+
+
+def find_main_setting(schema: type[BaseModel], section: str, value: str) -> str | None:
+    """The setting that a user means who gives a text to a whole section: model.path for model=FOLDER."""
+    keys = dotted_keys(schema)
+    names = URL_SETTINGS if value.startswith(("http://", "https://")) else NAMING_SETTINGS
+    settings = [f"{section}.{name}" for name in names]
+    return next((setting for setting in settings if setting in keys), None)
 
 
 def dotted_keys(schema: type[BaseModel], prefix: str = "") -> list[str]:
@@ -98,7 +99,7 @@ def _explain(
             if name in of_experiment:
                 return f"the experiment sets {name}, which this kind of {parent} lacks: add '~{name}' to remove it"
             return f"{name} is a setting of {choice}: choose that, or leave it out"
-        return _unknown(schema, path, problem["input"])
+        return _explain_verl(schema, path, problem["input"]) or _unknown(schema, path, problem["input"])
     if problem["type"] == "union_tag_not_found":
         return f"{name} needs a type: add {name}.type={' or '.join(_variants(schema, [*path, 'type']))}"
     if problem["type"] == "missing":
@@ -112,13 +113,40 @@ def _explain(
         message = str(problem["ctx"]["error"])
         return f"{name}: {message}" if name and not message.startswith(f"{name}.") else message
     if problem["type"] in SECTION_EXPECTED:
-        types = _variants(schema, [*path, "type"])
-        inner = [key for key in dotted_keys(schema) if key.startswith(f"{name}.")]
-        form = f"{name}.type={' or '.join(types)}" if types else f"{inner[0]}=VALUE" if inner else "name=VALUE"
+        form = _suggest_in_section(schema, path, problem["input"])
         return f"{name}={problem['input']}: a section, whose settings are written one by one: {form}"
     if problem["type"] in ("tuple_type", "list_type"):
         return f"{name}={problem['input']}: input should be a list, written [A,B]"
     return f"{name}={problem['input']}: {problem['msg'][0].lower()}{problem['msg'][1:]}"
+
+
+def _suggest_in_section(schema: type[BaseModel], path: Sequence[str], value: object) -> str:
+    """What to write in place of a single value for a section."""
+    section = ".".join(path)
+    if types := _variants(schema, [*path, "type"]):
+        return f"{section}.type={' or '.join(types)}"
+    if isinstance(value, str) and (main := find_main_setting(schema, section, value)):
+        return f"{main}={shlex.quote(value)}"
+    inner = [key for key in dotted_keys(schema) if key.startswith(f"{section}.")]
+    return f"{inner[0]}=VALUE" if inner else "name=VALUE"
+
+
+def _explain_verl(schema: type[BaseModel], path: Sequence[str], value: object) -> str | None:
+    """A line for each setting at or below an unknown name; None if they are not verl's."""
+    keys = dotted_keys(schema)
+    names = [name for name, _ in flat({".".join(path): value})]
+    known = [name for name in names if VERL_SETTINGS.get(name) in keys]
+    if not known and path[0] not in VERL_SECTIONS:
+        return None
+    lines = []
+    for name in names:
+        if name in known:
+            # verl's data.train_files may also be a slip for the data.train_file of Spider and BIRD.
+            meant = [key for key in (VERL_SETTINGS[name], name.removesuffix("s")) if key in keys]
+            lines.append(f"{name} is not a setting: write {' or '.join(meant)} ({GUIDE} compares it with verl's)")
+        else:
+            lines.append(f"{name} is not a setting: {GUIDE} lists those of verl that have an equivalent")
+    return "\n".join(lines)
 
 
 def _unknown(schema: type[BaseModel], path: Sequence[str], value: object) -> str:

@@ -10,6 +10,7 @@ run.name=20261130, model.revision=1e5, data.root=/tmp/a=b. Quotes, escapes and $
 
 import os
 import re
+import shlex
 from collections.abc import Collection, Sequence
 from functools import partial, reduce
 from types import NoneType
@@ -25,7 +26,7 @@ from conf.compose import add_experiment, compose_files, parse_override
 from conf.effects import COMMAND_LINE, EXPERIMENT, Written, sections, without_effect
 from conf.errors import ConfigError, first_line
 from conf.evaluation_points import replace_points
-from conf.explain import dotted_keys, explain_flag, explain_validation, fields_at, nearest
+from conf.explain import explain_validation, fields_at, nearest
 from conf.moved_settings import EARLIER_OPTIONS, present_overrides, present_values
 from conf.notice import warn_once
 from conf.options import chosen_groups, list_options, preset
@@ -34,6 +35,7 @@ from conf.passwords import NO_PASSWORD, with_password, without_passwords, withou
 from conf.paths import inner_types, kinds
 from conf.schema.base import Section
 from conf.server_address import refuse_server_address
+from conf.stray_words import YAML_SUFFIXES, advise_on_group, refuse_stray_words
 from conf.terminal import visible
 
 WRITE = "write settings as name=value, and values with special characters in quotes: 'name=\"VALUE\"'"
@@ -51,9 +53,7 @@ def load(schema: type[Config], primary: str, overrides: Sequence[str], *, of_fil
     Raises:
         ConfigError: an override cannot be parsed, names an unknown setting, or the schema refuses its value.
     """
-    for flag in (one for one in overrides if one.startswith("-")):
-        if setting := explain_flag(schema, flag):
-            raise ConfigError(f"{flag.partition('=')[0]} is no option: write {setting}")
+    refuse_stray_words(schema, primary, overrides)
     present = present_overrides(schema, overrides)
     attempt = partial(_load, schema, primary, of_files=of_files)
     config, warnings = load_implied(present, attempt) if primary == "train" else attempt(present)
@@ -189,9 +189,7 @@ def _refuse_other_group(schema: type[Config], primary: str, override: str) -> No
     group = parsed.key_or_group
     if not list_options(group) or group in chosen_groups(primary) or parsed.is_delete():
         return
-    inner = [key for key in dotted_keys(schema) if key.startswith(f"{group}.") and key != f"{group}.type"]
-    among = f"write it as one of the trainer's, settings=[{override}]" if "settings" in schema.model_fields else ""
-    instead = f"write its settings one by one, such as {inner[0]}=VALUE" if inner else among or "leave it out"
+    instead = advise_on_group(schema, group, override.partition("=")[2].strip("'\""))
     raise ConfigError(f"{override}: this command offers no choice of {group}: {instead}")
 
 
@@ -245,8 +243,8 @@ def _prepare(override: str) -> str:
     mentions.
     """
     parsed = _parse(override)
-    if parsed.package is not None or parsed.key_or_group.partition(".")[0].partition("/")[0] == "hydra":
-        raise ConfigError(f"{override.partition('=')[0]} is not a setting: {WRITE}")
+    if parsed.package is not None:
+        raise ConfigError(f"{override.partition('=')[0]} is not a setting: Hydra's packages (@) are not supported")
     if options := list_options(parsed.key_or_group):
         _check_option(parsed.key_or_group, parsed.value(), options)
         # A group is always chosen, so that adding an option (+group=option) means choosing it.
@@ -311,6 +309,8 @@ def _check_option(group: str, option: Any, options: list[str]) -> None:
         raise ConfigError(f"{group}={option}: choose one of {', '.join(options)}")
     if option in options or f"{group}={option}" in EARLIER_OPTIONS.values():
         return
+    if option.lower().endswith(YAML_SUFFIXES) and os.path.isfile(option):
+        raise ConfigError(f"{group}= takes a name: for a file of settings write config={shlex.quote(option)}")
     if group == "model" and ("/" in option or os.path.exists(option)):
         path = quoted(without_passwords(option))
         raise ConfigError(
