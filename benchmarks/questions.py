@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, Literal
 
 from benchmarks.carriers import BenchmarkError, Key, Question, QuestionSet
-from conf.downloads import advise_download
+from conf.downloads import advise_download, advise_other_root
 from conf.notice import warn_once
 from conf.schema.data import DemoData, Denotation, JsonlData, list_files
 from conf.schema.question_sets import BirdQuestions, JsonlQuestions, SpiderQuestions
@@ -177,16 +177,18 @@ def _whole(name: str, tasks: Sequence[SqlTask], keys: Sequence[Key], limit: int 
 
 
 def first_place(root: Path, choices: Sequence[str], what: str, *, download: str | None = None) -> Path:
-    """The first of several places that exists. Raises BenchmarkError, which names them all, and how to get the data
-    set `download`.
+    """The first of several places that exists. Raises BenchmarkError, which names them all, and a nearby folder that
+    fits or how to get the data set `download`.
     """
-    advice = f"; {advise_download(download, root)}" if download else ""
-    if not root.is_dir():
-        raise BenchmarkError(f"data.root={root} is not a folder; {what} expected in it{advice}")
     for choice in choices:
-        if (root / choice).exists():
+        if root.is_dir() and (root / choice).exists():
             return root / choice
-    raise BenchmarkError(f"{what} expected at {' or '.join(str(root / choice) for choice in choices)}{advice}")
+    layouts = [(choice,) for choice in choices]
+    advice = advise_download(download, root) if download else advise_other_root(root, layouts)
+    ending = f"; {advice}" if advice else ""
+    if not root.is_dir():
+        raise BenchmarkError(f"data.root={root} is not a folder; {what} expected in it{ending}")
+    raise BenchmarkError(f"{what} expected at {' or '.join(str(root / choice) for choice in choices)}{ending}")
 
 
 def _check_databases(tasks: Sequence[SqlTask], folder: Path) -> None:
