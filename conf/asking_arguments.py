@@ -6,7 +6,7 @@ from pathlib import Path
 from conf.argument_values import read_column, read_days, read_fallback_setting, read_path, read_seconds
 
 LOOPBACK = "127.0.0.1"
-_DATABASE = "the database, which is only read (default: that of the project)"
+_DATABASE = "the database, or a folder or archive of CSV files; it is only read (default: that of the project)"
 
 
 def add_checkpoint(to: ArgumentParser) -> None:

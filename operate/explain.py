@@ -25,16 +25,16 @@ from rewards.instances.counterexample import Comparison, Pair, Refuter
 from rewards.instances.stores import STORES, written
 from rewards.sql.dialect import dialect_named
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.files import engine_of
+from rewards.sql.files import describe_absence, engine_of, on_server
 
 SHOWN_ROWS = 20
 
 
 def compared(arguments: argparse.Namespace) -> Comparison:
     """Raises QuorumError."""
-    if not arguments.db.is_file():
-        raise QuorumError(f"--db {arguments.db}: no such file")
-    if engine_of(arguments.db) not in STORES:
+    if absence := describe_absence(arguments.db):
+        raise QuorumError(f"--db {absence}")
+    if on_server(arguments.db) or engine_of(arguments.db) not in STORES:
         raise QuorumError(f"--db {arguments.db} is no SQLite or DuckDB file, and only these can be explained")
     if arguments.tries < 1:
         raise QuorumError("--tries must be at least 1")

@@ -10,7 +10,6 @@ Examples:
 """
 
 import json
-import os
 import sys
 from collections.abc import Sequence
 from pathlib import Path
@@ -25,7 +24,7 @@ from conf.terminal import say, visible
 from records.carried import read_carried
 from records.model_folder import model_folder, read_shipped
 from rewards.carriers import SqlTask
-from rewards.sql.files import engine_of, on_server
+from rewards.sql.files import describe_absence, engine_of
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.profiled import open_schemas
 from rollout.prompt.tokenizer import open_tokenizer
@@ -69,8 +68,8 @@ def _print(text: str) -> None:
 def _tasks(config: PromptCommand) -> Sequence[SqlTask]:
     """Raises DataError."""
     data = config.data
-    if data.database is not None and not on_server(data.database) and not os.path.isfile(data.database):
-        raise DataError(f"data.database={data.database}: there is no such file")
+    if data.database is not None and (absence := describe_absence(data.database, "there is no such file")):
+        raise DataError(f"data.database={absence}")
     if data.questions is None:
         assert config.question is not None
         assert data.database is not None

@@ -13,7 +13,7 @@ from benchmarks.questions import read_published
 from conf.schema.data import BirdData, SpiderData
 from conf.schema.selection import CandidateFile
 from rewards.carriers import SqlTask
-from rewards.sql.files import on_server
+from rewards.sql.files import is_table_set, on_server
 from rollout.tasks.published import check_present, list_train_files
 
 
@@ -103,7 +103,7 @@ def _own_task(entry: Mapping[str, Any], where: str, config: CandidateFile, key: 
         ) from error
     except AttributeError as error:
         raise BenchmarkError(f"{where}: question, evidence and gold must be texts") from error
-    missing = [database for database in databases if not Path(database).is_file()]
+    missing = [database for database in databases if not (Path(database).is_file() or is_table_set(database))]
     if missing:
         raise BenchmarkError(f"{where}: a database expected at {missing[0]}")
     return found

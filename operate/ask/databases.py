@@ -5,6 +5,7 @@ import re
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import cache
 from pathlib import Path
 
 from conf.errors import QuorumError
@@ -13,7 +14,8 @@ from conf.paths import plain_path
 from conf.terminal import say
 from operate.ask.project import find_database
 from rewards.sql.dialect import dialect_named
-from rewards.sql.files import TABLE_SUFFIXES, engine_of, on_server
+from rewards.sql.files import TABLE_SUFFIXES, describe_absence, engine_of, is_table_set, on_server
+from rewards.sql.keys import Key, infer_set_keys
 from rewards.sql.schema import DatabaseUnreadable
 
 _NAMED = re.compile(r"([\w.-]+)=(.+)", re.DOTALL)
@@ -32,15 +34,23 @@ def as_df(file: Path) -> Iterator[Path]:
 
 def check_database(file: Path) -> None:
     """Raises QuorumError for a database that cannot be queried, before an engine starts."""
-    if not on_server(file) and not file.is_file():
-        raise QuorumError(f"--db {file}: no such file")
+    if absence := describe_absence(file):
+        raise QuorumError(f"--db {absence}")
     try:
         with showing_file_notes(say):
             schema = dialect_named(engine_of(file)).schema(str(file))
+        if is_table_set(file):
+            _tell_keys(file, infer_set_keys(str(file), dialect_named(engine_of(file))))
     except DatabaseUnreadable as error:
         raise QuorumError(f"--db: {error}") from error
     if not schema.tables:
         raise QuorumError(f"--db {file} holds no table that can be read")
+
+
+@cache  # a program has its database checked for each question
+def _tell_keys(table_set: Path, keys: tuple[Key, ...]) -> None:
+    joins = [f"{key.child}.{own} = {key.parent}.{other}" for key in keys for own, other in key.columns]
+    say(f"keys inferred for {table_set}: {', '.join(joins) or 'none'}")
 
 
 def name_databases(words: Sequence[str], project: str | None = None) -> dict[str, Path]:
@@ -50,7 +60,7 @@ def name_databases(words: Sequence[str], project: str | None = None) -> dict[str
     found: dict[str, Path] = {}
     for word in words or ([] if project is None else [str(find_database(project))]):
         named = None if os.path.exists(word) else _NAMED.fullmatch(word)
-        name, file = (named[1], named[2]) if named else (Path(word).stem.rpartition(":")[2], word)
+        name, file = (named[1], named[2]) if named else (Path(os.path.abspath(word)).stem.rpartition(":")[2], word)
         if name in found:
             raise QuorumError(f"--db {word}: two databases are called {name}; name each, as in --db NAME=FILE")
         check_database(Path(plain_path(file)))
@@ -60,7 +70,7 @@ def name_databases(words: Sequence[str], project: str | None = None) -> dict[str
 
 def is_same_database(one: str, other: str) -> bool:
     """Whether two names mean the same file, or the same database on the server."""
-    return one == other or (os.path.isfile(one) and os.path.isfile(other) and os.path.samefile(one, other))
+    return one == other or (os.path.exists(one) and os.path.exists(other) and os.path.samefile(one, other))
 
 
 def locate_database(database: Path) -> str:

@@ -11,7 +11,7 @@ from conf.schema.data import JsonlData
 from records.project_paths import SETTINGS
 from records.project_settings import locate_path, read_section
 from records.versions import is_project
-from rewards.sql.files import on_server
+from rewards.sql.files import is_present, on_server
 
 _PATHS = ("train", "heldout", "sft", "grown", "database", "databases")
 
@@ -43,7 +43,7 @@ def find_database(source: str) -> Path:
         raise QuorumError(f"{source} is no project, so name the database: --db FILE")
     if (database := read_project_data(project).database) is None:
         raise QuorumError(f"{project / SETTINGS} has no data.database, so name the database: --db FILE")
-    if not on_server(database) and not os.path.isfile(database):
+    if not is_present(database):
         raise QuorumError(f"there is no {database}, the data.database of {project / SETTINGS}: correct it there")
     return Path(database)
 

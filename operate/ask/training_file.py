@@ -27,7 +27,7 @@ from records.files import Json, RowWriter
 from records.project_paths import find_project, name_from
 from rewards.carriers import SqlTask
 from rewards.record_keys import parse_cells, read_keyed
-from rewards.sql.files import on_server
+from rewards.sql.files import is_present, on_server
 from rewards.tables.records import RECORD_SUFFIXES
 from rollout.tasks.carriers import DatabasesMissing, TaskSet
 from rollout.tasks.dialogs import PLACE, load_own
@@ -271,7 +271,7 @@ class TrainingFile:
             return load_jsonl(data)
         except DatabasesMissing:
             is_split = data.heldout_share or data.heldout_databases
-            is_unread = data.database and not on_server(data.database) and not os.path.isfile(data.database)
+            is_unread = data.database and not is_present(data.database)
             if is_split or is_unread:
                 raise
             # A log may outlive the databases of its lines.

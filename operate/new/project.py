@@ -23,7 +23,7 @@ from curation.grow.checks import Grown
 from operate.new.questions import Problem, Usable
 from records.project_paths import SETTINGS, name_from
 from rewards.sql.budgets import fit_budget
-from rewards.sql.files import on_server
+from rewards.sql.files import describe_absence, on_server
 from rewards.sql.growth import DEFAULT
 from rollout.models.hub import NAME
 
@@ -161,8 +161,8 @@ class Project:
         """Raises QuorumError for a folder with content, and for a database or a model that cannot exist."""
         if os.path.lexists(self.folder) and not (self.folder.is_dir() and _is_empty(self.folder)):
             raise QuorumError(f"{self.folder} exists already, and nothing is overwritten: choose another name")
-        if not on_server(self.database) and not os.path.isfile(self.database):
-            raise QuorumError(f"--db {self.database}: no such file")
+        if absence := describe_absence(self.database):
+            raise QuorumError(f"--db {absence}")
         if self.model is not None and not (self.shipped or _is_here(self.model) or NAME.fullmatch(self.model)):
             raise QuorumError(f"--model {self.model}: no such folder or file, and no name on the hub")
 

@@ -18,6 +18,9 @@ from rewards.sql.schema import DatabaseUnreadable
 from rewards.sql.scripts.packed import FileUnfit, find_compression, measure_unpacked
 from rewards.sql.scripts.recognise import find_engine, read_head
 from rewards.sql.scripts.rows import is_row_script
+from rewards.tables.folders import ARCHIVE_SUFFIXES, choose_tables, has_table, is_table_name, list_folder
+from rewards.tables.folders import TABLE_SUFFIXES as TABLE_SUFFIXES
+from rewards.tables.limits import FileUnreadable
 
 SQLITE = (".sqlite",)
 SCRIPT_SUFFIX = ".pgsql"
@@ -26,8 +29,6 @@ DUMP_SUFFIX = ".mysql"
 """The same for MySQL and MariaDB."""
 SUFFIXES = (*SQLITE, ".duckdb", SCRIPT_SUFFIX, DUMP_SUFFIX)
 """Possible endings of database files. If a folder has several, the first counts."""
-TABLE_SUFFIXES = (".csv", ".tsv", ".parquet", ".xlsx")
-"""Endings of files with one table, which DuckDB reads."""
 DUCKDB_MARK = slice(8, 12), b"DUCK"
 """The place in a DuckDB file that identifies it."""
 SQLITE_MARK = b"SQLite format 3\0"
@@ -54,7 +55,7 @@ def engine_of(path: str | Path) -> str:
     if is_row_script(path):
         return "sqlite"
     name = str(path).lower()
-    if name.endswith(TABLE_SUFFIXES):
+    if name.endswith(TABLE_SUFFIXES) or is_table_set(path):
         return "duckdb"
     for dialect, ending in (("postgres", SCRIPT_SUFFIX), ("mysql", DUMP_SUFFIX)):
         if name.endswith((ending, *(ending + packed for packed in _COMPRESSED))):
@@ -67,6 +68,39 @@ def engine_of(path: str | Path) -> str:
     except (DatabaseUnreadable, OSError):
         return "sqlite"
     return engine if engine in ("postgres", "mysql") else "sqlite"
+
+
+def is_table_set(database: str | Path) -> bool:
+    """Whether a database is a folder or an archive that has files with tables (table_sets.py)."""
+    try:
+        if os.path.isdir(database):
+            return any(map(is_table_name, list_folder(database)))
+        return str(database).lower().endswith(ARCHIVE_SUFFIXES) and _has_table(*located(database))
+    except (DatabaseUnreadable, FileUnreadable):  # its reader reports that
+        return False
+
+
+@lru_cache(maxsize=4096)
+def _has_table(archive: str, stamp: Stamp) -> bool:
+    return has_table(archive)
+
+
+def is_present(database: str | Path) -> bool:
+    """Whether there is something to open: a file, a folder of tables, or a name on a server."""
+    return describe_absence(database) is None
+
+
+def describe_absence(database: str | Path, missing: str = "no such file") -> str | None:
+    """Why there is nothing to open, in words that begin with the database's name; None if there is."""
+    if on_server(database) or os.path.isfile(database):
+        return None
+    if not os.path.isdir(database):
+        return f"{database}: {missing}"
+    try:
+        choose_tables(database, list_folder(database))
+    except FileUnreadable as error:
+        return str(error)
+    return None
 
 
 @lru_cache(maxsize=4096)

@@ -67,6 +67,8 @@ def file_beside(database: str) -> Path | None:
     """The edited semantic model of a database, if it has one."""
     if on_server(database):
         return None
+    if os.path.isdir(database):
+        database = os.path.abspath(database)  # `shop/` and `.` do not end with the folder's name
     names = (start + suffix for start in (os.path.splitext(database)[0], database) for suffix in _SUFFIXES)
     found = next(map(Path, filter(os.path.isfile, names)), None)
     _name_unread_files(Path(database), found)

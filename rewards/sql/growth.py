@@ -7,7 +7,8 @@ from typing import TypeVar
 
 from conf.schema.base import Section
 from conf.schema.reward import BudgetConfig
-from rewards.sql.files import located, measure_content
+from rewards.sql.files import is_table_set, located, measure_content
+from rewards.sql.table_sets import list_tables
 
 Limits = TypeVar("Limits", bound=Section)
 Measure = Callable[[str], float]
@@ -46,6 +47,8 @@ def _grow(section: Limits, default: Limits, **larger: float) -> Limits:
 
 def measure_file_mib(database: str) -> float:
     """The size of a database in a file. 0 for a missing file, which its executor reports."""
+    if is_table_set(database):
+        return sum(measure_content(*located(file)) for file in list_tables(database)) / MIB
     # A database that is in use has its newest rows in a log beside it.
     files = (database, f"{database}-wal", f"{database}.wal")
     return sum(measure_content(*located(file)) for file in files if os.path.isfile(file)) / MIB

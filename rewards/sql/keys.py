@@ -8,10 +8,15 @@ from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass
 from functools import lru_cache
 
+from conf.schema.reward import BudgetConfig
 from rewards.sql.dialect import Dialect
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.files import is_table_set
 from rewards.sql.glossary import Join, stated, undeclared
+from rewards.sql.growth import grow_budget, measure_file_mib
 from rewards.sql.inference import find_references
 from rewards.sql.probe import Probe
+from rewards.sql.query import Query
 from rewards.sql.schema import DatabaseSchema, ForeignKey, fold
 
 
@@ -47,14 +52,19 @@ def read_keys(
 ) -> tuple[Key, ...]:
     """The declared keys, then the stated ones, then those `seen` in gold queries, then with `infer` the inferred ones.
     A key that is there already, in either direction, is not added again. Nor is a seen one whose tables or columns the
-    database lacks. Only inference reads rows, through `infer`, once for each content.
+    database lacks. Only inference reads rows, through `infer`, once for each content. A folder or archive
+    of tables can declare no keys, so it always gets the inferred ones.
 
     Raises DatabaseUnreadable, and QuorumError for a semantic model that does not fit the database.
     """
     schema = dialect.schema(database)
     found = [*declared_keys(schema), *stated_keys(database, dialect), *_keep_existing(seen, schema)]
+    if is_table_set(database):
+        found += infer_set_keys(database, dialect)
+    elif infer is not None:
+        found += infer_keys(schema, infer)
     keys: dict[object, Key] = {}
-    for key in found if infer is None else (*found, *infer_keys(schema, infer)):
+    for key in found:
         keys.setdefault(key.equalities, key)
     return tuple(keys.values())
 
@@ -77,6 +87,14 @@ def infer_keys(schema: DatabaseSchema, probe: Probe) -> tuple[Key, ...]:
         Key(child=child, parent=parent, columns=((own, other),), inferred=True)
         for (child, own), (parent, other) in find_references(schema, probe)
     )
+
+
+def infer_set_keys(table_set: str, dialect: Dialect) -> tuple[Key, ...]:
+    """The keys of a folder or archive, under one budget for all callers. Raises DatabaseUnreadable."""
+    budget = grow_budget(BudgetConfig(), table_set, measure_file_mib)
+    query = Query(database=table_set, sql="", budget=budget, dialect=dialect.name)
+    with ExecutorPool(1) as pool:  # it starts no process if the keys of this content are known
+        return infer_keys(dialect.schema(table_set), Probe(query=query, executors=pool))
 
 
 def declared_joins(schema: DatabaseSchema) -> Iterator[Join]:

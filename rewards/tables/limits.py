@@ -12,6 +12,8 @@ MAX_WORKBOOK_BYTES = 512 * 2**20
 """Largest workbook, unpacked."""
 MAX_SHEET_CELLS = 20_000_000
 """Most cells between the corners of a sheet. The empty ones take memory too."""
+MAX_TABLES = 1000
+"""Most tables in a folder or archive."""
 MAX_COLUMNS = 2000
 MAX_CELL_CHARS = 2_000_000
 MAX_DEPTH = 16

@@ -1,5 +1,5 @@
 """Finds the database files that DuckDB can read: its own, and files with one table (CSV, TSV, xlsx, Parquet). Each of
-those becomes a table in a DuckDB file.
+those becomes a table in a DuckDB file. The tables of a folder or archive (rewards/sql/table_sets.py) share one.
 
 An open database has no access to other files (settings.py), so a table must be loaded before. It is loaded once for
 each content, into a folder of this user in the system's temporary files, and published by rename. The originals are
@@ -10,9 +10,9 @@ import json
 import logging
 import os
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from functools import cache
+from functools import cache, lru_cache, partial
 from hashlib import blake2b
 from pathlib import Path
 
@@ -21,19 +21,23 @@ import duckdb
 from conf.events import FILE_NOTES
 from rewards.sql import files
 from rewards.sql.duckdb.settings import closed
-from rewards.sql.files import TABLE_SUFFIXES, Stamp, digest, make_own_folder
+from rewards.sql.files import TABLE_SUFFIXES, Stamp, digest, is_table_set, make_own_folder
 from rewards.sql.schema import DatabaseUnreadable
+from rewards.sql.table_sets import list_tables
+from rewards.tables.folders import list_archive, list_folder, list_unread
 from rewards.tables.limits import FileUnreadable, check_size, settings_file
 
 READ_MIB = 512
 """Memory of a connection that reads a schema, and of one that loads a table, MiB."""
 READER_VERSION = 3
 """Raise it when rewards/tables reads a file in another way, so that tables are loaded again."""
+_SHOWN_UNREAD = 10
 
-
-State = tuple[Stamp, Stamp | None]
+FileState = tuple[Stamp, Stamp | None]
 """The state of a file and of its log, which contains rows that DuckDB has not merged yet. A table has its
 settings in place of a log."""
+State = FileState | tuple[tuple[str, FileState], ...]
+"""A table set has the path and the state of each table."""
 
 _refused: dict[tuple[str, State, tuple[str, ...]], str] = {}
 """Why tables were refused. Each question about one would otherwise read it again."""
@@ -42,7 +46,17 @@ logger = logging.getLogger(FILE_NOTES)
 
 
 def located(database: str | Path) -> tuple[str, State]:
-    """A file's absolute path and its state. Raises DatabaseUnreadable."""
+    """A database's absolute path and its state. Raises DatabaseUnreadable."""
+    if is_table_set(database):
+        return os.path.abspath(database), _locate_tables(database)
+    return _locate_file(database)
+
+
+def _locate_tables(table_set: str | Path) -> tuple[tuple[str, FileState], ...]:
+    return tuple(map(_locate_file, list_tables(table_set)))
+
+
+def _locate_file(database: str | Path) -> tuple[str, FileState]:
     path, stamp = files.located(database)
     log = _companion(path)
     return path, (stamp, files.located(log)[1] if os.path.exists(log) else None)
@@ -56,7 +70,9 @@ def content_key(database: str | Path) -> str:
     """A name for the content of a database and its log. For a CSV or Parquet file it includes the file's name, because
     that is the table's name. Raises DatabaseUnreadable.
     """
-    path, (stamp, log) = located(database)
+    if is_table_set(database):
+        return f"tables-{_set_key(_locate_tables(database))}"
+    path, (stamp, log) = _locate_file(database)
     if _is_table(path):
         return f"table-{_table_key(path, (stamp, log))}-{Path(path).stem}"
     return f"duckdb-{digest(path, stamp)}" + ("" if log is None else f"-wal-{digest(f'{path}.wal', log)}")
@@ -66,7 +82,9 @@ def readable(database: str | Path, *, text: Sequence[str] = ()) -> str:
     """The DuckDB file to open for a database. `text`: columns of a table's file that are known to hold texts. Raises
     DatabaseUnreadable.
     """
-    path, state = located(database)
+    if is_table_set(database):
+        return _load_set(os.path.abspath(database))
+    path, state = _locate_file(database)
     return _loaded(path, state, tuple(text)) if _is_table(path) else path
 
 
@@ -84,7 +102,7 @@ def _is_table(path: str) -> bool:
     return path.lower().endswith(TABLE_SUFFIXES)
 
 
-def _loaded(path: str, state: State, text: tuple[str, ...]) -> str:
+def _loaded(path: str, state: FileState, text: tuple[str, ...]) -> str:
     """The DuckDB file with the rows of a table's file. The table has the file's name without its ending."""
     if (path, state, text) in _refused:
         raise DatabaseUnreadable(_refused[path, state, text])
@@ -93,17 +111,8 @@ def _loaded(path: str, state: State, text: tuple[str, ...]) -> str:
     # Messages name the user's file, not the link by which `ask` calls it df.
     file = real if os.path.islink(path) and real.suffix.lower() == suffix else Path(path)
     try:
-        key = repr((_table_key(path, state), file.name, text, duckdb.__version__, READER_VERSION))
-        target = make_own_folder("tables") / blake2b(key.encode(), digest_size=16).hexdigest() / f"{name}.duckdb"
-        told = target.with_suffix(".json")
-        if not (target.is_file() and told.is_file()):
-            target.parent.mkdir(exist_ok=True)
-            with tempfile.TemporaryDirectory(prefix=".loading-", dir=target.parent) as scratch:
-                load_file(file, name, Path(scratch), text)
-                os.replace(Path(scratch) / "told", told)
-                os.replace(Path(scratch) / "loaded", target)
-        _tell(file, told)
-        return str(target)
+        load = partial(load_file, file, name, text=text)
+        return _load_once(file, (_table_key(path, state), file.name, text), name, load)
     except FileUnreadable as error:
         _refused[path, state, text] = str(error)
         raise DatabaseUnreadable(str(error)) from error
@@ -111,16 +120,67 @@ def _loaded(path: str, state: State, text: tuple[str, ...]) -> str:
         raise DatabaseUnreadable(f"{file} cannot be loaded as a table: {_first_line(error)}") from error
 
 
+def _load_set(path: str) -> str:
+    """The DuckDB file with all tables of a folder or archive."""
+    state = _locate_tables(path)
+    if (path, state, ()) in _refused:
+        raise DatabaseUnreadable(_refused[path, state, ()])
+    tables = [file for file, _ in state]
+    try:
+        loaded = _load_once(Path(path), (_set_key(state),), "table_set", partial(_load_files, tables))
+        _tell_unread(path)
+    except FileUnreadable as error:
+        # Messages name the user's archive, not the folder into which it was unpacked.
+        _refused[path, state, ()] = str(error).replace(os.path.dirname(tables[0]), path)
+        raise DatabaseUnreadable(_refused[path, state, ()]) from error
+    except (OSError, duckdb.Error) as error:
+        raise DatabaseUnreadable(f"{path} cannot be loaded: {_first_line(error)}") from error
+    return loaded
+
+
+def _load_once(source: Path, content: tuple[object, ...], name: str, load: Callable[[Path], None]) -> str:
+    """The DuckDB file `name` for this content. If there is none, `load` fills a folder as `load_file` does."""
+    key = repr((*content, duckdb.__version__, READER_VERSION))
+    target = make_own_folder("tables") / blake2b(key.encode(), digest_size=16).hexdigest() / f"{name}.duckdb"
+    told = target.with_suffix(".json")
+    if not (target.is_file() and told.is_file()):
+        target.parent.mkdir(exist_ok=True)
+        with tempfile.TemporaryDirectory(prefix=".loading-", dir=target.parent) as scratch:
+            load(Path(scratch))
+            os.replace(Path(scratch) / "told", told)
+            os.replace(Path(scratch) / "loaded", target)
+    _tell(source, told)
+    return str(target)
+
+
+def _load_files(tables: Sequence[str], scratch: Path) -> None:
+    lines = []
+    for file in map(Path, tables):
+        try:
+            with tempfile.TemporaryDirectory(dir=scratch) as own:
+                told = _add_table(scratch / "loaded", file, file.stem, Path(own))
+        except duckdb.InvalidInputException as error:
+            raise FileUnreadable(f"{file} cannot be loaded as a table: {_first_line(error)}") from error
+        lines += [f"({file.name}) {line}" for line in told]
+    (scratch / "told").write_text(json.dumps(lines), encoding="utf-8")
+
+
 def load_file(file: Path, name: str, scratch: Path, text: Sequence[str] = ()) -> None:
     """Writes the database `loaded` with the table `name` into an empty folder, and `told`, the lines for the user."""
+    lines = _add_table(scratch / "loaded", file, name, scratch, text)
+    (scratch / "told").write_text(json.dumps(lines), encoding="utf-8")
+
+
+def _add_table(database: Path, file: Path, name: str, scratch: Path, text: Sequence[str] = ()) -> list[str]:
+    """Returns the lines for the user."""
     from rewards.tables.load import load_table  # most processes only open databases
 
     config = {"threads": "1", "memory_limit": f"{READ_MIB}MiB"}
-    with duckdb.connect(str(scratch / "loaded"), config={**config}) as connection:
+    with duckdb.connect(str(database), config={**config}) as connection:
         connection.execute("SET enable_progress_bar = false")  # it would be drawn among a command's results
         escaped = name.replace('"', '""')
         loaded = load_table(connection, file, f'"{escaped}"', scratch, text=text)
-    (scratch / "told").write_text(json.dumps([loaded.summary, *loaded.notes]), encoding="utf-8")
+    return [loaded.summary, *loaded.notes]
 
 
 @cache
@@ -130,7 +190,21 @@ def _tell(file: Path, told: Path) -> None:
         logger.warning("%s %s", file, line)
 
 
-def _table_key(path: str, state: State) -> str:
+@cache
+def _tell_unread(table_set: str) -> None:
+    unread = list_unread(list_folder(table_set) if os.path.isdir(table_set) else list_archive(table_set))
+    if unread:
+        shown = ", ".join(unread[:_SHOWN_UNREAD]) + (", ..." if len(unread) > _SHOWN_UNREAD else "")
+        logger.warning("%s has other entries, which are not read: %s", table_set, shown)
+
+
+@lru_cache(maxsize=512)
+def _set_key(tables: tuple[tuple[str, FileState], ...]) -> str:
+    keys = [(os.path.basename(file), _table_key(file, state)) for file, state in tables]
+    return blake2b(ascii(keys).encode(), digest_size=16).hexdigest()
+
+
+def _table_key(path: str, state: FileState) -> str:
     stamp, settings = state
     if not path.lower().endswith(".parquet"):
         try:

@@ -6,11 +6,12 @@ from dataclasses import replace
 from functools import cached_property, lru_cache
 from pathlib import Path
 
-from rewards.sql.files import TABLE_SUFFIXES, located, on_server
+from rewards.sql.files import located, on_server
 from rewards.sql.probe import Probe
 from rewards.sql.profile.products import COMPARED_ROWS, Numbers, find_factors
 from rewards.sql.profile.sample import Sample, draw_sample, read_distinct, read_filled, read_shapes
 from rewards.sql.schema import Column, Table, fold
+from rewards.sql.table_sets import find_table_file
 from rewards.tables.limits import settings_file
 from rewards.tables.notation import read_number
 from rewards.tables.profile import MOST_VALUES, ColumnProfile, list_numbers, profile_cells
@@ -117,13 +118,14 @@ def _open_profiler(table: Table, probe: Probe) -> _Profiler:
     database = probe.query.database
     if on_server(database):
         return _keep_profiler(database, table, time.monotonic() // KEPT_S)
-    companions = (settings_file(database), Path(f"{database}-wal"), Path(f"{database}.wal"))
-    state = located(database), *(located(file) for file in companions if file.is_file())
+    source = find_table_file(database, table.name) or database
+    companions = (settings_file(source), Path(f"{database}-wal"), Path(f"{database}.wal"))
+    state = located(source), *(located(file) for file in companions if file.is_file())
     return _keep_profiler(database, table, state)
 
 
 @lru_cache(maxsize=KEPT_TABLES)
 def _keep_profiler(database: str, table: Table, state: object) -> _Profiler:
     """`state` is part of the cache's key."""
-    is_file = database.lower().endswith(TABLE_SUFFIXES)
-    return _Profiler(table, read_settings(Path(database)) if is_file else TableSettings())
+    file = find_table_file(database, table.name)
+    return _Profiler(table, read_settings(file) if file else TableSettings())
