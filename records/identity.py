@@ -26,6 +26,8 @@ SFT_REMEDY = "give back the folder of sft.cache that the run began with, or the 
 SFT_TOKENIZER = "the tokenizer of the fine-tuned policy"
 SFT_WEIGHTS = "the weights of the fine-tuned policy"
 SFT_FACTS = (SFT_TOKENIZER, SFT_WEIGHTS)
+MODEL_CONFIG = "the model's config.json"
+MODEL_WEIGHTS = "the model's weights"
 TRACES = "the traces to imitate"
 READERS = 3
 """Raise it when the same question file gives other tasks than before (trainer/earlier_readers.py)."""
@@ -162,12 +164,19 @@ def _model_facts(config: TrainConfig, folder: Path) -> dict[str, Fact]:
     revision = f" at {config.model.revision}" if config.model.revision else ""
     path = f"{config.model.path}{revision}"
     facts = {
-        "the model's config.json": _digest_fact(files_digest(folder, ["config.json"]), path, MODEL_REMEDY),
+        MODEL_CONFIG: _digest_fact(files_digest(folder, ["config.json"]), path, MODEL_REMEDY),
         "the model's tokenizer": _digest_fact(_tokenizer_digest(folder), path, MODEL_REMEDY),
     }
     if not config.model.random_weights:
-        facts["the model's weights"] = _digest_fact(weights_digest(folder), path, MODEL_REMEDY)
+        facts[MODEL_WEIGHTS] = _digest_fact(weights_digest(folder), path, MODEL_REMEDY)
     return facts
+
+
+def is_begun_model(folder: Path, saved: Facts) -> bool:
+    """Whether the facts show that their run began from this folder's model. Raises WeightsUnreadable."""
+    if MODEL_CONFIG not in saved or saved[MODEL_CONFIG].value != files_digest(folder, ["config.json"]):
+        return False
+    return MODEL_WEIGHTS not in saved or saved[MODEL_WEIGHTS].value == weights_digest(folder)
 
 
 def _tokenizer_digest(folder: Path) -> str:

@@ -42,7 +42,14 @@ def model_folder(model: PretrainedModel, files: Patterns = None) -> Path:
     return _resolve(model, files, above=())
 
 
-def _resolve(model: PretrainedModel, files: Patterns, *, above: tuple[Path, ...]) -> Path:
+def base_folder(model: PretrainedModel) -> Path:
+    """Like `model_folder`, for a model on which a training has already built. A folder of verl's merger then means its
+    own weights, and an adapter need not have an effect.
+    """
+    return _resolve(model, None, above=(), is_base=True)
+
+
+def _resolve(model: PretrainedModel, files: Patterns, *, above: tuple[Path, ...], is_base: bool = False) -> Path:
     """`above`: the adapters that wait for this model as their base."""
     if is_shipped(model.path) and model.starter is None:
         model = read_choice(model.path)
@@ -50,7 +57,7 @@ def _resolve(model: PretrainedModel, files: Patterns, *, above: tuple[Path, ...]
         read_about(model.starter)  # before a download
     here = _find_stored(model.path)
     stored = downloaded(model.path, model.revision, files) if here is None else here
-    base = whole_model(stored, files, above=above)
+    base = _merge_adapter(stored, files, above) if is_base else whole_model(stored, files, above=above)
     if has_text_model(base):
         base = extract_once(base, weights=files is None and not model.random_weights)
     if model.starter is None or files is not None:
@@ -65,10 +72,14 @@ def whole_model(folder: Path, files: Patterns = None, *, above: tuple[Path, ...]
     if not above and not is_adapter(folder):  # as a base, a folder means its own weights
         refuse_only_checkpoints(folder)
         folder = choose_inner_adapter(folder) or folder
+    if not above and is_adapter(folder):
+        check_effect(folder)
+    return _merge_adapter(folder, files, above)
+
+
+def _merge_adapter(folder: Path, files: Patterns, above: tuple[Path, ...]) -> Path:
     if not is_adapter(folder):
         return folder
-    if not above:
-        check_effect(folder)
     if folder.resolve() in above:
         raise AdapterUnfit(f"the adapter in {folder} is its own base model")
     resolve: Callable[[PretrainedModel], Path] = partial(_resolve, files=files, above=(*above, folder.resolve()))

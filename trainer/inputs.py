@@ -19,7 +19,6 @@ from conf.schema.root import TrainConfig
 from conf.terminal import visible
 from records.carried import read_carried
 from records.identity import SFT_FACTS, Identity, identity_of, setting_facts, sft_facts
-from records.model_folder import model_folder
 from records.sinks.console import RunConsole
 from rewards.answers.floor import answer_floor
 from rewards.builder import check_rewards
@@ -41,8 +40,9 @@ from trainer.checks.model_check import check_policy
 from trainer.checks.notice_watch import warn_of_random_base
 from trainer.data import check_heldout
 from trainer.evaluation.known_questions import set_unanswerable_aside
+from trainer.function_releases import select_function_facts
 from trainer.link import fit_selector, teachable
-from trainer.model_commit import COMMIT_OF, at_begun_commit, find_commit
+from trainer.model_commit import COMMIT_OF, find_begun_folder, find_commit
 from trainer.plan.machine import check_disk_early, check_gpu, check_plan
 from trainer.published_rate import describe_float32_rate
 from trainer.resume import Saved
@@ -81,15 +81,16 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     if before is None:
         warn_of_random_base(config)
     began = time.monotonic()
+    saved = before.facts if before else {}
     policy, commit = None, {}
     if config.model.type == "pretrained":
-        policy = model_folder(at_begun_commit(config.model, before.facts if before else {}))
+        policy = find_begun_folder(config.model, saved)
         commit = find_commit(config.model, policy)
     fetch_s = time.monotonic() - began
     tasks = set_unanswerable_aside(config, tasks)  # first, since `with_sft` makes the saved identity without them
     identity = identity_of(config, tasks, policy)
-    if commit:
-        identity = replace(identity, facts=identity.facts | commit)
+    if pinned := commit | select_function_facts(saved):
+        identity = replace(identity, facts=identity.facts | pinned)
     if before is not None:
         identity = before.check_inputs(identity, tasks, config)
         if not before.whole:
@@ -218,7 +219,7 @@ def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: S
     """
     found = replace(identity_of(config, inputs.tasks, inputs.policy), reread=inputs.identity.reread)
     commit = {name: fact for name, fact in inputs.identity.facts.items() if name.startswith(COMMIT_OF)}
-    found = replace(found, facts=found.facts | commit)
+    found = replace(found, facts=found.facts | commit | select_function_facts(inputs.identity.facts))
     if not config.sft.enabled:
         return found
     if policy is not None:

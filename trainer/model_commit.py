@@ -1,6 +1,7 @@
-"""Holds a run to the commit with which it began, for a model on the hub that has no pinned revision.
+"""Holds a run to the model with which it began, where model.path has come to mean another.
 
-The commit is a fact of the run's identity. A resumed run asks the hub for it, and not for the newest.
+For a model on the hub that has no pinned revision, the commit is a fact of the run's identity. A resumed run asks the
+hub for it, and not for the newest.
 """
 
 import re
@@ -8,11 +9,24 @@ from pathlib import Path
 
 from conf.revisions import choose_revision
 from conf.schema.learner import PretrainedModel
-from records.identity import Fact, Facts
+from records.identity import Fact, Facts, is_begun_model
+from records.model_folder import base_folder, model_folder
 
 _COMMIT = re.compile("[0-9a-f]{40}")
 COMMIT_OF = "the commit of "
 """The fact's name begins so, and ends in the model's."""
+
+
+def find_begun_folder(model: PretrainedModel, saved: Facts) -> Path:
+    """`model_folder` for a run with the saved facts; a new run has none. Raises QuorumError.
+
+    Up to release 0.6.0, a run could begin on a folder of verl's merger without its adapter, or on an adapter that is
+    scaled to nothing.
+    """
+    model = at_begun_commit(model, saved)
+    if saved and is_begun_model(folder := base_folder(model), saved):
+        return folder
+    return model_folder(model)
 
 
 def at_begun_commit(model: PretrainedModel, saved: Facts) -> PretrainedModel:

@@ -22,6 +22,7 @@ from records.identity import FILE, READERS, SFT_WEIGHTS, Fact, Facts, Identity, 
 from records.run_folder import has_rows
 from rollout.tasks import TaskSet
 from trainer.earlier_readers import find_newer_file, find_reread
+from trainer.function_releases import infer_function_facts
 from trainer.learner.spec import LEARNER, META, read_saved
 
 logger = logging.getLogger(__name__)
@@ -123,12 +124,17 @@ def saved(run: Path, checkpoint: Checkpoint | None) -> Saved | None:
         kept = _recorded_identity(run)
         if kept is None:
             return Saved(where=run, facts={}, whole=False)
-        return Saved(where=run, facts=kept.facts, whole=True, read_earlier=_date_reading(kept, run, run / FILE))
+        facts = kept.facts | infer_function_facts(kept, run)
+        return Saved(where=run, facts=facts, whole=True, read_earlier=_date_reading(kept, run, run / FILE))
     file = checkpoint.folder / FILE
     kept = read_as(Identity, file, checkpoint.folder) if file.is_file() else None
+    facts = kept.facts if kept else _without_identity(checkpoint)
+    if kept and infer_function_facts(kept, run):
+        # A resume that ended before its first checkpoint has rewritten the run's own identity and settings.
+        facts = facts | infer_function_facts(_recorded_identity(run) or kept, run)
     return Saved(
         where=checkpoint.folder,
-        facts=(kept.facts if kept else _without_identity(checkpoint)) | _learner_of(checkpoint),
+        facts=facts | _learner_of(checkpoint),
         whole=kept is not None,
         read_earlier=_date_reading(kept, run, file) if kept else None,
     )

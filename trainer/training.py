@@ -27,7 +27,7 @@ from records.sinks.console import RunConsole
 from records.sinks.wandb_sink import WandbSink
 from records.states import shown
 from rewards.combine import Combiner
-from rewards.functions.arguments import list_columns
+from rewards.functions.arguments import TrainingState, list_columns
 from rewards.sql.executor import ExecutorPool
 from rollout.episodes import Episodes
 from trainer.adapter_policy import describe_adapters, write_untrained
@@ -41,6 +41,7 @@ from trainer.evaluation.answering import Answering
 from trainer.evaluation.evaluate import nothing_scored
 from trainer.evaluation.evaluator import Evaluator
 from trainer.evaluation.schedule import EvaluationSchedule
+from trainer.function_releases import list_function_releases
 from trainer.learner.saved_limit import SavedLimit
 from trainer.learner.spec import PASS_LIMIT
 from trainer.model_folder import copy_model
@@ -163,11 +164,15 @@ class Training:
                         await self._checkpoint(self.done)
                     raise
 
+    def _tell_functions(self, state: TrainingState) -> None:
+        releases = list_function_releases(self.identity.facts)
+        self.services.rewards.set_training_state(replace(state, releases=releases))
+
     async def _run(self) -> None:
         if self.config.reward.functions:
             columns = list_columns(prompt.task for prompt in self.data.prompts.values())
             self._function_state = FunctionState(self.config, columns, len(self.data.stream), self.folder.metrics())
-            self.services.rewards.set_training_state(self._function_state.build(self.done))
+            self._tell_functions(self._function_state.build(self.done))
         if self.done == 0 and not self._begun:
             await self._before_the_first_step()
             if self.config.pipeline.paced and await self._ends_at_once():
@@ -310,7 +315,7 @@ class Training:
         self._notices.add(row)
         if self._function_state is not None:
             self._function_state.add(row)
-            self.services.rewards.set_training_state(self._function_state.build(step))
+            self._tell_functions(self._function_state.build(step))
 
     async def _checkpoint(self, step: int) -> None:
         async def write(folder: Path) -> None:

@@ -14,10 +14,10 @@ from conf.shipped import is_shipped
 from records.adapter_base import Base, find_base, read_base
 from records.checkpoint import read_as
 from records.digests import weights_digest
-from records.identity import FILE, SFT_WEIGHTS, Identity
+from records.identity import FILE, MODEL_WEIGHTS, SFT_WEIGHTS, Identity
 from records.index.register import index_path
 from records.merged import list_carried
-from records.model_folder import model_folder
+from records.model_folder import base_folder
 from records.parent import pin_to_parent
 from records.run_index import RunIndex
 from records.trained_run import TrainedRun
@@ -27,11 +27,11 @@ from rollout.models.merged import plan_merge
 from rollout.models.tensors import copy_tensors, list_tensors
 from rollout.preflight import check_model_folder, list_weight_files
 from trainer.learner.spec import ADAPTERS, LEARNER
+from trainer.model_commit import find_begun_folder
 from trainer.model_folder import GENERATION, copy_model, copy_tokenizer
 from trainer.sft.begun import stage_with
 
 INCLUDED = "base"
-_MODEL_WEIGHTS = "the model's weights"
 """The fact of a run's identity."""
 
 
@@ -58,7 +58,7 @@ def find_adapters(run: TrainedRun) -> Adapters:
     if not rank:
         raise NoAdapters(f"{run.folder} was trained without LoRA (learner.lora.rank=0): export it without --adapter")
     if is_adapter(run.policy):
-        file, base = run.policy / WEIGHTS, find_base(run.policy, model_folder)
+        file, base = run.policy / WEIGHTS, find_base(run.policy, base_folder)
     elif (file := run.checkpoint / LEARNER / ADAPTERS).is_file():
         base = _find_start(run)
     else:
@@ -109,15 +109,15 @@ def _find_start(run: TrainedRun) -> Path:
     if not (run.checkpoint / FILE).is_file():
         raise NoAdapters(f"{run.checkpoint} does not say which weights its adapters need: export it without --adapter")
     facts, model = read_as(Identity, run.checkpoint / FILE, run.checkpoint).facts, run.config.model
-    fact = facts.get(SFT_WEIGHTS) or facts.get(_MODEL_WEIGHTS)
+    fact = facts.get(SFT_WEIGHTS) or facts.get(MODEL_WEIGHTS)
     # With sft.enabled the fact is there also if the stage had nothing to train on, and then is that of the model.
     if SFT_WEIGHTS in facts and (stage := stage_with(facts[SFT_WEIGHTS], Path(run.config.saved("sft.cache")))):
         return stage
-    named = facts.get(_MODEL_WEIGHTS)
+    named = facts.get(MODEL_WEIGHTS)
     if fact and named and named.value == fact.value and model.type == "pretrained":
         index = RunIndex(index_path(str(run.folder.resolve().parent), run.config.index))
         model = pin_to_parent(model, run.folder, index)
-        if weights_digest(folder := model_folder(model)) == fact.value:
+        if weights_digest(folder := find_begun_folder(model, facts)) == fact.value:
             return folder
     shown = fact.shown if fact else "the model from which GRPO started"
     raise NoAdapters(f"the adapters of {run.folder} need {shown}, which is gone: export the run without --adapter")

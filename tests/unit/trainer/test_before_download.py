@@ -48,7 +48,7 @@ def test_missing_data_or_gpu_is_reported_first(
 def test_so_is_a_disk_that_cannot_hold_the_checkpoints(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     usage = shutil.disk_usage(tmp_path)._replace(free=91 * 2**30)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
-    monkeypatch.setattr(inputs, "model_folder", lambda _: pytest.fail("the model was fetched"))
+    monkeypatch.setattr("trainer.model_commit.model_folder", lambda _: pytest.fail("the model was fetched"))
     write_spider(tmp_path)
     config = load(TrainConfig, "train", ["experiment=finer_3b_spider", f"data.root={tmp_path}", "cluster=local"])
     with pytest.raises(QuorumError, match="has 91.0 GiB free for 4 at a time"):
@@ -64,7 +64,8 @@ def test_a_resumed_run_asks_for_the_commit_with_which_it_began(tmp_path: Path, m
         (folder / "config.json").write_text(json.dumps({"commit": folder.name}))
         return folder
 
-    monkeypatch.setattr(inputs, "model_folder", download)
+    monkeypatch.setattr("trainer.model_commit.model_folder", download)
+    monkeypatch.setattr("trainer.model_commit.base_folder", download)
     write_spider(tmp_path)
     settings = ["experiment=finer_3b_spider", "model=sql_writer_3b", "cluster=local", "reward.memory.enabled=false"]
     config = load(TrainConfig, "train", [*settings, f"data.root={tmp_path}"])

@@ -27,13 +27,15 @@ from records.digests import weights_digest
 from records.files import RecordsDamaged
 from records.identity import FILE, _tokenizer_digest
 from records.run_folder import LedgerRow, read_summary
-from rollout.errors import WeightUpdateFailed
+from rollout.errors import ModelFolderMissing, WeightUpdateFailed
 from rollout.tasks import Dropped, TaskSet, load_tasks
+from tests.support.models.peft_adapters import load_float32, use_cache, write_adapter
 from tests.support.models.tiny_qwen2 import tiny_qwen2
 from trainer.data import PreparedData
 from trainer.earlier_readers import adapt_stream
+from trainer.function_releases import list_function_releases
 from trainer.inputs import load_inputs, with_sft
-from trainer.resume import ResumeRefused
+from trainer.resume import ResumeRefused, saved
 from trainer.run import run
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.cache import keep_left_out
@@ -613,3 +615,47 @@ def test_unanswerable_questions_that_are_set_aside_do_not_change_the_identity(pl
     inputs = load_inputs(config, None)
     assert [task.id for task in inputs.tasks.unanswerable] == ["q3"]
     assert with_sft(config, inputs, None) == inputs.identity
+
+
+def add_adapter(place: Place, folder: Path, **changes: object) -> None:
+    write_adapter(load_float32(place.model), folder)
+    file = folder / "adapter_config.json"
+    file.write_text(json.dumps(json.loads(file.read_text()) | changes))
+
+
+def test_only_a_run_that_began_with_verls_adapter_goes_on_with_it(place, monkeypatch):
+    use_cache(monkeypatch, place.root / "cache")
+    add_adapter(place, place.model / "lora_adapter", base_model_name_or_path=None)
+    assert load_inputs(place.settings(ADAPTERS), saved(place.run, None)).policy == place.model
+    shutil.rmtree(place.root / "runs")
+    begin(place)
+    merged = load_inputs(place.settings(), saved(place.run, None)).policy
+    assert weights_digest(merged) != weights_digest(place.model)
+
+
+def test_an_adapter_that_is_scaled_to_nothing_is_refused_only_for_a_new_run(place, monkeypatch):
+    use_cache(monkeypatch, place.root / "cache")
+    add_adapter(place, place.root / "zero", lora_alpha=0)
+    model = f"model.path={place.root}/zero"
+    shutil.rmtree(place.root / "runs")
+    with pytest.raises(ModelFolderMissing, match="lora_alpha 0"):
+        place.start(model)
+    with monkeypatch.context() as earlier_release:
+        earlier_release.setattr("records.model_folder.check_effect", lambda adapter: None)
+        begin(place, model)
+    with pytest.raises(TrainingReached):
+        place.start(model, "resume=auto")
+
+
+@pytest.mark.parametrize(("readers", "releases"), [(1, {"first": "0.6.0"}), (2, {"first": "0.7.0"}), (3, {})])
+def test_a_run_records_the_release_whose_arguments_its_functions_keep(place, monkeypatch, readers, releases):
+    file = place.root / "mine.py"
+    file.write_text("def first(): ...\ndef added(): ...")
+    shutil.rmtree(place.root / "runs")
+    with monkeypatch.context() as earlier_release:
+        earlier_release.setattr("records.identity.READERS", readers)
+        begin(place, f"reward.functions={file}:first")
+    for _ in range(2):
+        with pytest.raises(TrainingReached):
+            place.start("resume=auto", f"reward.functions={file}:first,{file}:added")
+        assert list_function_releases(saved(place.run, None).facts) == releases
