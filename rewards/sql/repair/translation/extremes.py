@@ -1,4 +1,4 @@
-"""Lets `max(price)` in a result show the stored text of the largest amount, and not its number.
+"""Lets `max(price)` in a result show the stored text of the largest amount, and not its number. Dates do the same.
 
 Only DuckDB has an aggregate for that. On the other engines, each text gets its number in front, with a fixed count of
 digits. Such keys sort as the numbers do, and are cut off again.
@@ -21,28 +21,52 @@ _KEYED = {
     "postgres": "round({number} + {offset}, 13) || {text}",
     "mysql": "concat(CAST({number} AS DECIMAL(32, 13)) + {offset}, {text})",
 }
+_SECONDS = {
+    "sqlite": "strftime('%s', {})",
+    "duckdb": "TRY_CAST({} AS TIMESTAMP)",
+    "postgres": "CAST(extract(epoch FROM {}) AS NUMERIC)",
+    "mysql": "to_seconds({})",
+}
+"""What stands for the number of a date."""
 
 
 def show_stored_extremes(node: exp.Expr, editor: Editor) -> None:
     """Edits the outermost SELECT, whose amounts are already read as numbers."""
-    if node is not editor.tree or not isinstance(node, exp.Select):
-        return
-    if node.args.get("distinct") and node.args.get("order"):  # it can be sorted only by what it shows
-        return
-    for result in node.expressions:
-        call = result.unalias()
-        if function_name(call) in ("min", "max") and [type(one) for one in call.expressions] == [exp.Column]:
-            _show_stored(call, node, editor)
+    if node is editor.tree and isinstance(node, exp.Select):
+        for call in _list_extremes(node):
+            if _is_edited(call.expressions[0], editor) and editor.content(call).notation is not None:
+                _show_stored(call, node, editor, "{}")
 
 
-def _show_stored(call: exp.Expr, select: exp.Select, editor: Editor) -> None:
+def show_stored_dates(editor: Editor) -> None:
+    """Comes right after the dates are read, since other rules rewrite the conditions that name such a result."""
+    if isinstance(editor.tree, exp.Select):
+        for call in _list_extremes(editor.tree):
+            if editor.is_marked_date(call.expressions[0]) and (profile := editor.profile(call)) and profile.is_text:
+                _show_stored(call, editor.tree, editor, _SECONDS[editor.dialect.name])
+
+
+def _list_extremes(select: exp.Select) -> list[exp.Expr]:
+    """Returns the results that are the min or max of a column."""
+    if select.args.get("distinct") and select.args.get("order"):  # it can be sorted only by what it shows
+        return []
+    results = (result.unalias() for result in select.expressions)
+    calls = (result for result in results if function_name(result) in ("min", "max"))
+    return [call for call in calls if list(map(type, call.expressions)) == [exp.Column]]
+
+
+def _is_edited(column: exp.Expr, editor: Editor) -> bool:
+    span = editor.locate(column)
+    return span is not None and editor.read(span) != editor.written(span)
+
+
+def _show_stored(call: exp.Expr, select: exp.Select, editor: Editor, to_number: str) -> None:
+    """`to_number` has {} in the place of the column as it is read."""
     [column] = call.expressions
     span, inner = editor.locate(call), editor.locate(column)
     if span is None or inner is None:
         return
-    text, number = editor.written(inner), editor.read(inner)
-    if text == number or editor.content(column).notation is None:
-        return
+    text, number = editor.written(inner), to_number.format(editor.read(inner))
     for reference in _list_references(call, select):
         editor.wrap(editor.locate(reference), editor.read(span))
 

@@ -52,6 +52,7 @@ def _apply_rules(sql: str, execution: Execution, catalog: Catalog, probe: Probe)
     try:
         editor = Editor(sql, execution, catalog, probe)
         stored_dates.read_stored_dates(editor)
+        extremes.show_stored_dates(editor)
         for node in reversed(list(editor.tree.dfs())):
             for rule in RULES:
                 rule(node, editor)

@@ -160,9 +160,26 @@ def test_queries_for_iso_dates_are_right_on_another_form(shop, column):
 
 
 def test_the_latest_date_is_not_the_last_in_the_alphabet(shop):
-    assert shop.answer("SELECT max(spelt) FROM sale") == ["2025-10-23"]
-    assert shop.answer("SELECT max(months) FROM odd") == ["2025-10-01"]
+    assert shop.answer("SELECT max(spelt) FROM sale") == ["Thursday, October 23, 2025"]
+    assert shop.answer("SELECT max(months) FROM odd") == ["Oct 2025"]
     assert shop.answer("SELECT id FROM sale WHERE us > '09/03/2025'") == ["6"]
+
+
+@pytest.mark.parametrize("column", ["us", "us_timed", "mixed", "ordinal", "date_key"])
+def test_the_earliest_and_the_latest_date_are_shown_as_stored(shop, column):
+    assert shop.answer(f"SELECT min({column}) FROM sale") == [str(DATES[column][0])]
+    sql, engine = f"SELECT max({column}) AS latest FROM gaps", engine_of(shop.path)
+    assert shop.answer(sql) == [str(DATES[column][-1])]
+    assert shop.doubts(sql) == ""
+    assert "(" not in describe_query(shop.repair(sql).sql, engine)
+
+
+@pytest.mark.parametrize("condition", ["latest >= '2025-05-01'", "strftime('%Y-%m', latest) >= '2025-05'"])
+def test_a_shown_date_is_still_compared_and_sorted_as_a_date(shop, condition):
+    if engine_of(shop.path) == "postgres":  # its HAVING knows no alias
+        condition = condition.replace("latest", "max(spelt)")
+    sql = f"SELECT max(spelt) AS latest FROM sale GROUP BY id HAVING {condition} ORDER BY latest"
+    assert shop.answer(sql) == DATES["spelt"][3:]
 
 
 def test_a_missing_date_is_neither_the_earliest_nor_the_latest(shop):
@@ -247,7 +264,7 @@ def test_gold_queries_still_see_the_texts_of_a_file(tmp_path, pool):
     for condition in ("day LIKE '%March%'", "month(strptime(day, '%A, %B %d, %Y')) = 3"):
         repaired = hire.repair(f"SELECT count(*) FROM hire WHERE {condition}")
         assert (repaired.before.rows, repaired.changes) == (((2,),), ())
-    assert hire.answer("SELECT max(day) FROM hire") == ["2025-10-23"]
+    assert hire.answer("SELECT max(day) FROM hire") == ["Thursday, October 23, 2025"]
 
 
 def test_the_setting_of_a_file_decides_an_ambiguous_date(tmp_path, pool):
@@ -256,4 +273,5 @@ def test_the_setting_of_a_file_decides_an_ambiguous_date(tmp_path, pool):
     hire, sql = Database(file, pool), "SELECT max(day) FROM hire"
     assert "`dates: dmy` or `dates: mdy` in hire.csv.yaml" in hire.doubts(sql)
     (tmp_path / "hire.csv.yaml").write_text("dates: dmy")
-    assert (hire.answer(sql), hire.doubts(sql)) == (["2025-05-02"], "")
+    assert (hire.answer(sql), hire.doubts(sql)) == (["Fri 02/05/2025"], "")
+    assert hire.answer("SELECT max(date(day)) FROM hire") == ["2025-05-02"]
