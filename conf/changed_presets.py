@@ -38,6 +38,17 @@ EARLIER_EXPERIMENTS = {
     ),
 }
 """By experiment, the overrides with which it trains as it did in 0.6.0."""
+_EARLIER_EVALUATIONS = {"smollm3_spider": ("evaluation.every=16", "evaluation.tasks=120", "evaluation.n=0")}
+"""The same for what a study sets itself."""
+
+
+def list_earlier_overrides(typed: Mapping[str, str]) -> list[str]:
+    """The overrides that give a line's experiment its values of 0.6.0, except those that the line decides itself."""
+    experiment = typed.get("experiment", "")
+    overrides = (*EARLIER_EXPERIMENTS.get(experiment, ()), *_EARLIER_EVALUATIONS.get(experiment, ()))
+    decided = [f"{name}=" for name in typed]
+    decided += [name.removesuffix("type") for name in typed if name.endswith(".type")]
+    return [override for override in overrides if not override.startswith(tuple(decided))]
 
 
 def with_earlier_values(values: Mapping[str, Any]) -> dict[str, Any]:

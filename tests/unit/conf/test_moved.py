@@ -298,3 +298,14 @@ def test_a_project_is_still_started_with_three_arguments(tmp_path):
 
     with pytest.raises(QuorumError, match="--column names a column of --questions"):
         start_project(Project(folder=tmp_path / "new", database=tmp_path / "a.sqlite"), None, {"sql": "Query"})
+
+
+@pytest.mark.parametrize(("setting", "questions"), [("algo.sampler.questions=2", 2), ("prompt=finer", 4)])
+def test_a_line_that_fits_only_the_earlier_experiment_gets_its_values(setting, questions, capsys):
+    line = ["experiment=smollm3_spider", "data.root=spider"]
+    config = load(TrainConfig, "train", [*line, setting])
+    assert (config.algo.sampler.questions, config.prompt.max_tokens, config.sft.enabled) == (questions, 768, False)
+    assert "has its values of 0.6.0" in capsys.readouterr().err
+    assert load(TrainConfig, "train", [*line, "prompt=short"]).sft.enabled
+    with pytest.raises(ConfigError, match="seed"):
+        load(TrainConfig, "train", [*line, "seed=x"])
