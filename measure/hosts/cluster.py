@@ -4,7 +4,7 @@ import secrets
 from collections.abc import Mapping, Sequence
 from functools import partial
 
-from measure.hosts.network import Host, Network, wait_for
+from measure.hosts.network import Host, HostFailed, Network, wait_for
 from rewards.ray_start import START_TRIES
 
 HEAD = "python -m rewards.ray_quiet start --head --block --port=6379 --dashboard-host=0.0.0.0 --disable-usage-stats"
