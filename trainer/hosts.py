@@ -13,6 +13,7 @@ from conf.errors import QuorumError
 from conf.schema.root import TrainConfig
 from rewards.ray_nodes import Node, near_files
 from rewards.sql.files import on_server
+from rewards.sql.table_sets import list_database_files
 from rollout.tasks import TaskSet
 
 logger = logging.getLogger(__name__)
@@ -25,7 +26,8 @@ def placed_near_data(config: TrainConfig, tasks: TaskSet, folder: Path) -> Itera
         yield ()
         return
     named = {database for task in (*tasks.sft, *tasks.train, *tasks.heldout) for database in task.databases}
-    files = sorted(one for one in named if not on_server(one) and Path(one).is_file())
+    local = (database for database in named if not on_server(database))
+    files = sorted(str(file) for database in local for file in list_database_files(database) if file.is_file())
     with near_files(folder, files) as nodes:
         apart = [node for node in nodes if node.lacks]
         if apart:
