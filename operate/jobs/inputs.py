@@ -21,6 +21,7 @@ from rewards.answers.wtq import WtqAnswer
 from rewards.sql.files import on_server
 from rewards.sql.glossary import file_beside
 from rewards.sql.scripts.rows import is_row_script
+from rewards.sql.table_sets import list_database_files
 from rollout.tasks import load_tasks
 
 
@@ -104,7 +105,7 @@ def _databases(config: TrainConfig) -> set[Path]:
 def _with_companions(database: Path) -> list[Path]:
     """With its edited semantic model, and the log in which SQLite or DuckDB keep the newest rows."""
     beside = (file_beside(str(database)), Path(f"{database}-wal"), Path(f"{database}.wal"))
-    return [database, *(file for file in beside if file is not None and file.is_file())]
+    return [*list_database_files(database), *(file for file in beside if file is not None and file.is_file())]
 
 
 def _check_moved(config: TrainConfig, root: Path, files: Mapping[str, Path]) -> None:
@@ -120,7 +121,7 @@ def _check_moved(config: TrainConfig, root: Path, files: Mapping[str, Path]) -> 
             return str(moved) if moved.exists() else value
 
         for database in sorted(_databases(change_paths(config, move))):
-            if database in files.values():
+            if any(file in files.values() for file in list_database_files(database)):
                 raise ConfigError(
                     f"a question names its database by the absolute path {database}, which means another place on the "
                     "cluster: write it relative to the file of questions, or share it and give --base FOLDER"
