@@ -135,6 +135,15 @@ class JobsClient:
         with self.connection() as client:
             return read_reservations(client.get_json(GROUPS_ROUTE))
 
+    def head_memory_gib(self) -> float | None:
+        """The head's available memory; None if it has not reported any yet. Raises JobUnknown, JobsUnavailable."""
+        with self.connection() as client:
+            for node in client.get_json("/nodes?view=summary")["data"]["summary"]:
+                if node["raylet"].get("isHeadNode") and node["raylet"]["state"] == "ALIVE" and "mem" in node:
+                    _total, available, *_ = node["mem"]
+                    return float(available) / 2**30
+        return None
+
     def stop(self, identity: str) -> bool:
         """Asks the job to end, with SIGTERM. Returns False when it had already ended. Raises JobUnknown,
         JobsUnavailable.

@@ -20,6 +20,8 @@ from collections.abc import Sequence
 from conf.arguments import parser
 from conf.errors import ConfigError, QuorumError
 from conf.own_files import read_command_line
+from conf.schema.root import TrainConfig
+from conf.stray_words import YAML_SUFFIXES, refuse_stray_words
 from conf.terminal import coloured, say, tell_errors, visible
 from operate.jobs.client import ADDRESS_VARIABLE, JobsClient
 from operate.jobs.head import running_head, start_head
@@ -37,9 +39,11 @@ def main() -> int:
     """
     arguments = parser("operate.jobs.command").parse_intermixed_args()
     try:
+        words = [word for word in arguments.words if not _is_setting(word)]
+        if IMPROVE not in words:
+            refuse_stray_words(TrainConfig, "train", [word for word in words if word.endswith(YAML_SUFFIXES)])
         if not any("=" in word or word == IMPROVE for word in arguments.words):
             raise ConfigError(f"nothing was chosen to submit, for instance experiment=quickstart as in: {EXAMPLE}")
-        words = [word for word in arguments.words if not _is_setting(word)]
         typed = [*filter(_is_setting, arguments.words)]
         command = _submit_sweep if arguments.multirun else _submit_one
         return command(arguments, words, typed)
@@ -70,12 +74,19 @@ def _submit_one(arguments: argparse.Namespace, words: Sequence[str], typed: Sequ
 def _submit_sweep(arguments: argparse.Namespace, words: Sequence[str], typed: Sequence[str]) -> int:
     if list(words) not in ([], ["train"]):
         raise ConfigError(f"only trainings take --multirun: submit {' '.join(words)} once for each value")
-    from operate.jobs.sweep import TRAINING, find_submitted, list_compare_commands, prepare_sweep  # slow to import
+    from operate.jobs.sweep import (  # slow to import
+        TRAINING,
+        check_head_memory,
+        find_submitted,
+        list_compare_commands,
+        prepare_sweep,
+    )
 
     address, sweep = prepare_sweep(typed, arguments.base)
     client = JobsClient(address or _local(max(job.settings.cpus for job in sweep)))
     python = _choose_python(arguments, address)
     ids = find_submitted(sweep, client.jobs())
+    check_head_memory(client, len(sweep) - len(ids))
     for job in sweep:
         name = job.settings.name
         if name not in ids:

@@ -14,12 +14,14 @@ from conf.paths import runs_bucket
 from conf.schema.root import TrainConfig
 from conf.sweep import combinations
 from conf.terminal import say
-from operate.jobs.client import FOLDER, JobInfo
+from operate.jobs.client import FOLDER, JobInfo, JobsClient, JobsUnavailable, JobUnknown
 from operate.jobs.settings import KINDS, ON_CLUSTER, JobSettings, choose_base, prepare, take_address
 from records.index.register import index_path
 from trainer.sweep import check_sweep, name_runs, write_compare_command
 
 TRAINING = KINDS[("train",)]
+WAITING_JOB_GIB = 0.4
+"""Resident memory of the driver and of Ray's supervisor, for a waiting job of experiment=quickstart."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -66,6 +68,22 @@ def find_submitted(sweep: Sequence[SweepJob], jobs: Sequence[JobInfo]) -> dict[s
         say(f"{job.settings.name} has a job already")
         submitted[job.settings.name] = identity
     return submitted
+
+
+def check_head_memory(client: JobsClient, new_jobs: int) -> None:
+    """Raises ConfigError if the head cannot hold the drivers. They all start at once, and a head that runs out of
+    memory ends other users' jobs too.
+    """
+    needed = new_jobs * WAITING_JOB_GIB
+    demand = f"the sweep's jobs need about {needed:.1f} GiB on the head, also while they wait"
+    try:
+        available = client.head_memory_gib()
+    except (JobsUnavailable, JobUnknown):
+        available = None
+    if available is None:
+        say(f"{demand}; the head does not say how much it has")
+    elif needed > available:
+        raise ConfigError(f"{demand}, and it has {available:.1f} GiB free: submit fewer runs at a time")
 
 
 def list_compare_commands(sweep: Sequence[SweepJob]) -> list[str]:

@@ -27,6 +27,9 @@ class Api(BaseHTTPRequestHandler):
             self._answer(500, "out of order")
         elif self.path.startswith("/api/v0/placement_groups"):
             self._answer(200, json.dumps({"data": {"result": {"result": self.server.groups}}}))
+        elif self.path == "/nodes?view=summary":
+            head = {"raylet": {"isHeadNode": True, "state": "ALIVE"}, "mem": [4 * 2**30, 2**30, 75.0, 3 * 2**30]}
+            self._answer(200, json.dumps({"data": {"summary": [head]}}))
         elif self.path == "/api/version":
             self._answer(200, json.dumps({"ray_version": "2.55.0"}))
         elif self.path == "/api/jobs/":

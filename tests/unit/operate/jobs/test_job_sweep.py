@@ -52,6 +52,8 @@ def test_each_run_gets_a_job_and_one_command_compares_them(sweep, cluster, tmp_p
         (["learner.learning_rate=1e-4,-1"], "with learner.learning_rate=-1"),
         (["bench", "demo", "seed=1,2"], "submit bench demo once for each value"),
         (["cluster.address=ADDRESS/a,ADDRESS/b"], "a sweep goes to one cluster"),
+        (["short.yaml", RATES], "write config=short.yaml"),
+        (["seed=1,2,3"], "need about 1.2 GiB on the head, also while they wait, and it has 1.0 GiB free"),
         ([RATES], f"{FAST} holds a run"),
     ],
 )

@@ -24,6 +24,7 @@ from conf.schema.root import TrainConfig
 from conf.web.address import reserve_port
 from measure.hosts.s3 import BUCKET, NoServer, loopback_server
 from operate.jobs.settings import KINDS, prepare
+from operate.jobs.sweep import list_compare_commands, prepare_sweep
 from records.bucket import lease, reading, upload
 from records.bucket.download import whole_checkpoints
 from records.bucket.store import Bucket, BucketFailed
@@ -296,6 +297,15 @@ def test_submit_refuses_what_would_not_arrive(runs, project):
     with pytest.raises(ConfigError, match="data.heldout=typo.jsonl: there is no such file"):
         project(runs, "../shop data/dogs.sqlite", "data.heldout=typo.jsonl")
     assert Bucket(runs).files() == {}
+
+
+def test_a_submitted_sweep_is_checked_and_compared_in_its_bucket(runs):
+    typed = ["experiment=quickstart", f"run.dir=s3://{runs}", "run.name=one,two", "cluster.address=http://head:8265"]
+    _, sweep = prepare_sweep(typed, None)
+    assert list_compare_commands(sweep) == [f"quorum runs --index s3://{runs} compare one two"]
+    train(configure(runs), 1)
+    with pytest.raises(ConfigError, match=f"s3://{runs}/one holds a run"):
+        prepare_sweep(typed, None)
 
 
 def test_addresses(tmp_path):
