@@ -13,6 +13,7 @@ from rewards.answers.column import settle_answers
 from rewards.answers.doubts import warn_of_doubt
 from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import KnownAnswer, SqlTask
+from rewards.prose import untag_query
 from rewards.record_keys import Keys, parse_cells
 from rewards.sql.completion import THINK
 from rewards.sql.files import SUFFIXES, engine_of, expected_files
@@ -162,7 +163,7 @@ def parse_case(value: object, root: Path) -> Case:
         id=_task_id(db_id, question, golds, answer),
         db_id=db_id,
         question=question,
-        gold_sqls=tuple(golds),
+        gold_sqls=tuple(map(untag_query, golds)),
         answer=answer,
         databases=databases,
         dialect=engine_of(databases[0]),
