@@ -11,21 +11,20 @@ import signal
 import sys
 import threading
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 
-import httpx
 import ray
 from fastapi import FastAPI, HTTPException, Request, Response
 from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, Gauge, generate_latest
 from ray import serve
-from ray.serve.config import HTTPOptions
 
 from conf.cli import run_entrypoint
 from conf.downloads import GET_DATABASES
 from conf.errors import ConfigError, QuorumError
 from conf.schema.reward_commands import RewardHttpConfig
-from conf.web.address import authority, check_port
+from conf.web.address import authority, check_port, reserve_port
 from rewards.actor import ray_actors
 from rewards.builder import check_rewards
 from rewards.carriers import RewardResult, SqlTask, plain_answers
@@ -33,11 +32,12 @@ from rewards.cases import Case, CaseInvalid, load_json, parse_case
 from rewards.client import RewardClient, RewardStats
 from rewards.form_watch import FormWatch
 from rewards.http_proxy import HEALTH, access, variables
+from rewards.http_start import extend_proxy_timeouts, start_application
 from rewards.ray_start import start_private_ray
 from rewards.replica import RewardServerLost
 from rewards.score import as_record
 
-APPLICATION = "quorum-rewards"
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 app = FastAPI(title="Quorum rewards", docs_url=None, redoc_url=None, openapi_url=None)
 
 
@@ -136,23 +136,31 @@ def run(config: RewardHttpConfig) -> int:
         raise QuorumError(f"databases={config.databases}: no such folder; {GET_DATABASES}")
     check_rewards(config.reward)
     check_port(config.host, config.port, host_setting="host=", port_setting="port=")
+    if config.port == 0:  # the access control needs the number before the proxy listens
+        config = config.model_copy(update={"port": reserve_port()})
     os.environ.update(variables(config))
-    stop = threading.Event()
+    extend_proxy_timeouts()
     start_private_ray(os.cpu_count() or 1, metrics=True)
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, lambda *_: stop.set())
+    for number in STOP_SIGNALS:
+        signal.signal(number, _interrupt_once)
     try:
-        serve.start(http_options=HTTPOptions(host=config.host, port=config.port))
-        serve.run(_deployment(config).bind(config), name=APPLICATION, route_prefix="/")
-        _check_health(config)
-        where = authority(config.host, config.port)
-        sys.stdout.write(f"serving rewards on http://{where}{_form(config)}\n")
-        sys.stdout.flush()
-        stop.wait()
+        with suppress(KeyboardInterrupt):
+            start_application(_deployment(config).bind(config), config.host, config.port)
+            where = authority(config.host, config.port)
+            sys.stdout.write(f"serving rewards on http://{where}{_form(config)}\n")
+            sys.stdout.flush()
+            threading.Event().wait()
         return 0
     finally:
         serve.shutdown()
         ray.shutdown()
+
+
+def _interrupt_once(*_: object) -> None:
+    """Ends the serving, or a slow start. A second signal must not cut the shutdown short."""
+    for number in STOP_SIGNALS:
+        signal.signal(number, lambda *_: None)
+    raise KeyboardInterrupt
 
 
 def _form(config: RewardHttpConfig) -> str:
@@ -174,23 +182,6 @@ def _deployment(config: RewardHttpConfig) -> serve.Deployment:
         max_ongoing_requests=config.max_concurrent_requests,
         ray_actor_options={"num_cpus": 0},
     )
-
-
-def _check_health(config: RewardHttpConfig) -> None:
-    """Waits for the reward actors, and checks that the proxy applies the access control.
-
-    Raises QuorumError with the reason why the actors do not start.
-    """
-    host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(config.host, config.host)
-    address = httpx.URL(scheme="http", host=host, port=config.port, path=HEALTH)
-    reply = httpx.get(address, timeout=None, trust_env=False)
-    if reply.status_code == 503:
-        raise QuorumError(reply.json()["detail"])
-    reply.raise_for_status()
-    # Ray takes the checks by a name in its environment: a Ray that no longer does would answer everyone.
-    foreign = httpx.get(address.copy_with(path="/-/routes"), headers={"Host": "elsewhere.invalid"}, trust_env=False)
-    if foreign.status_code not in (401, 403):
-        raise QuorumError("this version of Ray Serve does not take the server's checks of who asks: use the locked one")
 
 
 def main(arguments: Sequence[str], about: str = "") -> int:

@@ -12,6 +12,7 @@ the variable QUORUM_REWARD_TOKEN; clients must then send it for every path excep
 Examples:
   quorum reward-server databases=ROOT
   quorum reward-server databases=ROOT port=8500 reward=ranked
+  quorum reward-server databases=ROOT port=0
 """
 
 import sys

@@ -40,8 +40,8 @@ class RewardHttpConfig(Section):
     """Folder with <db_id>/<db_id>.{sqlite,duckdb,pgsql,mysql}. Other such files in its folder are further instances."""
     host: Word = "127.0.0.1"
     """Address to listen on. Every address except loopback needs a bearer token."""
-    port: int = Field(default=8400, ge=1, le=65535)
-    """Port to listen on."""
+    port: int = Field(default=8400, ge=0, le=65535)
+    """Port to listen on. With 0 the system chooses a free one, and the server prints it."""
     token_variable: SecretVariable = "QUORUM_REWARD_TOKEN"
     """Environment variable with the bearer token. If it is set, clients must send the token."""
     max_request_mib: PositiveInt = 64

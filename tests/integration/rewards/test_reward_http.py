@@ -3,13 +3,15 @@
 import json
 import os
 import re
+import runpy
+import select
 import signal
 import socket
 import sqlite3
 import subprocess
 import sys
-import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +19,7 @@ import httpx
 import psutil
 import pytest
 
+import quorum
 from conf.web.address import reserve_port
 from tests.support.paths import ROOT
 
@@ -33,6 +36,8 @@ def databases(tmp_path_factory: pytest.TempPathFactory) -> Path:
     connection = sqlite3.connect(root / "dogs" / "dogs.sqlite")
     connection.execute("CREATE TABLE dog (name TEXT)")
     connection.execute("INSERT INTO dog VALUES ('rex')")
+    connection.execute("CREATE TABLE walk (miles INTEGER)")
+    connection.execute("INSERT INTO walk VALUES (1), (1), (2)")
     connection.commit()
     connection.close()
     return root
@@ -40,34 +45,28 @@ def databases(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def server(databases: Path) -> Iterator[str]:
-    port = reserve_port()
     environment = {**os.environ, "QUORUM_REWARD_TOKEN": "secret"}
-    command = [sys.executable, "-m", "rewards.server", f"databases={databases}", f"port={port}"]
-    command += ["header_timeout_s=3", "body_timeout_s=2"]
+    command = [sys.executable, "-m", "rewards.server", f"databases={databases}", "port=0"]
+    command += ["reward.format.strict=false", "header_timeout_s=3", "body_timeout_s=2"]
     process = subprocess.Popen(
         command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
     )
-    address = f"http://127.0.0.1:{port}"
-    _wait_until_up(process, address)
-    yield address
+    yield _read_address(process)
     children = psutil.Process(process.pid).children(recursive=True)
     process.send_signal(signal.SIGTERM)
-    process.wait(timeout=120)
+    assert process.wait(timeout=120) == 0
     _, alive = psutil.wait_procs(children, timeout=30)
     assert alive == []
 
 
-def _wait_until_up(process: subprocess.Popen[str], address: str) -> None:
-    deadline = time.monotonic() + 240
-    while time.monotonic() < deadline:
-        assert process.poll() is None, "the server ended while starting"
-        try:
-            if httpx.get(f"{address}/healthz", timeout=5).status_code == 200:
-                return
-        except httpx.TransportError:
-            time.sleep(0.5)
-    process.kill()
-    pytest.fail("the server did not come up")
+def _read_address(process: subprocess.Popen[str]) -> str:
+    printed, _, _ = select.select([process.stdout], [], [], 600)
+    line = process.stdout.readline() if printed else ""
+    found = re.match(r"serving rewards on (http://127\.0\.0\.1:[1-9]\d*)", line)
+    if found is None:
+        process.kill()
+        pytest.fail(f"the server did not come up: {line}")
+    return found[1]
 
 
 def case(identity: object, sql: str, **changes: object) -> dict[str, object]:
@@ -165,25 +164,102 @@ def test_a_reward_does_not_depend_on_earlier_requests(server: str) -> None:
     assert "quorum_reward_memory_traces 0.0" in httpx.get(f"{server}/metrics", headers=TOKEN, timeout=60).text
 
 
-def test_the_documented_trl_client(server: str, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.fixture
+def trl_client(server: str, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
+    """The names that the manual's code defines."""
     (code,) = re.findall(r"```python\n(.*?)```", (ROOT / "docs" / "rewards.md").read_text(), re.DOTALL)
     monkeypatch.setenv("QUORUM_REWARD_TOKEN", "secret")
     names: dict[str, Any] = {}
+    assert "http://127.0.0.1:8400" in code
     exec(code.replace("http://127.0.0.1:8400", server), names)
+    return names
+
+
+@pytest.fixture
+def verl_client(server: str, monkeypatch: pytest.MonkeyPatch) -> Callable[..., dict[str, float]]:
+    monkeypatch.setenv("QUORUM_REWARD_TOKEN", "secret")
+    return partial(runpy.run_path(str(ROOT / "examples" / "reward_client.py"))["compute_score"], url=server)
+
+
+WALKS = "SELECT miles FROM walk"
+GROUP = [
+    WALKS,
+    f"<think>\n\n</think>\n\n{WALKS}",
+    f"<think>List them.</think>{WALKS}",
+    THINK + WALKS,
+    THINK.removeprefix("<think>") + WALKS,
+    f"{THINK}This is the query:\n```sql\n{WALKS}\n```",
+    f"{THINK}{WALKS} ORDER BY miles DESC",
+    THINK + "SELECT DISTINCT miles FROM walk",
+    THINK + "SELECT name FROM dog",
+    THINK + "I do not know",
+    "",
+]
+ROW = {"prompt": "How long were the walks?", "db_id": "dogs", "gold_sqls": [WALKS]}
+ROWS = [
+    ROW,
+    ROW | {"prompt": "How long were the walks?\n<think>\n"},
+    ROW | {"prompt": [{"role": "user", "content": "How long were the walks?"}]},
+    ROW | {"question": "How long were the walks, shortest first?", "ordered": True},
+    ROW | {"question": None, "ordered": None, "gold_sqls": f"<sql>{WALKS}</sql>"},
+]
+
+
+def trl_arguments(row: dict[str, Any], completions: list[Any]) -> dict[str, Any]:
+    columns = {name: [value] * len(completions) for name, value in row.items()}
+    prompts = columns.pop("prompt")
+    return {"prompts": prompts, "completions": completions, "trainer_state": None, **columns}
+
+
+@pytest.mark.parametrize("thinking", [False, True])
+def test_every_client_pays_what_reward_function_pays(databases, trl_client, verl_client, thinking) -> None:
+    trl_client["THINKING"] = thinking
+    settings = ["reward.format.thinking=true"] if thinking else []
+    verl_functions = (
+        partial(verl_client, thinking=thinking),
+        partial(quorum.compute_score, settings=settings, databases=databases),
+    )
+    with quorum.reward_function(*settings, databases=databases, gold_column="gold_sqls") as reference:
+        for row in ROWS:
+            arguments = trl_arguments(row, GROUP)
+            expected = reference(**arguments)
+            assert (min(expected), max(expected)) == (0.0, 4.0 if thinking else 3.0)
+            assert trl_client["quorum_reward"](**arguments) == expected, row
+            for compute_score in verl_functions:
+                scores = [compute_score("walks", text, row["gold_sqls"], row)["score"] for text in GROUP]
+                assert scores == expected, row
+
+        # TRL parses the reasoning out of a chat's reply, and a tool may have the last word.
+        reply = {"role": "assistant", "content": WALKS}
+        reasoning = {"reasoning_content": THINK.removeprefix("<think>").removesuffix("</think>")}
+        chats = [[reply], [reply | reasoning], [reply | {"content": None}], [reply, {"role": "tool", "content": "1"}]]
+        arguments = trl_arguments(ROWS[2], chats)
+        assert trl_client["quorum_reward"](**arguments) == reference(**arguments)
+
+
+def test_the_client_for_verl_reads_a_ground_truth_that_holds_the_row(verl_client) -> None:
+    truth = {"db_id": "dogs", "sql": WALKS}
+    for written in (truth, json.dumps(truth)):
+        assert verl_client("walks", WALKS, written, {"index": 0}) == {"score": 3.0, "unscorable": 0.0}
+    with pytest.raises(RuntimeError, match="put the gold query under 'sql'"):
+        verl_client("walks", WALKS, {"db_id": "dogs"})
+
+
+def test_the_documented_trl_client(trl_client: dict[str, Any]) -> None:
     gold = "SELECT name FROM dog"
 
     def score(completions, db_id="dogs", gold=gold):
-        count = len(completions)
-        return names["quorum_reward"](completions, db_id=[db_id] * count, gold_sqls=[[gold]] * count, prompts=["?"])
+        return trl_client["quorum_reward"](**trl_arguments(ROW | {"db_id": db_id, "gold_sqls": [gold]}, completions))
 
     # One rule scores the whole group, however much each completion reasons.
     *right, wrong = score([gold, "<think></think>" + gold, THINK + gold, THINK + "SELECT upper(name) FROM dog"])
     assert right == [3.0, 3.0, 3.0]
     assert 1.0 <= wrong < 3.0
-    assert score([gold], gold="SELECT nothing FROM dog") == [None]
+    with pytest.warns(UserWarning, match="nothing"):
+        assert score([gold], gold="SELECT nothing FROM dog") == [None]
     with pytest.raises(RuntimeError, match="cats"):
         score([gold], db_id="cats")
-    names["THINKING"] = True
+    trl_client["THINKING"] = True
     assert score(["DROP TABLE dog", [{"role": "assistant", "content": THINK + gold}]]) == [0.0, 4.0]
 
 
@@ -213,6 +289,16 @@ def test_reward_actors_that_cannot_start_end_the_command(databases: Path) -> Non
     assert done.returncode == 1
     assert "serving" not in done.stdout
     assert str(store) in done.stderr.splitlines()[-1]
+
+
+def test_a_proxy_that_is_killed_for_being_late_is_one_sentence(databases: Path) -> None:
+    command = [sys.executable, "-m", "rewards.server", f"databases={databases}", "port=0"]
+    # With this limit every machine is too slow.
+    environment = os.environ | {"RAY_SERVE_PROXY_READY_CHECK_TIMEOUT_S": "0.000001"}
+    done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=240, check=False)
+    assert (done.returncode, done.stdout) == (1, "")
+    assert "Traceback" not in done.stderr
+    assert done.stderr.splitlines()[-1].startswith("error: the reward server did not start (")
 
 
 def test_a_ray_that_does_not_come_up_is_one_sentence(

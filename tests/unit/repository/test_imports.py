@@ -30,6 +30,7 @@ EDGES = (
     "rewards.actor",
     "rewards.hosted.client",
     "rewards.http",
+    "rewards.http_start",
     "rollout.cpu",
     "rollout.launch",
     "rollout.linking.network",
