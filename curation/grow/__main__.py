@@ -40,7 +40,7 @@ from rewards.carriers import SqlTask
 from rewards.hosted.endpoint import EndpointError
 from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.files import on_server
+from rewards.sql.files import describe_absence, on_server
 from rewards.sql.gold_joins import seen_keys
 from rewards.sql.reader import Reader
 from rollout.tasks.carriers import DataError
@@ -51,8 +51,8 @@ TRAIN = "train.jsonl"
 
 def run(config: GrowConfig) -> int:
     """Writes the file and prints what it holds. Raises QuorumError; if the hosted model failed, after writing it."""
-    if not on_server(config.database) and not os.path.isfile(config.database):
-        raise DataError(f"database={config.database}: there is no such file")
+    if absence := describe_absence(config.database, "there is no such file"):
+        raise DataError(f"database={absence}")
     with ExecutorPool(config.executors) as pool:
         reader = Reader(database=config.database, pool=pool, budget=config.budget)
         own = read_tasks(config.questions, reader) if config.questions else []

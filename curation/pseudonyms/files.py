@@ -15,9 +15,20 @@ from curation.pseudonyms.postgres import copy_script
 from curation.pseudonyms.replacer import Replacer
 from curation.pseudonyms.sqlite import copy_sqlite
 from curation.pseudonyms.tables import copy_cells, copy_semantic_model, copy_settings
-from rewards.sql.files import DUCKDB_MARK, SCRIPT_SUFFIX, SUFFIXES, TABLE_SUFFIXES, engine_of, is_script, on_server
+from rewards.sql.files import (
+    DUCKDB_MARK,
+    SCRIPT_SUFFIX,
+    SUFFIXES,
+    TABLE_SUFFIXES,
+    engine_of,
+    is_present,
+    is_script,
+    is_table_set,
+    on_server,
+)
 from rewards.sql.glossary import SUFFIX as SEMANTIC_SUFFIX
 from rewards.sql.glossary import file_beside
+from rewards.sql.table_sets import list_tables
 from rewards.tables.limits import settings_file
 from rewards.tables.records import fold_key, read_json_lines, read_lines_text
 
@@ -147,7 +158,7 @@ class Copier:
         parts, end = [], 0
         for link in _YAML_LINK.finditer(text) if file.suffix.lower() in (".yaml", ".yml") else ():
             path = f"./{link['path']}" if link["here"] else link["path"]
-            if link["here"] or on_server(path) or os.path.isfile(file.parent / plain_path(path)):
+            if link["here"] or on_server(path) or is_present(file.parent / plain_path(path)):
                 start = link.start("here" if link["here"] else "path")
                 parts += [self._replacer.text(text[end:start], column), link["here"] or "", self._link(file, path)]
                 end = link.end("path")
@@ -213,6 +224,8 @@ class Copier:
         if on_server(value) or is_server_address(value):  # an address may hold a password
             raise DataError(f"{file} names a database on a server: name a {SCRIPT_SUFFIX} script of pg_dump instead")
         database = file.parent / plain_path(value)
+        if is_table_set(database) and is_present(database):
+            return os.path.relpath(self._add_tables(database.resolve()), self._place(file).parent)
         if not os.path.isfile(database):
             self._replacer.notes.add(f"{file.name} names a database that is no file here, and so has no copy")
             return self._replacer.text(re.split(r"[/\\]", value)[-1], self._replacer.column("names of files"))
@@ -233,6 +246,24 @@ class Copier:
         if database.suffix.lower() in TABLE_SUFFIXES:
             self._tables.add(database)
         return os.path.relpath(self._place(database), self._place(file).parent)
+
+    def _add_tables(self, folder: Path) -> Path:
+        """Returns the place of the copy of a folder of tables."""
+        if not folder.is_dir():
+            raise DataError(f"{folder} is an archive: for a copy with pseudonyms, unpack it and name the folder")
+        tables = list_tables(folder)
+        if folder.is_relative_to(self._root):
+            place = folder.relative_to(self._root)
+        else:
+            place = Path("linked", str(len(self.places)), folder.name)
+        for table in tables:
+            if format_of(table) is None:
+                raise DataError(f"{folder} has the table {table.name}, but only these can be read: {READABLE}")
+            self.places.setdefault(table, place / table.name)
+        if (semantic := file_beside(str(folder))) and place.name:
+            self.places.setdefault(semantic, place.with_name(semantic.name))
+        self._tables.update(tables)
+        return self._place(tables[0]).parent
 
 
 def _resolve_folder(file: Path) -> Path:

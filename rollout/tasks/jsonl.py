@@ -1,6 +1,5 @@
 """Your own questions, in any format that rewards/tables/records.py reads. docs/data.md lists the fields."""
 
-import os
 from collections.abc import Mapping, Sequence
 from dataclasses import fields, replace
 from functools import partial
@@ -21,7 +20,7 @@ from rewards.answers.reader import AnswerInvalid, read_known_answer
 from rewards.carriers import Expected, KnownAnswer, SqlTask
 from rewards.outcomes import is_bare
 from rewards.record_keys import parse_cells, read_keyed
-from rewards.sql.files import SUFFIXES, engine_of, instance_files, on_server
+from rewards.sql.files import SUFFIXES, describe_absence, engine_of, instance_files, is_present, on_server
 from rewards.sql.pasted import mend_pasted
 from rewards.sql.scripts.rows import get_script_digest, is_script_text, store_row_script
 from rewards.words import split_words
@@ -128,8 +127,8 @@ def read_split(
     """The tasks of one file or of several, and their traces by task id. `imitates`: a row of messages that ends with
     an answer needs no gold and no database. Raises DataError.
     """
-    if config.database is not None and not on_server(config.database) and not os.path.isfile(config.database):
-        raise DatabasesMissing(f"data.database={config.database}: there is no such file")
+    if config.database is not None and (absence := describe_absence(config.database, "there is no such file")):
+        raise DatabasesMissing(f"data.database={absence}")
     files = [file] if isinstance(file, Path) else file
     for one in files:
         if split == "heldout" and on_hub(one) and parse_hub_name(one).split is None:
@@ -217,7 +216,7 @@ def read_tasks(
         expected = _expected(record, split, rates=imitates)
         golds, answer = _golds_and_answer(record) if expected is None or expected.outcome == "sql" else ((), None)
         db_id, databases = _databases(config, file, record)
-        missing = [path for path in databases if not on_server(path) and not os.path.isfile(path)]
+        missing = [path for path in databases if not is_present(path)]
         if missing or not databases:
             detail = (
                 f"{record.where}: no file {missing[0] if missing else f'{config.databases}/{db_id}/{db_id}.sqlite'}"

@@ -165,3 +165,18 @@ def test_the_settings_of_a_project_name_the_copy_of_its_database(tmp_path, name,
     data = yaml.safe_load((output / "quorum.yaml").read_text())["data"]
     assert data == {"train": "${here}/train.jsonl", "database": f"${{here}}/{copy.relative_to(output)}"}
     assert ("NADIR",) not in rows_of(copy, "SELECT nome FROM coach")
+
+
+@pytest.mark.parametrize("name", ["club", "../club"])
+def test_a_folder_of_tables_is_copied_as_one_database(tmp_path, name):
+    (folder := tmp_path / "in").mkdir()
+    (club := folder / name).mkdir()
+    (club / "member.csv").write_text("mail,age\nbo@example.org,30\nal@example.org,40\n")
+    (club / "fee.csv").write_text("mail,paid\nbo@example.org,5\n")
+    sql = "SELECT mail, age FROM member JOIN fee USING (mail)"
+    output = run(write(folder / "q.jsonl", {"question": "Who paid?", "sql": sql, "database": name}))
+    [task] = load_jsonl(JsonlData(train=str(output / "q.jsonl"))).train
+    with ExecutorPool(1) as pool:
+        [(mail, age)] = Reader(database=task.databases[0], pool=pool, budget=BudgetConfig()).rows(sql)
+    assert age == 30
+    assert "bo@" not in mail
