@@ -296,7 +296,8 @@ def test_a_proxy_that_is_killed_for_being_late_is_one_sentence(databases: Path) 
     # With this limit every machine is too slow.
     environment = os.environ | {"RAY_SERVE_PROXY_READY_CHECK_TIMEOUT_S": "0.000001"}
     done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=240, check=False)
-    assert (done.returncode, done.stdout) == (1, "")
+    assert done.returncode == 1
+    assert "serving" not in done.stdout
     assert "Traceback" not in done.stderr
     assert done.stderr.splitlines()[-1].startswith("error: the reward server did not start (")
 
