@@ -147,7 +147,9 @@ def _look_for(mark: Path, sizes: Mapping[str, int]) -> list[Node]:
     others = living.keys() - {ray.get_runtime_context().get_node_id()}
     lacks: dict[str, str | None] = dict.fromkeys(others, str(mark.parent))
     lacks |= ask_nodes(others, partial(first_missing, mark, sizes))
+    removed = {node["NodeID"] for node in ray.nodes() if not node["Alive"]}  # as by the autoscaler, meanwhile
     return [
         Node(id=one, host=node["NodeManagerHostname"], resources=node["Resources"], lacks=lacks.get(one))
         for one, node in living.items()
+        if one not in removed
     ]

@@ -10,7 +10,7 @@ import asyncio
 import logging
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from rewards.ray_nodes import NODE_LABEL, prefer_nodes
@@ -41,7 +41,7 @@ class Demand:
     that made them."""
     ranks_avoid: tuple[str, ...] = ()
     """Ids of the nodes on which no rank may run."""
-    missing_s: float
+    missing_s: float = field(compare=False)
     """Longest wait for machines that the cluster lacks."""
 
     @property

@@ -33,20 +33,18 @@ def demand_for_grpo(config: TrainConfig) -> Demand:
     engine = resources_of(worker_options(config.rollout.engine, cluster))
     rank = resources_of(rank_options(config.learner, cluster, beside_engines=False))
     shares_memory = config.engines_sleep or transfer_backend(config.rollout, cluster) == "ipc"
-    missing_s = config.rollout.start_timeout_s + config.learner.start_timeout_s
-    if config.sft.enabled:
-        missing_s += config.sft.stall_timeout_s
     return Demand(
         engines=(engine,) * config.rollout.workers,
         ranks=(rank,) * config.learner.ranks,
         one_device=cluster.accelerator == "gpu" and cluster.colocate and shares_memory,
-        missing_s=missing_s,
+        missing_s=config.rollout.start_timeout_s + config.learner.start_timeout_s,
     )
 
 
 def demand_for_sft(config: TrainConfig, nodes: Sequence[Node], *, alone: bool) -> Demand:
     """The resources in which the SFT stage runs. `alone`: no GRPO follows."""
-    whole = demand_for_grpo(config)
+    grpo = demand_for_grpo(config)
+    whole = replace(grpo, missing_s=grpo.missing_s + config.sft.stall_timeout_s)
     apart = tuple(node.id for node in nodes if node.lacks)
     if not alone and not apart:
         return whole

@@ -1,7 +1,10 @@
 """A Ray cluster on hosts, started by the commands of docker/compose.yaml and with the variables of its image."""
 
+import os
 import secrets
+import signal
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 
 from measure.hosts.network import Host, HostFailed, Network, wait_for
@@ -13,6 +16,12 @@ HEALTH = "ray health-check --address 127.0.0.1:6379"
 VARIABLES = {"RAY_USAGE_STATS_ENABLED": "0", "VLLM_NO_USAGE_STATS": "1", "RAY_AUTH_MODE": "token"}
 _STORE = f"--object-store-memory={256 * 2**20}"
 """Each host would take a third of the whole machine's memory."""
+_PATIENCE = {
+    "RAY_DASHBOARD_STARTUP_TIMEOUT_S": "150",
+    "RAY_DASHBOARD_SUBPROCESS_MODULE_WAIT_READY_TIMEOUT": "150",
+    "RAY_worker_register_timeout_seconds": "300",
+}
+"""All hosts share the cores of one machine."""
 _READY = "Ray runtime started"
 
 
@@ -21,7 +30,7 @@ class Cluster:
 
     def __init__(self, network: Network, variables: Mapping[str, str] | None = None) -> None:
         self._network = network
-        self.variables = {**VARIABLES, "RAY_AUTH_TOKEN": secrets.token_hex(32), **(variables or {})}
+        self.variables = {**VARIABLES, **_PATIENCE, "RAY_AUTH_TOKEN": secrets.token_hex(32), **(variables or {})}
 
     def add(self, name: str, shared: Mapping[str, str] | None = None) -> Host:
         """A host with the cluster's variables, on which nothing runs yet."""
@@ -31,7 +40,9 @@ class Cluster:
 
     def start_head(self, host: Host, *, cpus: int, options: Sequence[str] = ()) -> None:
         """Returns when it takes workers. `options` are further ones of `ray start`. Raises HostFailed."""
-        _start_node(host, [*HEAD.split(), f"--num-cpus={cpus}", _STORE, *options])
+        # Ray's server for ray:// gives up if the dashboard takes 30 s to start, and --block would then end the head.
+        command = [word for word in HEAD.split() if word != "--block"]
+        _start_node(host, [*command, f"--num-cpus={cpus}", _STORE, *options])
         host.run(*HEALTH.split())
 
     def start_workers(self, *hosts: Host, cpus: int, wait: bool = True) -> None:
@@ -52,5 +63,7 @@ def _start_node(host: Host, command: Sequence[str]) -> None:
             wait_for(partial(host.expect, _READY), server)
             return
         except HostFailed:
-            if not tries_left or server.poll() is None:
+            if not tries_left:
                 raise
+            with suppress(ProcessLookupError):
+                os.killpg(server.pid, signal.SIGKILL)

@@ -72,7 +72,10 @@ class Host:
     def start(self, *command: str) -> "subprocess.Popen[bytes]":
         """Starts a command that ends with the host at the latest."""
         with self.log.open("ab") as log:
-            process = subprocess.Popen([*self.enter(), *command], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            # Linux divides CPU time between sessions, so a busy host does not starve the servers of another.
+            process = subprocess.Popen(
+                [*self.enter(), *command], stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
+            )
         self._started.append(process)
         return process
 

@@ -39,13 +39,14 @@ def config(*settings: str) -> TrainConfig:
 def test_each_process_has_a_bundle_unless_they_share_a_gpu(settings, bundles, first_rank):
     demand = demand_for_grpo(config(*settings))
     assert (demand.bundles, demand.rank_bundle(0)) == (bundles, first_rank)
-    assert demand.missing_s == 600 + 600 + 3600
+    assert demand.missing_s == 600 + 600
 
 
 def test_sft_runs_in_the_resources_of_grpo_where_it_can():
     job, apart = config(*ON_CPU), Node(id="b", host="b", resources={"CPU": 16}, lacks="/data")
     assert demand_for_sft(job, [], alone=False) == demand_for_grpo(job)
     assert demand_for_sft(job, [], alone=True).bundles == [{"CPU": 1}]
+    assert demand_for_sft(job, [], alone=False).missing_s == 600 + 600 + 3600
     bound = demand_for_sft(config(*ON_CPU, "sft.evaluate=true", "sft.every=10"), [apart], alone=False)
     assert (bound.bundles, bound.ranks_avoid) == ([{"CPU": 3}, {"CPU": 3}, {"CPU": 1}], ("b",))
 
