@@ -5,6 +5,7 @@ root. No host has a route out.
 import json
 import os
 import re
+import time
 from types import SimpleNamespace
 
 import pytest
@@ -78,7 +79,7 @@ def read_tutorial():
     for placeholder, value in PLACEHOLDERS.items():
         text = re.sub(placeholder, value, text)
     plan, export, *others = re.findall(r"^ {4}(\S.*)", text, re.MULTILINE)
-    names = ("head", "worker", "train", "submit", "stop")
+    names = ("head", "worker", "train", "submit", "second", "list", "stop", "logs", "stop_second", "sweep", "compare")
     return {"plan": plan} | {name: f"{export}\n{line}" for name, line in zip(names, others, strict=True)}
 
 
@@ -98,22 +99,73 @@ def tutorial(tmp_path_factory):
             for host, line in ((head, lines["head"]), (worker, lines["worker"])):
                 # Each host would take a third of the whole machine's memory.
                 host.variables["RAY_DEFAULT_OBJECT_STORE_MAX_MEMORY_BYTES"] = str(256 * 2**20)
+                host.variables["RAY_OVERRIDE_RESOURCES"] = '{"CPU": 2}'  # the page's cluster has four
+                host.variables["RAY_worker_niceness"] = "0"  # at Ray's 15, other tests would starve the actors
                 assert host.start("sh", "-c", line).wait() == 0, host.log.read_text()
             yield SimpleNamespace(lines=lines, shared=shared, worker=worker, client=network.add("client"))
     except NoNamespaces as error:
         pytest.skip(str(error))
 
 
-def test_tutorial_5_plans_submits_and_stops_from_a_machine_outside_the_cluster(tutorial):
-    client, lines, run = tutorial.client, tutorial.lines, tutorial.shared / "runs" / "quickstart"
+def list_jobs(tutorial):
+    listed = json.loads(tutorial.client.run("sh", "-c", f"{tutorial.lines['list']} --json"))
+    return {job["run"]: job for job in listed}
+
+
+def wait_for_job(tutorial, run, condition):
+    """Returns the run's entry in the list as soon as it meets the condition."""
+    limit = time.monotonic() + 600
+    while not condition(job := list_jobs(tutorial)[run]):
+        assert job["ended_s"] is None, job
+        assert time.monotonic() < limit, job
+        time.sleep(3)
+    return job
+
+
+def test_tutorial_5_queues_and_stops_two_jobs_from_a_machine_outside_the_cluster(tutorial):
+    client, lines = tutorial.client, tutorial.lines
     assert "4000 steps" in client.run("sh", "-c", lines["plan"])
     following = client.start("sh", "-c", lines["submit"])
     wait_for(lambda: client.expect("SFT ..."), following)
-    job = re.search(r"^quickstart-\S+$", client.log.read_text(), re.MULTILINE)[0]
-    assert client.run("sh", "-c", re.sub(r"\bID\b", job, lines["stop"])) == "asked to stop\n"
+    first = wait_for_job(tutorial, "quickstart", lambda job: job["resources"] and not job["waiting"])
+    assert (first["submitter"], first["resources"]) == ("quorum", {"CPU": 4})
+
+    client.run("sh", "-c", lines["second"])
+    second = wait_for_job(tutorial, "second", lambda job: first["id"] in (job["waiting"] or ""))
+    identity, status, _, folder, waiting = client.run("sh", "-c", lines["list"]).splitlines()[-1].split(maxsplit=4)
+    assert (identity, status, folder) == (second["id"], "RUNNING", "/home/shared/runs/second")
+    assert waiting == f"waiting for 4 CPUs, held by {first['id']}"
+
+    assert client.run("sh", "-c", lines["stop"]) == "asked to stop\n"
     following.wait()
-    client.expect(f"job {job} stopped")
-    assert json.loads((run / "summary.json").read_text())["status"] == "stopped"
+    client.expect(f"quorum jobs resume {first['id']}")
+    client.expect(f"job {first['id']} stopped")
+
+    following = client.start("sh", "-c", lines["logs"])
+    wait_for_job(tutorial, "second", lambda job: job["state"] == "running")
+    client.run("sh", "-c", lines["stop_second"])
+    following.wait()
+    client.expect(f"queue: {waiting}")
+    assert "error:" not in client.log.read_text()
+    for run in ("quickstart", "second"):
+        assert json.loads((tutorial.shared / "runs" / run / "summary.json").read_text())["status"] == "stopped"
+
+
+@pytest.mark.slow
+def test_tutorial_5_sweeps_with_one_sft_stage_and_compares_the_runs(tutorial):
+    lines = tutorial.lines
+    logs = tutorial.client.run("sh", "-c", lines["sweep"], limit_s=1500)
+    assert logs.count("SFT step 20/20") == 1
+    tutorial.client.expect(f"compare with: {lines['compare'].splitlines()[-1]}")
+    assert "the head does not say" not in tutorial.client.log.read_text()
+    jobs = list_jobs(tutorial)
+    _, *ranking = tutorial.worker.run("sh", "-c", lines["compare"]).splitlines()[:3]
+    runs = sorted(line.split()[1] for line in ranking)
+    assert runs == ["sweep-learning_rate_1e-4", "sweep-learning_rate_3e-4"]
+    for run in runs:
+        summary = json.loads((tutorial.shared / "runs" / run / "summary.json").read_text())
+        assert (jobs[run]["state"], jobs[run]["stage"], jobs[run]["step"]) == ("succeeded", "grpo", 1)
+        assert jobs[run]["validation_accuracy"] == summary["greedy_ex_after"]
 
 
 @pytest.mark.slow
