@@ -51,7 +51,7 @@ def _on_hosts(make: Callable[[_Hosts], Scene]) -> Opening:
             with open_network(folder.with_name(f"{folder.name}.hosts"), user=0) as network:
                 cluster = Cluster(network)
                 head = cluster.add("head", {str(folder.parent): str(folder.parent)})
-                cluster.start_head(head, cpus=0)
+                cluster.start_head(head, cpus=0, options=["--include-dashboard=false"])
                 cluster.start_workers(cluster.add("worker1"), cluster.add("worker2"), cpus=1)
                 yield replace(make(_Hosts(network, cluster)), settings=SETTINGS, launcher=tuple(head.enter()))
         except NoNamespaces as error:

@@ -2,6 +2,7 @@
 
 import os
 import secrets
+import shlex
 import signal
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -52,7 +53,7 @@ class Cluster:
             if wait:
                 _start_node(host, command)
             else:
-                host.start(*command)
+                host.start("sh", "-c", " || ".join([shlex.join(command)] * START_TRIES))
 
 
 def _start_node(host: Host, command: Sequence[str]) -> None:
