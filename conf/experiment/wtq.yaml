@@ -15,7 +15,7 @@ sft:
   batch_size: 16
   databases: 2
   packing: shared_prefix
-  learning_rate: 3.0e-4
+  learning_rate: 5.0e-4
   frozen: [embeddings, mlp]
   frozen_layers: 8
   answers: plain

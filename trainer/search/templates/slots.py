@@ -258,7 +258,7 @@ class Slots:
         said, sql = self._equal(field, value)
         name = self._name(field).said
         if re.fullmatch(r"[-\d.,]+", str(value)) and field not in self._roles.years:
-            return Slot(self._pick((f"{value} {name}", f"a {name} of {value}")), sql)
+            return Slot(self._pick((f"{value!s} {name}", f"a {name} of {value!s}")), sql)
         return Slot(self._pick((said, said, said, f"{said} as the {name}")), sql)
 
     def _either(self, field: Field, values: tuple[Value, Value]) -> Slot:
