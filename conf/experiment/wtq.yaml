@@ -41,6 +41,7 @@ learner:
   learning_rate: 7.0e-5
   warmup_steps: 3
 pipeline:
+  minutes: 100
   steps: 300
   prompts_per_step: 32
   max_staleness: ${by_device:1,0}
