@@ -126,7 +126,7 @@ def test_tutorial_5_queues_and_stops_two_jobs_from_a_machine_outside_the_cluster
     client, lines = tutorial.client, tutorial.lines
     assert "4000 steps" in client.run("sh", "-c", lines["plan"])
     following = client.start("sh", "-c", lines["submit"])
-    wait_for(lambda: client.expect("SFT ..."), following)
+    wait_for(lambda: client.expect("results: /home/shared/runs/quickstart"), following)
     first = wait_for_job(tutorial, "quickstart", lambda job: job["resources"] and not job["waiting"])
     assert (first["submitter"], first["resources"]) == ("quorum", {"CPU": 4})
 
