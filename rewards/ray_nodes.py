@@ -130,14 +130,31 @@ async def until_silent(host: str, port: int) -> None:
     answered = False
     while silent_since is None or not answered or time.monotonic() - silent_since < SILENT_S:
         began = time.monotonic()
-        try:
-            _, connection = await asyncio.wait_for(asyncio.open_connection(host, port), KNOCK_S)
-        except OSError:  # a TimeoutError too
-            silent_since = silent_since or time.monotonic()
-        else:
-            connection.close()
+        if await _takes_connection(host, port):
             answered, silent_since = True, None
+        else:
+            silent_since = silent_since or time.monotonic()
         await asyncio.sleep(max(0.0, began + KNOCK_S - time.monotonic()))
+
+
+async def node_answers(node_id: str) -> bool:
+    """Whether a node lives and can be reached now. A driver with a ray:// address has only Ray's word for it."""
+    import ray
+
+    for node in ray.nodes():
+        if node["NodeID"] == node_id and node["Alive"]:
+            is_outside = ray.util.client.ray.is_connected()
+            return is_outside or await _takes_connection(node["NodeManagerAddress"], node["NodeManagerPort"])
+    return False
+
+
+async def _takes_connection(host: str, port: int) -> bool:
+    try:
+        _, connection = await asyncio.wait_for(asyncio.open_connection(host, port), KNOCK_S)
+    except OSError:  # a TimeoutError too
+        return False
+    connection.close()
+    return True
 
 
 def _look_for(mark: Path, sizes: Mapping[str, int]) -> list[Node]:

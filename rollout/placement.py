@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from rewards.ray_nodes import NODE_LABEL, prefer_nodes
+from rewards.ray_nodes import NODE_LABEL, node_answers, prefer_nodes
 from rollout.autoscaler import ask_autoscaler
 from rollout.capacity import read_capacity
 from rollout.reservations import Resources, add_resources, describe_resources, name_group
@@ -103,6 +103,7 @@ class Placement:
         try:
             while await self._is_whole_within(SETTLE_S) and asyncio.get_running_loop().time() < deadline:
                 if reached.done():
+                    reached.result()
                     prefer_nodes(self.list_nodes())
                     return
                 await asyncio.sleep(POLL_S)
@@ -117,6 +118,7 @@ class Placement:
         try:
             while not (await asyncio.wait([reached], timeout=SETTLE_S))[0]:
                 log.tell(f"a machine for {who}")
+            reached.result()
         finally:
             if log.reason is not None:
                 log.end(f"{who} has {'a' if reached.done() else 'no'} machine")
@@ -148,19 +150,12 @@ class Placement:
             ray.util.remove_placement_group(group)
 
     async def _reach(self, bundles: Sequence[int]) -> None:
-        """Runs an empty task in each bundle. Ray takes a minute to give up a silent machine. An actor that was sent
-        there meanwhile is lost, while a task is tried again. Any other failure is left to the actor, which names it.
+        """Returns when the machine of each bundle answers. Ray takes a minute to give up a silent machine, and an actor
+        or a task that was sent there meanwhile hangs for longer still.
         """
-        import ray
-
-        task = ray.remote(num_cpus=0, max_calls=1, max_retries=-1)(lambda: None)
-        calls = [task.options(**self.options(bundle)).remote() for bundle in bundles]
-        try:
-            while ray.wait(calls, num_returns=len(calls), timeout=0)[1]:
+        for bundle in bundles:
+            while not await node_answers(self.list_nodes()[bundle]):
                 await asyncio.sleep(POLL_S)
-        finally:
-            for call in calls:
-                ray.cancel(call)
 
     async def _is_whole_within(self, seconds: float) -> bool:
         for _ in range(round(seconds / POLL_S)):

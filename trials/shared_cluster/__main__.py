@@ -6,20 +6,27 @@ It needs root, for the namespaces. Each check writes OUTPUT/NAME.json, and OUTPU
 import json
 import sys
 from argparse import ArgumentParser
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
 
 from conf.output import replace_text
 from conf.schema.measure import ChaosConfig
 from conf.terminal import say, tell_errors
 from measure.chaos.__main__ import UNDISTURBED, machine
-from measure.chaos.trial import Lab, read_reference
+from measure.chaos.trial import Lab, Reference, read_reference
+from records.files import Json
 from records.run_folder import read_summary
 from trials.shared_cluster.checks import check_autoscaling, check_crowd, check_long_wait
-from trials.shared_cluster.faults import check_faults
+from trials.shared_cluster.faults import HOST_FAULTS, check_fault
 from trials.shared_cluster.team import LIMIT_S, SMALLEST
 
-CHECKS = {"crowd": check_crowd, "long_wait": check_long_wait, "faults": check_faults, "autoscaling": check_autoscaling}
+CHECKS: dict[str, Callable[[Lab, Reference], Json]] = {
+    "crowd": check_crowd,
+    "long_wait": check_long_wait,
+    **{name: partial(check_fault, name) for name in HOST_FAULTS},
+    "autoscaling": check_autoscaling,
+}
 
 
 def run(output: Path, names: Sequence[str]) -> int:

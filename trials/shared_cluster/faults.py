@@ -19,10 +19,10 @@ from trials.shared_cluster.team import STEPS
 HOST_FAULTS: tuple[FaultName, ...] = ("host_vanishes", "learner_host_vanishes", "short_partition", "long_partition")
 
 
-def check_faults(lab: Lab, reference: Reference) -> Json:
+def check_fault(name: FaultName, lab: Lab, reference: Reference) -> Json:
     """Nothing may be lost, and both jobs must finish. The seconds are recorded; `quorum chaos` judges them."""
-    rows = [try_fault(name, lab, reference, partial(_with_second_job, name, lab, reference)) for name in HOST_FAULTS]
-    return {"passed": all(row.status == PASSED for row in rows), "faults": [asdict(row) for row in rows]}
+    row = try_fault(name, lab, reference, partial(_with_second_job, name, lab, reference))
+    return {"passed": row.status == PASSED, **asdict(row)}
 
 
 @contextmanager

@@ -113,6 +113,7 @@ def test_a_machine_comes_for_a_job_and_after_its_loss_a_job_queues_again(log, ad
         assert worker in job.list_nodes()
         said = len(log)
         await job.restore(missing_s=120)
+        await job.wait_for_bundle(0, "an engine")
         assert (len(log), job.is_displaced()) == (said, False)
 
         end_machine()
