@@ -9,7 +9,7 @@ from ray._private.parameter import RayParams
 
 from conf.events import Lines, listening
 from rewards.ray_nodes import keep_preferred
-from rewards.ray_start import OBJECT_STORE_BYTES, start_private_ray
+from rewards.ray_start import OBJECT_STORE_BYTES, _omit_helpers, start_private_ray
 from rollout.placement import Demand, open_placement, place_engine, place_rank
 from rollout.reservations import read_wait
 from rollout.waiting import ResourcesMissing
@@ -50,7 +50,8 @@ def add_machine():
         ports = {"min_worker_port": 0, "max_worker_port": 0, "dashboard_agent_listen_port": 0}
         size = {"num_cpus": 2, "num_gpus": 1, "object_store_memory": OBJECT_STORE_BYTES}
         settings = RayParams(gcs_address=address, include_log_monitor=False, **ports, **size)
-        nodes.append(Node(settings, head=False, shutdown_at_exit=False, spawn_reaper=False))
+        with _omit_helpers(metrics=False):  # the full agent starts too slowly for Ray on a busy machine
+            nodes.append(Node(settings, head=False, shutdown_at_exit=False, spawn_reaper=False))
         return end
 
     yield add
