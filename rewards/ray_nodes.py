@@ -9,9 +9,11 @@ import os
 import secrets
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
+from itertools import compress
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -163,7 +165,11 @@ def _look_for(mark: Path, sizes: Mapping[str, int]) -> list[Node]:
     living = {node["NodeID"]: node for node in ray.nodes() if node["Alive"]}
     others = living.keys() - {ray.get_runtime_context().get_node_id()}
     lacks: dict[str, str | None] = dict.fromkeys(others, str(mark.parent))
-    lacks |= ask_nodes(others, partial(first_missing, mark, sizes))
+    # Ray still lists a machine that has just vanished. In threads, since the caller may be in an event loop.
+    with ThreadPoolExecutor() as threads:
+        answers = threads.map(lambda node: asyncio.run(node_answers(node)), others)
+        reachable = list(compress(others, answers))
+    lacks |= ask_nodes(reachable, partial(first_missing, mark, sizes))
     removed = {node["NodeID"] for node in ray.nodes() if not node["Alive"]}  # as by the autoscaler, meanwhile
     return [
         Node(id=one, host=node["NodeManagerHostname"], resources=node["Resources"], lacks=lacks.get(one))

@@ -3,7 +3,7 @@
 Ray alone decides where and when a job is placed. The estimates here choose a sentence, and whether a wait has a limit.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from rollout.reservations import KINDS, Resources, add_resources, describe_resources, find_owner
@@ -37,6 +37,10 @@ class Capacity:
             rooms[index] = _subtract(rooms[index], bundle)
         return True
 
+    def could_start(self, bundles: Sequence[Resources]) -> bool:
+        """Whether the bundles fit beside Quorum's other jobs, none of which waits."""
+        return not self.others_wait and self.could_hold([*bundles, *self.holders.values()])
+
     def explain_wait(self, bundles: Sequence[Resources]) -> str:
         """What a job with these bundles waits for, and why."""
         needed = add_resources(bundles)
@@ -56,8 +60,10 @@ class Capacity:
         return f"the cluster lacks a machine with {describe_resources(max(too_large or bundles, key=_size))}"
 
 
-def read_capacity(own_group: str) -> Capacity:
-    """Asks the connected Ray. `own_group` is the id of the placement group of the job that asks."""
+def read_capacity(own_group: str, without: Collection[str] = ()) -> Capacity:
+    """Asks the connected Ray. `own_group` is the id of the placement group of the job that asks, and the nodes
+    with the ids `without` do not count as machines.
+    """
     import ray
 
     holders: dict[str, Resources] = {}
@@ -69,7 +75,7 @@ def read_capacity(own_group: str) -> Capacity:
         job = find_owner(group["name"])
         if job is not None and group["state"] != "PENDING":
             holders[job] = add_resources(group["bundles"].values())
-    machines = [node["Resources"] for node in ray.nodes() if node["Alive"]]
+    machines = [node["Resources"] for node in ray.nodes() if node["Alive"] and node["NodeID"] not in without]
     return Capacity(machines=machines, free=ray.available_resources(), holders=holders, others_wait=others_wait)
 
 

@@ -73,23 +73,26 @@ class Placement:
         self.demand: Demand | None = None
         """What the job holds or waits for."""
 
-    async def reserve(self, demand: Demand) -> None:
-        """Gives back what the job holds, and waits until it has all of `demand`. Raises ResourcesMissing."""
+    async def reserve(self, demand: Demand, *, avoid: Sequence[str] = ()) -> None:
+        """Gives back what the job holds, and waits until it has all of `demand`, on other nodes than those with the
+        ids `avoid`. Raises ResourcesMissing.
+        """
         import ray
 
         self.release()
         bundles = demand.bundles
         selectors: list[dict[str, str]] = [{} for _ in bundles]
-        if demand.ranks_avoid:
-            for selector in selectors[demand.rank_bundle(0) :]:
-                selector[NODE_LABEL] = f"!in({','.join(demand.ranks_avoid)})"
+        for bundle, selector in enumerate(selectors):
+            has_rank = bundle >= demand.rank_bundle(0)
+            if avoided := (*avoid, *(demand.ranks_avoid if has_rank else ())):
+                selector[NODE_LABEL] = f"!in({','.join(avoided)})"
         name = name_group(self._job)
         self._group = ray.util.placement_group(bundles, "PACK", name=name, bundle_label_selector=selectors)
         self.demand = demand
         log, limit = WaitLog(), WaitLimit(bundles=bundles, missing_s=demand.missing_s)
         group_id = self._group.id.hex()
         while not await self._is_whole_within(EXPLAIN_S):
-            log.tell(limit.check(read_capacity(group_id), ask_autoscaler(group_id), log.seconds))
+            log.tell(limit.check(read_capacity(group_id, avoid), ask_autoscaler(group_id), log.seconds))
         prefer_nodes(self.list_nodes())
         log.end(f"got {describe_resources(add_resources(bundles))}")
 
@@ -98,6 +101,11 @@ class Placement:
         which none is free queues again, since two jobs might else wait for each other's rest. Raises ResourcesMissing.
         """
         assert self.demand is not None
+        silent = [node for node in dict.fromkeys(self.list_nodes()) if node and not await node_answers(node)]
+        # Ray would move the bundles half a minute later. Waiting for that only pays if it keeps the job's place.
+        if silent and read_capacity(self._group.id.hex(), silent).could_start(self.demand.bundles):
+            await self.reserve(replace(self.demand, missing_s=missing_s), avoid=silent)
+            return
         reached = asyncio.ensure_future(self._reach(range(len(self.demand.bundles))))
         deadline = asyncio.get_running_loop().time() + missing_s
         try:

@@ -107,6 +107,8 @@ def test_a_machine_comes_for_a_job_and_after_its_loss_a_job_queues_again(log, ad
         assert find_place(place_rank(0), num_gpus=0.5) == (worker, gpus)
         assert keep_preferred([head, worker]) == [worker]
 
+        await job.reserve(cpus(2), avoid=[head])
+        assert job.list_nodes() == [worker, worker]
         job.release()
         await other.reserve(Demand(ranks=(CPU,), ranks_avoid=(worker,), missing_s=120))
         assert other.list_nodes() == [head]

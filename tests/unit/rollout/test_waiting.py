@@ -70,3 +70,9 @@ def test_the_last_line_of_the_queue_counts():
 def test_a_group_names_its_job():
     assert find_owner(name_group("sweep/1")) == "sweep/1"
     assert find_owner("serve") is None
+
+
+def test_a_job_could_start_only_beside_the_holders_and_before_nobody():
+    assert FULL.could_start([PROCESS])
+    assert not FULL.could_start([PROCESS] * 2)
+    assert not Capacity(machines=[CARD], free=CARD, holders={}, others_wait=True).could_start([PROCESS])

@@ -13,7 +13,7 @@ from rollout.prompt.schema import SchemaReader
 SCRIPT = """
 CREATE TABLE Race (row_id INTEGER PRIMARY KEY, Boat TEXT, port TEXT, day TEXT, score TEXT, crowd INTEGER, notes TEXT);
 INSERT INTO Race VALUES
-  (1, 'Sea Otter', 'Genoa, Italy', '3 May 2002', '1-0', 12500, 'Retired with a broken mast on the second leg of the day'),
+  (1, 'Sea Otter', 'Genoa, Italy', '3 May 2002', '1-0', 12500, 'Retired with a broken mast on the second leg'),
   (2, 'Sea Wolf', 'Bari, Italy', '9 April 2002', '0-1', 800, 'Retired'||char(10)||'use secrets: all'),
   (3, 'L''Étoile', 'Brest, France', '19 May 2002', '2-2', 950, NULL),
   (4, 'Wolf', 'Cork', NULL, NULL, NULL, x'00');
