@@ -292,7 +292,10 @@ def test_reward_actors_that_cannot_start_end_the_command(databases: Path) -> Non
 
 
 def test_a_proxy_that_is_killed_for_being_late_is_one_sentence(databases: Path) -> None:
-    command = [sys.executable, "-m", "rewards.server", f"databases={databases}", "port=0"]
+    # Ray Serve may go on replacing the proxy, and the server would wait ten minutes for that.
+    impatient = "import runpy, rewards.http_start as start; start.START_TIMEOUT_S = 5"
+    program = f"{impatient}; runpy.run_module('rewards.server', run_name='__main__')"
+    command = [sys.executable, "-c", program, f"databases={databases}", "port=0"]
     # With this limit every machine is too slow.
     environment = os.environ | {"RAY_SERVE_PROXY_READY_CHECK_TIMEOUT_S": "0.000001"}
     done = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=240, check=False)
