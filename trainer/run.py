@@ -266,7 +266,7 @@ class _Session:
                 prepare_stage(config, searches=searches)
         if searches:
             with console.stage("searching for queries"), self._clock.stage("check"):
-                tasks = with_found_queries(config, tasks, self._folder.path, again=self._before is None)
+                tasks = with_found_queries(config, tasks, self._folder.path, again=self._before is None, cached=True)
             if not tasks.sft:
                 self._plan_tuning().skip()
         return tasks

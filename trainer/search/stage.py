@@ -23,6 +23,7 @@ from rewards.sql.executor import ExecutorPool
 from rollout.short.learned import seen_joins
 from rollout.tasks.carriers import TaskSet
 from trainer.evaluation.known_questions import known_questions
+from trainer.search.cache import locate_search
 from trainer.search.databases import Databases
 from trainer.search.find import Searcher
 from trainer.search.given import Given, choose_guesses, read_given
@@ -48,20 +49,19 @@ class _Line(BaseModel):
     sql: str
 
 
-def with_found_queries(config: TrainConfig, tasks: TaskSet, run: Path, *, again: bool) -> TaskSet:
+def with_found_queries(config: TrainConfig, tasks: TaskSet, run: Path, *, again: bool, cached: bool = False) -> TaskSet:
     """The tasks with an SFT task and a trace for each query found. `again`: search even if the folder `run` has the
-    result of a search. Raises DatabaseUnreadable, RecordsDamaged.
+    result of a search. `cached`: share the search with other runs through sft.cache. Raises DatabaseUnreadable,
+    RecordsDamaged.
     """
     asked, file = list_open_tasks(config, tasks), run / FILE
     with ExecutorPool(config.reward.server.executors) as pool:
-        labels = Labels(config, asked, pool)
-        if again or not file.is_file():
-            given = read_given(run)
-            labels.confirm({one.id: one.sql for one in given if one.probability is None})
-            if len(labels.tasks) < len(asked):
-                _Stage(config, tasks, asked, labels, pool).run(given)
+        if not again and file.is_file():
+            labels = _read_labels(config, asked, pool, file)
+        elif (given := read_given(run)) or not cached:
+            labels = _search(config, tasks, asked, pool, given)
         else:
-            labels.confirm(_read(file))
+            labels = _search_once(config, tasks, asked, pool)
         tasks = _add_templates(config, tasks, asked, pool, run / TEMPLATES_FILE)
     found = [labels.tasks[task.id] for task in asked if task.id in labels.tasks]
     traces = {task.id: labels.traces[task.id] for task in found}
@@ -71,6 +71,44 @@ def with_found_queries(config: TrainConfig, tasks: TaskSet, run: Path, *, again:
         f"by chance: {file} lists them"
     )
     return replace(tasks, sft=(*tasks.sft, *found), traces={**tasks.traces, **traces})
+
+
+def _search_once(config: TrainConfig, tasks: TaskSet, asked: Sequence[SqlTask], pool: ExecutorPool) -> Labels:
+    """Returns the queries from the cache, or else those of a search, which then go there."""
+    file = locate_search(config, asked, known_questions(tasks.sft))
+    if not file.is_file():
+        found = _search(config, tasks, asked, pool)
+        # Runs that search at the same time take the first result, so that they can share their SFT stage too.
+        if not file.is_file():
+            _keep(file, list(found.tasks.values()))
+            return found
+    logger.info(f"another run has made the same search: its queries are in {file}")
+    return _read_labels(config, asked, pool, file)
+
+
+def _search(
+    config: TrainConfig, tasks: TaskSet, asked: Sequence[SqlTask], pool: ExecutorPool, given: Sequence[Given] = ()
+) -> Labels:
+    labels = Labels(config, asked, pool)
+    labels.confirm({one.id: one.sql for one in given if one.probability is None})
+    if len(labels.tasks) < len(asked):
+        _Stage(config, tasks, asked, labels, pool).run(given)
+    return labels
+
+
+def _read_labels(config: TrainConfig, asked: Sequence[SqlTask], pool: ExecutorPool, file: Path) -> Labels:
+    labels = Labels(config, asked, pool)
+    labels.confirm(_read(file))
+    return labels
+
+
+def _keep(file: Path, found: Sequence[SqlTask]) -> None:
+    """A read-only cache is enough for a run whose SFT stage it holds."""
+    try:
+        file.parent.mkdir(parents=True, exist_ok=True)
+        _write(file, found)
+    except OSError as error:
+        logger.warning(f"other runs will search again, because sft.cache cannot be written: {error}")
 
 
 def _add_templates(
