@@ -93,7 +93,15 @@ def _prompts(
             sys.stderr.write(f"{renderer.remark}\n")
         shown += [prompt for _, prompt in prompts]
         _tell(config, shown, output)
-        yield prompts
+        yield group_by_database(prompts)
+
+
+def group_by_database(prompts: Sequence[tuple[Question, Prompt]]) -> list[tuple[Question, Prompt]]:
+    """Puts the questions about each database in a row, so that an engine finds their schema in its prefix cache."""
+    groups: dict[str, list[tuple[Question, Prompt]]] = {}
+    for question, prompt in prompts:
+        groups.setdefault(question.task.db_id, []).append((question, prompt))
+    return list(chain.from_iterable(groups.values()))
 
 
 def _tell(config: BenchmarkConfig, prompts: Sequence[Prompt], output: Path) -> None:
