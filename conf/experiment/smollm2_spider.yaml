@@ -9,7 +9,7 @@ defaults:
   - override /sft: real
 run: {name: smollm2_spider}
 data: {heldout_databases: 10}
-# docs/results.md has the scores of this recipe.
+# docs/results/smollm2_base/README.md has the scores of this recipe.
 sft:
   epochs: 1.0
   batch_size: 24

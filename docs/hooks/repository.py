@@ -14,6 +14,8 @@ from mkdocs.structure.files import File, Files, InclusionLevel
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 TOP_PAGES = {ROOT / "README.md": "index.md", ROOT / "CONTRIBUTING.md": "contributing.md"}
+UNLISTED = ("source/", "results/")
+"""Pages that only links lead to: files of the repository, and the trials behind the manual's figures."""
 _CODE_OR_LINK = re.compile(r"^(`{3,}).*?^\1|(?<=\]\()(?P<path>[^)\s#:]+)(?=[)#])", re.MULTILINE | re.DOTALL)
 _NUMBERED_ITEM = re.compile(r"^\d\. .*(?:\n+   .*)*", re.MULTILINE)
 
@@ -29,7 +31,7 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
         text, targets = _rewrite_links(source)
         if uri in files.src_uris:
             files.remove(files.src_uris[uri])
-        inclusion = InclusionLevel.NOT_IN_NAV if uri.startswith("source/") else InclusionLevel.INCLUDED
+        inclusion = InclusionLevel.NOT_IN_NAV if uri.startswith(UNLISTED) else InclusionLevel.INCLUDED
         files.append(File.generated(config, uri, content=text, inclusion=inclusion))
         waiting += sorted(targets - seen)
         seen |= targets

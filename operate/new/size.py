@@ -31,7 +31,7 @@ from trainer.searchable import can_search, list_open_tasks
 
 ENOUGH_IF_NEW, ENOUGH_IF_KNOWN = 0.2, 0.75
 """Share of SFT's steps from which the larger start is taken, if most held-out queries have a new shape, and otherwise
-(docs/results.md)."""
+(docs/results/one_database/README.md)."""
 SLOWER = 1.1
 """SFT's measured minutes, in those of the estimate."""
 MOST_KNOWN, MOST_ASKED = 2000, 200

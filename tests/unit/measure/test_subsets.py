@@ -1,4 +1,4 @@
-"""measure.subsets writes the parts of data sets that docs/results.md names."""
+"""measure.subsets writes the parts of data sets that the pages in docs/results name."""
 
 import json
 from collections import Counter

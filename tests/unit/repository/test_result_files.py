@@ -5,18 +5,20 @@ import re
 from tests.support.paths import ROOT
 
 PAGES = (ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md")))
+MANUAL = tuple(page for page in PAGES if not page.is_relative_to(ROOT / "docs/results"))
+"""Without the READMEs beside the result files, which would cite their own folders."""
 
 
-def linked_paths():
+def linked_paths(pages=PAGES):
     return {
         (page.parent / link).resolve()
-        for page in PAGES
+        for page in pages
         for link in re.findall(r"\]\(([^)\s#]+)", page.read_text(encoding="utf-8"))
     }
 
 
 def test_every_folder_of_results_is_cited():
-    links = linked_paths()
+    links = linked_paths(MANUAL)
     folders = sorted((ROOT / "docs/results").iterdir())
     assert folders
     assert [folder.name for folder in folders if not any(link.is_relative_to(folder) for link in links)] == []
