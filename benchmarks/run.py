@@ -163,7 +163,7 @@ def _repair(
     if not config.repair:
         return [], None
     asked, metrics, further = questions.questions, benchmark.metrics, None
-    with Mender(config.execution) as mender:
+    with Mender(config.execution, config.prompt.database) as mender:
         rescorer = Rescorer(score=partial(_blocks, scorer), mender=mender, metrics=metrics)
         rescored = rescorer.repair(asked, predictions.predictions, scored)
         failing = [place for place, one in enumerate(rescored) if one.answer.fails and not one.after.unscorable]

@@ -66,6 +66,17 @@ def find_references(schema: DatabaseSchema, probe: Probe) -> tuple[Reference, ..
     return keys
 
 
+def find_namesakes(tables: Sequence[Table], probe: Probe) -> Iterator[Reference]:
+    """For tables that are known to belong together: a column whose values repeat refers to a unique one of the same
+    name, whatever that name is. Raises DatabaseUnreadable.
+    """
+    columns = [column for table in tables for column in _sample(table, probe)]
+    for child, parent in permutations(columns, 2):
+        is_namesake = child.table is not parent.table and name_stem(child.column.name) == name_stem(parent.column.name)
+        if is_namesake and parent.unique and not child.unique and _confirms(*probe.run([_check(child, parent, probe)])):
+            yield (fold(child.table.name), child.column.name), (fold(parent.table.name), parent.column.name)
+
+
 def _infer(schema: DatabaseSchema, probe: Probe) -> tuple[Reference, ...]:
     tables = [table for table in schema.tables if table.kind != "virtual"]
     pairs = list(_suggest([list(_sample(table, probe)) for table in tables]))

@@ -14,10 +14,10 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import is_table_set
 from rewards.sql.glossary import Join, stated, undeclared
 from rewards.sql.growth import grow_budget, measure_file_mib
-from rewards.sql.inference import find_references
+from rewards.sql.inference import Reference, find_namesakes, find_references
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rewards.sql.schema import DatabaseSchema, ForeignKey, fold
+from rewards.sql.schema import DatabaseSchema, ForeignKey, Table, fold
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -83,10 +83,12 @@ def stated_keys(database: str, dialect: Dialect) -> tuple[Key, ...]:
 
 def infer_keys(schema: DatabaseSchema, probe: Probe) -> tuple[Key, ...]:
     """Keys for columns without a declared one (rewards/sql/inference.py). Raises DatabaseUnreadable."""
-    return tuple(
-        Key(child=child, parent=parent, columns=((own, other),), inferred=True)
-        for (child, own), (parent, other) in find_references(schema, probe)
-    )
+    return _to_inferred_keys(find_references(schema, probe))
+
+
+def infer_keys_between(tables: Sequence[Table], probe: Probe) -> tuple[Key, ...]:
+    """Keys that need less of their names, since a query joins just these tables. Raises DatabaseUnreadable."""
+    return _to_inferred_keys(find_namesakes(tables, probe))
 
 
 def infer_set_keys(table_set: str, dialect: Dialect) -> tuple[Key, ...]:
@@ -142,6 +144,13 @@ def _list_unique(schema: DatabaseSchema) -> dict[str, list[frozenset[str]]]:
         # SQLite also accepts a foreign key to a part of the primary key.
         found[fold(table.name)] = [one for one in (primary, *referred) if one and not one < primary]
     return found
+
+
+def _to_inferred_keys(references: Iterable[Reference]) -> tuple[Key, ...]:
+    return tuple(
+        Key(child=child, parent=parent, columns=((own, other),), inferred=True)
+        for (child, own), (parent, other) in references
+    )
 
 
 def _to_key(join: Join) -> Key:

@@ -12,7 +12,7 @@ from rewards.sql.repair.keys import describe_key, parallel_keys
 from rewards.sql.repair.repeats import JoinedSelect, repeats_rows
 from rewards.sql.repair.scopes import Catalog, Source, SourceColumn, owners
 from rewards.sql.schema import Table, fold
-from rollout.short.graph import JoinGraph
+from rollout.short.graph import JoinGraph, SeveralKeys
 from rollout.short.periods import reads_period
 from rollout.short.tokens import NotShort
 
@@ -51,9 +51,8 @@ def _check_role(key: Key, graph: JoinGraph) -> None:
     """Of several keys between two tables, only the one that alone occurs in gold queries goes without saying."""
     seen = graph.keys[: graph.seen]
     if others := parallel_keys(key, seen if key in seen else graph.keys):
-        raise NotShort(
-            f"a table that it does not list can be joined on {describe_key(key)} or on {describe_key(others[0])}"
-        )
+        reason = f"a table that it does not list can be joined on {describe_key(key)} or on {describe_key(others[0])}"
+        raise SeveralKeys(reason, [[one] for one in (key, *others)])
 
 
 def _join(

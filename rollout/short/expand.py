@@ -4,7 +4,7 @@ A reply without such a list is SQL already, and only loses its spaces.
 """
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
 from sqlglot import exp
 
@@ -19,10 +19,12 @@ from rollout.short.tokens import KEYWORDS, NotShort, Piece, Pieces
 
 BETWEEN_TABLES = "AND"
 _QUOTED = re.compile(r"""(?P<other>'(?:[^']|'')*'|"(?:[^"]|"")*")|`(?P<name>(?:[^`]|``)*)`""")
+Settle = Callable[[exp.Select, Sequence[Source], Sequence[str], JoinGraph], JoinGraph]
+"""From a SELECT, its sources, its listed tables and the graph, to a graph that joins these tables in one way."""
 
 
-def expand(reply: str, catalog: Catalog, graph: JoinGraph) -> str:
-    """Raises NotShort with the reason why the reply stands for no query."""
+def expand(reply: str, catalog: Catalog, graph: JoinGraph, settle: Settle | None = None) -> str:
+    """Raises NotShort with the reason why the reply stands for no query. Without `settle`, no join is guessed."""
     reply = _requote(reply, catalog)
     pieces = Pieces(reply, catalog.dialect.name)
     lists = list(find_lists(pieces.all))
@@ -40,7 +42,9 @@ def expand(reply: str, catalog: Catalog, graph: JoinGraph) -> str:
             if span[0] not in selects:
                 raise NotShort("its list of tables belongs to no SELECT")
             sources = sources_of(selects[span[0]], catalog, Text(sql=text, dialect=catalog.dialect.name))
-            _join(selects[span[0]], sources, len(between) + 1, span, pieces, catalog, graph)
+            listed = _name_listed(sources[: len(between) + 1])
+            settled = settle(selects[span[0]], sources, listed, graph) if settle else graph
+            _join(selects[span[0]], sources, listed, span, pieces, catalog, settled)
     return pieces.printed(for_policy=False)
 
 
@@ -80,18 +84,10 @@ def _first_table(select: exp.Select) -> int | None:
     return None if span is None else span[0]
 
 
-def _join(
-    select: exp.Select,
-    sources: Sequence[Source],
-    count: int,
-    span: Span,
-    pieces: Pieces,
-    catalog: Catalog,
-    graph: JoinGraph,
-) -> None:
-    """Replaces the list, which holds the first `count` sources, by its joins."""
-    listed = {}
-    for source in sources[:count]:
+def _name_listed(sources: Sequence[Source]) -> list[str]:
+    """The folded names of the tables of a list. Raises NotShort."""
+    listed = []
+    for source in sources:
         if source.table is None or source.misnamed:
             name = source.node.name if source.node is not None else source.written
             raise NotShort(f"the database has no table {name}")
@@ -99,12 +95,25 @@ def _join(
             raise NotShort(f"the table {source.table.name} has an alias in a list of tables")
         if fold(source.table.name) in listed:
             raise NotShort(f"it lists the table {source.table.name} twice, which needs aliases and a join condition")
-        listed[fold(source.table.name)] = source.table
-    keys = graph.connect(list(listed))
+        listed.append(fold(source.table.name))
+    return listed
+
+
+def _join(
+    select: exp.Select,
+    sources: Sequence[Source],
+    listed: Sequence[str],
+    span: Span,
+    pieces: Pieces,
+    catalog: Catalog,
+    graph: JoinGraph,
+) -> None:
+    """Replaces the list, which holds the first sources, by its joins."""
+    keys = graph.connect(listed)
     tables = {fold(table.name): table for table in catalog.schema.tables}
     added = add_tables(select, sources, keys, catalog, graph)
     _qualify(select, sources, added, keys, pieces, catalog)
-    pieces.replace(span, _write_from(next(iter(listed)), keys, tables, catalog))
+    pieces.replace(span, _write_from(listed[0], keys, tables, catalog))
 
 
 def _qualify(

@@ -2,11 +2,11 @@
 
 Two tables get the join that gold queries use most, or else their only key. Tables without a key between them are
 joined over the shortest path. If that leads over a shared parent, the way of the gold queries comes first (ways.py).
-Where two ways are equally good, nothing is guessed.
+Where two ways are equally good, nothing is guessed here (guess.py).
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from rewards.sql.gold_joins import Place
 from rewards.sql.keys import Key
@@ -19,6 +19,18 @@ MOST_ADDED = 4
 """Most tables on the path between two listed ones."""
 _Cost = tuple[int, int, int, int]
 """Of a path: its keys, those that no gold uses, the tables to which both neighbours refer, the ranks in the golds."""
+
+
+class NoKey(NotShort):
+    """No known key leads to a listed table."""
+
+
+class SeveralKeys(NotShort):
+    """Tables can be joined along each of the `paths`."""
+
+    def __init__(self, reason: str, paths: Sequence[Sequence[Key]]) -> None:
+        super().__init__(reason)
+        self.paths = paths
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -57,6 +69,13 @@ class JoinGraph:
             raise NotShort(f"{', '.join(tables)} can be joined on {ways}")
         return _in_order(tables[0], [key for key in self.keys if key in usual[0]])
 
+    def drop_keys(self, dropped: Collection[Key]) -> "JoinGraph":
+        """The graph without these keys, and without the ways that have one of them."""
+        keys = tuple(key for key in self.keys if key not in dropped)
+        seen = sum(key not in dropped for key in self.keys[: self.seen])
+        ways = self.ways and tuple(way for way in self.ways if set(way.keys).isdisjoint(dropped))
+        return replace(self, keys=keys, seen=seen, ways=ways)
+
     def _check_added_parents(self, keys: Sequence[Key], tables: Collection[str]) -> None:
         """No unlisted parent joins two tables that no gold joins so, if the golds' keys give them a shared child."""
         for first, second in find_siblings(keys):
@@ -90,7 +109,7 @@ class JoinGraph:
                 goal = min(reached, key=lambda table: self._cost(paths[table][0]))
                 return self._only_best(paths[goal], inside, goal)
             passed |= paths.keys()
-        raise NotShort(f"no key connects {outside[0]} with {', '.join(inside)}")
+        raise NoKey(f"no key connects {outside[0]} with {', '.join(inside)}")
 
     def _only_best(self, paths: Sequence[tuple[int, ...]], inside: Collection[str], goal: str) -> list[Key]:
         best, *rivals = (
@@ -98,7 +117,7 @@ class JoinGraph:
         )
         if rivals:
             ways = " or on ".join(" and ".join(map(describe_key, path)) for path in (best, rivals[0]))
-            raise NotShort(f"{goal} can be joined with {', '.join(inside)} on {ways}")
+            raise SeveralKeys(f"{goal} can be joined with {', '.join(inside)} on {ways}", [best, *rivals])
         return best
 
     def _cost(self, path: tuple[int, ...]) -> _Cost:

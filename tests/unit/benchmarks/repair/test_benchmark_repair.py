@@ -71,6 +71,16 @@ def test_both_scores_are_given_and_the_answers_as_written_count(folder: Path, ca
     assert (line["candidates"], line["repairs"][0]["sql"]) == ([BROKEN], GOLDS[0])
 
 
+def test_repair_guesses_the_join_that_a_list_of_tables_leaves_open(folder: Path) -> None:
+    line = {"question": "What is the goal of the trip of 10 km?", "database": "data.sqlite", "sql": GOLDS[1]}
+    (folder / "questions.jsonl").write_text(json.dumps(line))
+    (folder / "written.txt").write_text("SELECT title FROM city AND trip WHERE km = 10")
+    scores, [verdict] = bench(folder, "predictions=written.txt", "repair=true")
+    assert means(scores) == [0.0, 0.0, 1.0]
+    [change] = verdict["with_repair"]["changes"]
+    assert change.startswith("guessed the join trip.goal = city.id, and not trip.")
+
+
 def test_on_request_the_repaired_answers_are_the_official_ones(folder: Path) -> None:
     (folder / "database/kennel").mkdir(parents=True)
     (folder / "data.sqlite").rename(folder / "database/kennel/kennel.sqlite")

@@ -1,0 +1,102 @@
+"""Guesses the joins of a reply that the graph leaves open: one of several keys, or a key that only the rows show.
+
+A guess is for answering, and comes with sentences that say so. Training never guesses, so a policy still learns to
+write the condition where a list of tables is not enough.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+
+from sqlglot import exp
+
+from rewards.sql.keys import Key, infer_keys, infer_keys_between
+from rewards.sql.probe import Probe
+from rewards.sql.repair.keys import component_of, describe_key
+from rewards.sql.repair.scopes import Catalog, Source
+from rollout.short.added import add_tables
+from rollout.short.expand import expand
+from rollout.short.graph import JoinGraph, NoKey, SeveralKeys
+from rollout.short.learned import read_graph
+from rollout.short.roles import rate_path
+from rollout.short.tokens import NotShort
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Guess:
+    """The SQL of a reply with a guessed join. It has not been executed.
+
+    >>> guess_joins("SELECT price FROM sale AND owner", probe).changes  # doctest: +SKIP
+    ('guessed the join sale.buyer_id = owner.id, and not sale.seller_id = owner.id',)
+    """
+
+    sql: str
+    changes: tuple[str, ...]
+    """What was guessed, in words for the user; at least one. They contain names of the database."""
+
+
+def guess_joins(reply: str, probe: Probe, learned: str | None = None) -> Guess | None:
+    """None if the reply needs no guess, or if none makes a query of it. `probe` has the database and the question, and
+    `learned` is the setting prompt.database. Raises QuorumError.
+    """
+    database, dialect = probe.query.database, probe.dialect
+    guesser = _Guesser(catalog=Catalog(schema=dialect.schema(database), dialect=dialect), probe=probe)
+    try:
+        sql = expand(reply, guesser.catalog, read_graph(learned, database, dialect), guesser.settle)
+    except NotShort:
+        return None
+    return Guess(sql=sql, changes=tuple(dict.fromkeys(guesser.changes))) if guesser.changes else None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _Guesser:
+    catalog: Catalog
+    probe: Probe
+    changes: list[str] = field(default_factory=list)
+
+    def settle(
+        self, select: exp.Select, sources: Sequence[Source], listed: Sequence[str], graph: JoinGraph
+    ) -> JoinGraph:
+        """The graph that joins the listed tables in one way. Raises NotShort."""
+        known, rejected = graph.keys, list[Key]()
+        while True:
+            try:
+                keys = graph.connect(listed)
+                add_tables(select, sources, keys, self.catalog, graph)
+            except NoKey:
+                if not (found := self._find_keys(sources[: len(listed)], graph)):
+                    raise
+                graph = replace(graph, keys=(*graph.keys, *found))
+            except SeveralKeys as several:
+                if len({_list_links(path) for path in several.paths}) > 1:  # other tables answer another question
+                    raise
+                best = max(
+                    several.paths, key=lambda path: rate_path(path, select, sources, self.probe.question, self.catalog)
+                )
+                rejected += [key for path in several.paths for key in path if key not in best]
+                graph = graph.drop_keys(rejected)
+            else:
+                self.changes.extend(filter(None, (_describe_guess(key, known, rejected) for key in keys)))
+                return graph
+
+    def _find_keys(self, listed: Sequence[Source], graph: JoinGraph) -> list[Key]:
+        """Inferred keys between tables that the graph does not connect. Elsewhere the known keys hold."""
+        links = _list_links(graph.keys)
+
+        def keep_bridges(keys: Sequence[Key]) -> list[Key]:
+            return [key for key in keys if key.parent not in component_of(key.child, list(links))]
+
+        tables = [source.table for source in listed if source.table]
+        found = keep_bridges(infer_keys(self.catalog.schema, self.probe))
+        return found or keep_bridges(infer_keys_between(tables, self.probe))
+
+
+def _list_links(keys: Sequence[Key]) -> frozenset[frozenset[str]]:
+    return frozenset(frozenset((key.child, key.parent)) for key in keys)
+
+
+def _describe_guess(key: Key, known: Sequence[Key], rejected: Sequence[Key]) -> str:
+    """'' if the key is no guess."""
+    rivals = dict.fromkeys(describe_key(other) for other in rejected if _list_links([other]) == _list_links([key]))
+    if rivals:
+        return f"guessed the join {describe_key(key)}, and not {' or '.join(rivals)}"
+    return "" if key in known else f"guessed the join {describe_key(key)}, for which no key is declared"
