@@ -8,11 +8,10 @@ from benchmarks.carriers import Prediction, Question
 from conf.schema.benchmark import BenchmarkExecution
 from rewards.carriers import Execution
 from rewards.sql.executor import ExecutorPool
-from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rewards.sql.repair import repair_query, write_request
+from rewards.sql.repair import write_request
 from rewards.sql.schema import DatabaseUnreadable
-from rollout.short.guess import guess_joins
+from rollout.short.guess import repair_reply
 from selection.candidate import executed_candidates
 from selection.voters import value_aware
 
@@ -91,12 +90,7 @@ class Mender:
         """Raises DatabaseUnreadable."""
         if execution.lost:
             raise DatabaseUnreadable(f"{query.database}: {execution.error}")
-        probe = Probe(query=query, executors=self._pool, question=question)
-        if execution.error_kind == "syntax" and (guess := guess_joins(query.sql, probe, self._learned)):
-            joined = repair_query(replace(query, sql=guess.sql), self._pool, question=question)
-            if joined.execution.status == "ok":
-                return Mend(original=query.sql, sql=joined.sql, changes=(*guess.changes, *joined.changes))
-        found = repair_query(query, self._pool, execution=execution, question=question)
+        found = repair_reply(query, self._pool, execution=execution, question=question, learned=self._learned)
         return Mend(original=query.sql, sql=found.sql, changes=found.changes, fails=found.execution.status != "ok")
 
 

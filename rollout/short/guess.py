@@ -6,11 +6,16 @@ write the condition where a list of tables is not enough.
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from sqlglot import exp
 
+from rewards.carriers import Execution
+from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key, infer_keys, infer_keys_between
 from rewards.sql.probe import Probe
+from rewards.sql.query import Query
+from rewards.sql.repair import Repair, Repaired, repair_query
 from rewards.sql.repair.keys import component_of, describe_key
 from rewards.sql.repair.scopes import Catalog, Source
 from rollout.short.added import add_tables
@@ -32,6 +37,30 @@ class Guess:
     sql: str
     changes: tuple[str, ...]
     """What was guessed, in words for the user; at least one. They contain names of the database."""
+
+
+def repair_reply(
+    query: Query,
+    executors: ExecutorPool,
+    *,
+    execution: Execution,
+    question: str,
+    learned: str | None = None,
+    seen: Sequence[Key] = (),
+    known: Sequence[tuple[str, str]] = (),
+) -> Repaired:
+    """`repair_query`, which also guesses the joins of a reply that was not expanded. Raises as that does."""
+    repair = partial(repair_query, seen=seen, question=question, known=known)
+    probe = Probe(query=query, executors=executors, question=question)
+    if execution.error_kind == "syntax" and (guess := guess_joins(query.sql, probe, learned)):
+        joined = repair(replace(query, sql=guess.sql), executors)
+        if joined.execution.status == "ok":
+            changes = (*guess.changes, *joined.changes)
+            found = Repair(
+                sql=joined.sql, execution=joined.execution, changes=changes, untranslated=joined.untranslated
+            )
+            return replace(joined, original=query.sql, before=execution, repairs=(found,))
+    return repair(query, executors, execution=execution)
 
 
 def guess_joins(reply: str, probe: Probe, learned: str | None = None) -> Guess | None:

@@ -144,14 +144,14 @@ def test_only_an_answer_that_still_fails_is_sampled_again(folder: Path, serve: S
 def test_a_repair_that_the_infrastructure_loses_is_no_wrong_answer(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    real = candidates.repair_query
+    real = candidates.repair_reply
 
     def losing(query: Any, *others: Any, **named: Any) -> Any:
         if query.sql == BROKEN:
             raise DatabaseUnreadable("a damaged page")
         return real(query, *others, **named)
 
-    monkeypatch.setattr(candidates, "repair_query", losing)
+    monkeypatch.setattr(candidates, "repair_reply", losing)
     scores, verdicts = bench(folder, "predictions=written.txt", "repair=true")
     assert means(scores) == [0.25, 0.25, pytest.approx(2 / 3, abs=1e-6)]
     assert (verdicts[0]["exec"], verdicts[0]["with_repair"]["exec"]) == (0, None)

@@ -1,5 +1,7 @@
 """The joins that are guessed for a reply in the short form, and what the user is told of them."""
 
+from dataclasses import replace
+
 import pytest
 
 from conf.schema.reward import BudgetConfig
@@ -7,7 +9,7 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
-from rollout.short.guess import guess_joins
+from rollout.short.guess import guess_joins, repair_reply
 from rollout.short.learned import learn_database
 from rollout.short.replies import compile_reply, write_reply
 from tests.support.databases.kennel import write_kennel
@@ -84,6 +86,14 @@ def test_every_guess_is_said(probe):
         "guessed the join ferry.dest_port = port.code, and not ferry.src_port = port.code",
         "guessed the join ferry.line = line.uid, for which no key is declared",
     )
+
+
+def test_a_guess_is_repaired_further_and_the_reply_is_kept(probe):
+    reply, looking = AT_OSLO.replace("Oslo", "oslo"), probe()
+    [failure] = looking.run([reply])
+    found = repair_reply(replace(looking.query, sql=reply), looking.executors, execution=failure, question="")
+    assert (found.original, found.execution.rows, found.is_guess) == (reply, ((10,),), True)
+    assert [change.split()[0] for change in found.changes] == ["guessed", "spelled"]
 
 
 @pytest.mark.parametrize(
