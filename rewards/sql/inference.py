@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from itertools import permutations
 
 from rewards.carriers import Execution
+from rewards.sql.files import is_table_set
 from rewards.sql.probe import Probe
 from rewards.sql.results import BoundedCache
 from rewards.sql.schema import Column, DatabaseSchema, Table, fold
@@ -157,6 +158,10 @@ def _check(child: _Sampled, parent: _Sampled, probe: Probe) -> str:
     """A query for the number of the child's sampled values, of those in the parent, and of the parent's repeats."""
     quoted = probe.dialect.quoted
     own, other, table = quoted(child.column.name), quoted(parent.column.name), quoted(parent.table.name)
+    if {child.column.type, parent.column.type} == {"VARCHAR", "BIGINT"} and is_table_set(probe.query.database):
+        # Each file has its own types, so a 0 in front may make texts of the codes in one file alone. A join casts
+        # them to numbers, and IN does not.
+        own, other = f"CAST({own} AS BIGINT)", f"CAST({other} AS BIGINT)"
     values = f"SELECT {own} AS v FROM {quoted(child.table.name)} WHERE {own} IS NOT NULL LIMIT {SAMPLED_ROWS}"
     found = f"count(CASE WHEN v IN (SELECT {other} FROM {table}) THEN 1 END)"
     repeats = f"(SELECT count({other}) - count(DISTINCT {other}) FROM {table})"

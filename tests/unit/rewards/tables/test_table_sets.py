@@ -18,7 +18,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.files import SUFFIXES, instance_files
 from rewards.sql.glossary import file_beside
 from rewards.sql.growth import MIB, measure_file_mib
-from rewards.sql.keys import Key
+from rewards.sql.keys import Key, read_keys
 from rewards.sql.probe import Probe
 from rewards.sql.profile.tables import profile_column
 from rewards.sql.query import Query
@@ -77,6 +77,24 @@ def test_each_file_is_a_table_with_its_own_settings_and_inferred_keys(farm, kind
     key = Key(child="honey jars", parent="hives", columns=(("origin", "tag"),), inferred=True)
     assert read_graph(None, str(database), DUCKDB).keys == (key,)
     assert measure_file_mib(str(database)) * MIB == len(FILES["hives.csv"] + FILES["honey jars.CSV"])
+
+
+@pytest.mark.parametrize(
+    ("zips", "people", "towns"),
+    [
+        ("01234,Ash\n90210,Bel", "Al,90210\nBo,90210", ("Bel", "Bel")),
+        ("1234,Ash\n90210,Bel", "Al,01234\nBo,90210\nCy,90210", ("Ash", "Bel", "Bel")),
+        ("N1 9GU,Ash\n90210,Bel", "Al,90210\nBo,90210", None),  # this join would fail
+    ],
+)
+def test_a_key_may_be_a_text_in_one_file_and_a_number_in_another(tmp_path, pool, zips, people, towns):
+    (tmp_path / "zips.csv").write_text(f"zip_code,town\n{zips}\n")
+    (tmp_path / "people.csv").write_text(f"name,zip_code\n{people}\n")
+    keys = read_keys(str(tmp_path), DUCKDB)
+    assert [(key.child, key.parent) for key in keys] == ([("people", "zips")] if towns else [])
+    if towns:
+        joined = "SELECT town FROM people JOIN zips ON people.zip_code = zips.zip_code ORDER BY name"
+        assert read(tmp_path, joined, pool) == tuple((town,) for town in towns)
 
 
 def test_a_changed_or_renamed_file_is_read_again(farm, pool):
