@@ -69,7 +69,7 @@ def carried_by_training(config: TrainConfig) -> Carried:
     carried = carried_by_run(RunSettings(file=Path(CONFIG), values=config.model_dump(mode="json")))
     if carried.weights is None:
         return carried
-    return carried.model_copy(update={"weights": dict(start_weights(lookup_leads=False))})
+    return carried.model_copy(update={"weights": dict(start_weights(lookup_leads=False)), "checks_data": True})
 
 
 def find_run(place: Path) -> Path | None:

@@ -49,9 +49,11 @@ class VotedAnswer:
     """Number of candidates that ran, as written or repaired."""
     candidates: int
     changes: tuple[str, ...] = ()
-    """What the repair changed, in words."""
+    """What the rules have found and changed, in words."""
     written_sql: str | None = None
-    """The query as the model wrote it, if it was repaired."""
+    """The query as the model wrote it, if a rule has changed it."""
+    rules: tuple[str, ...] = ()
+    """The names of these rules."""
     is_guess: bool = False
     """The repair did more than write the query in the words of its engine."""
     is_cut_off: bool = False

@@ -1,16 +1,16 @@
 """Executes the queries that compete for one question: the model's, with their repairs, and the look-up's."""
 
+import math
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
-from conf.schema.reward import BudgetConfig
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.dialect import dialect_of
-from rewards.sql.executor import ExecutorPool
-from rewards.sql.keys import Key
-from rewards.sql.query import Query
-from rewards.sql.repair import Repaired, repair_query, write_request
+from rewards.sql.probe import Probe
+from rewards.sql.repair import Amendment, Repaired, write_request
 from rewards.sql.schema import DatabaseUnreadable
+from rollout.short.guess import repair_reply
+from rollout.short.learned import seen_joins
 from selection.candidate import Candidate, executed_candidates
 
 
@@ -37,9 +37,10 @@ class Entry:
     likeness: float = 0.0
     """For a query of the look-up: of the question to the known one, from 0 to 1."""
     amends: int | None = None
-    """The place of the entry that it was made from, to end a conflict with the question. It has that one's source."""
-    fault: str = ""
-    """Why that entry was amended, if for no conflict."""
+    """The place of the entry that a rule has made it from. It has that one's source."""
+    amendment: Amendment | None = None
+    reply: str = ""
+    """The query as the model wrote it, before a short form is expanded."""
     model: str = ""
     """The name of the model that wrote it."""
     is_cut_off: bool = False
@@ -61,11 +62,22 @@ class Ballot:
     """Its index is the ballot's place among all ballots."""
     execution: Execution
     changes: tuple[str, ...]
-    """What the repair changed."""
+    """What the rules have found and changed, in words."""
     is_guess: bool = False
     """The repair did more than write the query in the words of its engine."""
     untranslated: str | None = None
     """The query before its translation, if it has one (`Repair.untranslated`)."""
+    rules: tuple[str, ...] = ()
+    """The names of the rules that have changed it."""
+    doubt: str = ""
+    """A fault that repair has found and that it keeps, as a sentence."""
+    is_mended_elsewhere: bool = False
+    """Another ballot of its entry has no such fault."""
+
+    @property
+    def is_amended(self) -> bool:
+        """Whether a rule has given it another meaning than its source gave it."""
+        return self.entry.amendment is not None and not self.entry.amendment.is_repair
 
     @property
     def plain_sql(self) -> str:
@@ -73,66 +85,116 @@ class Ballot:
         return self.untranslated or self.candidate.sql
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Outcomes:
+    """What the queries of one question have given so far, so that none is executed or repaired twice."""
+
+    executed: dict[str, Execution] = field(default_factory=dict)
+    repaired: dict[str, Repaired] = field(default_factory=dict)
+
+
 def cast_ballots(
-    entries: Sequence[Entry],
-    *,
-    task: SqlTask,
-    budget: BudgetConfig,
-    executors: ExecutorPool,
-    repair: bool,
-    seen: Sequence[Key] = (),
-    repaired: dict[str, Repaired] | None = None,
+    entries: Sequence[Entry], *, task: SqlTask, probe: Probe, repair: bool, learned: str | None, outcomes: Outcomes
 ) -> list[Ballot]:
-    """The ballots in the order of the entries. Only the model's queries are repaired, also along the keys `seen` in
-    gold queries, and none that finds rows and is also the look-up's. `repaired` keeps the model's queries for a later
-    call about the same question. Raises DatabaseUnreadable if the database or an executor is lost.
+    """The ballots in the order of the entries. If repair guesses about a query that runs, that query follows the guess
+    as a second ballot. `learned` is the setting prompt.database.
+
+    Raises DatabaseUnreadable if the database or an executor is lost.
     """
-    repaired = {} if repaired is None else repaired
-    sqls = dict.fromkeys(one.sql for one in entries if one.sql and one.sql not in repaired)
-    queries = [Query(database=task.databases[0], sql=sql, budget=budget, dialect=task.dialect) for sql in sqls]
-    executions = dict(zip(sqls, executors.run(queries), strict=True))
-    executions |= {sql: earlier.before for sql, earlier in repaired.items()}
-    if lost := next((one for one in executions.values() if one.lost), None):
+    sqls = list(dict.fromkeys(entry.sql for entry in entries if entry.sql and entry.sql not in outcomes.executed))
+    executions = probe.executors.run([replace(probe.query, sql=sql) for sql in sqls])
+    if lost := next((execution for execution in executions if execution.lost), None):
         raise DatabaseUnreadable(f"a query could not be run: {lost.error}")
-    # The user's queries say what is right in their project, also where a translation would read them in another way.
-    own = {_list_words(one.sql, task) for one in entries if one.known is not None and executions[one.sql].rows}
-    written = [one.sql for one in entries if one.known is None and one.sql]
-    written = [sql for sql in written if not (own and executions[sql].rows and _list_words(sql, task) in own)]
-    known = [(one.known, one.known_sql) for one in entries if one.known is not None]
-    repaired |= {
-        query.sql: repair_query(
-            query, executors, execution=executions[query.sql], seen=seen, question=write_request(task), known=known
-        )
-        for query in queries
-        if repair and query.sql in written
-    }
+    outcomes.executed.update(zip(sqls, executions, strict=True))
+    if repair:
+        _repair_written(entries, task, probe, learned, outcomes)
 
-    def mended(entry: Entry) -> Repaired:
-        untouched = Repaired(original=entry.sql, before=executions[entry.sql])
-        return repaired.get(entry.sql, untouched) if entry.known is None else untouched
+    cast: list[tuple[int, Repaired]] = []
+    for place, entry in enumerate(entries):
+        if not entry.sql:
+            continue
+        outcome = Repaired(original=entry.sql, before=outcomes.executed[entry.sql])
+        if entry.known is None:
+            outcome = outcomes.repaired.get(entry.sql, outcome)
+        cast += [(place, version) for version in (outcome, outcome.unamended) if version is not None]
 
-    cast = [(place, mended(entry)) for place, entry in enumerate(entries) if entry.sql]
     candidates = executed_candidates(
-        [one.sql for _, one in cast],
-        {one.sql: one.execution for _, one in cast},
+        [outcome.sql for _, outcome in cast],
+        {outcome.sql: outcome.execution for _, outcome in cast},
         task=task,
         logprobs=[entries[place].logprob for place, _ in cast],
     )
     # "No order yesterday" must not lose against the orders of another day.
-    empty_periods = {own.digest for (_, one), own in zip(cast, candidates, strict=True) if one.is_empty_period}
+    empty_periods = {own.digest for (_, outcome), own in zip(cast, candidates, strict=True) if outcome.is_empty_period}
     candidates = tuple(replace(own, trivial=False) if own.digest in empty_periods else own for own in candidates)
     return [
-        Ballot(
-            place=place,
-            entry=entries[place],
-            candidate=candidate,
-            execution=one.execution,
-            changes=one.changes,
-            is_guess=one.is_guess,
-            untranslated=one.untranslated,
-        )
-        for (place, one), candidate in zip(cast, candidates, strict=True)
+        _build_ballot(place, entries[place], candidate, outcome)
+        for (place, outcome), candidate in zip(cast, candidates, strict=True)
     ]
+
+
+def list_model_ballots(ballots: Sequence[Ballot]) -> list[Ballot]:
+    """One for each query that the model has written: its repair, if it has one that finds something."""
+    chosen: dict[int, Ballot] = {}
+    for ballot in ballots:
+        if ballot.entry.known is not None or ballot.is_amended:
+            continue
+        place = ballot.place if ballot.entry.amends is None else ballot.entry.amends
+        if place not in chosen or (ballot.entry.amendment and not ballot.candidate.failed):
+            chosen[place] = ballot
+    return list(chosen.values())
+
+
+def count_votes(entries: Sequence[Entry]) -> float:
+    """A sample counts once, and one of the likeliest replies by its probability."""
+    return math.fsum(math.exp(entry.logprob or 0.0) if entry.distinct else 1.0 for entry in entries)
+
+
+def _repair_written(
+    entries: Sequence[Entry], task: SqlTask, probe: Probe, learned: str | None, outcomes: Outcomes
+) -> None:
+    """Only the model's queries are repaired, also along the keys of the `learned` database's gold queries."""
+    executed = outcomes.executed
+    retrieved = [entry for entry in entries if entry.known is not None]
+    known = [(entry.known or "", entry.known_sql) for entry in retrieved]
+    # The user's queries say what is right in their project, also where a translation would read them in another way.
+    own = {_list_words(entry.sql, task) for entry in retrieved if executed[entry.sql].rows}
+    for sql in (entry.sql for entry in entries if entry.known is None and entry.sql):
+        if sql in outcomes.repaired or (own and executed[sql].rows and _list_words(sql, task) in own):
+            continue
+        outcomes.repaired[sql] = repair_reply(
+            replace(probe.query, sql=sql),
+            probe.executors,
+            execution=executed[sql],
+            question=write_request(task),
+            learned=learned,
+            seen=seen_joins(learned),
+            known=known,
+        )
+
+
+def _build_ballot(place: int, entry: Entry, candidate: Candidate, outcome: Repaired) -> Ballot:
+    changes, is_guess = outcome.changes, outcome.is_guess
+    rules: tuple[str, ...] = ()
+    if outcome.amendment:
+        rules = outcome.amendment.rules
+    elif changes:
+        rules = ("repair" if is_guess else "translation",)
+    if amendment := entry.amendment:
+        changes, rules = (amendment.sentence, *changes), (*amendment.rules, *rules)
+        is_guess = is_guess or amendment.is_repair
+    return Ballot(
+        place=place,
+        entry=entry,
+        candidate=candidate,
+        execution=outcome.execution,
+        changes=changes,
+        is_guess=is_guess,
+        untranslated=outcome.untranslated,
+        rules=rules,
+        doubt=outcome.doubt,
+        is_mended_elsewhere=outcome.is_unamended,
+    )
 
 
 def _list_words(sql: str, task: SqlTask) -> tuple[str, ...]:

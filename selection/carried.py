@@ -44,6 +44,8 @@ class Carried(Section):
     """The look-up is much better than the model, so its queries also answer where none of the model's runs."""
     confidence: Confidence | None = None
     """For a model with a look-up: how its answers are rated."""
+    checks_data: bool = False
+    """For a model with a look-up: its weights were fitted with the checks of what the columns hold, which then run."""
     tables: tuple[str, ...] = ()
     """For a model with a look-up and no prompt.database: the tables of the database that the look-up is about."""
 
@@ -63,5 +65,5 @@ class Carried(Section):
     def _omit_unused_weights(self, dump: SerializerFunctionWrapHandler) -> dict[str, Any]:
         """Earlier releases then still read the file of a model without a look-up."""
         unused: tuple[str, ...] = ("weights", "lookup_leads", "confidence") if self.weights is None else ()
-        unused += () if self.tables else ("tables",)
+        unused += tuple(name for name in ("tables", "checks_data") if not getattr(self, name))
         return {name: value for name, value in dump(self).items() if name not in unused}

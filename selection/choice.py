@@ -1,33 +1,35 @@
-"""From the replies and the look-up's proposals for one question to its answer: executes, repairs and chooses."""
+"""The one chooser: from the replies and the look-up's proposals for one question to its answer.
 
-import math
+The queries are executed and repaired, the rules propose further candidates (amending.py), and one result is chosen.
+Nothing changes it afterwards.
+"""
+
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 
-from conf.schema.reward import BudgetConfig
 from conf.terminal import visible
 from rewards.acts import act_of
 from rewards.carriers import SqlTask
 from rewards.components.format import extract
 from rewards.prose import find_query
 from rewards.sql.completion import extract_sql
-from rewards.sql.executor import ExecutorPool
+from rollout.carriers import Completion
 from rollout.semantic.language import compile_completion, explain_failure
-from rollout.short.learned import seen_joins
+from selection.amending import amend_ballots
 from selection.answer import AMENDED, FROM_LOOKUP, NoAnswer, ReplyWithoutQuery, VotedAnswer
-from selection.ballots import Ballot, Entry, cast_ballots
+from selection.ballots import Ballot, Entry, cast_ballots, count_votes, list_model_ballots
 from selection.candidate import Context
 from selection.carried import Carried
-from selection.confidence.chance import Signs, list_signs
-from selection.confidence.trust import Trust
+from selection.confidence.chance import list_signs
+from selection.first_rows import find_oversized, list_oversized, run_first_rows
 from selection.inquiry import Inquiry
 from selection.lookup import Proposal
-from selection.meaning.review import Review
 from selection.replies import Sampled
 from selection.token_limit import is_cut_off
-from selection.untrained import rank_options
+from selection.untrained import WEIGHTS, adapt_signals
 from selection.voters import VOTERS, weigh_results
-from selection.weighing import GUESS_MARGIN, SIGNALS, Option, best_place, list_options
+from selection.weighing import GUESS_MARGIN, SIGNALS, Option, list_options, rank_places
 
 _REFUSED = "the question cannot be put to the model"
 
@@ -39,131 +41,87 @@ class Choice:
     answer: VotedAnswer | NoAnswer
     ballots: Sequence[Ballot] = ()
     options: Sequence[Option] = ()
-    """The different results that were weighed; none after a vote."""
+    """The different results that were weighed, the best first; none after a vote."""
     replies: Sequence[Sampled] = ()
     """What each model that was asked has written."""
+    doubt: str = ""
+    """The winner's (`Ballot.doubt`)."""
 
 
 def choose(
-    task: SqlTask,
-    sampled: Sampled,
+    inquiry: Inquiry,
+    replies: Sequence[Sampled],
     proposals: Sequence[Proposal],
     *,
     carried: Carried,
-    executors: ExecutorPool,
-    budget: BudgetConfig,
-    review: Review | None = None,
+    is_untrained: bool,
+    amends: bool,
 ) -> Choice:
-    """The model's voter chooses, or its coefficients if it carries some. Only then do the `proposals` compete, and
-    the amendments of `review`. The task's gold queries are not read.
+    """The model's coefficients choose, or those of untrained.py, or else its voter. With `amends`, rules may also
+    change what a query means. The task's gold queries are not read.
 
     Raises DatabaseUnreadable if the database or an executor is lost.
     """
-    if sampled.refusal:
-        return Choice(answer=NoAnswer(f"{_REFUSED}: {sampled.refusal}"))
-    written = _read_replies(task, sampled, carried)
-    if declined := _find_act(written):
-        return Choice(answer=declined)
-
-    entries = written + [_enter_proposal(proposal) for proposal in proposals]
-    if review and carried.weights is not None:
-        entries += _amend_entries(entries, review)
-    joins = seen_joins(carried.prompt.database)
-    ballots = cast_ballots(entries, task=task, budget=budget, executors=executors, repair=carried.repair, seen=joins)
-
-    winner: Ballot | None = None
-    signs: Signs = {}
-    options: list[Option] = []
-    if carried.weights is None:
-        winner = _vote(list_model_ballots(ballots), task, carried.voter)
-    elif options := _list_reviewed(ballots, task, review, lookup_leads=carried.lookup_leads):
-        best = options[best_place([option.signals for option in options], carried.weights)]
-        winner = best.ballot
-        signs = list_signs(best, options, carried.confidence.signals if carried.confidence else SIGNALS)
-
-    if winner is None:
-        return Choice(answer=_explain_no_answer(task, sampled, ballots, carried), ballots=ballots)
-    answer = _build_answer(task, winner, ballots, signs, candidates=len(written))
-    if review:
-        answer = _note_amendment(answer, winner, entries, review)
-    return Choice(answer=answer, ballots=ballots, options=options)
-
-
-def choose_untrained(inquiry: Inquiry, replies: Sequence[Sampled], carried: Carried, *, amend: bool) -> Choice:
-    """Chooses among the replies of one model or two, and prefers a query that passes the checks. With `amend`, a query
-    with a conflict gets a twin without it. The best option comes first. Raises DatabaseUnreadable.
-    """
-    task, review, probe = inquiry.task, inquiry.review, inquiry.probe
-    assert review is not None
+    task = inquiry.task
     prompted = [sampled for sampled in replies if not sampled.refusal]
     if not prompted:
         return Choice(answer=NoAnswer(f"{_REFUSED}: {replies[0].refusal}"))
     written = [entry for sampled in prompted for entry in _read_replies(task, sampled, carried)]
     if declined := _find_act(written):
-        return Choice(answer=declined)
+        return Choice(answer=declined, replies=replies)
 
-    entries = written + _amend_entries(written, review) if amend else list(written)
-    if amend and carried.prompt.language == "short":
-        entries += _relist_entries(written, prompted, task, review)
-    ballots = cast_ballots(
-        entries,
+    cast = partial(
+        cast_ballots,
         task=task,
-        budget=probe.query.budget,
-        executors=probe.executors,
+        probe=inquiry.probe,
         repair=carried.repair,
-        repaired=inquiry.repaired,
+        learned=carried.prompt.database,
+        outcomes=inquiry.outcomes,
     )
-    options = rank_options(_list_reviewed(ballots, task, review, lookup_leads=False), inquiry, prompted[0].model)
-    if not options:
-        completions = tuple(completion for sampled in prompted for completion in sampled.completions)
-        failure = _explain_no_answer(task, Sampled(completions=completions), ballots, carried)
-        return Choice(answer=failure, ballots=ballots)
-    winner = options[0].ballot
-    answer = _build_answer(task, winner, ballots, {}, candidates=len(written))
-    return Choice(answer=_note_amendment(answer, winner, entries, review), ballots=ballots, options=options)
+    entries = written + [_enter_proposal(proposal) for proposal in proposals]
+    ballots = cast(entries)
+    if amended := list(amend_ballots(ballots, inquiry, carried, changes_meaning=amends)):
+        ballots = cast(entries + amended)
+
+    options = _rank_options(ballots, inquiry, carried, prompted[0].model if is_untrained else None)
+    winner = options[0].ballot if options else None
+    if carried.weights is None and not is_untrained:
+        winner = _vote(list_model_ballots(ballots), task, carried.voter)
+    found = partial(Choice, ballots=ballots, options=options, replies=replies)
+
+    oversized = find_oversized(ballots, inquiry.probe)
+    if oversized is None and winner is None:
+        oversized = next(iter(list_oversized(ballots)), None)
+    if oversized and (first_rows := run_first_rows(oversized.candidate.sql, "model", inquiry.probe)):
+        return found(answer=_credit(first_rows, oversized, ballots))
+    if winner is None:
+        completions = [completion for sampled in prompted for completion in sampled.completions]
+        return found(answer=_explain_no_answer(task, completions, ballots, carried))
+
+    answer = _credit(_build_answer(task, winner, ballots, candidates=len(written)), winner, ballots)
+    if carried.weights is not None:
+        signals = carried.confidence.signals if carried.confidence else SIGNALS
+        answer = replace(answer, signs=list_signs(options[0], options, signals))
+    return found(answer=answer, doubt=winner.doubt)
 
 
-def _relist_entries(written: Sequence[Entry], replies: Sequence[Sampled], task: SqlTask, review: Review) -> list[Entry]:
-    from selection.table_lists import relist_tables  # only the short form needs its imports
-
-    texts = [sampled.opened + completion.text for sampled in replies for completion in sampled.completions]
-    twins = []
-    for place, (entry, text) in enumerate(zip(written, texts, strict=True)):
-        for relisted in relist_tables(extract_sql(text, thinking=True).sql or "", task, review.names):
-            twins.append(replace(entry, sql=relisted.sql, amends=place, fault=relisted.fault))
-    return twins
-
-
-def _note_amendment(answer: VotedAnswer, winner: Ballot, entries: Sequence[Entry], review: Review) -> VotedAnswer:
-    if winner.entry.amends is None:
-        return answer
-    ended = "; ".join(conflict.sentence for conflict in review.find_conflicts(entries[winner.entry.amends].sql))
-    return replace(answer, notes=(*answer.notes, visible(f"{AMENDED}: {winner.entry.fault or ended}")))
-
-
-def list_model_ballots(ballots: Sequence[Ballot]) -> list[Ballot]:
-    """Those that the model has written, and not the look-up or the review."""
-    return [ballot for ballot in ballots if ballot.entry.known is None and ballot.entry.amends is None]
-
-
-def _amend_entries(entries: Sequence[Entry], review: Review) -> list[Entry]:
-    amendments = {sql: review.amend(sql) for sql in {entry.sql for entry in entries}}
-    return [
-        replace(entry, sql=sql, amends=place) for place, entry in enumerate(entries) if (sql := amendments[entry.sql])
-    ]
-
-
-def _list_reviewed(
-    ballots: Sequence[Ballot], task: SqlTask, review: Review | None, *, lookup_leads: bool
+def _rank_options(
+    ballots: Sequence[Ballot], inquiry: Inquiry, carried: Carried, untrained_model: str | None
 ) -> list[Option]:
-    if review is None:
-        return list_options(ballots, task, lookup_leads=lookup_leads)
-    return list_options(
+    """None where a vote decides. `untrained_model` is the one that was asked first."""
+    review = inquiry.review
+    weights = carried.weights if untrained_model is None else WEIGHTS
+    if weights is None:
+        return []
+    options = list_options(
         ballots,
-        review.plain_task,
-        lookup_leads=lookup_leads,
-        count_conflicts=lambda sql: len(review.find_conflicts(sql)),
+        review.plain_task if review else inquiry.task,
+        lookup_leads=carried.lookup_leads,
+        count_conflicts=lambda sql: len(review.find_conflicts(sql)) if review else 0,
     )
+    if untrained_model is not None:
+        options = [adapt_signals(option, inquiry, untrained_model) for option in options]
+    return [options[place] for place in rank_places([option.signals for option in options], weights)]
 
 
 def _read_replies(task: SqlTask, sampled: Sampled, carried: Carried) -> list[Entry]:
@@ -176,6 +134,7 @@ def _read_replies(task: SqlTask, sampled: Sampled, carried: Carried) -> list[Ent
             sql = find_query(extract(text, carried.format).sql or "")
         entry = Entry(
             sql=sql,
+            reply=extract_sql(text, thinking=True).sql or "",
             logprob=completion.logprob,
             distinct=sampled.distinct,
             model=sampled.model,
@@ -207,11 +166,6 @@ def _find_act(written: Sequence[Entry]) -> ReplyWithoutQuery | None:
     return ReplyWithoutQuery(f"{len(acts)} of {len(written)} candidates ask back or decline: {act[:200]!r}", act)
 
 
-def count_votes(entries: Sequence[Entry]) -> float:
-    """A sample counts once, and one of the likeliest replies by its probability."""
-    return math.fsum(math.exp(entry.logprob or 0.0) if entry.distinct else 1.0 for entry in entries)
-
-
 def _vote(ballots: Sequence[Ballot], task: SqlTask, voter: str) -> Ballot | None:
     rows = {ballot.candidate.index: ballot.execution.rows for ballot in ballots if not ballot.candidate.failed}
     if not rows:
@@ -221,8 +175,10 @@ def _vote(ballots: Sequence[Ballot], task: SqlTask, voter: str) -> Ballot | None
     competing = _drop_weak_guesses(ballots, skip_trivial=skip_trivial) if counts_votes else ballots
     candidates = [ballot.candidate for ballot in competing]
     if ballots[0].entry.distinct and counts_votes:
-        return ballots[weigh_results(candidates, skip_trivial=skip_trivial)]
-    return ballots[VOTERS[voter](candidates, Context(question=task.question, rows=rows))]
+        index = weigh_results(candidates, skip_trivial=skip_trivial)
+    else:
+        index = VOTERS[voter](candidates, Context(question=task.question, rows=rows))
+    return next(ballot for ballot in ballots if ballot.candidate.index == index)
 
 
 def _drop_weak_guesses(ballots: Sequence[Ballot], *, skip_trivial: bool) -> list[Ballot]:
@@ -244,13 +200,15 @@ def _drop_weak_guesses(ballots: Sequence[Ballot], *, skip_trivial: bool) -> list
     return [ballot for digest, group in groups.items() if digest not in weak for ballot in group]
 
 
-def _explain_no_answer(task: SqlTask, sampled: Sampled, ballots: Sequence[Ballot], carried: Carried) -> NoAnswer:
-    count = len(sampled.completions)
+def _explain_no_answer(
+    task: SqlTask, completions: Sequence[Completion], ballots: Sequence[Ballot], carried: Carried
+) -> NoAnswer:
+    count = len(completions)
     if not count:
         return NoAnswer(f"no query from retrieval runs ({ballots[0].execution.error}); --n 1 asks the model")
     written = list_model_ballots(ballots)
     if not written:
-        said = sampled.completions[0].text[:200]
+        said = completions[0].text[:200]
         message = f"none of {count} candidates holds a query; the first said: {said!r}"
         return NoAnswer(message, "the model wrote no query")
     sql = written[0].entry.sql
@@ -260,9 +218,7 @@ def _explain_no_answer(task: SqlTask, sampled: Sampled, ballots: Sequence[Ballot
     return NoAnswer(message, f"the model wrote no query that runs ({first_line})")
 
 
-def _build_answer(
-    task: SqlTask, winner: Ballot, ballots: Sequence[Ballot], signs: Signs, *, candidates: int
-) -> VotedAnswer:
+def _build_answer(task: SqlTask, winner: Ballot, ballots: Sequence[Ballot], *, candidates: int) -> VotedAnswer:
     written = list_model_ballots(ballots)
     ran = [ballot for ballot in written if not ballot.candidate.failed]
     agreeing = [ballot for ballot in ran if ballot.candidate.digest == winner.candidate.digest]
@@ -273,23 +229,33 @@ def _build_answer(
         notes.append(f"not every candidate could vote: {len(timeouts)} {timeouts[0]}")
     if oversized := sum(ballot.execution.error_kind == "too_large" for ballot in written):
         notes.append(f"not every candidate could vote: {oversized} had too large a result")
-    known = winner.entry.known
-    if known is not None:
-        notes.append(visible(f"{FROM_LOOKUP} {known!r}"))
-
     return VotedAnswer(
         sql=winner.candidate.sql,
         execution=winner.execution,
         agreeing=len(agreeing),
         ran=len(ran),
         candidates=candidates,
-        changes=winner.changes,
-        written_sql=winner.entry.sql if winner.changes else None,
-        is_guess=winner.is_guess,
-        is_cut_off=is_cut_off(winner, ballots),
-        untranslated=winner.untranslated,
         notes=tuple(notes),
         dialect=task.dialect,
-        trust=Trust(author="model" if known is None else "lookup", model=winner.entry.model or None),
-        signs=signs,
+    )
+
+
+def _credit(answer: VotedAnswer, winner: Ballot, ballots: Sequence[Ballot]) -> VotedAnswer:
+    """Returns the answer with who wrote its query, and what the rules have made of it."""
+    entry, notes = winner.entry, answer.notes
+    if entry.known is not None:
+        notes += (visible(f"{FROM_LOOKUP} {entry.known!r}"),)
+    if entry.amendment and winner.is_amended:
+        notes += (visible(f"{AMENDED}: {entry.amendment.sentence}"),)
+    trust = replace(answer.trust, author="model" if entry.known is None else "lookup", model=entry.model or None)
+    answer = replace(answer, notes=notes, trust=trust, rules=winner.rules, is_cut_off=is_cut_off(winner, ballots))
+    if entry.known is not None or not winner.changes:
+        return answer
+    source = next((ballot.entry for ballot in ballots if ballot.place == entry.amends), entry)
+    return replace(
+        answer,
+        changes=winner.changes,
+        written_sql=source.sql,
+        is_guess=winner.is_guess,
+        untranslated=winner.untranslated,
     )

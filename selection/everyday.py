@@ -8,6 +8,7 @@ from rewards.sql.dialect import dialect_named
 from selection.answer import VotedAnswer
 from selection.lookup.vocabulary import LEAST_LETTERS, STEM
 from selection.meaning.common_words import CONTENTS, MANNERS, OPERATIONS, PERIODS, list_stems
+from selection.meaning.cues import find_cues
 from selection.wording import Wording
 
 _OWN = frozenset(("we", "our"))
@@ -28,8 +29,8 @@ def list_implied_stems(name_stems: set[str]) -> set[str]:
 def fits_any_database(question: str, answer: VotedAnswer) -> bool:
     """Whether a question that names nothing in the database may still be about it.
 
-    It has only everyday words, and asks for a measure or an amount. Or it asks how much "we" did in other words, and
-    the guess works out an amount. A period alone is not enough, as in "What day is it?".
+    It has only everyday words, and asks for a measure, an amount or an extreme. Or it asks how much "we" did in other
+    words, and the guess works out an amount. A period alone is not enough, as in "What day is it?".
     """
     wording = Wording(question)
     stems = {
@@ -37,14 +38,15 @@ def fits_any_database(question: str, answer: VotedAnswer) -> bool:
         for place, word in enumerate(wording.words)
         if len(word) >= LEAST_LETTERS and word.isalpha() and not wording.is_filler(place)
     }
-    others = stems - OPERATIONS - CONTENTS - PERIODS - MANNERS
+    extremes = {wording.words[cue.start][:STEM] for cue in find_cues(wording.words, ()) if cue.sense in ("high", "low")}
+    others = stems - OPERATIONS - CONTENTS - PERIODS - MANNERS - extremes
     amount = _ASKS_FOR_AMOUNT.search(" ".join(wording.words))
     counted = (amount[1] or "")[:STEM] if amount else ""
     names_content = not stems.isdisjoint(CONTENTS)
     is_own = not _OWN.isdisjoint(wording.words)
     if not others:
         asks_for_amount = amount is not None and counted not in PERIODS  # not "How many days has a year?"
-        return names_content or asks_for_amount or is_own
+        return names_content or asks_for_amount or is_own or (bool(extremes) and _works_out_amount(answer))
     # One word may be the asker's own for a measure, but not for the things that are counted.
     has_synonym = len(others) == 1 and counted not in others
     is_breakdown = any(word[:STEM] in others for word in _GROUPED_BY.findall(" ".join(wording.words)))

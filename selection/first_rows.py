@@ -9,13 +9,12 @@ from dataclasses import replace
 
 from rewards.sql.probe import Probe
 from rewards.sql.schema import name_parts
-from selection.answer import NoAnswer, VotedAnswer
-from selection.ballots import Ballot
+from selection.answer import VotedAnswer
+from selection.ballots import Ballot, count_votes, list_model_ballots
 from selection.candidate import preference
-from selection.choice import Choice, count_votes, list_model_ballots
 from selection.confidence.trust import Author, Trust
 from selection.lookup.literals import bare
-from selection.token_limit import CUT_OFF, is_cut_off
+from selection.token_limit import CUT_OFF
 
 FIRST_ROWS = 1_000
 _TOO_LARGE = "the whole result is too large"
@@ -24,35 +23,12 @@ _FOR_THE_REST = "for the rest, ask for less, or write all rows to a file with `q
 
 def find_oversized(ballots: Sequence[Ballot], probe: Probe) -> Ballot | None:
     """The favourite query, if a long table makes its result too large. Raises DatabaseUnreadable."""
-    oversized = _list_oversized(ballots)
+    oversized = list_oversized(ballots)
     favourites = [ballot for ballot in oversized if ballot.entry.probability > 0.5]
     written = list_model_ballots(oversized)
     if 2 * _weigh(written) > _weigh(list_model_ballots(ballots)):
         favourites.append(written[0])
     return next((ballot for ballot in favourites if _reads_long_table(ballot.candidate.sql, probe)), None)
-
-
-def choose_first_rows(choice: Choice, probe: Probe) -> VotedAnswer | None:
-    """The answer that takes the place of the chosen one, if there is any. Raises DatabaseUnreadable."""
-    ballot = find_oversized(choice.ballots, probe)
-    if ballot is None and isinstance(choice.answer, NoAnswer):
-        ballot = next(iter(_list_oversized(choice.ballots)), None)
-    if ballot is None:
-        return None
-    answer = run_first_rows(ballot.candidate.sql, "model" if ballot.entry.known is None else "lookup", probe)
-    if answer is None:
-        return None
-    answer = replace(answer, trust=replace(answer.trust, model=ballot.entry.model or None))
-    answer = replace(answer, is_cut_off=is_cut_off(ballot, choice.ballots))
-    if not ballot.changes:
-        return answer
-    return replace(
-        answer,
-        changes=ballot.changes,
-        written_sql=ballot.entry.sql,
-        is_guess=ballot.is_guess,
-        untranslated=ballot.untranslated,
-    )
 
 
 def run_first_rows(sql: str, author: Author, probe: Probe) -> VotedAnswer | None:
@@ -99,7 +75,7 @@ def keep_warning(rated: VotedAnswer, first_rows: VotedAnswer) -> VotedAnswer:
     return replace(rated, trust=replace(own, reasons=reasons))
 
 
-def _list_oversized(ballots: Sequence[Ballot]) -> list[Ballot]:
+def list_oversized(ballots: Sequence[Ballot]) -> list[Ballot]:
     """The likeliest first."""
     oversized = [ballot for ballot in ballots if ballot.execution.error_kind == "too_large"]
     return sorted(oversized, key=lambda ballot: preference(ballot.candidate))

@@ -6,11 +6,11 @@ from functools import cached_property
 from conf.schema.learned import read_learned
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.probe import Probe
-from rewards.sql.repair import Repaired
 from rewards.sql.schema import DatabaseSchema
 from rewards.words import spoken
 from rollout.short.learned import describe_difference, lacks_tables
 from rollout.typed import MOST_WHOLE
+from selection.ballots import Outcomes
 from selection.carried import Carried
 from selection.confidence.doubts import Doubts, find_doubts, find_missed
 from selection.confidence.stored import describe_ranges, find_lost_column
@@ -30,8 +30,7 @@ class Inquiry:
         self, task: SqlTask, carried: Carried, lookup: Lookup | None, probe: Probe, values: NamedValues | None = None
     ) -> None:
         self.task, self.probe = task, probe
-        self.repaired: dict[str, Repaired] = {}
-        """The queries that have run, so that a second model's turn does not run them again."""
+        self.outcomes = Outcomes()
         self._carried, self._lookup, self._values = carried, lookup, values
         self._learned = read_learned(carried.prompt.database) if carried.prompt.database else None
 
@@ -41,11 +40,11 @@ class Inquiry:
         if self.task.earlier:
             return None
         if self._lookup is not None and self._lookup.known:
-            return Review(self.task, self._lookup, self.probe)
+            return Review(self.task, self._lookup, self.probe, checks_data=self._carried.checks_data)
         if self._values is None or self._carried.weights is not None:
             return None
         names = learn_usage(NO_LOOKUP, self.task).names
-        return Review(self.task, NO_LOOKUP, self.probe, self._values.find(self.task, names))
+        return Review(self.task, NO_LOOKUP, self.probe, self._values.find(self.task, names), checks_data=True)
 
     @property
     def is_large_database(self) -> bool:

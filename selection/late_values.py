@@ -4,13 +4,17 @@ A model without a hint invents a text, such as 'BOS' for "buenos aires". Its col
 of the question. Any other miss is not found, so an answer with an unexplained word says which tables were read in part.
 """
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from conf.terminal import visible
 from rewards.carriers import SqlTask
 from rewards.sql.budgets import measure_mib
-from rewards.sql.equality import is_trivial
 from rewards.sql.probe import Probe
+from rewards.sql.repair import Amendment
+from rewards.sql.repair.scopes import Catalog
+from rewards.sql.repair.spelling import respell
+from rewards.sql.repair.text import Draft
 from rewards.sql.schema import Table
 from selection.answer import VotedAnswer
 from selection.confidence.doubts import is_sought_text
@@ -31,35 +35,26 @@ _PARTLY_READ: dict[str, tuple[float, list[str]]] = {}
 """By database: its size when it was looked at, and these tables."""
 
 
-def replace_invented_text(task: SqlTask, answer: VotedAnswer, probe: Probe) -> VotedAnswer:
-    """For a query that finds nothing: the repair that looks for the question's own value. Raises DatabaseUnreadable."""
-    if not is_trivial(answer.execution):
-        return answer
+def find_stored_texts(sql: str, task: SqlTask, probe: Probe, *, has_partial_hints: bool) -> Iterator[Amendment]:
+    """For a query that finds nothing: the same with the stored spelling of its texts, or else with the question's own
+    value in place of an invented one. Raises DatabaseUnreadable.
+    """
     dialect = probe.dialect
-    query = Outline(answer.sql, Names(dialect.schema(probe.query.database), dialect))
+    schema = dialect.schema(probe.query.database)
+    catalog = Catalog(schema=schema, dialect=dialect)
+    if respelled := respell(Draft(sql=sql.lstrip()), catalog, replace(probe, question=task.question)):
+        yield Amendment(sql=respelled.sql, rules=("spelling",), sentence="; ".join(respelled.changes), is_repair=True)
+        return
+    if not has_partial_hints:
+        return
+    query = Outline(sql, Names(schema, dialect))
     said = f" {text_key(f'{task.question} {task.evidence}')} "
     sought = [literal for literal in query.literals if is_sought_text(literal, query.tokens)]
     invented = [literal for literal in sought if f" {text_key(literal.text)} " not in said]
-    if len(invented) != 1 or (stored := _find_meant_text(task, query, invented[0], probe)) is None:
-        return answer
-
-    sql = query.rewrite({invented[0].at: dialect.quote_text(stored)})
-    [execution] = probe.run([sql])
-    if execution.status != "ok":
-        return answer
-    old, new = (dialect.quote_text(text) for text in (invented[0].text, stored))
-    untranslated = answer.untranslated and answer.untranslated.replace(old, new)
-    change = f"{invented[0].text!r} is not stored, and became {stored!r}, which the question names"
-    return replace(
-        answer,
-        sql=sql,
-        execution=execution,
-        changes=(*answer.changes, change),
-        written_sql=answer.written_sql or answer.sql,
-        is_guess=True,
-        untranslated=untranslated,
-        signs={**answer.signs, "repaired": 1.0} if answer.signs else {},
-    )
+    if len(invented) == 1 and (stored := _find_meant_text(task, query, invented[0], probe)) is not None:
+        sentence = f"{invented[0].text!r} is not stored, and became {stored!r}, which the question names"
+        amended = query.rewrite({invented[0].at: dialect.quote_text(stored)})
+        yield Amendment(sql=amended, rules=("invented text",), sentence=sentence, is_repair=True)
 
 
 def describe_partial_search(task: SqlTask, answer: VotedAnswer, lookup: Lookup, probe: Probe) -> tuple[str, ...]:

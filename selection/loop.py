@@ -3,9 +3,8 @@
 1. `run_verified`: a question that the user has verified gets that query, and needs no model.
 2. `gather`: any other is read once (inquiry.py), and the look-up proposes queries. The surer it is, the fewer replies
    the model adds.
-3. `choose`: queries that conflict with the question get an amended twin (meaning/). All are executed, and the best
-   result answers (choice.py). Large tables may call for a second look (first_rows.py, late_values.py). A model
-   that has not learned the database may have a partner, whose queries then compete too (untrained.py).
+3. `choose`: the queries are executed, rules propose further candidates, and the best result answers (choice.py). A
+   model that has not learned the database may have a partner, whose queries then compete too (untrained.py).
 4. `rate`: the checks and the confidence say how sure that answer is (confidence/).
 5. `settle`: the user's verdicts have the last word, and what a person should not be shown is declined (declining.py).
 
@@ -26,14 +25,14 @@ from rewards.sql.query import Query
 from rewards.sql.repair.translation.unread import describe_unread
 from selection.answer import FROM_LOOKUP, NoAnswer, ReplyWithoutQuery, VotedAnswer
 from selection.carried import Carried
-from selection.choice import Choice, choose, choose_untrained
+from selection.choice import Choice, choose
 from selection.confidence.doubts import Doubts
 from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_verified
 from selection.confidence.trust import Trust
 from selection.declining import decline, find_objection
-from selection.first_rows import choose_first_rows, find_oversized, keep_warning, run_first_rows
+from selection.first_rows import keep_warning, run_first_rows
 from selection.inquiry import Inquiry
-from selection.late_values import SAMPLING_LINKERS, describe_partial_search, replace_invented_text
+from selection.late_values import SAMPLING_LINKERS, describe_partial_search
 from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
 from selection.named_values import NamedValues
 from selection.replies import Proposer, Sampled, Sampler
@@ -124,20 +123,14 @@ class Answerer:
     def answer(self, gathered: Gathered) -> VotedAnswer | NoAnswer:
         """One question from its replies and proposals to its rated answer."""
         gathered, choice = self.choose(gathered)
-        task, probe = gathered.task, gathered.inquiry.probe
-        has_partial_hints = self.carried.prompt.linking in SAMPLING_LINKERS
-        if first_rows := choose_first_rows(choice, probe):
-            choice = replace(choice, answer=first_rows)
-        elif has_partial_hints and self.carried.repair and isinstance(choice.answer, VotedAnswer):
-            choice = replace(choice, answer=replace_invented_text(task, choice.answer, probe))
-
         answer = self.rate(gathered, choice)
         if isinstance(answer, NoAnswer):
             return answer
-        if first_rows:
-            answer = keep_warning(answer, first_rows)
-        if has_partial_hints and gathered.count:
-            answer = _add_notes(answer, describe_partial_search(task, answer, self.lookup or NO_LOOKUP, probe))
+        if isinstance(choice.answer, VotedAnswer) and choice.answer.truncated:
+            answer = keep_warning(answer, choice.answer)
+        if self.carried.prompt.linking in SAMPLING_LINKERS and gathered.count:
+            lookup, probe = self.lookup or NO_LOOKUP, gathered.inquiry.probe
+            answer = _add_notes(answer, describe_partial_search(gathered.task, answer, lookup, probe))
         return answer
 
     def run_verified(self, task: SqlTask) -> VotedAnswer | tuple[str, ...]:
@@ -202,7 +195,7 @@ class Answerer:
             if gathered.inquiry.is_large_database:
                 return gathered, choice
         nothing_ran = isinstance(choice.answer, NoAnswer) and not isinstance(choice.answer, ReplyWithoutQuery)
-        if nothing_ran and gathered.sampled.distinct and not find_oversized(choice.ballots, gathered.inquiry.probe):
+        if nothing_ran and gathered.sampled.distinct:
             # Samples cost more than the likeliest replies, but one of them may still run.
             count = LAST_SAMPLES if gathered.reserve else gathered.count
             first, _ = self._order_models(gathered.inquiry, None)
@@ -222,6 +215,8 @@ class Answerer:
             return _add_notes(answer, notes)
 
         doubts = inquiry.find_doubts(answer.plain_sql)
+        if choice.doubt:
+            doubts = replace(doubts, conflicts=(visible(choice.doubt), *doubts.conflicts))
         notes += tuple(visible(f"{typed!r} is read as {stored!r}") for typed, stored in doubts.respelt)
         notes += describe_periods(answer.sql, inquiry.probe)
         objection = self._recall_verdict(inquiry.task, answer.sql)
@@ -309,20 +304,19 @@ class Answerer:
         return first, None if n or inquiry.task.earlier else second
 
     def _choose_once(self, gathered: Gathered, *more: Sampled) -> Choice:
+        is_untrained = self.is_untrained and gathered.inquiry.review is not None
+        amends = self.carried.weights is not None
+        if is_untrained:
+            amends = self.knows_only_names and self.carried.repair  # a larger model knows better than the rules
         replies = [gathered.sampled, *more]
-        if self.is_untrained and gathered.inquiry.review:
-            amend = self.knows_only_names and self.carried.repair  # a larger model knows better than the checks
-            return replace(choose_untrained(gathered.inquiry, replies, self.carried, amend=amend), replies=replies)
-        choice = choose(
-            gathered.task,
-            gathered.sampled,
+        return choose(
+            gathered.inquiry,
+            replies,
             gathered.proposals,
             carried=self.carried,
-            executors=self.executors,
-            budget=gathered.inquiry.probe.query.budget,
-            review=gathered.inquiry.review,
+            is_untrained=is_untrained,
+            amends=amends,
         )
-        return replace(choice, replies=replies)
 
     def _recall_verdict(self, task: SqlTask, sql: str) -> str:
         if self.verdicts.is_unanswerable(task):

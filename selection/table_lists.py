@@ -5,12 +5,11 @@ says how two others are joined. The question's own names of tables decide both.
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 from rewards.carriers import SqlTask
+from rewards.sql.repair import Amendment
 from rewards.sql.repair.scopes import Catalog
 from rollout.short.expand import BETWEEN_TABLES, expand, find_lists
-from rollout.short.graph import JoinGraph
 from rollout.short.learned import read_graph
 from rollout.short.replies import find_fault
 from rollout.short.tokens import NotShort, Pieces
@@ -19,16 +18,7 @@ from selection.meaning.outline import Names, stem, stem_name
 from selection.wording import Wording
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Relisted:
-    """A query with other tables than its reply lists."""
-
-    sql: str
-    fault: str
-    """What was wrong with the reply, for the user."""
-
-
-def relist_tables(reply: str, task: SqlTask, names: Names) -> Iterator[Relisted]:
+def relist_tables(reply: str, task: SqlTask, names: Names) -> Iterator[Amendment]:
     """Yields the queries that a reply with one list of tables may have meant. Raises QuorumError."""
     try:
         pieces = Pieces(reply, task.dialect).all
@@ -50,34 +40,23 @@ def relist_tables(reply: str, task: SqlTask, names: Names) -> Iterator[Relisted]
         if rest and bare(table) not in named and not _is_needed(table, rest, used, names):
             others.append((rest, f"the query joins {table}, from which it needs no column"))
     if fault := find_fault(reply, task, None):
-        others.append((listed, fault))
         for table in sorted(named.difference(map(bare, listed))):
             others.append(([*listed, names.dialect.quoted(table)], fault))
 
     database, dialect = task.databases[0], names.dialect
     catalog = Catalog(schema=dialect.schema(database), dialect=dialect)
-    graph = _drop_unnamed_roles(read_graph(None, database, dialect), said)
+    graph = read_graph(None, database, dialect)
     for tables, reason in others:
         amended = reply[:start] + f" {BETWEEN_TABLES} ".join(tables) + reply[end:]
         try:
-            yield Relisted(sql=expand(amended, catalog, graph), fault=reason)
+            yield Amendment(sql=expand(amended, catalog, graph), rules=("tables",), sentence=reason)
         except NotShort:
             continue
-        if tables == listed:  # they can be joined after all, and need no further table
-            return
 
 
 def _is_named(name: str, said: set[str]) -> bool:
     words = stem_name(name)
     return bool(words) and said.issuperset(words)
-
-
-def _drop_unnamed_roles(graph: JoinGraph, said: set[str]) -> JoinGraph:
-    """Beside sale.shop_id, a key such as sale.pickup_shop_id counts only if the question has a word of its role."""
-    roles = {key: set(stem_name(key.columns[0][0])).difference(stem_name(key.parent)) for key in graph.keys}
-    plain = {(key.child, key.parent) for key, role in roles.items() if not role}
-    kept = [key for key, role in roles.items() if not role or role & said or (key.child, key.parent) not in plain]
-    return JoinGraph(keys=tuple(kept))
 
 
 def _is_needed(table: str, rest: list[str], used: set[str], names: Names) -> bool:

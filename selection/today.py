@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from sqlglot import exp
 
+from rewards.sql.dialect import Dialect
 from rewards.sql.probe import Probe
 from rewards.sql.query import ParseFailure
 from rewards.sql.repair.selects import name_in_sqlglot
@@ -26,16 +27,18 @@ _FROM_LEFT = {exp.EQ: "", exp.GT: "before", exp.GTE: "up to", exp.LT: "after", e
 _PERIOD = re.compile(r"(?P<year>[12][0-9]{3})(?:-(?P<month>0[1-9]|1[0-2])(?P<day>-[0-9]{2}(?: [0-9:]{5})?.*)?)?-?%?")
 
 
+def reads_clock(sql: str, dialect: Dialect) -> bool:
+    try:
+        return _MAY_READ_CLOCK.search(sql) is not None and _reads_clock(dialect.parse(sql))
+    except ParseFailure:
+        return False
+
+
 def describe_periods(sql: str, probe: Probe) -> tuple[str, ...]:
     """One note for a query that reads the clock, and none for any other. Raises DatabaseUnreadable."""
-    if not _MAY_READ_CLOCK.search(sql):
+    if not reads_clock(sql, probe.dialect):
         return ()
-    try:
-        tree = probe.dialect.parse(sql)
-    except ParseFailure:
-        return ()
-    if not _reads_clock(tree):
-        return ()
+    tree = probe.dialect.parse(sql)
     text = Text(sql=sql.lstrip(), dialect=name_in_sqlglot(probe.dialect))
     bounds = list(dict.fromkeys((word, text.render(side, {})) for word, side in _find_bounds(tree)))[:MOST_PERIODS]
     today, *executions = probe.run(["SELECT CURRENT_DATE", *(f"SELECT {side}" for _, side in bounds)])

@@ -15,19 +15,22 @@ from conf.terminal import visible
 from selection.confidence.rating import REPAIRED
 from selection.confidence.trust import Trust
 from selection.inquiry import Inquiry
+from selection.today import reads_clock
 from selection.weighing import GUESS_MARGIN, LEAST_MODEL, Option, Weights
 
 WEIGHTS: Weights = {
+    "model": 1.0,
     "empty": -4.0,
     "zero": -2.5,
     "repaired": -math.log(GUESS_MARGIN),
     "amended": -0.4,
     "missed_names": -0.5,
     "unnamed_values": -0.3,
+    "conflicts": -2.0,
+    "weak_conflicts": -0.5,
 }
-"""What the signals of weighing.py add to the log-probability of a result."""
-FINDING, UNUSED_NAME = -2.0, -0.5
-"""The same for a conflict or a dropped value, and for a name of the schema, which a question may have by chance."""
+"""For the signals of weighing.py. A dropped value counts as a conflict. A conflict is weak if it rests on a name of
+the schema, which a question may have by chance, or on a word that the question lacks."""
 SECOND_SHARE = 0.4
 """What the probabilities of the model that is asked second count."""
 SETTLED, SETTLED_BY_PARTNER = 0.85, 0.2
@@ -40,24 +43,30 @@ LAST_SAMPLES = 4
 AGREED = "two models give this result, but neither has learned this database"
 
 
-def rank_options(options: Sequence[Option], inquiry: Inquiry, first_model: str) -> list[Option]:
-    """Returns the options, the best first. Raises DatabaseUnreadable."""
-
-    def score(option: Option) -> float:
-        own = option.chances.get(first_model, 0.0)
-        others = sum(option.chances.values()) - own
-        signals = sum(weight * option.signals[name] for name, weight in WEIGHTS.items())
-        return math.log(own + SECOND_SHARE * others + LEAST_MODEL) + signals + _weigh_findings(option, inquiry)
-
-    return sorted(options, key=score, reverse=True)
+def adapt_signals(option: Option, inquiry: Inquiry, first_model: str) -> Option:
+    """Returns the option with the signals that WEIGHTS are set for. Raises DatabaseUnreadable."""
+    own = option.chances.get(first_model, 0.0)
+    others = sum(option.chances.values()) - own
+    sql = option.ballot.plain_sql
+    conflicts = inquiry.review.find_conflicts(sql) if inquiry.review else ()
+    weak = sum(conflict.kind == "name" or bool(conflict.part) for conflict in conflicts)
+    findings = len(conflicts) - weak + len(inquiry.find_missed(sql)) + option.ballot.is_mended_elsewhere
+    signals = {
+        "model": math.log(own + SECOND_SHARE * others + LEAST_MODEL),
+        "conflicts": findings,
+        "weak_conflicts": weak,
+    }
+    if reads_clock(sql, inquiry.probe.dialect):  # no question names the steps to last week, such as '-7 days'
+        signals["unnamed_values"] = 0
+    return replace(option, signals=option.signals | signals)
 
 
 def is_settled(ranked: Sequence[Option], inquiry: Inquiry) -> bool:
-    """Whether a second model would seldom change this choice. Raises DatabaseUnreadable."""
+    """Whether a second model would seldom change this choice."""
     if not ranked:
         return False
     best = ranked[0]
-    if best.ballot.candidate.trivial or best.signals["repaired"] or _weigh_findings(best, inquiry) <= FINDING:
+    if best.ballot.candidate.trivial or best.signals["repaired"] or best.signals["conflicts"]:
         return False
     return sum(best.chances.values()) >= (SETTLED if inquiry.suits_business_model else SETTLED_BY_PARTNER)
 
@@ -81,10 +90,3 @@ def rate_agreement(trust: Trust, ranked: Sequence[Option], inquiry: Inquiry) -> 
     else:
         return trust
     return replace(trust, reasons=(*trust.reasons, visible(reason)))
-
-
-def _weigh_findings(option: Option, inquiry: Inquiry) -> float:
-    sql = option.ballot.plain_sql
-    conflicts = inquiry.review.find_conflicts(sql) if inquiry.review else ()
-    weight = sum(UNUSED_NAME if conflict.kind == "name" else FINDING for conflict in conflicts)
-    return weight + FINDING * len(inquiry.find_missed(sql))

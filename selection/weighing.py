@@ -137,11 +137,11 @@ def list_options(
         ran = verified
     chances = dict(zip((one.candidate.index for one in ballots), _chances(ballots), strict=True))
     groups: dict[str | None, list[Ballot]] = {}
-    conflicts = {one.candidate.sql: count_conflicts(one.plain_sql) for one in ran}
+    conflicts = {one.candidate.sql: count_conflicts(one.plain_sql) + bool(one.doubt) for one in ran}
 
     def rank(ballot: Ballot) -> tuple[int, bool, float, str]:
         sql = ballot.candidate.sql
-        return conflicts[sql], ballot.entry.amends is not None, -chances[ballot.candidate.index], sql
+        return conflicts[sql], ballot.is_amended, -chances[ballot.candidate.index], sql
 
     for one in sorted(ran, key=rank):
         groups.setdefault(one.candidate.digest, []).append(one)
@@ -172,7 +172,7 @@ def list_options(
             "missed_names": min(MOST_COUNTED, len(named_names - names)),
             "unnamed_values": min(MOST_COUNTED, sum(not _stands_in(value, said) for value in values)),
             "conflicts": min(MOST_COUNTED, conflicts[first.candidate.sql]),
-            "amended": first.entry.amends is not None,
+            "amended": first.is_amended,
         }
         numbers = {name: float(value) for name, value in signals.items()}
         likeness = max(one.entry.likeness for one in group)
@@ -195,11 +195,16 @@ def best_place(options: Sequence[Mapping[str, float]], weights: Weights) -> int:
     >>> best_place([{"model": -1.0, "empty": 1.0}, {"model": -3.0, "empty": 0.0}], SIGNALS)
     1
     """
+    return rank_places(options, weights)[0]
+
+
+def rank_places(options: Sequence[Mapping[str, float]], weights: Weights) -> list[int]:
+    """All places, from `best_place` on."""
     weights = {**{name: SIGNALS[name] for name in UNFITTED}, **weights}
     margin = -math.log(GUESS_MARGIN) * max(0.0, weights.get("model", 0.0))
     weights = {**weights, "repaired": min(margin, weights.get("repaired", 0.0))}
     sums = [math.fsum(weights.get(name, 0.0) * value for name, value in one.items()) for one in options]
-    return sums.index(max(sums))
+    return sorted(range(len(sums)), key=lambda place: -sums[place])
 
 
 def _chances(ballots: Sequence[Ballot]) -> list[float]:

@@ -119,7 +119,8 @@ def _answer_one(model: AskedModel, arguments: argparse.Namespace) -> int:
         sys.stdout.writelines(f"{visible(line)}\n" for line in lines)
         return 0
     for note in answer.notes:
-        say(note)
+        if not (answer.repaired and note.startswith(AMENDED)):  # the changes say it again
+            say(note)
     if arguments.format is None:
         show(answer, Console())
     else:

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from itertools import pairwise
 
 from selection.lookup.literals import Literal
 from selection.meaning.conflict import Comparison, Conflict, object_to_part
@@ -79,10 +80,10 @@ def check_negations(pair: Comparison) -> Iterator[Conflict]:
             yield pair.object_to("negation", range(cue.start, cue.end), "does not follow the {}", _deny(pair, cue))
     if cues or "!" in pair.wording.text or any(map(_MAY_DENY.fullmatch, pair.wording.words)):
         return
-    if unequal := [literal.at - 1 for literal in pair.named if query.word(literal.at - 1) in _UNEQUAL]:
-        yield object_to_part("negation", "not", "leaves a value out", dict.fromkeys(unequal, "="))
-    elif denials := [at for at, word in enumerate(query.words) if (word, query.word(at + 1)) == ("not", "in")]:
-        yield object_to_part("negation", "not", "leaves rows out", dict.fromkeys(denials, ""))
+    if any(query.word(literal.at - 1) in _UNEQUAL for literal in pair.named):
+        yield object_to_part("negation", "not", "leaves a value out")
+    elif ("not", "in") in pairwise(query.words):
+        yield object_to_part("negation", "not", "leaves rows out")
 
 
 def check_values(pair: Comparison) -> Iterator[Conflict]:

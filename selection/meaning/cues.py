@@ -28,7 +28,7 @@ _PHRASES = (
     ("comparison", "<", rf"(?:{_LESS}){_BETWEEN} than|under|below|before|prior to"),
     *(("extreme", sense, EXTREMES[sense]) for sense in ("late", "early", "old", "young", "high", "low")),
     ("negation", "verb", r"(?:do|doe|did|ha|have|had) not|(?:don|doesn|didn|hasn|haven|hadn) t|dont|didnt|never"),
-    ("negation", "value", r"not|(?:isn|aren|wasn|weren) t|no(?! \d)|non|without|except|exclud\w+|outside"),
+    ("negation", "value", r"not|(?:isn|aren|wasn|weren) t|no(?! \d| of\b)|non|without|except|exclud\w+|outside"),
     ("negation", "value", r"other than|apart from|aside from|beside|neither|(?:all|any\w+|every\w+) but"),
     ("aggregate", "count", "how many|(?:total )?number of|count"),
     ("aggregate", "avg", "average|avg|mean"),

@@ -1,11 +1,24 @@
-"""Drops the conflicts that known questions would excuse (usage.py), for a model that has none."""
+"""For a model without known questions: drops the conflicts that these would excuse (usage.py), and makes doubts of
+those whose amendment wins no answers.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
 
 from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.outline import stem
 from selection.wording import text_key
 
+AMENDED_KINDS = frozenset(("comparison", "extreme", "opposite", "value"))
+"""The others are amended only in a project, where a query often is that of a similar question (docs/business.md)."""
 
-def is_excused(conflict: Conflict, pair: Comparison) -> bool:
+
+def weaken_conflicts(conflicts: Sequence[Conflict], pair: Comparison) -> list[Conflict]:
+    kept = [conflict for conflict in conflicts if not _is_excused(conflict, pair)]
+    return [conflict if conflict.kind in AMENDED_KINDS else replace(conflict, edits={}) for conflict in kept]
+
+
+def _is_excused(conflict: Conflict, pair: Comparison) -> bool:
     """Whether the word that the query seems to ignore has another job in the question."""
     if conflict.word not in pair.stems:
         return False

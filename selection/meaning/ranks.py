@@ -43,7 +43,7 @@ def check_extremes(pair: Comparison) -> Iterator[Conflict]:
     for extreme in unasked:
         if extreme.keeps_few:
             end = "highest" if extreme.is_high else "lowest"
-            yield object_to_part("extreme", end, f"keeps only the {end}", _keep_all(query, extreme))
+            yield object_to_part("extreme", end, f"keeps only the {end}")
 
 
 def check_count_of_rows(pair: Comparison) -> Iterator[Conflict]:

@@ -4,12 +4,14 @@ import re
 import threading
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import cached_property
 from weakref import WeakKeyDictionary
 
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import stated
 from rewards.sql.probe import Probe
+from rewards.sql.repair import Amendment
 from rewards.sql.schema import DatabaseSchema
 from selection.lookup import Lookup
 from selection.lookup.literals import Literal
@@ -17,7 +19,7 @@ from selection.lookup.tree import parse_parts
 from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.cues import find_cues
 from selection.meaning.data_checks import Contents, check_against_data
-from selection.meaning.excuses import is_excused
+from selection.meaning.excuses import weaken_conflicts
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.precedents import learn_precedents
 from selection.meaning.swaps import find_swap
@@ -56,12 +58,23 @@ def find_terms(task: SqlTask) -> dict[str, str]:
 class Review:
     """For one question that stands alone. `probe` looks into its database. Its methods raise DatabaseUnreadable.
 
-    >>> review.amend("SELECT max(age) FROM dog")  # doctest: +SKIP
+    >>> review.amend("SELECT max(age) FROM dog").sql  # doctest: +SKIP
     'SELECT MIN(age) FROM dog'
     """
 
-    def __init__(self, task: SqlTask, lookup: Lookup, probe: Probe, values: Sequence[Mention] | None = None) -> None:
-        """`values` are those that the question names, if the look-up has no known questions to find them by."""
+    def __init__(
+        self,
+        task: SqlTask,
+        lookup: Lookup,
+        probe: Probe,
+        values: Sequence[Mention] | None = None,
+        *,
+        checks_data: bool = False,
+    ) -> None:
+        """`values` are those that the question names, if the look-up has no known questions to find them by. With
+        `checks_data`, a query is also checked against what the columns hold.
+        """
+        self._checks_data = checks_data
         self._task, self._lookup, self._probe = task, lookup, probe
         self._usage = learn_usage(lookup, task)
         self.names = self._usage.names
@@ -110,17 +123,24 @@ class Review:
             return None
         return find_swap(Comparison(self._wording, self.values, query), self._usage, self._probe)
 
-    def amend(self, sql: str) -> str | None:
+    def amend(self, sql: str) -> Amendment | None:
         """The query with fewer conflicts; None if it has none, or if no change is known to end one."""
         amended = sql
+        ended: list[Conflict] = []
         for _ in range(MOST_STEPS):
             outline, conflicts = self._review(amended)
-            changed = (outline.rewrite(conflict.edits) for conflict in conflicts if conflict.edits)
+            changed = {outline.rewrite(conflict.edits): conflict.edits for conflict in conflicts if conflict.edits}
             best = min((amended, *changed), key=lambda other: len(self.find_conflicts(other)))
             if best == amended:
                 break
+            left = {conflict.sentence for conflict in self.find_conflicts(best)}
+            applied = [conflict for conflict in conflicts if conflict.edits == changed[best]]
+            ended += [conflict for conflict in applied if conflict.sentence not in left] or applied
             amended = best
-        return None if amended == sql else amended
+        if not ended:
+            return None
+        rules = tuple(dict.fromkeys(conflict.kind for conflict in ended))
+        return Amendment(sql=amended, rules=rules, sentence="; ".join(conflict.sentence for conflict in ended))
 
     def _review(self, sql: str) -> tuple[Outline, list[Conflict]]:
         if sql not in self._reviewed:
@@ -129,10 +149,28 @@ class Review:
             if pair.query.tokens and not self._lookup.has_line(self._task, sql):
                 conflicts = [*self._usage.find_conflicts(pair), *self._check_terms(pair), *self._check_patterns(pair)]
                 if not self._lookup.known:
-                    conflicts = [conflict for conflict in conflicts if not is_excused(conflict, pair)]
-                    conflicts = [*check_against_data(pair, self._contents), *conflicts]
+                    conflicts = weaken_conflicts(conflicts, pair)
+                if self._checks_data:
+                    conflicts = [*self._check_data(pair), *conflicts]
             self._reviewed[sql] = pair.query, conflicts
         return self._reviewed[sql]
+
+    def _check_data(self, pair: Comparison) -> list[Conflict]:
+        """Without the checks that object to the user's own queries for similar questions."""
+        conflicts = check_against_data(pair, self._contents)
+        if not conflicts:
+            return []
+        excused = {conflict.kind for conflict in conflicts} & self._refuted_checks
+        return check_against_data(pair, self._contents, self._refuted_checks) if excused else conflicts
+
+    @cached_property
+    def _refuted_checks(self) -> frozenset[str]:
+        refuted: set[str] = set()
+        for known in self._usage.list_nearest(self._wording):
+            values = self._lookup.find_values(replace(self._task, question=known.question, evidence=known.evidence))
+            pair = Comparison(Wording(known.question, known.evidence), values, Outline(known.sql, self.names))
+            refuted.update(conflict.kind for conflict in check_against_data(pair, self._contents))
+        return frozenset(refuted)
 
     def _compare_with_known(self, pair: Comparison) -> list[str]:
         values = pair.in_texts | {place for value in pair.values for place in value.places}

@@ -41,6 +41,8 @@ USUAL = 0.15
 """A conflict is excused if this share of the known questions that could have it do."""
 EXAMPLES, MOST_EXAMPLES = 40, 120
 """Most known questions that are looked at for a share, and for an exception."""
+NEAREST = 20
+"""Known questions on which a check of the data is tried."""
 LEAST_EXAMPLES, ALWAYS = 4, 0.95
 """A word and a part of queries belong together if so many known questions show it, and this share of them."""
 SPECIAL = 0.3
@@ -121,6 +123,16 @@ class Usage:
     def list_comparisons(self, column: str) -> list[Comparison]:
         """Some of the known questions whose query has a column."""
         return [example.pair for example in self._list_users(column)]
+
+    def list_nearest(self, wording: Wording) -> list[KnownQuestion]:
+        """The user's own questions that share the most words with this one. A rare word counts more."""
+        scores: dict[int, float] = {}
+        for word in dict.fromkeys(map(stem, wording.words)):
+            numbers = self._by_word.get(word, ())
+            for number in numbers:
+                scores[number] = scores.get(number, 0.0) + 1 / len(numbers)
+        own = [number for number in scores if self._known[number].is_own]
+        return [self._known[number] for number in sorted(own, key=lambda number: -scores[number])[:NEAREST]]
 
     def _read_example(self, number: int) -> _Example:
         return _Example(compare_known(self._known[number], self.names))

@@ -19,7 +19,7 @@ from rewards.verdicts import Verdicts
 from rollout.carriers import Prompt
 from rollout.tasks.records import evenly_spaced
 from selection.answer import VotedAnswer
-from selection.choice import list_model_ballots
+from selection.ballots import list_model_ballots
 from selection.confidence.chance import list_signs
 from selection.confidence.fit import Answered, FitPlan, rate_answers
 from selection.confidence.weighed import Folded, Weighed

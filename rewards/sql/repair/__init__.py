@@ -9,6 +9,7 @@ With a question, it also gets the period that this names, and fails if it compar
 The query may have been wrong apart from its fault, so show `changes` wherever a repair is used.
 """
 
+from rewards.sql.repair.amendment import Amendment
 from rewards.sql.repair.repairer import Repair, Repaired, repair_queries, repair_query, write_request
 
-__all__ = ["Repair", "Repaired", "repair_queries", "repair_query", "write_request"]
+__all__ = ["Amendment", "Repair", "Repaired", "repair_queries", "repair_query", "write_request"]

@@ -88,7 +88,7 @@ def find_homes(scope: Scope, column: exp.Column, sources: Sequence[Source]) -> l
     if found := _having(column, meant):
         return found
     if found := [*_forms(column, meant), *_having(column, sources)]:
-        return _keep_holders(scope, column, found)
+        return _keep_shown(scope, column, _keep_holders(scope, column, found))
     if not column.table and (found := _forms(column, sources)):
         return found
     around = _having(column, [one for one in scope.outer if one.columns is not None])
@@ -148,6 +148,15 @@ def _keep_holders(scope: Scope, column: exp.Column, homes: list[Home]) -> list[H
         if source.table is None or scope.facts.stores(source.table, fold(name), value.name)
     ]
     return holders or homes
+
+
+def _keep_shown(scope: Scope, column: exp.Column, homes: list[Home]) -> list[Home]:
+    """A query groups by the namesake that it shows."""
+    if not isinstance(column.parent, exp.Group):
+        return homes
+    outputs = [output.unalias() for output in scope.select.expressions]
+    shown = {(fold(output.table), fold(output.name)) for output in outputs if isinstance(output, exp.Column)}
+    return [(source, name) for source, name in homes if (source.name, fold(name)) in shown] or homes
 
 
 def is_form_of(written: str, column: str, table: str) -> bool:

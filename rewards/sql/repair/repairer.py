@@ -11,6 +11,7 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key, read_keys
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
+from rewards.sql.repair.amendment import Amendment
 from rewards.sql.repair.facts import Facts
 from rewards.sql.repair.periods.asked import AskedPeriod
 from rewards.sql.repair.periods.null_bounds import find_null_bound
@@ -40,6 +41,10 @@ class Repair:
     untranslated: str | None = None
     """For a translated query: its text before that, with all other changes. It may not run, but it shows the meaning
     without the casts and patterns of the translation."""
+    amendment: Amendment | None = None
+    """What it guesses about a query that runs without that guess."""
+    source: "Repair | None" = None
+    """That query. It may have no changes."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -62,6 +67,10 @@ class Repaired:
     all the same, whose own result would be wrong."""
     is_empty_period: bool = False
     """The query has the asked period, and finds nothing only because of it. So its empty result is an answer."""
+    doubt: str = ""
+    """A fault that the query keeps, as a sentence."""
+    is_unamended: bool = False
+    """It is the `unamended` of another, which mends that fault."""
 
     @property
     def sql(self) -> str:
@@ -82,6 +91,19 @@ class Repaired:
     @property
     def untranslated(self) -> str | None:
         return self._used.untranslated if self._used else None
+
+    @property
+    def amendment(self) -> Amendment | None:
+        return self._used.amendment if self._used else None
+
+    @property
+    def unamended(self) -> "Repaired | None":
+        """The query without the amendment, which is its doubt then."""
+        if self._used is None or self._used.amendment is None or (source := self._used.source) is None:
+            return None
+        repairs = (source,) if source.changes else ()
+        doubt = self._used.amendment.sentence
+        return Repaired(original=self.original, before=self.before, repairs=repairs, doubt=doubt, is_unamended=True)
 
     @property
     def _used(self) -> Repair | None:
@@ -129,8 +151,8 @@ def repair_query(
     # A keyword may have been taken for a name.
     repair = repair or _repair(Draft(sql=sql), before, catalog, probe, seen)
     if asked := find_asked_period(catalog, probe, known):
-        repair, is_empty_period = _set_period(asked, quoted, repair, catalog, probe, seen)
-        untouched = replace(untouched, is_empty_period=is_empty_period)
+        repair, is_empty_period, doubt = _set_period(asked, quoted, repair, catalog, probe, seen)
+        untouched = replace(untouched, is_empty_period=is_empty_period, doubt=doubt)
     if repair is not None and (bound := find_null_bound(repair.sql, probe)):
         failure = Execution(status="error", error_kind="runtime", error=f"the date {bound} is NULL")
         repair = replace(repair, execution=failure, changes=(*repair.changes, f"rejected {bound}, which is NULL"))
@@ -155,15 +177,24 @@ def _repair(draft: Draft, execution: Execution, catalog: Catalog, probe: Probe, 
     if _fails(translated.execution):
         return _mend(draft, catalog, probe, seen)
     if _is_empty(translated.execution) and (respelled := _respell(draft, catalog, probe)):
-        return respelled
+        sentence = "the query spells a text otherwise than the database"
+        return _offer(respelled, replace(translated, is_guess=False), "spelling", sentence)
     return replace(translated, is_guess=False)
+
+
+def _offer(guess: Repair, source: Repair | None, rule: str, sentence: str) -> Repair:
+    """Keeps the query that a guess starts from, if that runs, so that the two can compete."""
+    if source is None or source.execution.status != "ok":
+        return guess
+    amendment = Amendment(sql=guess.sql, rules=(rule,), sentence=sentence, is_repair=True)
+    return replace(guess, amendment=amendment, source=source)
 
 
 def _set_period(
     asked: AskedPeriod, written: Draft, repair: Repair | None, catalog: Catalog, probe: Probe, seen: Sequence[Key]
-) -> tuple[Repair | None, bool]:
-    """Returns the repair with the asked period, and whether only that period leaves its result empty. `repair` is None
-    if nothing has mended the `written` query.
+) -> tuple[Repair | None, bool, str]:
+    """Returns the repair with the asked period, whether only that period leaves its result empty, and a doubt. `repair`
+    is None if nothing has mended the `written` query.
     """
 
     def run(draft: Draft) -> Repair | None:
@@ -172,19 +203,24 @@ def _set_period(
     draft = written if repair is None else Draft(sql=repair.untranslated or repair.sql, changes=repair.changes)
     rewrite = rewrite_period(draft.sql, asked, catalog, probe, failed=repair is None)
     if rewrite is None:
-        return repair, False
+        return repair, False, ""
+    sentence = f"the query is not limited to {asked.words!r}"
+    if repair is not None and rewrite.is_added:  # the words may name no period: "How many lamps are there today?"
+        return repair, False, sentence
     if repair is None or rewrite.verdict != "right":
         dated = run(Draft(sql=rewrite.sql, changes=(*draft.changes, rewrite.change)))
         if dated is None:
-            return repair, False
+            return repair, False, ""
         is_same = repair is not None and Counter(repair.execution.rows) == Counter(dated.execution.rows)
         if repair is None or rewrite.verdict == "wrong" or not is_same or is_trivial(dated.execution):
             is_guess = dated.is_guess or rewrite.is_guess or (repair is not None and repair.is_guess)
-            repair = replace(dated, is_guess=is_guess, changes=tuple(dict.fromkeys(dated.changes)))
+            dated = replace(dated, is_guess=is_guess, changes=tuple(dict.fromkeys(dated.changes)))
+            repair = _offer(dated, repair, "period", sentence)
     if repair.execution.status != "ok" or not is_trivial(repair.execution):
-        return repair, False
+        return repair, False, ""
     ever = run(Draft(sql=rewrite.without_period))
-    return repair, ever is not None and (ever.execution.error_kind == "too_large" or not is_trivial(ever.execution))
+    has_rows = ever is not None and (ever.execution.error_kind == "too_large" or not is_trivial(ever.execution))
+    return repair, has_rows, ""
 
 
 def _translate(draft: Draft, execution: Execution, catalog: Catalog, probe: Probe) -> Repair:

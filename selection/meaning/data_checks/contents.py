@@ -16,6 +16,7 @@ MOST_DISTINCT = 0.75
 """Share of different names above which equal ones are namesakes, and no repeats of one thing."""
 LEAST_TELLING = 5
 LEAST_DIVISIBLE = 0.9
+_TIME_OF_DAY = re.compile(r"[012][0-9]:[0-5][0-9](?::[0-9.]+)?")
 _PLAIN_AMOUNT = re.compile(r"\D*(\d+(?:\.\d+)?)\D*")
 
 
@@ -57,6 +58,13 @@ class Contents:
             rows = self.read_rows(f"SELECT DISTINCT {cell} FROM {table} WHERE {tests} LIMIT {MOST_TEXTS + 1}")
             stored = tuple(text for (text,) in rows) if len(rows) <= MOST_TEXTS else ()
         return sorted(text for text in stored if isinstance(text, str) and {*words} <= {*text_key(text).split()})
+
+    def holds_times(self, field: Field) -> bool:
+        """Whether its first cells are times of day, such as 09:30."""
+        table, column = self._quote(field)
+        cell = self.probe.dialect.cast_to_text(column)
+        rows = self.read_rows(f"SELECT {cell} FROM {table} WHERE {column} IS NOT NULL LIMIT {MOST_TEXTS}")
+        return bool(rows) and all(_TIME_OF_DAY.fullmatch(str(text)) for (text,) in rows)
 
     def repeats(self, field: Field) -> bool:
         """Whether one thing has several rows."""

@@ -47,8 +47,8 @@ def complete_names(draft: Draft) -> Iterator[str]:
             continue
         if (
             match := _find_whole(draft, words, field)
-            or search_texts(draft, words, [field] if field else ())
-            or search_texts(draft, words)
+            or _search_texts(draft, words, [field] if field else ())
+            or _search_texts(draft, words)
         ):
             draft.replace(test, _write_test(draft, match, negated=isinstance(test, exp.NEQ)))
             yield f"looks for {text!r} in {test.this.name}, while {_describe(match)}"
@@ -77,20 +77,6 @@ def add_dropped_values(draft: Draft) -> Iterator[str]:
         yield f"does not use {draft.phrases.quote(phrase)}, while {_describe(match)}"
 
 
-def list_sought_phrases(draft: Draft) -> list[range]:
-    """Returns the phrases that the query has as texts, or that stand where a value would."""
-    pair, used = draft.pair, list_used_words(draft)
-    texts = [value.places for value in pair.values if value.kind == "text"]
-    sought = []
-    for phrase in [*texts, *_list_free_phrases(draft)]:
-        words = pair.words[phrase.start : phrase.stop]
-        is_literal = phrase in texts and phrase in pair.named.values()
-        is_value = is_literal if used.issuperset(words) else _stands_like_value(draft, phrase)
-        if is_value and not all(map(is_everyday, words)):
-            sought.append(phrase)
-    return sought
-
-
 def list_used_words(draft: Draft) -> set[str]:
     """Returns the words of the query's texts and numbers."""
     return {word for text in _list_texts(draft.tree) for word in text_key(text).split()}
@@ -110,7 +96,9 @@ def _find_unused(draft: Draft) -> Iterator[tuple[range, Match]]:
             is_one_of_all = match.field in draft.shown and (match.field.profile.distinct <= 2 or not draft.groups)
             # "Delivered in May" is served by a delivery_date.
             is_served = any(name[:STEM] == value.value[:STEM] for name in pair.query.name_stems) and len(words) == 1
-            if not is_one_of_all and not is_served and not _is_grouping(draft, value.places):
+            # Among many names, one is spelt like almost any word: the surname Still, for "still active".
+            is_meant = match.field.profile.kind == "category" or _stands_like_value(draft, value.places)
+            if is_meant and not is_one_of_all and not is_served and not _is_grouping(draft, value.places):
                 yield value.places, match
     yield from _find_kinds_in_names(draft)
     for phrase in _list_free_phrases(draft):
@@ -118,7 +106,7 @@ def _find_unused(draft: Draft) -> Iterator[tuple[range, Match]]:
         used = list_used_words(draft)
         roots = tuple(word[:-1] for word in used if len(word) > LEAST_LETTERS)  # 'Italy' serves "Italian"
         is_unused = not any(word in used or word.startswith(roots) for word in words)
-        if is_unused and _stands_like_value(draft, phrase) and (match := search_texts(draft, words)):
+        if is_unused and _stands_like_value(draft, phrase) and (match := _search_texts(draft, words)):
             yield phrase, match
 
 
@@ -156,7 +144,8 @@ def _list_free_phrases(draft: Draft) -> Iterator[range]:
 
     def is_free(place: int) -> bool:
         word = pair.words[place]
-        is_explained = place in taken or phrases.terms[place] in known or is_everyday(word)
+        names_table = len(word) > LEAST_LETTERS and any(word in table for table in pair.names.of_table)
+        is_explained = place in taken or phrases.terms[place] in known or is_everyday(word) or names_table
         return len(word) >= LEAST_LETTERS and not is_explained and not pair.wording.is_filler(place)
 
     for are_free, run in groupby(range(len(pair.words)), is_free):
@@ -188,7 +177,7 @@ def _find_whole(draft: Draft, words: Sequence[str], preferred: Field | None = No
     return _choose(draft, [match for match in matches if match.field is preferred] or matches)
 
 
-def search_texts(draft: Draft, words: Sequence[str], fields: Sequence[Field] = ()) -> Match | None:
+def _search_texts(draft: Draft, words: Sequence[str], fields: Sequence[Field] = ()) -> Match | None:
     """Returns the texts with these words in one of the fields, by default of the query's."""
     matches = []
     for field in fields or draft.fields:

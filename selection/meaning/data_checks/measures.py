@@ -59,22 +59,6 @@ def take_asked_measure(draft: Draft) -> Iterator[str]:
             draft.replace(same, write_measure(new))
 
 
-def add_listed_measures(draft: Draft) -> Iterator[str]:
-    """Both measures of "clicks and views by month" are shown."""
-    calls = [call for call in draft.list_calls() if call in draft.outputs]
-    shown = draft.resolve(calls[0].expressions[0]) if len(calls) == 1 else None
-    if shown is None or function_name(calls[0]) not in ("sum", "avg") or draft.pair.words.count("and") != 1:
-        return
-    place = draft.pair.words.index("and")
-    sides = [draft.find_things(range(max(0, place - 1), place)), draft.find_things(draft.phrases.read_from(place + 1))]
-    if [shown] not in sides:
-        return
-    for side in sides:
-        if len(side) == 1 and side[0].is_measure and side[0] not in draft.list_fields(draft.tree):
-            draft.tree.append("expressions", draft.parse(f"{function_name(calls[0])}({side[0].sql})"))
-            yield f"does not show {side[0].name}"
-
-
 def find_quantity(fields: Sequence[Field]) -> Measure:
     quantities = [field for field in fields if _STOCK.isdisjoint(field.terms) and field.is_quantity]
     return quantities if len(quantities) == 1 else ()
@@ -118,7 +102,7 @@ def _list_measured(draft: Draft) -> list[exp.Expr]:
 
 def _choose_measure(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
     """`old` is empty if the query calculates with what is no measure, such as an identifier."""
-    said = list_measure_terms(draft)
+    said = _list_measure_terms(draft)
     asks_for_money = not _ASKS_FOR_MONEY.isdisjoint(said)
     asks_for_units = not QUANTITIES.isdisjoint(said) and not asks_for_money and PRICES.isdisjoint(said)
     used = draft.list_fields(draft.tree)
@@ -143,7 +127,7 @@ def _choose_measure(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
 
 def _choose_money(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
     """For a question that names no column. Returns `old` unless it asks for money which that is not."""
-    said = list_measure_terms(draft)
+    said = _list_measure_terms(draft)
     asks_for_money = not _ASKS_FOR_MONEY.isdisjoint(said)
     if not said.isdisjoint(_ASKS_FOR_PRICE) and all(field.is_quantity for field in old):
         prices = [field for field in draft.fields if field.is_per_unit and field.is_money]
@@ -165,7 +149,7 @@ def _choose_money(draft: Draft, old: Measure, *, is_summed: bool) -> Measure:
     return old
 
 
-def list_measure_terms(draft: Draft) -> set[str]:
+def _list_measure_terms(draft: Draft) -> set[str]:
     """The question's terms, without those that name what is shown or filtered, as "sales" does in "by sales rep"."""
     terms = [term for term in draft.phrases.terms if len(term) > 1]
     labels = [field for field in draft.list_fields(draft.tree) if len(field.terms) > 1 and not field.is_measure]

@@ -1,4 +1,4 @@
-"""Ranks things by their totals, each thing once and with its amount."""
+"""Ranks things by their totals, each thing once."""
 
 from collections.abc import Iterator
 
@@ -8,7 +8,6 @@ from rewards.sql.repair.text import function_name
 from selection.meaning.data_checks.draft import Draft
 from selection.meaning.data_checks.fan_out import list_repeated_sources
 from selection.meaning.data_checks.fields import Field
-from selection.meaning.data_checks.measures import find_quantity
 from selection.meaning.data_checks.terms import LABELS, QUANTITIES, TURNOVER
 
 _ONE_ROW = frozenset("single one individual expensive recent".split())
@@ -19,18 +18,13 @@ def rank_totals(draft: Draft) -> Iterator[str]:
     if draft.groups or draft.list_calls() or (ranking := _read_ranking(draft)) is None:
         return
     key, is_high, test = ranking
-    measures, labels = draft.list_fields(key), list_labels(draft, key)
+    measures, labels = draft.list_fields(key), _list_labels(draft, key)
     if not labels or not measures or not all(field.is_measure for field in measures):
         return
-    count = draft.limit or _find_asked_rows(draft)
-    if asks_for_total(draft, measures):
-        function = "sum"
-    elif count > 1 and all(field.is_per_unit for field in measures):
-        function = "max" if is_high else "min"
-    else:
+    if not _asks_for_total(draft, measures):
         return
 
-    amount = f"{function}({draft.write(key)})"
+    count, amount = draft.limit or _find_asked_rows(draft), f"sum({draft.write(key)})"
     for output in draft.outputs:
         if output == key:
             draft.replace(output, amount)
@@ -44,51 +38,7 @@ def rank_totals(draft: Draft) -> Iterator[str]:
     yield f"ranks single rows, though each {labels[0].name} may have several"
 
 
-def rank_by_frequency(draft: Draft) -> Iterator[str]:
-    """The best or most ordered item is not the last in the alphabet, nor that of the last order."""
-    key = draft.resolve(draft.sort_key)
-    if key is None or not draft.limit or draft.groups or len(draft.outputs) != 1 or not draft.shown:
-        return
-    cues = [draft.pair.word(cue.start) for cue in draft.pair.cues if cue.sense in ("high", "low")]
-    is_ranked = "best" in draft.pair.words or not {"most", "least", "fewest"}.isdisjoint(cues)
-    [label] = draft.shown
-    is_meaningless = key.profile.kind == "identifier" or (
-        key is label and key.holds_texts and draft.phrases.is_about_trade
-    )
-    if is_ranked and is_meaningless and _is_subject(draft, label) and draft.contents.repeats(label):
-        quantity = find_quantity(draft.fields) if draft.phrases.is_about_trade else ()
-        draft.replace(
-            draft.tree.args["order"].expressions[0].this, f"sum({quantity[0].sql})" if quantity else "count(*)"
-        )
-        draft.group_by([label])
-        draft.tree.set("distinct", None)
-        yield f"ranks by {key.name}, which is no amount"
-
-
-def skip_missing_item(draft: Draft) -> Iterator[str]:
-    """All rows without a customer are not the best customer."""
-    field = draft.resolve(draft.outputs[0]) if draft.limit and len(draft.groups) == 1 else None
-    if field is None or draft.resolve(draft.groups[0]) is not field or draft.contents.lacks(field, "IS NULL"):
-        return
-    if any(row[0] is None for row in draft.contents.read_rows(draft.write(draft.tree))):
-        draft.add_condition(f"{field.sql} IS NOT NULL")
-        yield f"ranks the rows without {field.name} as one"
-
-
-def show_amounts(draft: Draft) -> Iterator[str]:
-    """A ranking of several things shows what they are ranked by."""
-    key = draft.sort_key
-    if key is None or draft.limit < 2 or key in draft.outputs or draft.tree.args.get("distinct"):
-        return
-    if len(draft.shown) < len(draft.outputs) or {"top", "bottom"}.isdisjoint(draft.pair.words):
-        return
-    field = draft.resolve(key)
-    if key in draft.list_calls() or (field and field.is_measure and field not in draft.shown):
-        draft.tree.append("expressions", key.copy())
-        yield "does not show the amounts of its ranking"
-
-
-def list_labels(draft: Draft, measure: exp.Expr) -> list[Field]:
+def _list_labels(draft: Draft, measure: exp.Expr) -> list[Field]:
     """Returns the outputs beside a measure, if they stand for the question's subject and have several rows each."""
     outputs = [output for output in draft.outputs if output != measure]
     labels = [field for output in outputs if (field := draft.resolve(output))]
@@ -98,7 +48,7 @@ def list_labels(draft: Draft, measure: exp.Expr) -> list[Field]:
     return labels if all(field.source in repeated or draft.contents.repeats(field) for field in labels) else []
 
 
-def asks_for_total(draft: Draft, measures: list[Field]) -> bool:
+def _asks_for_total(draft: Draft, measures: list[Field]) -> bool:
     """Whether a question is about all rows of a thing: its "sales", and not its "largest sale" or its price."""
     pair, phrases = draft.pair, draft.phrases
     if not _ONE_ROW.isdisjoint(pair.words) or any(cue.sense == "avg" for cue in pair.cues):

@@ -6,10 +6,13 @@ from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.budgets import answering_budget
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.probe import Probe
+from rewards.sql.query import Query
 from rollout.carriers import Completion
 from selection import choice
 from selection.answer import NoAnswer, VotedAnswer
 from selection.carried import Carried
+from selection.inquiry import Inquiry
 from selection.lookup import Proposal
 from selection.replies import Sampled
 
@@ -28,7 +31,9 @@ def choose(
     prompt = PromptConfig().model_copy(update={"language": language})
     carried = Carried().model_copy(update={"prompt": prompt, "repair": False} | settings)
     budget = answering_budget(carried.budget, task.databases[0], task.dialect)
-    answer = choice.choose(task, sampled, proposals, carried=carried, executors=executors, budget=budget).answer
+    query = Query(database=task.databases[0], sql="", budget=budget, dialect=task.dialect)
+    inquiry = Inquiry(task, carried, None, Probe(query=query, executors=executors))
+    answer = choice.choose(inquiry, [sampled], proposals, carried=carried, is_untrained=False, amends=False).answer
     if isinstance(answer, NoAnswer):
         raise answer
     return answer

@@ -1,15 +1,24 @@
-"""The gold queries of the public data sets with their questions, and what repair does to them."""
+"""The gold queries of the public data sets with their questions, and what repair and the other rules do to them."""
 
 import json
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from conf.schema.reward import OFFICIAL_BUDGET
+from operate.ask.samplers import as_completion
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.executor import ExecutorPool
+from rewards.sql.probe import Probe
 from rewards.sql.query import Query
 from rewards.sql.repair import Repaired, repair_query, write_request
+from selection.answer import VotedAnswer
+from selection.carried import Carried
+from selection.choice import choose
+from selection.inquiry import Inquiry
+from selection.named_values import NamedValues
+from selection.replies import Sampled
 from tests.support.paths import ROOT
 
 DATA = ROOT.parent / "shared" / "data"
@@ -38,6 +47,7 @@ HELD_OUT = "superhero"
 BUDGET = OFFICIAL_BUDGET.model_copy(update={"clock": "2026-07-01 12:00:00"})
 """Chinook's gold query for "last year" was written in that year, and names 2025."""
 _NO_ROWS = Execution(status="ok")
+_VALUES = NamedValues()
 
 
 def read_golds(name: str) -> Iterator[SqlTask]:
@@ -88,3 +98,20 @@ def find_changed_result(task: SqlTask, pool: ExecutorPool) -> Repaired | None:
     repaired = repair_query(query, pool, question=question)
     is_changed = repaired.before.status == "ok" and repaired.execution.rows != repaired.before.rows
     return repaired if is_changed else None
+
+
+def find_amended_answer(task: SqlTask, pool: ExecutorPool) -> VotedAnswer | None:
+    """Returns the answer of a shipped model that writes the gold query, if an amendment gives it other rows.
+
+    The evidence is left out, since it would turn off the checks of the data.
+    """
+    task, gold = replace(task, evidence=""), task.gold_sqls[0]
+    query = Query(database=task.databases[0], sql="", budget=BUDGET, dialect=task.dialect)
+    carried = Carried()
+    inquiry = Inquiry(task, carried, None, Probe(query=query, executors=pool), _VALUES)
+    if inquiry.review.amend(gold) is None:
+        return None
+    replies = [Sampled(completions=(as_completion(gold, "stop", [-0.1]),), distinct=True)]
+    choice = choose(inquiry, replies, (), carried=carried, is_untrained=True, amends=True)
+    own = choice.ballots[0].execution
+    return choice.answer if own.status == "ok" and choice.answer.execution.rows != own.rows else None

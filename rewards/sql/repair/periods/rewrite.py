@@ -49,6 +49,8 @@ class Rewrite:
     """On the query's own condition."""
     change: str
     is_guess: bool
+    is_added: bool = False
+    """The query had no condition on a date."""
 
 
 def find_asked_period(catalog: Catalog, probe: Probe, known: Sequence[tuple[str, str]] = ()) -> AskedPeriod | None:
@@ -142,7 +144,7 @@ class _Rewriter:
             return None
         place = exp.true()
         select.where(place, copy=False)
-        return self._write([[place]], column, "wrong")
+        return replace(self._write([[place]], column, "wrong"), is_added=True)
 
     def _write(self, groups: Sequence[Sequence[exp.Expr]], column: DateColumn, verdict: Verdict) -> Rewrite:
         places = []

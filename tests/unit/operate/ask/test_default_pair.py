@@ -31,6 +31,8 @@ CREATE TABLE coach (person_id REFERENCES person (id), team_id REFERENCES team (i
 CREATE TABLE keeper (person_id REFERENCES person (id), team_id REFERENCES team (id));
 CREATE TABLE game (team_id REFERENCES team (id), guest_team_id REFERENCES team (id), goals INT);
 CREATE TABLE memo (body TEXT);
+CREATE TABLE member (joined DATE);
+INSERT INTO member VALUES ('2020-05-01'), ('2021-06-01');
 INSERT INTO person VALUES (1, 'Ames', 'Old Mill', 30, 'GOT'), (2, 'Bell', 'Lima', 40, 'ID');
 INSERT INTO person VALUES (3, 'Town', 'Lima', 50, 'X');
 INSERT INTO team VALUES (1, 'Otters'), (2, 'Herons');
@@ -112,6 +114,31 @@ def test_a_candidate_that_passes_the_checks_beats_a_likelier_one(ask):
     assert ask("What is the lowest age?", Writer(replies), repair=False).execution.rows == ((30,),)
 
 
+def test_an_amended_answer_keeps_what_the_model_wrote(ask):
+    found = answer_json(Question(text=ABOUT_LIMA, database=Path("club")), ask(ABOUT_LIMA, Writer({ALL: 0.9})))
+    assert (found["rows"], found["repaired"], found["written_sql"]) == ([[2]], True, ALL)
+    assert found["changes"] == ["the query does not use 'lima', while town has 'Lima'"]
+
+
+def test_a_count_of_nothing_gets_the_stored_spelling(ask):
+    answer = ask("How many persons live in the capital?", Writer({f"{ALL} WHERE town = 'LIMA'": 0.9}))
+    assert (answer.execution.rows, answer.rules) == (((2,),), ("spelling",))
+
+
+def test_a_ranking_in_unknown_words_is_not_given_up_for_a_list(ask):
+    replies = {"SELECT surname FROM person ORDER BY age DESC LIMIT 1": 0.6, "SELECT surname, age FROM person": 0.2}
+    answer = ask("Which person leads in age?", Writer(replies))
+    assert (answer.execution.rows, answer.repaired) == ((("Town",),), False)
+
+
+def test_a_period_that_the_query_lacks_is_a_doubt_and_does_not_decide(ask):
+    members = "SELECT count(*) FROM member"
+    answer = ask(
+        "How many members are there today?", Writer({members: 0.5, f"{members} WHERE joined = date('now')": 0.3})
+    )
+    assert (answer.execution.rows, answer.trust.reasons) == (((2,),), ("the query is not limited to 'today'",))
+
+
 def test_the_second_model_answers_where_the_first_drops_a_value_and_is_named(ask):
     answer = ask(ABOUT_LIMA, Writer({ALL: 0.9}), Writer({IN_LIMA: 0.8}), repair=False)
     found = answer_json(Question(text=ABOUT_LIMA, database=Path("club")), answer)
@@ -159,7 +186,6 @@ def test_a_number_of_samples_is_that_of_one_model(ask):
         ("Who is the coach of the Otters?", "SELECT surname FROM person AND team WHERE title = 'Otters'", "Ames"),
         ("Who is the keeper of the Otters?", "SELECT surname FROM person AND team WHERE title = 'Otters'", "Bell"),
         ("What is the age of Bell?", "SELECT age FROM person AND memo WHERE surname = 'Bell'", 40),
-        ("Show the goals of the Otters", "SELECT goals FROM game AND team WHERE title = 'Otters'", 7),
     ],
 )
 def test_the_question_decides_which_tables_are_joined(ask, question, reply, value):
@@ -168,9 +194,12 @@ def test_the_question_decides_which_tables_are_joined(ask, question, reply, valu
     assert answer.notes[-1].startswith("the query was amended")
 
 
-def test_a_role_that_the_question_names_is_not_passed_over(ask):
+@pytest.mark.parametrize(("role", "goals"), [("", 7), (" as guests", 4)])
+def test_a_join_along_one_of_two_keys_is_a_guess(ask, role, goals):
     writer = Writer({"SELECT goals FROM game AND team WHERE title = 'Otters'": 0.9})
-    assert "can be joined" in ask("Show the goals with the Otters as guests", writer).sentence
+    answer = ask(f"Show the goals of the Otters{role}", writer)
+    assert (answer.execution.rows, answer.is_guess) == (((goals,),), True)
+    assert answer.changes[0].startswith("guessed the join")
 
 
 def test_only_the_default_has_a_partner(monkeypatch, capsys):

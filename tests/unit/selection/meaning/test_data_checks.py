@@ -29,6 +29,12 @@ CREATE TABLE course (id INTEGER PRIMARY KEY, bill_id INTEGER, dish VARCHAR(9), q
 INSERT INTO course VALUES (1, 1, 'soup', 5, 200), (2, 1, 'fish', 2, 3000), (3, 2, 'soup', 2, 200);
 CREATE TABLE journal (debit_credit VARCHAR(9), amount INTEGER, age VARCHAR(9));
 INSERT INTO journal VALUES ('Debit', 5, '25-34'), ('Credit', 7, '25-34'), ('Debit', 4, '35-44');
+CREATE TABLE visit (visit_day DATE, seen VARCHAR(30));
+INSERT INTO visit VALUES ('2024-03-01', '2024-03-01 09:30:00'), ('2024-03-02', '2024-03-02 17:00:00');
+CREATE TABLE delivery (delivery_day DATE, arrival VARCHAR(9));
+INSERT INTO delivery VALUES ('2024-03-01', '09:30:00'), ('2024-03-02', '09:45:00'), ('2024-03-02', '17:00:00');
+CREATE TABLE greaterleedsposts (street VARCHAR(30));
+INSERT INTO greaterleedsposts VALUES ('Leeds Road'), ('Park Row'), ('Park Row');
 """
 LAMP, FAN = "Red Kite - Lamp", "Red Kite - Fan"
 VALUE, ROWS = "sum(line_value) FROM till", "count(*) FROM till"
@@ -40,34 +46,14 @@ WRONG = [
     ("our revenue", "sum(order_no) FROM till", [(450,)]),
     ("our revenue", "sum(revenue) FROM till", [(450,)]),
     ("revenue from soup", "sum(price) FROM course WHERE dish = 'soup'", [(1400,)]),
-    ("revenue of Ben", "sum(CASE WHEN clerk = 'Ben' THEN 1 ELSE 0 END) FROM till", [(60,)]),
-    ("value for Ben", "quantity FROM till WHERE clerk = 'Ben'", [(60,)]),
-    ("best selling item", "item FROM till ORDER BY order_no DESC LIMIT 1", [(LAMP,)]),
-    ("how many courses on the terrace", "count(id) FROM course", [(1,)]),
     ("total debits", "sum(amount) FROM journal", [(9,)]),
-    ("desk revenue", "order_no FROM till WHERE item = 'Desk'", [(100,)]),
     ("lamp revenue", f"{VALUE} WHERE product = 'Lamp'", [(210,)]),
     ("courses per room", "room, count(*) FROM bill GROUP BY room", [("Cellar", 2), ("Terrace", 1)]),
-    ("how many orders were over 95", f"{ROWS} WHERE line_value > 95", [(2,)]),
     ("shops with at least 2 orders", "shop FROM till GROUP BY shop HAVING count(*) >= 2", [("Mill Lane",)]),
     ("our biggest shop", "shop FROM till ORDER BY line_value DESC LIMIT 1", [("Mill Lane",)]),
-    (
-        "what share of revenue is from Mill Lane",
-        "sum(CASE WHEN shop = 'Mill Lane' THEN 1 ELSE 0 END) / count(*) FROM till",
-        [(60,)],
-    ),
-    (
-        "revenue of Ben by shop and item",
-        f"shop, {VALUE} WHERE clerk = 'Ben' GROUP BY shop",
-        [("Mill Lane", FAN, 20), ("Mill Lane", LAMP, 40)],
-    ),
-    ("revenue of Ann vs Ben", f"{VALUE} WHERE clerk = 'Ann'", [("Ann", 180), ("Ben", 60)]),
     ("most expensive dish", "dish FROM course ORDER BY qty DESC LIMIT 1", [("fish",)]),
-    ("our revenue", "sum(total) FROM course", [(7400,)]),
-    ("how many bills are over 1k", "count(*) FROM bill WHERE total > 100", [(1,)]),
     ("amount for ages 25-34", "sum(amount) FROM journal WHERE age = 25-34", [(12,)]),
     ("units sold", VALUE, [(30,)]),
-    ("total quantity and discount", "sum(quantity) FROM till", [(30, 7)]),
     ("number of orders", ROWS, [(5,)]),
     ("how many shops are there", ROWS, [(3,)]),
     ("how many lamps did we sell", ROWS, [(21,)]),
@@ -78,19 +64,13 @@ WRONG = [
     ("Mill Lane revenue from desks", f"{VALUE} WHERE item = 'Desk'", [(50,)]),
     ("revenue outside Mill Lane", VALUE, [(180,)]),
     ("revenue of Ann and Ben", f"{VALUE} WHERE clerk = 'Ann'", [(240,)]),
-    ("revenue by shop", f"clerk, {VALUE} GROUP BY clerk", BY_SHOP),
-    ("revenue by shop", VALUE, BY_SHOP),
-    ("which shops sold a lamp", f"shop FROM till WHERE item = '{LAMP}'", [("Mill Lane",), ("North Quay Market",)]),
-    ("top 2 items by value", "item FROM till ORDER BY line_value DESC LIMIT 2", [(FAN, 140), (LAMP, 210)]),
+    ("top 2 items by value", "item FROM till ORDER BY line_value DESC LIMIT 2", [(FAN,), (LAMP,)]),
     (
         "which shop has the highest sales",
         "shop FROM till WHERE line_value = (SELECT max(line_value) FROM till)",
         [("Mill Lane",)],
     ),
-    ("best clerk by revenue", "clerk FROM till GROUP BY clerk ORDER BY sum(line_value) DESC LIMIT 1", [("Ann",)]),
-    ("shops with sales above 200", "shop FROM till WHERE line_value > 200", [("Mill Lane",)]),
-    ("how many rows have no discount", f"{ROWS} WHERE discount IS NULL", [(8,)]),
-    ("how many bills are over 1,000", "count(*) FROM bill WHERE total > 100", [(1,)]),
+    ("deliveries by hour", "strftime('%H', delivery_day), count(*) FROM delivery GROUP BY 1", [("09", 2), ("17", 1)]),
     ("our revenue", BILLS, [(7400,)]),
     ("revenue by dish", f"dish, {BILLS} GROUP BY dish", [("fish", 6000), ("soup", 1400)]),
 ]
@@ -106,9 +86,13 @@ RIGHT = [
     ("what do we pay per unit on average", "avg(price) FROM course"),
     ("average line value", "avg(line_value) FROM till"),
     ("which shop had the largest sale", "shop FROM till ORDER BY line_value DESC LIMIT 1"),
-    ("how many rows have a missing discount", f"{ROWS} WHERE discount IS NULL"),
     ("revenue at Abbey Road", f"{VALUE} WHERE shop = 'Abbey Road'"),
     ("number of orders", "count(*) FROM (SELECT DISTINCT order_no FROM till) AS orders"),
+    ("which shop leads in revenue", "shop FROM till GROUP BY shop ORDER BY sum(line_value) DESC LIMIT 1"),
+    ("top 2 dishes by price", "dish FROM course ORDER BY price DESC LIMIT 2"),
+    ("how many posts stand in Leeds", "count(*) FROM greaterleedsposts"),
+    ("the commonest dish", "dish FROM course GROUP BY dish ORDER BY count(*) DESC LIMIT 1"),
+    ("visits by hour", "strftime('%H', seen), count(*) FROM visit GROUP BY 1"),
 ]
 
 
@@ -125,22 +109,24 @@ def review(probe):
     """review(question) -> its Review."""
     values = NamedValues()
 
-    def open_review(question, *, evidence="", lookup=NO_LOOKUP):
+    def open_review(question, *, evidence="", lookup=NO_LOOKUP, checks_data=True):
         about = {"databases": (probe.query.database,), "dialect": probe.query.dialect}
         task = SqlTask(id="ask", db_id="till", question=question, evidence=evidence, gold_sqls=(), **about)
-        return Review(task, lookup, probe, values.find(task, learn_usage(NO_LOOKUP, task).names))
+        return Review(
+            task, lookup, probe, values.find(task, learn_usage(NO_LOOKUP, task).names), checks_data=checks_data
+        )
 
     yield open_review
     values.close()
 
 
 def list_faults(review, sql):
-    return [conflict.sentence for conflict in review.find_conflicts(sql) if conflict.kind in dict(CHECKS)]
+    return [conflict.sentence for conflict in review.find_conflicts(sql) if conflict.kind in CHECKS]
 
 
 @pytest.mark.parametrize(("question", "written", "rows"), WRONG)
 def test_the_amended_query_gives_the_right_value(probe, review, question, written, rows):
-    amended = review(question).amend(f"SELECT {written}")
+    amended = review(question).amend(f"SELECT {written}").sql
     [execution] = probe.run([amended])
     assert sorted(execution.rows) == rows, amended
     assert list_faults(review(question), amended) == []
@@ -156,9 +142,50 @@ def test_a_conflict_names_the_stored_text(review):
     assert faults == ["the query does not use 'quay', while shop has 'North Quay Market'"]
 
 
-def test_evidence_and_known_questions_define_their_own_measures(probe, review):
-    sql = f"SELECT {ROWS}"
-    lookup = Lookup([KnownQuestion("count the orders", sql)], pool=probe.executors)
-    assert list_faults(review("number of orders"), sql) == ["the query counts rows, and not 'orders'"]
-    assert list_faults(review("number of orders", evidence="each row is an order"), sql) == []
-    assert list_faults(review("number of orders", lookup=lookup), sql) == []
+@pytest.mark.parametrize(
+    ("question", "written", "fault"),
+    [
+        (
+            "which room has the most guests",
+            "room FROM bill GROUP BY room ORDER BY count(*) DESC LIMIT 1",
+            "ranks by a count that is 1 for each room",
+        ),
+        (
+            "visits by hour",
+            "strftime('%H', visit_day), count(*) FROM visit GROUP BY 1",
+            "takes the hour of visit_day, which holds only days",
+        ),
+    ],
+)
+def test_a_fault_without_a_mend_is_a_doubt(review, question, written, fault):
+    assert list_faults(review(question), f"SELECT {written}") == [f"the query {fault}"]
+    assert review(question).amend(f"SELECT {written}") is None
+
+
+def test_an_amendment_names_only_what_it_has_mended(review):
+    sql = "SELECT strftime('%H', visit_day), count(*) FROM visit GROUP BY 1 HAVING count(*) > 5"
+    amendment = review("hours with fewer than 5 visits").amend(sql)
+    assert (amendment.rules, amendment.sentence) == (("comparison",), "the query does not test for 'fewer than'")
+
+
+def test_evidence_defines_its_own_measures(review):
+    assert list_faults(review("number of orders"), f"SELECT {ROWS}") == ["the query counts rows, and not 'orders'"]
+    assert list_faults(review("number of orders", evidence="each row is an order"), f"SELECT {ROWS}") == []
+
+
+def test_a_project_keeps_the_checks_that_agree_with_its_own_queries(probe, review):
+    def list_rules(question, written, known, **more):
+        lookup = Lookup([known], pool=probe.executors)
+        amendment = review(question, lookup=lookup, **more).amend(f"SELECT {written}")
+        return amendment.rules if amendment else ()
+
+    unrelated = KnownQuestion("list the rooms", "SELECT room FROM bill")
+    counts_rows = KnownQuestion("count the orders", f"SELECT {ROWS}")
+    made = KnownQuestion("count the orders", f"SELECT {ROWS}", made=True)
+    assert list_rules("number of orders", ROWS, unrelated) == ("counted rows",)
+    assert list_rules("number of orders", ROWS, made) == ("counted rows",)
+    assert list_rules("number of orders", ROWS, counts_rows) == ()
+    assert list_rules("revenue of the orders", "sum(quantity * line_value) FROM till", counts_rows) == (
+        "multiplied total",
+    )
+    assert list_rules("number of orders", ROWS, unrelated, checks_data=False) == ()

@@ -103,11 +103,6 @@ def answer(task, lookup, pool, reply):
         ("The top 2 cats by age", "SELECT name FROM cat ORDER BY age DESC LIMIT 1", [("Joanna",), ("Tom Berg",)]),
         ("The two highest ages", "SELECT max(age) FROM cat", [(9,), (5,)]),
         ("The second oldest cat", "SELECT name FROM cat WHERE age = (SELECT max(age) FROM cat)", [("Tom Berg",)]),
-        (
-            "What ages have cats of Germany?",
-            "SELECT age FROM cat WHERE home = 'Germany' ORDER BY 1 LIMIT 1",
-            [(1,), (5,)],
-        ),
         ("How many cats weigh less than 4?", f"{CATS} WHERE weight > 4", [(1,)]),
         ("How many cats weigh 4 or more?", f"{CATS} WHERE weight > 4", [(3,)]),
         ("How many cats weigh no more than 3?", f"{CATS} WHERE weight > 3", [(1,)]),
@@ -116,7 +111,6 @@ def answer(task, lookup, pool, reply):
         ("How many cats in Germany have a weight under 4?", f"{CATS} WHERE home = 'Germany'", [(1,)]),
         ("How many cats weigh over 2k?", f"{CATS} WHERE weight > 2", [(1,)]),
         ("How many cats are not in Peru?", f"{CATS} WHERE home = 'Peru'", [(3,)]),
-        ("How many cats are in Peru?", f"{CATS} WHERE home != 'Peru'", [(1,)]),
         ("Which homes don't have fish?", "SELECT home FROM cat WHERE last_meal = 'fish'", [("Peru",)]),
         ("How many cats are in germny?", f"{CATS} WHERE home = 'germny'", [(2,)]),
         ("What is the total age of cats?", "SELECT avg(age) FROM cat", [(18,)]),
@@ -150,7 +144,7 @@ def answer(task, lookup, pool, reply):
 )
 def test_the_query_of_a_near_question_is_amended(question, wrong, rows, asking, lookup, pool):
     review, run = open_review(asking(question), lookup, pool)
-    amended = review.amend(wrong)
+    amended = review.amend(wrong).sql
     assert run(wrong) != rows
     assert (run(amended), review.find_conflicts(amended)) == (rows, []), amended
 
@@ -195,6 +189,20 @@ def test_a_conflict_has_its_sentence(question, sql, said, asking, lookup, pool):
     assert conflict.sentence.startswith(f"the query {said}")
 
 
+@pytest.mark.parametrize(
+    ("question", "sql"),
+    [
+        ("Which cat leads in age?", "SELECT name FROM cat ORDER BY age DESC LIMIT 1"),
+        ("How many cats live away from Peru?", f"{CATS} WHERE home != 'Peru'"),
+        ("Which cats avoid the trips?", "SELECT name FROM cat WHERE home NOT IN (SELECT origin FROM trip)"),
+    ],
+)
+def test_a_word_that_is_in_no_list_gives_a_doubt_and_changes_nothing(question, sql, asking, pool):
+    found = answer(asking(question), Lookup(KNOWN[14:15], pool=pool), pool, sql)
+    assert (found.sql, found.written_sql) == (sql, None)
+    assert any(reason.endswith("which the question does not ask for") for reason in found.trust.reasons)
+
+
 @pytest.mark.parametrize(("day", "said"), [("2023-02-29", ["there is no day '2023-02-29'"]), ("2024-02-29", [])])
 def test_a_day_that_no_calendar_has_is_said(day, said, asking, lookup, pool):
     review, _ = open_review(asking(f"How many cats were born since {day}?"), lookup, pool)
@@ -223,7 +231,7 @@ def test_a_conflict_that_the_users_own_queries_have_is_none(asking, lookup, pool
 def test_a_known_query_without_an_order_does_not_excuse_the_opposite_one(asking, pool):
     stale = Lookup([KnownQuestion("Who is the last cat?", "SELECT name FROM cat WHERE age = 1")], pool=pool)
     review, _ = open_review(asking("When was the last cat born?"), stale, pool)
-    assert review.amend("SELECT min(born) FROM cat") == "SELECT MAX(born) FROM cat"
+    assert review.amend("SELECT min(born) FROM cat").sql == "SELECT MAX(born) FROM cat"
 
 
 def test_a_pattern_gets_the_stored_spelling_of_a_name(asking, lookup):

@@ -93,9 +93,7 @@ def test_a_wrong_period_becomes_the_asked_one(mend, column):
         ("shipped in Q2 2025", "WHERE quarter = 2", 91),
         ("shipped yesterday", "WHERE paper = 'yesterday'", 1),
         ("shipped in the past two weeks", "WHERE id <= 2", 15),
-        ("shipped last week", "", 7),
-        ("shipped in 2025", "WHERE id = 1 OR id = 400", 1),
-        ("placed in April", "", 60),
+        ("placed in April", "WHERE placed = date('now')", 60),
         ("on weekends in 2025", "WHERE strftime('%Y', placed) = '2025'", 104),
         ("on weekdays last week", "WHERE placed > '2020-01-01' AND id > 0 AND placed < '2021-01-01'", 5),
         ("in January 2025", "WHERE shipped BETWEEN '2025-01-01' AND '2025-01-31'", 31),
@@ -103,16 +101,32 @@ def test_a_wrong_period_becomes_the_asked_one(mend, column):
         ("last week\n\nHow many this week?", "WHERE placed = date('now')", 7),
     ],
 )
-def test_a_period_that_fails_or_is_dropped_is_computed(mend, words, where, count):
+def test_a_period_that_fails_or_is_wrong_is_computed(mend, words, where, count):
     repaired = mend(f"{COUNT} {where}", f"How many orders {words}")
     assert (repaired.execution.rows, repaired.is_guess) == (((count,),), False)
 
 
-def test_a_dropped_period_goes_to_the_date_that_the_question_names(mend):
+@pytest.mark.parametrize(
+    ("question", "words"), [("Orders of last week", "last week"), ("Orders there are today", "today")]
+)
+def test_a_dropped_period_is_a_doubt(mend, question, words):
+    repaired = mend(COUNT, question)
+    assert (repaired.sql, repaired.doubt) == (COUNT, f"the query is not limited to {words!r}")
+
+
+def test_an_invented_date_becomes_the_one_that_the_question_names(mend):
     change = "computed the period of shipped (q2 2025): from 2025-04-01 up to 2025-06-30"
-    assert change in mend(COUNT, "How many orders did we ship in Q2 2025?").changes
-    assert mend(COUNT, "How many orders in Q2 2025?").is_guess
-    assert mend("SELECT sum(units) FROM item", "Units shipped last year").execution.rows == ((7,),)
+    assert change in mend(f"{COUNT} WHERE quarter = 2", "How many orders did we ship in Q2 2025?").changes
+    assert mend(f"{COUNT} WHERE quarter = 2", "How many orders in Q2 2025?").is_guess
+    units = mend("SELECT sum(units) FROM item WHERE fiscal_year = 2025", "Units shipped last year")
+    assert units.execution.rows == ((7,),)
+
+
+def test_a_query_with_another_period_stays_beside_its_amendment(mend):
+    repaired = mend(f"{COUNT} WHERE placed = '2026-02-10'", "Orders last week")
+    assert (repaired.execution.rows, repaired.amendment.rules) == (((7,),), ("period",))
+    assert repaired.unamended.execution.rows == ((1,),)
+    assert repaired.unamended.doubt == "the query is not limited to 'last week'"
 
 
 @pytest.mark.parametrize(
@@ -167,8 +181,9 @@ def test_a_bound_that_is_null_is_a_failure(mend):
 
 
 def test_an_empty_result_is_an_answer_if_only_the_period_causes_it(mend):
-    assert mend(COUNT, "Orders placed in 2019").is_empty_period
-    assert not mend(f"{COUNT} WHERE id < 0", "Orders placed in 2019").is_empty_period
+    in_2019 = f"{COUNT} WHERE strftime('%Y', placed) = '2019'"
+    assert mend(in_2019, "Orders placed in 2019").is_empty_period
+    assert not mend(f"{in_2019} AND id < 0", "Orders placed in 2019").is_empty_period
 
 
 @pytest.mark.parametrize(

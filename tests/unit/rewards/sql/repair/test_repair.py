@@ -54,6 +54,10 @@ MENDED = {
         "SELECT id FROM dog JOIN owner ON dog.id = owner.id",
         "SELECT dog.id FROM dog JOIN owner ON dog.id = owner.id",
     ),
+    "a group of an ambiguous name": (
+        f"SELECT owner.name, count(*) {OWNED} GROUP BY name",
+        f"SELECT owner.name, count(*) {OWNED} GROUP BY owner.name",
+    ),
     "bare names beside an added table": ("SELECT name, owner.id FROM dog", f"SELECT dog.name, owner.id {OWNED}"),
     "a star beside an added table": (
         "SELECT * FROM dog WHERE owner.name = 'Bo'",
