@@ -3,7 +3,7 @@
 import json
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import permutations
 from pathlib import Path
 
@@ -51,6 +51,8 @@ def read_cases(file: Path, reader: Reader) -> list[Case]:
 
 def is_right(case: Case, rows: Sequence[Sequence[Value]], *, extra: int = 0) -> bool:
     """Whether the rows are the answer, with their columns in any order, and with at most `extra` further ones."""
+    if not case.answer.rows:  # a query that fails has no rows either
+        return False
     wanted = len(case.answer.rows[0])
     if not rows or not wanted <= len(rows[0]) <= wanted + extra:
         return False
@@ -58,6 +60,14 @@ def is_right(case: Case, rows: Sequence[Sequence[Value]], *, extra: int = 0) -> 
         is_answer(case.answer, [[row[place] for place in places] for row in rows], ordered=case.ordered)
         for places in permutations(range(len(rows[0])), wanted)
     )
+
+
+def lacks_only_amounts(case: Case, rows: Sequence[Sequence[Value]]) -> bool:
+    """Whether the answer ranks several things with their amounts, and the rows are these things alone."""
+    ranking = case.answer.rows
+    if not case.ordered or len(ranking) < 2 or len(ranking[0]) < 2 or isinstance(ranking[0][-1], str):
+        return False
+    return is_right(replace(case, answer=KnownAnswer(rows=tuple(row[:-1] for row in ranking))), rows)
 
 
 def has_columns(case: Case, prompt: str) -> bool:
