@@ -34,6 +34,7 @@ from rollout.preflight import check_context, check_model_folder
 from rollout.prompt.cut import CUT, cut_lines, cut_prompts, cut_sentence
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.tokenizer import open_tokenizer
+from rollout.tasks.by_database import order_by_database
 
 QUESTIONS_UNDER_WAY = 128
 """Questions that the engines answer at the same time: enough to keep them busy."""
@@ -93,15 +94,7 @@ def _prompts(
             sys.stderr.write(f"{renderer.remark}\n")
         shown += [prompt for _, prompt in prompts]
         _tell(config, shown, output)
-        yield group_by_database(prompts)
-
-
-def group_by_database(prompts: Sequence[tuple[Question, Prompt]]) -> list[tuple[Question, Prompt]]:
-    """Puts the questions about each database in a row, so that an engine finds their schema in its prefix cache."""
-    groups: dict[str, list[tuple[Question, Prompt]]] = {}
-    for question, prompt in prompts:
-        groups.setdefault(question.task.db_id, []).append((question, prompt))
-    return list(chain.from_iterable(groups.values()))
+        yield [prompts[place] for place in order_by_database([question.task for question, _ in prompts])]
 
 
 def _tell(config: BenchmarkConfig, prompts: Sequence[Prompt], output: Path) -> None:

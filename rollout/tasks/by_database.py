@@ -56,3 +56,13 @@ class ByDatabaseStream:
         first = -epoch * len(self._tasks) % size
         whole = [task for _, portion in sorted(portions, key=lambda one: one[0]) for task in portion]
         return [*rest[:first], *whole, *rest[first:]]
+
+
+def order_by_database(tasks: Sequence[SqlTask]) -> list[int]:
+    """Returns the places of the tasks, with those about each database in a row. An engine that is asked in this order
+    finds their schema in its prefix cache.
+    """
+    places: dict[str, list[int]] = {}
+    for place, task in enumerate(tasks):
+        places.setdefault(task.db_id, []).append(place)
+    return [place for own in places.values() for place in own]

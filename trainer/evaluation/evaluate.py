@@ -27,6 +27,7 @@ from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import Verdicts
 from rollout.carriers import Completion, Prompt
 from rollout.episodes import Episodes
+from rollout.tasks.by_database import order_by_database
 from rollout.tasks.records import evenly_spaced
 from selection.candidate import Voter, scored_candidates
 from selection.voters import VOTERS
@@ -153,7 +154,10 @@ async def evaluate(
             reason=next((result.error for result in results if result.lost), None),
         )
 
-    outcomes = await asyncio.gather(*(one(number, prompt) for number, prompt in enumerate(prompts)))
+    order = order_by_database([prompt.task for prompt in prompts])
+    answered = await asyncio.gather(*(one(number, prompts[number]) for number in order))
+    by_number = dict(zip(order, answered, strict=True))
+    outcomes = [by_number[number] for number in range(len(prompts))]
     _check_losses(outcomes, len(outcomes) + len(voting) * config.n, max_unscorable_share)
     if answers is not None:
         answers += (

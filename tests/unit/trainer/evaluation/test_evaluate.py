@@ -137,3 +137,30 @@ def test_lost_tasks_are_shown_beside_the_accuracy_and_too_many_end_the_run(caplo
     with pytest.raises(TooManyUnscorable, match="2 of 3 validation tasks could not be scored"):
         figures(most=0.4, a=right, b=lost, c=lost)
     assert figures(most=0.0, a=right, b=(unscorable("data"),) * 3)["eval/greedy_ex"] == 1
+
+
+def test_questions_are_asked_by_database_and_reported_in_their_own_order() -> None:
+    asked = []
+
+    class Noting(Source):
+        async def sample(self, prompt_ids, **settings):
+            asked.append(prompt_ids[0])
+            return await super().sample(prompt_ids, **settings)
+
+    names = ["dogs", "cars", "dogs", "art", "cars"]
+    tasks = [
+        SqlTask(id=str(place), db_id=name, question="?", gold_sqls=("SELECT 1",), databases=(name,))
+        for place, name in enumerate(names)
+    ]
+    answers = []
+    measured = evaluate(
+        [Prompt(task=task, text="?", token_ids=(place,)) for place, task in enumerate(tasks)],
+        episodes=Episodes(Noting()),
+        scoring=Results({task.id: (RIGHT if task.id == "1" else WRONG,) for task in tasks}),
+        config=EvaluationConfig(n=0),
+        sampling=SamplingConfig(),
+        answers=answers,
+    )
+    asyncio.run(measured)
+    assert asked == [0, 2, 1, 4, 3]
+    assert [(answer.task.id, answer.right) for answer in answers] == [(task.id, task.id == "1") for task in tasks]
