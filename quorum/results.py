@@ -71,11 +71,11 @@ class Answer:
     """Number of candidates that ran."""
     candidates: int
     repaired: bool
-    """The model's own query failed or found nothing, and `sql` is its repair."""
+    """A rule has changed the query that the model wrote, and `sql` is the result."""
     written_sql: str
     """The query as the model wrote it."""
     changes: tuple[str, ...]
-    """What the repair changed, in words."""
+    """What the rules found and changed, in words."""
     notes: tuple[str, ...]
     """What to know about the prompt, such as columns that did not fit into it."""
     certainty: Literal["verified", "sure", "unsure"] = "unsure"

@@ -32,13 +32,9 @@ def _list_amendments(
 ) -> Iterator[Amendment]:
     entry, review = ballot.entry, inquiry.review
     if carried.repair and entry.known is None and ballot.candidate.trivial:
-        has_partial_hints = carried.prompt.linking in SAMPLING_LINKERS
-        yield from find_stored_texts(ballot.plain_sql, inquiry.task, inquiry.probe, has_partial_hints=has_partial_hints)
-    if not changes_meaning or review is None:
-        return
-    if amendment := review.amend(entry.sql):
+        is_sampled = carried.prompt.linking in SAMPLING_LINKERS
+        guessed = ballot.changes if ballot.is_guess else ()  # the amendment is made from the repaired query
+        for found in find_stored_texts(ballot.plain_sql, inquiry.task, inquiry.probe, is_sampled=is_sampled):
+            yield replace(found, sentence="; ".join((*guessed, found.sentence)))
+    if changes_meaning and review and (amendment := review.amend(entry.sql)):
         yield amendment
-    if carried.prompt.language == "short" and carried.weights is None:
-        from selection.table_lists import relist_tables
-
-        yield from relist_tables(entry.reply, inquiry.task, review.names)

@@ -39,8 +39,6 @@ class Entry:
     amends: int | None = None
     """The place of the entry that a rule has made it from. It has that one's source."""
     amendment: Amendment | None = None
-    reply: str = ""
-    """The query as the model wrote it, before a short form is expanded."""
     model: str = ""
     """The name of the model that wrote it."""
     is_cut_off: bool = False
@@ -134,7 +132,7 @@ def cast_ballots(
 
 
 def list_model_ballots(ballots: Sequence[Ballot]) -> list[Ballot]:
-    """One for each query that the model has written: its repair, if it has one that finds something."""
+    """One for each query that the model has written: its repair, if it has one."""
     chosen: dict[int, Ballot] = {}
     for ballot in ballots:
         if ballot.entry.known is not None or ballot.is_amended:
@@ -176,10 +174,11 @@ def _repair_written(
 def _build_ballot(place: int, entry: Entry, candidate: Candidate, outcome: Repaired) -> Ballot:
     changes, is_guess = outcome.changes, outcome.is_guess
     rules: tuple[str, ...] = ()
+    plain = outcome.unamended or outcome
+    if plain.changes:
+        rules = ("repair" if plain.is_guess else "translation",)
     if outcome.amendment:
-        rules = outcome.amendment.rules
-    elif changes:
-        rules = ("repair" if is_guess else "translation",)
+        rules += outcome.amendment.rules
     if amendment := entry.amendment:
         changes, rules = (amendment.sentence, *changes), (*amendment.rules, *rules)
         is_guess = is_guess or amendment.is_repair

@@ -13,7 +13,6 @@ from rewards.acts import act_of
 from rewards.carriers import SqlTask
 from rewards.components.format import extract
 from rewards.prose import find_query
-from rewards.sql.completion import extract_sql
 from rollout.carriers import Completion
 from rollout.semantic.language import compile_completion, explain_failure
 from selection.amending import amend_ballots
@@ -134,7 +133,6 @@ def _read_replies(task: SqlTask, sampled: Sampled, carried: Carried) -> list[Ent
             sql = find_query(extract(text, carried.format).sql or "")
         entry = Entry(
             sql=sql,
-            reply=extract_sql(text, thinking=True).sql or "",
             logprob=completion.logprob,
             distinct=sampled.distinct,
             model=sampled.model,

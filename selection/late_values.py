@@ -35,9 +35,11 @@ _PARTLY_READ: dict[str, tuple[float, list[str]]] = {}
 """By database: its size when it was looked at, and these tables."""
 
 
-def find_stored_texts(sql: str, task: SqlTask, probe: Probe, *, has_partial_hints: bool) -> Iterator[Amendment]:
+def find_stored_texts(sql: str, task: SqlTask, probe: Probe, *, is_sampled: bool) -> Iterator[Amendment]:
     """For a query that finds nothing: the same with the stored spelling of its texts, or else with the question's own
-    value in place of an invented one. Raises DatabaseUnreadable.
+    value in place of an invented one. `is_sampled`: the hints have read only a part of large tables.
+
+    Raises DatabaseUnreadable.
     """
     dialect = probe.dialect
     schema = dialect.schema(probe.query.database)
@@ -45,7 +47,7 @@ def find_stored_texts(sql: str, task: SqlTask, probe: Probe, *, has_partial_hint
     if respelled := respell(Draft(sql=sql.lstrip()), catalog, replace(probe, question=task.question)):
         yield Amendment(sql=respelled.sql, rules=("spelling",), sentence="; ".join(respelled.changes), is_repair=True)
         return
-    if not has_partial_hints:
+    if not is_sampled:
         return
     query = Outline(sql, Names(schema, dialect))
     said = f" {text_key(f'{task.question} {task.evidence}')} "

@@ -30,7 +30,7 @@ from selection.confidence.doubts import Doubts
 from selection.confidence.rating import DECLINED, REJECTED, rate_answer, rate_verified
 from selection.confidence.trust import Trust
 from selection.declining import decline, find_objection
-from selection.first_rows import keep_warning, run_first_rows
+from selection.first_rows import find_oversized, keep_warning, run_first_rows
 from selection.inquiry import Inquiry
 from selection.late_values import SAMPLING_LINKERS, describe_partial_search
 from selection.lookup import NO_LOOKUP, KnownQuestion, Lookup, Proposal, Verified
@@ -194,8 +194,9 @@ class Answerer:
             choice = self._choose_once(gathered, second)
             if gathered.inquiry.is_large_database:
                 return gathered, choice
-        nothing_ran = isinstance(choice.answer, NoAnswer) and not isinstance(choice.answer, ReplyWithoutQuery)
-        if nothing_ran and gathered.sampled.distinct:
+        nothing_ran = all(ballot.candidate.failed for ballot in choice.ballots) or isinstance(choice.answer, NoAnswer)
+        is_open = nothing_ran and not isinstance(choice.answer, ReplyWithoutQuery)
+        if is_open and gathered.sampled.distinct and not find_oversized(choice.ballots, gathered.inquiry.probe):
             # Samples cost more than the likeliest replies, but one of them may still run.
             count = LAST_SAMPLES if gathered.reserve else gathered.count
             first, _ = self._order_models(gathered.inquiry, None)

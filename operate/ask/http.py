@@ -124,11 +124,11 @@ class AskReply(Rating):
     """The result is too large, and `rows` has only its first rows."""
     agreement: Agreement
     repaired: bool
-    """The model's own query failed or found nothing, and `sql` is its repair."""
+    """A rule has changed the query that the model wrote, and `sql` is the result."""
     written_sql: str
     """The query as the model wrote it."""
     changes: list[str]
-    """What the repair changed, in words."""
+    """What the rules found and changed, in words."""
     notes: list[str]
     """What to know about the prompt, such as columns that did not fit into it."""
     formatted_sql: str

@@ -1,4 +1,4 @@
-"""Writes a fixed sample of the questions of four open data sets: `python -m trials.business.open_sets DATA OUTPUT`.
+"""Writes a fixed sample of the questions of three open data sets: `python -m trials.business.open_sets DATA OUTPUT`.
 
 People wrote these questions, and no shipped model was trained on them. BIRD's evidence is left out, as a user gives
 none. DATA is the folder of public data that CONTRIBUTING.md describes.
@@ -39,7 +39,8 @@ def sample_spider(data: Path) -> Iterator[Line]:
     lines = json.loads((folder / "dev.json").read_text(encoding="utf-8"))
     for line in evenly_spaced(lines, SPIDER_QUESTIONS):
         database = folder / "database" / line["db_id"] / f"{line['db_id']}.sqlite"
-        yield {"question": line["question"], "database": database, "sql": line["query"]}
+        if line["db_id"] != "wta_1":  # no score of Quorum on Spider has it
+            yield {"question": line["question"], "database": database, "sql": line["query"]}
 
 
 def sample_bird(folder: Path) -> Iterator[Line]:
@@ -59,7 +60,7 @@ def main(arguments: Sequence[str]) -> int:
     samples = {
         "wikitablequestions": list(sample_tables(data)),
         "spider": list(sample_spider(data)),
-        "bird": [*sample_bird(data / "movie_3"), *sample_bird(data / "real" / "mondial_geo")],
+        "bird": list(sample_bird(data / "real" / "mondial_geo")),
     }
     for name, lines in samples.items():
         (given.output / name).mkdir(parents=True)

@@ -9,7 +9,6 @@ from selection.meaning.data_checks.contents import Contents
 from selection.meaning.data_checks.draft import Draft, open_draft
 
 CHECKS: dict[str, Callable[[Draft], Iterator[str]]] = {
-    "counted table": counts.join_counted_things,
     "quoted range": filters.quote_ranges,
     "part of a name": filters.complete_names,
     "dropped value": filters.add_dropped_values,

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from rewards.carriers import Value
 from rewards.sql.probe import Probe
 from selection.meaning.data_checks.fields import Field
-from selection.meaning.data_checks.terms import LABELS
 from selection.wording import text_key
 
 MOST_TEXTS = 200
@@ -79,18 +78,6 @@ class Contents:
         table, column = self._quote(field)
         first = f"(SELECT {column} FROM {table} WHERE {column} IS NOT NULL LIMIT {SAMPLED_ROWS}) AS sampled"
         return bool(self.read_rows(f"SELECT 1 FROM {first} GROUP BY {column} HAVING count(*) > 1 LIMIT 1"))
-
-    def refers_to(self, child: Field, parent: Field) -> bool:
-        """Whether a column is a foreign key to another: as declared, or because that is its unique namesake."""
-        target = parent.table.name.lower(), parent.name.lower()
-        for key in child.table.foreign_keys:
-            if key.column == child.name:
-                return (key.other_table.lower(), key.other_column.lower()) == target
-        if child.name != parent.name or LABELS.issuperset(child.terms) or parent.profile.kind != "identifier":
-            return False
-        table, column = self._quote(parent)
-        repeats = f"SELECT count({column}) - count(DISTINCT {column}) FROM {table}"
-        return parent.profile.is_unique and [*self.read_rows(repeats)] == [(0,)]
 
     def includes_factor(self, total: Field, factor: Field) -> bool:
         """Whether a column is already multiplied by another, also where no column has the price of one piece."""

@@ -1,7 +1,6 @@
 """Counts what a question counts, where a row is not one such thing."""
 
 from collections.abc import Iterator
-from itertools import product
 
 from sqlglot import exp
 
@@ -11,24 +10,6 @@ from selection.meaning.data_checks.fields import Field
 from selection.meaning.data_checks.filters import list_used_words
 from selection.meaning.data_checks.measures import find_quantity
 from selection.meaning.data_checks.terms import MONEY, QUANTITIES, ROWS
-
-
-def join_counted_things(draft: Draft) -> Iterator[str]:
-    """The customers' table does not have their orders."""
-    counted = tuple(draft.phrases.list_terms(draft.phrases.counted))
-    if draft.joins or draft.tree.find(exp.Subquery, exp.Exists) or not counted:
-        return
-    counts_rows = draft.outputs[-1] in draft.list_calls("count") and draft.outputs[-1].find(exp.Star)
-    if not counts_rows or any(counted[-1] in field.terms + field.table_terms for field in draft.fields):
-        return
-    keys = []
-    for fields in draft.list_other_tables():
-        if any(field.thing == counted and field.profile.kind == "identifier" for field in fields):
-            keys += [key for key in product(fields, draft.fields) if draft.contents.refers_to(*key)]
-    if len(keys) == 1:
-        [(child, parent)] = keys
-        draft.join(parent, child)
-        yield f"does not read {child.table.name}"
 
 
 def count_asked_things(draft: Draft) -> Iterator[str]:

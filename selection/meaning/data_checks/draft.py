@@ -23,28 +23,7 @@ class Draft:
         self.tree, self.pair, self.contents = tree, pair, contents
         self.dialect = contents.probe.dialect
         self.phrases = Phrases(pair)
-        self._tables = tables
         self.fields = self._describe_tables(tables)
-
-    def list_other_tables(self) -> list[list[Field]]:
-        """Returns the fields of each table that the query does not read."""
-        stored = self.dialect.schema(self.contents.probe.query.database).tables
-        others = [table for table in stored if table.kind == "table" and table not in self._tables.values()]
-        return [self._describe_tables({exp.table_(name_parts(table.name)[-1]): table}) for table in others]
-
-    def join(self, inner: Field, outer: Field) -> None:
-        """Adds the table of `outer`. All fields are new afterwards, as a bare name may have become ambiguous."""
-        table, column = self.dialect.quoted(outer.table.name), self.dialect.quoted(outer.name)
-        template = self.dialect.parse(f"SELECT 1 FROM t JOIN {table} ON {inner.sql} = {table}.{column}")
-        join = template.args["joins"][0].copy()
-        self.tree.append("joins", join)
-        columns = [(node, self.resolve(node)) for node in self.tree.find_all(exp.Column)]
-        self._tables[join.this] = outer.table
-        self.fields = self._describe_tables(self._tables)
-        written = {(field.source, field.name): field.sql for field in self.fields}
-        for node, field in columns:
-            if field is not None:
-                self.replace(node, written[field.source, field.name])
 
     def write(self, node: exp.Expr) -> str:
         return node.sql(dialect=self.dialect.name, normalize_functions=False)

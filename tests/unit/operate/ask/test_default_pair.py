@@ -27,8 +27,6 @@ from selection.untrained import AGREED, LAST_SAMPLES
 CLUB = """
 CREATE TABLE person (id INTEGER PRIMARY KEY, surname TEXT, town TEXT, age INT, code TEXT);
 CREATE TABLE team (id INTEGER PRIMARY KEY, title TEXT);
-CREATE TABLE coach (person_id REFERENCES person (id), team_id REFERENCES team (id));
-CREATE TABLE keeper (person_id REFERENCES person (id), team_id REFERENCES team (id));
 CREATE TABLE game (team_id REFERENCES team (id), guest_team_id REFERENCES team (id), goals INT);
 CREATE TABLE memo (body TEXT);
 CREATE TABLE member (joined DATE);
@@ -36,8 +34,6 @@ INSERT INTO member VALUES ('2020-05-01'), ('2021-06-01');
 INSERT INTO person VALUES (1, 'Ames', 'Old Mill', 30, 'GOT'), (2, 'Bell', 'Lima', 40, 'ID');
 INSERT INTO person VALUES (3, 'Town', 'Lima', 50, 'X');
 INSERT INTO team VALUES (1, 'Otters'), (2, 'Herons');
-INSERT INTO coach VALUES (1, 1);
-INSERT INTO keeper VALUES (2, 1);
 INSERT INTO game VALUES (1, 2, 7), (2, 1, 4);
 """
 CARRIED = Carried(prompt=PromptConfig(template="bare", language="short", thinking=False))
@@ -178,20 +174,6 @@ def test_a_number_of_samples_is_that_of_one_model(ask):
     second = Writer({IN_LIMA: 0.9})
     assert ask(ABOUT_LIMA, Writer({ALL: 0.1}), second, n=5).candidates == 5
     assert second.calls == []
-
-
-@pytest.mark.parametrize(
-    ("question", "reply", "value"),
-    [
-        ("Who is the coach of the Otters?", "SELECT surname FROM person AND team WHERE title = 'Otters'", "Ames"),
-        ("Who is the keeper of the Otters?", "SELECT surname FROM person AND team WHERE title = 'Otters'", "Bell"),
-        ("What is the age of Bell?", "SELECT age FROM person AND memo WHERE surname = 'Bell'", 40),
-    ],
-)
-def test_the_question_decides_which_tables_are_joined(ask, question, reply, value):
-    answer = ask(question, Writer({reply: 0.9}))
-    assert answer.execution.rows == ((value,),)
-    assert answer.notes[-1].startswith("the query was amended")
 
 
 @pytest.mark.parametrize(("role", "goals"), [("", 7), (" as guests", 4)])

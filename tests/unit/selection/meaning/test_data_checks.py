@@ -48,7 +48,6 @@ WRONG = [
     ("revenue from soup", "sum(price) FROM course WHERE dish = 'soup'", [(1400,)]),
     ("total debits", "sum(amount) FROM journal", [(9,)]),
     ("lamp revenue", f"{VALUE} WHERE product = 'Lamp'", [(210,)]),
-    ("courses per room", "room, count(*) FROM bill GROUP BY room", [("Cellar", 2), ("Terrace", 1)]),
     ("shops with at least 2 orders", "shop FROM till GROUP BY shop HAVING count(*) >= 2", [("Mill Lane",)]),
     ("our biggest shop", "shop FROM till ORDER BY line_value DESC LIMIT 1", [("Mill Lane",)]),
     ("most expensive dish", "dish FROM course ORDER BY qty DESC LIMIT 1", [("fish",)]),

@@ -1,9 +1,11 @@
-"""With its question, repair changes the result of no gold query of the public data sets, unless that gold is wrong."""
+"""With its question, repair changes the result of no gold query of the public data sets, unless that gold is wrong.
+Amendments change only those that are listed here. The reasons are model-labelled.
+"""
 
 import pytest
 
 from rewards.sql.executor import ExecutorPool
-from tests.support.databases.golds import DATA, SETS, find_changed_result, read_golds
+from tests.support.databases.golds import DATA, SETS, find_amended_answer, find_changed_result, read_golds
 from tests.support.databases.postgres import server_or_skip
 
 OTHER_CASE = "as the database does"
@@ -39,6 +41,28 @@ WRONG_GOLDS = {
     },
 }
 
+UNSTORED_TEXTS = {
+    "spider_dev": {
+        "dev": (185, 186, 197, 198, *range(201, 207), *range(215, 219), *range(233, 237), *range(247, 251))
+        + (387, 388, 583, 584, 810, 811)
+    },
+}
+"""By set and file: the gold seeks a text that is stored with spaces around it, or in another letter case."""
+REPEATED_THINGS = {
+    "spider_dev": {"dev": (530, 537, 538, 942)},
+    "movie_3": {"test": (4,), "train": (13,), "train_rejected": (5, 6, 17)},
+    "mondial_geo": {"test": (4, 9, 22), "train_rejected": (48,)},
+}
+"""The gold counts rows, and the amendment counts each student, film or lake once."""
+CONTRADICTIONS = {
+    "movie_3": {"train_rejected": (4, 47)},
+    "geoquery": {"train": (515,)},
+    "mondial_geo": {"train_rejected": (2, 31, 44, 54)},
+}
+"""The gold takes the other end of an order or a comparison than its question, or lacks a value of it."""
+SPOILT = {"mondial_geo": {"train_rejected": (52, 65)}}
+"""Nothing shows that the amendment is better. The "lowest purchasing power" is the highest inflation."""
+
 
 def read_or_skip(name):
     if not any(DATA.glob(SETS[name][0])):
@@ -67,3 +91,27 @@ def test_a_sample_of_the_gold_queries_keeps_its_results(name):
 @pytest.mark.parametrize("name", SETS)
 def test_all_gold_queries_keep_their_results(name):
     check_golds(read_or_skip(name), WRONG_GOLDS.get(name, {}))
+
+
+def list_amended(name):
+    files = (groups.get(name, {}) for groups in (UNSTORED_TEXTS, REPEATED_THINGS, CONTRADICTIONS, SPOILT))
+    return {f"{file}-{number}" for listed in files for file, numbers in listed.items() for number in numbers}
+
+
+def check_amendments(tasks, amended):
+    assert tasks
+    with ExecutorPool(1) as pool:
+        changed = {task.id: answer.sql for task in tasks if (answer := find_amended_answer(task, pool))}
+    assert changed.keys() == amended, changed
+
+
+def test_amendments_keep_the_results_of_a_sample_of_the_gold_queries():
+    tasks = read_or_skip("spider_dev")
+    sample = [*tasks[::40], *(task for task in tasks if "predominantly" in task.question)]
+    check_amendments(sample, list_amended("spider_dev") & {task.id for task in sample})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["spider_dev", "chinook", "movie_3", "geoquery", "mondial_geo"])
+def test_amendments_change_only_the_listed_gold_queries(name):
+    check_amendments(read_or_skip(name), list_amended(name))
