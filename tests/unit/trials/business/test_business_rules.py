@@ -1,0 +1,49 @@
+"""The count of what the rules win, and the file that spares the models a second turn."""
+
+from conf.schema.rollout import SamplingConfig
+from operate.ask.samplers import as_completion
+from rewards.carriers import KnownAnswer, SqlTask
+from selection.replies import Sampled
+from trials.business.replies import StoredSampler
+from trials.business.rules import Effect, summarise
+from trials.business.verdicts import Case, lacks_only_amounts
+
+
+class Model:
+    calls = 0
+
+    def sample(self, tasks, *, n, sampling):
+        self.calls += 1
+        return [Sampled(completions=(as_completion(f"SELECT {self.calls}", "stop", [-0.5]),), distinct=True)]
+
+
+def test_a_stored_reply_is_not_asked_for_again(tmp_path):
+    task = SqlTask(id="ask", db_id="shop", question="How many?", gold_sqls=(), databases=("shop.sqlite",))
+    model, file = Model(), tmp_path / "replies.jsonl"
+
+    def ask(name):
+        return StoredSampler(name, model, file).search([task], n=3, sampling=SamplingConfig())
+
+    assert ask("first") == ask("first")
+    assert [reply.completions[0].text for reply in ask("second")] == ["SELECT 2"]
+
+
+def test_an_answer_counts_for_each_of_its_rules():
+    outcomes = [(("repair", "period"), False, True), (("repair",), True, False), ((), True, True)]
+    effects = [
+        Effect(rules=rules, right=right, right_without_rules=plain, shown=True, doubted=False)
+        for rules, right, plain in outcomes
+    ]
+    summary = summarise(effects)
+    assert [summary[name] for name in ("right", "changed", "helped", "harmed")] == [2, 2, 1, 1]
+    assert summary["rules"] == {
+        "period": {"changed": 1, "helped": 0, "harmed": 1},
+        "repair": {"changed": 2, "helped": 1, "harmed": 1},
+    }
+
+
+def test_a_ranking_without_its_amounts_needs_its_order():
+    ranking = KnownAnswer(rows=(("tea", 9), ("soup", 4)))
+    case = Case(question="Top 2", answer=ranking, ordered=True, period=False, columns=())
+    results = ([("tea",), ("soup",)], [("soup",), ("tea",)], ranking.rows)
+    assert [lacks_only_amounts(case, rows) for rows in results] == [True, False, False]
