@@ -35,6 +35,7 @@ MODULES = {
     "rollout.environments.arguments": "rollout.tools.arguments",
     "rollout.environments.calls": "rollout.tools.calls",
     "rollout.environments.tools": "rollout.tools.definitions",
+    "rollout.linking.stems": "rollout.stems",
     "rollout.prompt.evidence": "rollout.evidence",
     "rollout.tool_arguments": "rollout.tools.arguments",
     "rollout.tool_calls": "rollout.tools.calls",

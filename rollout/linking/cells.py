@@ -22,7 +22,7 @@ from rewards.sql.examples import literal
 from rewards.words import singular
 from rollout.described import Described, DescribedColumn, Quoted, by_table
 from rollout.first_rows import read_first_rows
-from rollout.linking.stems import words as content_words
+from rollout.stems import words as content_words
 
 ROWS = 2_000
 """So many rows of each table are read."""

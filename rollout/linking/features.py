@@ -21,9 +21,9 @@ from rewards.sql.schema import fold
 from rollout.described import Described, by_table, foreign_keys
 from rollout.linking.alignment import ALIGNED, Alignment, Numbers, Places, describe_alignment, match_names
 from rollout.linking.roles import ROLES, read_query
-from rollout.linking.stems import ascii_words
 from rollout.linking.tables import measure_distances
 from rollout.linking.values import Match, key_of
+from rollout.stems import ascii_words
 
 FindValues = Callable[[str, str], Sequence[Match]]
 """The stored values of a database that a question mentions."""

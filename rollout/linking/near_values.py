@@ -9,8 +9,8 @@ from rewards.sql.schema import fold
 from rewards.words import spoken
 from rollout.described import Described
 from rollout.linking.alignment import Numbers
-from rollout.linking.stems import words
 from rollout.linking.values import Match, key_of
+from rollout.stems import words
 
 Held = tuple[int, str]
 """The place of a column, and one of its values as a literal."""

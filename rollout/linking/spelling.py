@@ -14,8 +14,8 @@ from rewards.sql.examples import literal
 from rewards.sql.schema import fold
 from rollout.described import Described, Quoted
 from rollout.linking.mentions import Mentions
-from rollout.linking.stems import words
 from rollout.linking.values import key_of
+from rollout.stems import words
 
 ROWS = 50_000
 """Rows of each table that are read. The first question waits for that."""

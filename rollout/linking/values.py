@@ -20,8 +20,8 @@ from conf.output import sync_path
 from rewards.sql.examples import MAX_VALUE_CHARS
 from rewards.sql.reader import Reader
 from rewards.sql.schema import Table
-from rollout.linking.stems import words
 from rollout.semantic.model import kind_of
+from rollout.stems import words
 
 CANDIDATES = 50
 """Values that the search by trigrams proposes."""

@@ -17,8 +17,8 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.schema import fold, name_parts
 from rollout.carriers import Prompt
 from rollout.described import DescribedColumn, by_table
-from rollout.linking.stems import ascii_words as ascii_words
-from rollout.linking.stems import words
+from rollout.stems import ascii_words as ascii_words
+from rollout.stems import words
 
 CUT = "cut_columns.jsonl"
 _NAMED = 3

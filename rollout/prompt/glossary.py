@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import stated, undeclared
-from rollout.linking.stems import words
+from rollout.stems import words
 
 WHOLE = 20
 """A glossary with more terms is cut to those that the questions use."""

@@ -14,7 +14,7 @@ from rewards.sql.dialect import dialect_of
 from rewards.sql.examples import MAX_VALUE_CHARS, literal
 from rollout.described import Described, lower_case
 from rollout.first_rows import read_first_rows
-from rollout.linking.stems import words
+from rollout.stems import words
 
 SEARCHED_ROWS = 200
 

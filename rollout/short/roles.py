@@ -12,7 +12,7 @@ from sqlglot import exp
 from rewards.sql.keys import Key
 from rewards.sql.repair.scopes import Catalog, Source, own_columns, owners
 from rewards.sql.schema import Column, fold
-from rollout.linking.stems import words
+from rollout.stems import words
 
 SHORTEST_PART = 3
 """Fewest letters of a word that stands for a longer one."""

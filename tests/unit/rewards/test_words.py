@@ -11,9 +11,9 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.reader import Reader
 from rewards.words import name_stem, singular, split_words, spoken
 from rollout.described import DescribedColumn
-from rollout.linking.stems import words
 from rollout.prompt.cut import least_relevant_first
 from rollout.semantic.model import default_label
+from rollout.stems import words
 from tests.support.databases.from_script import make
 from trainer.search.find import find_queries
 
