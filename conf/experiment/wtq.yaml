@@ -1,6 +1,6 @@
 # @package _global_
 # From answers alone to a model, on WikiTableQuestions: a search for queries, SFT on these and on template questions,
-# and GRPO on all questions. It needs data.root (docs/learning.md).
+# and GRPO on all questions. It needs data.root (docs/answers_only.md).
 defaults:
   - override /data: wtq
   - override /model: smollm2_135m_sql_grpo
@@ -9,9 +9,9 @@ defaults:
 run: {name: wtq}
 sft:
   enabled: true
-  search_minutes: 15.0
+  search_minutes: 20.0
   templates: 3000
-  epochs: 1.0
+  steps: 160
   batch_size: 16
   databases: 2
   packing: shared_prefix
@@ -38,11 +38,12 @@ learner:
   micro_batch_tokens: ${by_device:2048,8192}
   frozen: [embeddings, mlp]
   frozen_layers: 8
-  learning_rate: 7.0e-5
+  learning_rate: 2.0e-4
+  schedule: linear
   warmup_steps: 3
 pipeline:
   minutes: 100
-  steps: 300
+  steps: 58
   prompts_per_step: 32
   max_staleness: ${by_device:1,0}
 evaluation: {every: 0, n: 0, tasks: 500}
