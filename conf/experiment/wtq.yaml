@@ -11,7 +11,8 @@ sft:
   enabled: true
   search_minutes: 20.0
   templates: 3000
-  steps: 160
+  # In equal time, these steps beat a shorter stage with GRPO after it.
+  steps: 360
   batch_size: 16
   databases: 2
   packing: shared_prefix
