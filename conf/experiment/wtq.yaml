@@ -13,6 +13,7 @@ sft:
   templates: 3000
   # In equal time, these steps beat a shorter stage with GRPO after it.
   steps: 360
+  minutes: 70
   batch_size: 16
   databases: 2
   packing: shared_prefix
@@ -43,7 +44,6 @@ learner:
   schedule: linear
   warmup_steps: 3
 pipeline:
-  minutes: 100
   steps: 58
   prompts_per_step: 32
   max_staleness: ${by_device:1,0}

@@ -54,10 +54,6 @@ MENDED = {
         "SELECT id FROM dog JOIN owner ON dog.id = owner.id",
         "SELECT dog.id FROM dog JOIN owner ON dog.id = owner.id",
     ),
-    "a group of an ambiguous name": (
-        f"SELECT owner.name, count(*) {OWNED} GROUP BY name",
-        f"SELECT owner.name, count(*) {OWNED} GROUP BY owner.name",
-    ),
     "bare names beside an added table": ("SELECT name, owner.id FROM dog", f"SELECT dog.name, owner.id {OWNED}"),
     "a star beside an added table": (
         "SELECT * FROM dog WHERE owner.name = 'Bo'",
@@ -106,6 +102,17 @@ def test_a_failing_query_is_mended_and_the_rest_of_its_text_stays(mend: Mend, br
     assert (repaired.before.status, repaired.execution.status) == ("error", "ok")
     assert repaired.sql == mended
     assert repaired.changes
+
+
+def test_a_group_of_an_ambiguous_name_is_the_selected_column(mend: Mend, request: pytest.FixtureRequest) -> None:
+    written = f"SELECT owner.name, count(*) {OWNED} GROUP BY name"
+    repaired = mend(written)
+    assert repaired.execution.status == "ok"
+    if request.node.callspec.params["mend"] == "mysql":  # it reads the name in this way itself
+        assert (repaired.before.status, repaired.sql) == ("ok", written)
+    else:
+        assert repaired.before.status == "error"
+        assert repaired.sql == f"SELECT owner.name, count(*) {OWNED} GROUP BY owner.name"
 
 
 def test_each_part_of_with_and_union_is_mended(mend: Mend) -> None:
