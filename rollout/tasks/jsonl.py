@@ -1,8 +1,8 @@
 """Your own questions, in any format that rewards/tables/records.py reads. docs/data.md lists the fields."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import fields, replace
-from functools import partial
+from functools import cache, partial
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
@@ -205,6 +205,8 @@ def read_tasks(
     tasks: dict[str, SqlTask] = {}
     dropped: list[Dropped] = []
     traces: dict[str, Trace] = {}
+    # Many rows name the same database, and the disk is asked once for all of them.
+    list_instances, is_there, find_engine = cache(_list_instances), cache(is_present), cache(engine_of)
     for record in records:
         task_id = _task_id(record, split)
         if task_id in tasks:
@@ -215,8 +217,8 @@ def read_tasks(
             continue
         expected = _expected(record, split, rates=imitates)
         golds, answer = _golds_and_answer(record) if expected is None or expected.outcome == "sql" else ((), None)
-        db_id, databases = _databases(config, file, record)
-        missing = [path for path in databases if not is_present(path)]
+        db_id, databases = _databases(config, file, record, list_instances)
+        missing = [path for path in databases if not is_there(path)]
         if missing or not databases:
             detail = (
                 f"{record.where}: no file {missing[0] if missing else f'{config.databases}/{db_id}/{db_id}.sqlite'}"
@@ -226,7 +228,7 @@ def read_tasks(
         tasks[task_id] = SqlTask(
             id=task_id,
             db_id=db_id,
-            dialect=_dialect(record, databases),
+            dialect=_dialect(record, databases, find_engine),
             question=_question(record, row),
             evidence=record.optional_text("evidence"),
             gold_sqls=golds,
@@ -346,7 +348,13 @@ def _expected(record: Record, split: Split, *, rates: bool) -> Expected | None:
     return expected
 
 
-def _databases(config: JsonlData, file: Path, record: Record) -> tuple[str, tuple[str, ...]]:
+def _list_instances(folder: str, db_id: str) -> tuple[str, ...]:
+    return instance_files(Path(folder), db_id, SUFFIXES)
+
+
+def _databases(
+    config: JsonlData, file: Path, record: Record, list_instances: Callable[[str, str], tuple[str, ...]]
+) -> tuple[str, tuple[str, ...]]:
     """The db_id and the databases. Relative paths start at the folder of the question file."""
     named = [key for key in ("database", "databases") if record.fields.get(key) not in (None, "")]
     if len(named) == 2:
@@ -370,7 +378,7 @@ def _databases(config: JsonlData, file: Path, record: Record) -> tuple[str, tupl
     db_id = record.name("db_id") or record.text("db_id")
     if config.databases is None:
         raise DataError(f"{record.where}: names db_id '{db_id}', so data.databases must name the folder of databases")
-    return db_id, instance_files(Path(config.databases), db_id, SUFFIXES)
+    return db_id, list_instances(config.databases, db_id)
 
 
 def _store_script(record: Record) -> tuple[str, str]:
@@ -397,9 +405,9 @@ def _path(place: Record) -> str:
     return (prefix if prefix in SERVERS else SERVERS[0]) + place.text("name")
 
 
-def _dialect(record: Record, databases: tuple[str, ...]) -> str:
+def _dialect(record: Record, databases: tuple[str, ...], find_engine: Callable[[str], str]) -> str:
     """The engine that reads all of a task's files. Raises DataError."""
-    engine, *others = dict.fromkeys(map(engine_of, databases))
+    engine, *others = dict.fromkeys(map(find_engine, databases))
     if others:
         raise DataError(f"{record.where}: its databases are of several engines: {engine}, {', '.join(others)}")
     if isinstance(record.fields.get("database"), dict) and (named := _place(record).text("engine")) != engine:
