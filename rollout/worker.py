@@ -292,6 +292,13 @@ class RayWorkerPort:
         self._options = options
         self._name = name
         self._actor: Any = None
+        self._starting: Any = None
+
+    def launch(self) -> None:
+        """Begins what `start` waits for, once. It needs no event loop."""
+        if self._actor is None:
+            self._actor = ray.remote(RolloutWorker).options(**self._options).remote(self.spec)
+            self._starting = self._actor.start.remote()
 
     async def start(self, timeout_s: float) -> int:
         late = StartTimeout(
@@ -300,8 +307,8 @@ class RayWorkerPort:
         )
         if self._wait_for_machine is not None:
             await self._answer(self._wait_for_machine(), timeout_s, late)
-        self._actor = ray.remote(RolloutWorker).options(**self._options).remote(self.spec)
-        version: int = await self._answer(self._actor.start.remote(), timeout_s, late)
+        self.launch()
+        version: int = await self._answer(self._starting, timeout_s, late)
         for note in await self._answer(self._actor.notes.remote(), timeout_s, late):
             if note not in self._said:
                 self._said.add(note)

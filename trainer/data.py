@@ -4,7 +4,6 @@ questions become a stream.
 """
 
 import logging
-import weakref
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby
@@ -19,29 +18,26 @@ from records.checkpoint import Checkpoint, damaged
 from records.identity import Identity
 from records.statistics.floors import Floors, floors
 from rewards.carriers import SqlTask
-from rewards.combine import RIGHT
-from rewards.sql.dialect import dialect_of
 from rewards.sql.executor import ExecutorPool
-from rewards.verdicts import CHECKED_TOGETHER, Verdicts
 from rollout.carriers import Prompt
-from rollout.prompt import ChatTokenizer, PromptRenderer
+from rollout.prompt import PromptRenderer
 from rollout.prompt.cut import CutPrompt, cut_prompts, cut_sentence
-from rollout.prompt.dialog import DialogRenderer
-from rollout.prompt.schema import SchemaReader
-from rollout.prompt.tokenizer import open_tokenizer
 from rollout.tasks import DataError, Dropped, Stream, StreamDamaged, TaskSet, build_stream, mix_weights
 from rollout.tasks.carriers import Trace
-from rollout.tasks.check import Checked, check_databases, check_golds, check_prompts, describe_empty
+from rollout.tasks.check import Checked, describe_empty
 from rollout.tasks.empty_databases import drop_empty_databases
 from rollout.tasks.records import evenly_spaced
 from trainer.checks.allowed_responses import check_responses
 from trainer.deferred import DeferredPrompts, defer_checks
 from trainer.earlier_readers import TRAINING_FACTS, adapt_stream
 from trainer.evaluation.evaluate import evaluation_reward
-from trainer.sft.arms import taught, teach_answer
-from trainer.sft.corpus import build_corpus, trace_of
+from trainer.prepared.gold_checks import check_tasks
+from trainer.prepared.prompts import PromptMaker
+from trainer.prepared.sample import Sample
+from trainer.preparer import GoldTokens, QuestionPreparer
+from trainer.sft.arms import taught
 from trainer.sft.episodes import add_episodes
-from trainer.sft.plain import plain, unify_style
+from trainer.sft.plain_answers import plain_answers as plain_answers
 from trainer.sft.share import divide_questions
 from trainer.sft.teacher_scripts import take_teacher_calls
 
@@ -80,6 +76,10 @@ class PreparedData:
             if cut := self.cut.get(of):
                 yield cut_sentence(cut, prompts=prompts, of=of, limit=limit, file=file)
 
+    def list_tasks(self) -> list[SqlTask]:
+        """The training tasks, also those that have no prompt yet."""
+        return [*(prompt.task for prompt in self.prompts.values()), *(self.deferred.tasks if self.deferred else ())]
+
     def prompt_at(self, position: int) -> Prompt:
         """The prompt at a position of the stream."""
         task = self.stream.task_at(position)
@@ -88,19 +88,20 @@ class PreparedData:
         return self.deferred.find_prompt(task)
 
 
-def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
+def checked(config: TrainConfig, tasks: TaskSet, sample: Sample | None = None) -> TaskSet:
     """The tasks whose database can be read and whose gold queries can be used, and what is left out, with the reason.
     Training tasks are checked with the run's reward, held-out tasks with the rule of evaluations, and SFT tasks with
     that rule on the primary database. So runs with different rewards share one SFT stage.
 
     An SFT task that is no training task and has a trace is imitated by this trace, so its gold query need not run.
     The turns of conversations are changed as data.arm says. Raises DataError when no training task remains, and for
-    tasks that need an agent in a run without one.
+    tasks that need an agent in a run without one. With a `sample`, most training tasks stay `unchecked`.
     """
+    given = tasks
     check_responses((*tasks.sft, *tasks.train, *tasks.heldout), config)
     replays = config.environment.type == "sql_agent" and config.sft.scripts == "short"
     tasks, teacher_calls = take_teacher_calls(tasks) if replays else (tasks, {})
-    tasks = defer_checks(config, divide_questions(tasks, config))
+    tasks = defer_checks(config, divide_questions(tasks, config), sample)
     imitated = [task for task in tasks.sft if task.id not in tasks.traces and task.transcript is None]
     learned = {task.id: task for task in (*tasks.train, *imitated)}
     rule = evaluation_reward(config.reward, "primary")
@@ -111,6 +112,8 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
         else:
             train = shown = _check(tuple(learned.values()), config, config.reward, pool)
         train = _drop_unjudged(train, config, pool)
+        if tasks.listed and _lacks_a_source(tasks.train, train):  # only all tasks can tell whether any remains
+            return checked(config, given)
         heldout = _check(tasks.heldout, config, evaluation_reward(config.reward, config.evaluation.instances), pool)
         good = {task.id: task for task in shown.tasks}
         answers = plain_answers([good[task.id] for task in imitated if task.id in good], config, pool)
@@ -130,7 +133,7 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     found = replace(
         tasks,
         sft=sft,
-        train=() if only_imitated else _remaining(trained, len(tasks.train), dropped),
+        train=() if only_imitated else _remaining(trained, len(tasks.train) or len(given.train), dropped),
         heldout=_in_plain_form(heldout.tasks, histories),
         dropped=dropped,
         traces=traces,
@@ -140,6 +143,11 @@ def checked(config: TrainConfig, tasks: TaskSet) -> TaskSet:
     _warn_of_empty(used, train.empty | (shown.empty - first.keys()), "training questions")
     _warn_of_empty(found.heldout, heldout.empty, "held-out questions")
     return taught(found, config)
+
+
+def _lacks_a_source(sampled: Sequence[SqlTask], found: Checked) -> bool:
+    usable = {task.id for task in found.tasks}
+    return {task.source for task in sampled} != {task.source for task in sampled if task.id in usable}
 
 
 def _warn_of_empty(tasks: Sequence[SqlTask], empty: Collection[str], kind: str) -> None:
@@ -161,114 +169,58 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
     """The stream and the prompts of checked tasks. Raises DataError when nothing remains for training or evaluation,
     and QuorumError for an unusable tokenizer.
     """
-    tokenizer = open_tokenizer(policy)
-    renderer = DialogRenderer(config.prompt, tokenizer)
-    train, too_long = check_prompts(tasks.train, renderer.render)
-    heldout, heldout_too_long = check_prompts(tasks.heldout, renderer.render)
+    maker = PromptMaker(config.prompt, policy)
+    train, too_long = maker.make_prompts(tasks.train)
+    heldout, heldout_too_long = _render_heldout(config, tasks, maker)
+    golds = GoldTokens(config, tasks, maker.tokenizer, maker.tokenizer.eos_token_id)
+    golds.add_checked(train)
+    preparer = QuestionPreparer(config, maker, golds) if tasks.unchecked else None
+    unchecked = tasks.unchecked
+    if preparer is not None and tasks.listed:
+        maker.renderer.check_texts(unchecked)
+        fitting, unusable = preparer.try_longest(unchecked)
+        gone = {entry.id for entry in unusable}
+        unchecked = tuple(task for task in unchecked if task.id not in gone)
+        train, too_long = train or fitting, [*too_long, *unusable]
     dropped = (*tasks.dropped, *too_long, *heldout_too_long)
-    remaining = _remaining(train, len(tasks.train), dropped)
+    remaining = _remaining(train, len(tasks.train) + len(tasks.unchecked), dropped)
     check_heldout(config.evaluation, heldout)
     trained = [prompt.task for prompt in remaining]
     if config.reads_own_answers and config.algo.credit == "episode":  # a first turn stands for its conversation
         trained = [next(turns) for _, turns in groupby(trained, key=lambda task: task.dialog)]
     prompts = {prompt.task.id: prompt for prompt in train}
-    golds = gold_tokens(config, replace(tasks, sft=tuple(trained)), tokenizer, tokenizer.eos_token_id)
     deferred = None
-    if tasks.unchecked:
-        # The answers that SFT imitates are in their final form already.
-        imitated = {task.id for task in tasks.sft if task.id in tasks.traces}
-        preparer = _Preparer(config, tasks, imitated, renderer, tokenizer, tokenizer.eos_token_id, golds)
-        deferred = DeferredPrompts(tasks.unchecked, preparer.prepare, prompts)
+    if preparer is not None:
+        deferred = DeferredPrompts(unchecked, preparer.prepare, prompts, by_source=bool(tasks.listed))
     return PreparedData(
         floors=None if all(task.needs_query or task.dialog for task in trained) else floors(trained),
         stream=build_stream(
             config.algo.sampler,
-            [*trained, *tasks.unchecked],
+            replace(tasks, train=tuple(trained), unchecked=unchecked).list_training(),
             seed=config.seed,
             group_size=config.rollout.group_size,
             weights=mix_weights(config.data),
         ),
         prompts=prompts,
         heldout=tuple(heldout),
-        unanswerable=tuple(check_prompts(evenly_spaced(tasks.unanswerable, MOST_UNANSWERABLE), renderer.render)[0]),
+        unanswerable=tuple(maker.make_prompts(evenly_spaced(tasks.unanswerable, MOST_UNANSWERABLE))[0]),
         dropped=dropped,
-        renderer=renderer,
+        renderer=maker.renderer,
         cut={"training": cut_prompts(train), "held-out": cut_prompts(heldout)},
-        golds=golds,
+        golds=golds.by_task,
         deferred=deferred,
     )
 
 
-@dataclass
-class _Preparer:
-    """Does for one training task what `checked` and `rendered` do for all. It adds to `golds`."""
-
-    config: TrainConfig
-    tasks: TaskSet
-    imitated: set[str]
-    renderer: PromptRenderer
-    tokenizer: ChatTokenizer
-    end_token: int
-    golds: dict[str, tuple[int, ...]]
-
-    def __post_init__(self) -> None:
-        self._pool = ExecutorPool(1)
-        weakref.finalize(self, self._pool.close)
-
-    def prepare(self, task: SqlTask) -> tuple[Prompt | None, Sequence[Dropped]]:
-        usable = _check([task], self.config, self.config.reward, self._pool)
-        usable = _drop_unjudged(usable, self.config, self._pool)
-        prompts, too_long = check_prompts(usable.tasks, self.renderer.render)
-        if (
-            prompts
-            and self.config.algo.unsolved == "gold"
-            and _can_show(task, self.tasks)
-            and task.id not in self.golds
-        ):
-            self._add_gold(prompts[0].task)
-        return next(iter(prompts), None), (*usable.dropped, *too_long)
-
-    def _add_gold(self, task: SqlTask) -> None:
-        trace = trace_of(task, self.tasks)
-        if task.id not in self.tasks.traces and task.transcript is None:
-            trace = plain_answers([task], self.config, self._pool, say=False).get(task.id, trace)
-        if task.id not in self.imitated:
-            trace = teach_answer(task, trace, self.config, self._pool)
-        alone = TaskSet(sft=(task,), train=(), heldout=(), traces={task.id: trace})
-        self.golds.update(gold_tokens(self.config, alone, self.tokenizer, self.end_token, say=False))
-
-
-def gold_tokens(
-    config: TrainConfig, tasks: TaskSet, tokenizer: ChatTokenizer, end_token: int, *, say: bool = True
-) -> dict[str, tuple[int, ...]]:
-    """With algo.unsolved=gold: the answers to `tasks.sft` as SFT writes them, by task id. A task has none without a
-    gold query, or if sampling would not let the policy write one so long.
-    """
-    if config.algo.unsolved != "gold":
-        return {}
-    budget, shown = config.rollout.sampling.max_tokens, tuple(task for task in tasks.sft if _can_show(task, tasks))
-    corpus = build_corpus(
-        replace(tasks, sft=tuple(replace(task, transcript=None) for task in shown)),
-        prompt=config.prompt,
-        tokenizer=tokenizer,
-        end_token=end_token,
-        max_tokens=config.prompt.max_tokens + budget,
-    )
-    unwritten = {entry.id for entry in corpus.dropped}
-    each = zip((task for task in shown if task.id not in unwritten), corpus.examples, strict=True)
-    answers = {task.id: example.input_ids[example.prompt_tokens :] for task, example in each}
-    golds = {name: answer for name, answer in answers.items() if len(answer) <= budget}
-    if say and len(golds) < len(shown):
-        logger.info(
-            f"GRPO will not imitate {len(shown) - len(golds)} of {len(shown)} gold queries: they are longer than "
-            f"rollout.sampling.max_tokens={budget}, or the tokenizer cannot write them"
-        )
-    return golds
-
-
-def _can_show(task: SqlTask, tasks: TaskSet) -> bool:
-    """Whether a task has a gold query, or one that gives its answer."""
-    return task.has_gold or (task.answer_only and task.id in tasks.traces)
+def _render_heldout(config: TrainConfig, tasks: TaskSet, maker: PromptMaker) -> tuple[list[Prompt], list[Dropped]]:
+    """Beside a sample of the training tasks, only those that evaluations ask, unless one of them must be replaced."""
+    if tasks.listed:
+        evaluation = config.evaluation
+        is_evaluated = evaluation.before or evaluation.after or evaluation.every
+        prompts, too_long = maker.make_prompts(evenly_spaced(tasks.heldout, evaluation.tasks if is_evaluated else 0))
+        if not too_long:
+            return prompts, too_long
+    return maker.make_prompts(tasks.heldout)
 
 
 def restore(
@@ -296,43 +248,13 @@ def _same_golds(first: RewardConfig, second: RewardConfig) -> bool:
 
 
 def _check(tasks: Sequence[SqlTask], config: TrainConfig, reward: RewardConfig, pool: ExecutorPool) -> Checked:
-    readable = check_databases(tasks, SchemaReader(config.prompt.example_values).read)
-    golds = check_golds(readable.tasks, pool=pool, reward=reward)
-    return replace(golds, dropped=readable.dropped + golds.dropped)
+    return check_tasks(tasks, reward, pool, config.prompt.example_values)
 
 
 def _drop_unjudged(train: Checked, config: TrainConfig, pool: ExecutorPool) -> Checked:
     if config.pipeline.empty_databases == "keep":
         return train
     return drop_empty_databases(train, pool=pool, reward=config.reward)
-
-
-def plain_answers(
-    tasks: Sequence[SqlTask], config: TrainConfig, pool: ExecutorPool, *, say: bool = True
-) -> dict[str, Trace]:
-    """With sft.answers=plain: the rewritten gold queries that still give the same result, by task id."""
-    if not tasks or not config.sft.enabled or config.sft.answers != "plain":
-        return {}
-    written = []
-    for task in tasks:
-        if not task.has_gold:
-            continue
-        dialect = dialect_of(task)
-        schema = dialect.schema(task.databases[0])
-        sql = plain(task.gold_sqls[0], schema, dialect, schema_format=config.columns_format)
-        if sql is not None:
-            # A follow-up copies from the query before it, and published conversations change style between turns.
-            written.append((task, unify_style(sql) if task.dialog else sql))
-    verdicts = Verdicts(evaluation_reward(config.reward, "primary"), pool)
-    answers = {}
-    for start in range(0, len(written), CHECKED_TOGETHER):
-        part = written[start : start + CHECKED_TOGETHER]
-        for (task, sql), found in zip(part, verdicts.compare([(task, [sql]) for task, sql in part]), strict=True):
-            if found.usable and found.of(sql).executed.level == RIGHT:
-                answers[task.id] = Trace(reasoning="", sql=sql)
-    if say:
-        logger.info(f"{len(answers)} of {sum(task.has_gold for task in tasks)} gold queries are imitated in plain form")
-    return answers
 
 
 def _in_plain_form(tasks: Sequence[SqlTask], answers: Mapping[str, Trace]) -> tuple[SqlTask, ...]:

@@ -1,48 +1,55 @@
-"""Lets a run start soon although each of its many rows has a database of its own.
+"""Lets a run start soon although it has many questions, or a database for each.
 
-Making a database, checking its gold query and rendering its prompt take milliseconds, and 100,000 rows many minutes. So
-the start prepares a sample, and GRPO prepares each other row when it draws it, by the same rules. A row that cannot be
+Checking a gold query and rendering its prompt take milliseconds, and 100,000 questions many minutes. So the start
+prepares a sample, and GRPO prepares each other question when it draws it, by the same rules. One that cannot be
 used then has a substitute. That depends only on the tasks, so a resumed run sees the same questions.
 """
 
 import logging
 import random
+from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rollout.carriers import Prompt
+from rollout.prompt.cut import CutPrompt, cut_prompts
 from rollout.tasks import Dropped, TaskSet
 from rollout.tasks.own_databases import OPENED_AT_START, limit_own_databases
+from trainer.prepared.sample import SFT_ROWS_PER_CPU_MINUTE, Sample, take_sample
 
 logger = logging.getLogger(__name__)
 
-SFT_ROWS_PER_CPU_MINUTE = 100
-"""Rows that an SFT stage with a time limit gets on a CPU: about what two cores train the 135M model on. A faster
-machine makes several passes over them."""
 SUBSTITUTES_TRIED = 8
 
 Prepare = Callable[[SqlTask], tuple[Prompt | None, Sequence[Dropped]]]
 """Checks and renders one task: its prompt if it can be used, and what is left out."""
 
 
-def defer_checks(config: TrainConfig, tasks: TaskSet) -> TaskSet:
-    """Like `choose_prepared`, and says what is left for later."""
-    chosen = choose_prepared(config, tasks)
+def defer_checks(config: TrainConfig, tasks: TaskSet, sample: Sample | None = None) -> TaskSet:
+    """Like `take_sample`, or without a `sample` like `choose_prepared`, and says what is left for later."""
+    chosen = take_sample(tasks, sample, config.evaluation.tasks) if sample else choose_prepared(config, tasks)
     train, sft = chosen.train, chosen.sft
-    if chosen.unchecked:
+    if chosen.unchecked and sample:
+        logger.info(
+            f"{len(train):,} of {len(tasks.train):,} training questions are checked now, and the others while GRPO runs"
+        )
+    elif chosen.unchecked:
         logger.info(
             f"{len(train):,} of {len(tasks.train):,} training questions are checked now. The others have databases of "
             "their own, and each is checked when GRPO draws it"
         )
-    if config.sft.enabled and len(sft) < len(tasks.sft):
+    is_limited = sample is None or (sample.sft_rows or len(tasks.sft)) < len(tasks.sft)
+    if config.sft.enabled and is_limited and len(sft) < len(tasks.sft):
         logger.info(f"SFT takes {len(sft):,} of {len(tasks.sft):,} questions, to suit its steps or its time limit")
     return chosen
 
 
 def choose_prepared(config: TrainConfig, tasks: TaskSet) -> TaskSet:
-    """The tasks that the start must prepare. The other training tasks are `unchecked`."""
+    """The tasks that the start must prepare, if rows have their own scripts. The other training tasks are
+    `unchecked`.
+    """
     train = limit_own_databases(tasks.train, OPENED_AT_START)
     sampled = {task.id for task in train}
     unchecked = tuple(task for task in tasks.train if task.id not in sampled)
@@ -69,22 +76,32 @@ def _count_sft_rows(config: TrainConfig) -> int | None:
 
 
 class DeferredPrompts:
-    """The prompts of the unchecked tasks. None is kept. Not thread-safe."""
+    """The prompts of the unchecked tasks. None is kept in memory. Not thread-safe."""
 
-    def __init__(self, tasks: Sequence[SqlTask], prepare: Prepare, ready: Mapping[str, Prompt]) -> None:
-        """`ready`: the prompts of the checked tasks, at least one."""
-        self._tasks = tasks
+    def __init__(
+        self, tasks: Sequence[SqlTask], prepare: Prepare, ready: Mapping[str, Prompt], *, by_source: bool = False
+    ) -> None:
+        """`ready`: the prompts of the checked tasks, at least one. `by_source`: a substitute is of the same source,
+        which keeps the weights of a mix.
+        """
+        self.tasks = tasks
+        self._by_source: defaultdict[str, list[SqlTask]] = defaultdict(list)
+        for task in tasks if by_source else ():
+            self._by_source[task.source].append(task)
         self._prepare = prepare
         self._ready = list(ready.values())
         self.dropped: dict[str, Dropped] = {}
         """What was left out so far, by id."""
+        self.cut: dict[str, CutPrompt] = {}
+        """The drawn prompts that lack columns of their schema, by id."""
 
     def find_prompt(self, task: SqlTask) -> Prompt:
         """The prompt of the task, or of its substitute."""
-        choice = random.Random(task.id)
-        for candidate in (task, *choice.choices(self._tasks, k=SUBSTITUTES_TRIED)):
+        choice, others = random.Random(task.id), self._by_source.get(task.source, self.tasks)
+        for candidate in (task, *choice.choices(others, k=SUBSTITUTES_TRIED)):
             prompt, dropped = self._prepare(candidate)
             self.dropped.update((entry.id, entry) for entry in dropped)
             if prompt is not None:
+                self.cut.update((cut.id, cut) for cut in cut_prompts([prompt]))
                 return prompt
         return choice.choice(self._ready)

@@ -5,6 +5,7 @@ Raises QuorumError for everything that rewards, engines and learner would refuse
 
 import logging
 import time
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -22,6 +23,7 @@ from records.identity import SFT_FACTS, Identity, identity_of, setting_facts, sf
 from records.sinks.console import RunConsole
 from rewards.answers.floor import answer_floor
 from rewards.builder import check_rewards
+from rewards.carriers import SqlTask
 from rewards.components.list import NEED_GOLD, components
 from rewards.functions.arguments import list_columns
 from rollout.cluster import check_answers
@@ -43,9 +45,12 @@ from trainer.evaluation.known_questions import set_unanswerable_aside
 from trainer.function_releases import select_function_facts
 from trainer.link import fit_selector, teachable
 from trainer.model_commit import COMMIT_OF, find_begun_folder, find_commit
-from trainer.plan.machine import check_disk_early, check_gpu, check_plan
+from trainer.plan.machine import check_data_memory, check_disk_early, check_gpu, check_plan
+from trainer.prepared.cache import reuse_whole
+from trainer.prepared.sample import Sample, choose_sample, read_sample, sample_for_selector
 from trainer.published_rate import describe_float32_rate
 from trainer.resume import Saved
+from trainer.sft.begun import read_begun_facts
 from trainer.sft.cache import check_writable, may_hold, seed_of
 
 logger = logging.getLogger(__name__)
@@ -66,12 +71,15 @@ class Inputs:
     identity: Identity
     fetch_s: float = 0.0
     """Seconds in which the model was downloaded or converted. They do not count for pipeline.minutes."""
+    sample: Sample | None = None
+    """None: the start prepares all questions."""
 
 
 def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     """Loads the inputs. `before` is the identity of the run to continue. Raises ResumeRefused if the inputs have
     another one. Nothing is downloaded before the data and the machine are found.
     """
+    check_data_memory(config)
     tasks = load_tasks(config.data, transcripts_suffice=True)
     if config.rollout.lengths is not None:
         read_lengths(Path(config.rollout.lengths))
@@ -89,13 +97,16 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     fetch_s = time.monotonic() - began
     tasks = set_unanswerable_aside(config, tasks)  # first, since `with_sft` makes the saved identity without them
     identity = identity_of(config, tasks, policy)
-    if pinned := commit | select_function_facts(saved):
+    begun = saved if before else read_begun_facts(config, identity.facts)
+    sample = choose_sample(config, tasks) if begun is None else read_sample(begun)
+    if pinned := commit | select_function_facts(saved) | (sample.facts if sample else {}):
         identity = replace(identity, facts=identity.facts | pinned)
     if before is not None:
         identity = before.check_inputs(identity, tasks, config)
         if not before.whole:
             report("identity_unchecked", str(before.where), UNCHECKED.format(where=before.where))
-    return Inputs(tasks=tasks, policy=policy and _for_workers(config, policy), identity=identity, fetch_s=fetch_s)
+    policy = policy and _for_workers(config, policy)
+    return Inputs(tasks=tasks, policy=policy, identity=identity, fetch_s=fetch_s, sample=sample)
 
 
 def _check_machine(config: TrainConfig) -> None:
@@ -169,16 +180,27 @@ def check_known_answers(config: TrainConfig, tasks: TaskSet) -> None:
         logger.info(f"off for questions without a gold query: {', '.join(f'reward.{name}' for name in off)}")
 
 
-def with_selector(config: TrainConfig, inputs: Inputs, console: RunConsole) -> tuple[TrainConfig, Inputs]:
-    """Both with a selector that is learned from the training questions. For prompt.linking=names, a model that has
-    learned to read a selector's names keeps that one. Raises QuorumError.
+def with_selector(
+    config: TrainConfig, inputs: Inputs, console: RunConsole, before_learning: Callable[[], None] = lambda: None
+) -> tuple[TrainConfig, Inputs]:
+    """Both with a selector that is learned from the training questions, now or by an earlier run. For
+    prompt.linking=names, a model that has learned to read a selector's names keeps that one. Raises QuorumError.
     """
     carried = read_carried(inputs.policy) if inputs.policy and config.prompt.linking in NAMING else None
     weights = carried.prompt.selector if carried else None
     if weights is None:
-        with console.stage("learning the selector"):
-            tasks = {task.id: task for task in (*inputs.tasks.train, *inputs.tasks.sft)}
-            weights = fit_selector(teachable(list(tasks.values())), SchemaReader(0), steps=STEPS, seed=seed_of(config))
+        tasks: Sequence[SqlTask] = list({task.id: task for task in (*inputs.tasks.train, *inputs.tasks.sft)}.values())
+        seed = seed_of(config)
+        if inputs.sample is not None:  # all seeds share one selector
+            tasks, seed = sample_for_selector(tasks), config.sft.seed or 0
+
+        def learn() -> str:
+            usable = teachable(tasks)
+            before_learning()
+            with console.stage("learning the selector"):
+                return fit_selector(usable, SchemaReader(0), steps=STEPS, seed=seed)
+
+        weights = reuse_whole(["selector", STEPS, seed], tasks, learn)
     return _with_prompt_setting(config, inputs, "selector", weights)
 
 
@@ -220,6 +242,8 @@ def with_sft(config: TrainConfig, inputs: Inputs, policy: Path | None, before: S
     found = replace(identity_of(config, inputs.tasks, inputs.policy), reread=inputs.identity.reread)
     commit = {name: fact for name, fact in inputs.identity.facts.items() if name.startswith(COMMIT_OF)}
     found = replace(found, facts=found.facts | commit | select_function_facts(inputs.identity.facts))
+    if inputs.sample is not None:
+        found = replace(found, facts=found.facts | inputs.sample.facts)
     if not config.sft.enabled:
         return found
     if policy is not None:

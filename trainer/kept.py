@@ -23,6 +23,7 @@ from conf.schema.root import TrainConfig
 from rewards.ray_calls import CallErrors, answer
 from rollout.port import GenerationRequest, PortFactory, SampledGroup, WorkerPort
 from rollout.weights.handle import SyncReport, WeightHandle
+from rollout.worker import RayWorkerPort
 from trainer.learner.actor import WAIT_POLICY, LearnerActor, rank_options
 from trainer.learner.spec import LearnerLost
 
@@ -37,7 +38,7 @@ _current: ContextVar["KeptProcesses | None"] = ContextVar("kept processes", defa
 @contextmanager
 def keep_processes(config: TrainConfig) -> Iterator[None]:
     """In the block, `find_kept` gives the run's processes, if it can keep any. Those that nobody took end with it."""
-    if config.cluster.accelerator != "cpu" or config.cluster.address is not None or not ray.is_initialized():
+    if not can_keep(config) or not ray.is_initialized():
         yield
         return
     with closing(KeptProcesses(config)) as kept:
@@ -46,6 +47,10 @@ def keep_processes(config: TrainConfig) -> Iterator[None]:
             yield
         finally:
             _current.reset(token)
+
+
+def can_keep(config: TrainConfig) -> bool:
+    return config.cluster.accelerator == "cpu" and config.cluster.address is None
 
 
 def find_kept() -> "KeptProcesses | None":
@@ -110,6 +115,13 @@ class KeptProcesses:
             if number not in self._waiting:
                 self._waiting[number] = KeptEngine(worker())
                 self._waiting[number].begin(self._config.rollout.start_timeout_s)
+
+    def launch_engines(self, workers: Sequence[PortFactory]) -> None:
+        """Like `start_engines`, outside of an event loop."""
+        for number, worker in enumerate(workers):
+            if number not in self._waiting and isinstance(port := worker(), RayWorkerPort):
+                port.launch()
+                self._waiting[number] = KeptEngine(port)
 
     def lend_engines(self, workers: Sequence[PortFactory]) -> list[PortFactory]:
         """The factories of a pool that takes the waiting engines first."""

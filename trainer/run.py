@@ -4,8 +4,9 @@
    new run leaves no folder behind.
 2. The run begins: its configuration is written to its folder, and a row to the run index. The data is checked.
 3. Ray starts, and the process that trains (trainer/kept.py). Queries are searched, the SFT stage makes the policy, and
-   the prompts are rendered. A continued run keeps the stage with which it began (trainer/tuning.py). On a cluster, the
-   run waits in the queue before the first stage that needs resources (trainer/resources.py).
+   the prompts are rendered, of many questions only a sample (trainer/prepared). A continued run keeps the stage with
+   which it began (trainer/tuning.py). On a cluster, the run waits in the queue before the first stage that needs
+   resources (trainer/resources.py).
 4. The services start (trainer/services.py), and the training uses them (trainer/training.py). If the learner is lost,
    both start again from the last checkpoint. A run that can evaluate without them may find that it needs none.
 5. However the run ends, its actors are stopped, summary.json and report.html are written, and the last checkpoint stays
@@ -19,6 +20,7 @@ Slow calls that cannot be awaited run outside of an event loop, so Ctrl-C ends t
 
 import asyncio
 import logging
+import math
 import sys
 import time
 from contextlib import ExitStack, nullcontext
@@ -50,18 +52,23 @@ from trainer.evaluation.known_questions import build_lookup
 from trainer.guard import Recovery, last_checkpoint
 from trainer.hosts import check_room_for_sft
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_fitting_prompt, with_selector, with_sft
-from trainer.kept import keep_processes
+from trainer.kept import can_keep, keep_processes
 from trainer.learned_database import with_database
 from trainer.out_of_memory import add_memory_advice
+from trainer.pace import evaluates_natively
 from trainer.parent import SparedCheckpoints, hold_parent
 from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices, with_planned_cache
 from trainer.preemption import Preempted, Preemption, describe_resume
+from trainer.prepared.cache import use_cache
+from trainer.prepared.late import LateCheck
+from trainer.prepared.sample import Sample
 from trainer.resources import RunResources
 from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders, remove_if_refused
 from trainer.search.stage import with_found_queries
 from trainer.searchable import can_search
+from trainer.services import launch_services
 from trainer.sft.cache import left_out, may_hold
 from trainer.sft.record import SftRecord
 from trainer.sft.task import fine_tuned, prepare_stage
@@ -71,6 +78,9 @@ from trainer.training import Training
 from trainer.tuning import IN_SFT, Tuning
 
 logger = logging.getLogger(__name__)
+
+LATE_CHECK_S = 60.0
+"""Longest wait of a finished run for the check of the questions that it has not drawn."""
 
 
 def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
@@ -134,6 +144,8 @@ class _Session:
         self._clock = StageClock()
         self._resources = RunResources()
         self._wandb: WandbSink | None = None
+        self._late: LateCheck | None = None
+        self._has_ray = False
         self._preemption = Preemption(grace_s=config.checkpoint.grace_s)
         self._started = time.monotonic() - (resumed.state.wall_s if resumed else 0.0)
 
@@ -144,9 +156,10 @@ class _Session:
         pipeline = self._config.pipeline
         console = open_console(self._config.logging.progress, steps=pipeline.steps, minutes=pipeline.minutes)
         memory = MemoryWatch()
-        with listening(Lines(console.note), self._folder.events):
+        with listening(Lines(console.note), self._folder.events), use_cache(Path(self._config.sft.cache)):
             try:
                 self._prepare_and_train(console, memory)
+                self._await_late_check()
                 status = "finished"
             except KeyboardInterrupt as error:
                 in_sft = self._preemption.phase == IN_SFT
@@ -163,6 +176,8 @@ class _Session:
                 raise
             finally:
                 memory.close()
+                if self._late is not None:
+                    self._late.close()
                 wall_s = time.monotonic() - self._started - self._resources.waited_s
                 has_rows = self._record.end(status, cause, wall_s=wall_s, pending=self._clock.take_step())
                 had_trained = (self._folder.path / SFT_METRICS).is_file()
@@ -181,17 +196,20 @@ class _Session:
         self._started += inputs.fetch_s
         config, inputs = self._complete_settings(inputs, console)
         self._config = config
-        self._record.keep_prompt(config.prompt)
-        if config.pipeline.minutes is not None and not self._sft_alone:
-            logger.info(f"the run ends within pipeline.minutes={config.pipeline.minutes:g}")
-        separate_copy(self._folder.path, open_index(config))
         with ExitStack() as opened:
+            opened.enter_context(self._preemption.listening())
+            if config.prompt.lacks_selector:
+                config, inputs = with_selector(config, inputs, console, partial(self._start_early, inputs, opened))
+                self._config = config
+            self._record.keep_prompt(config.prompt)
+            if config.pipeline.minutes is not None and not self._sft_alone:
+                logger.info(f"the run ends within pipeline.minutes={config.pipeline.minutes:g}")
+            separate_copy(self._folder.path, open_index(config))
             sinks = self._open_sinks(console, opened)
             if self._before is None:  # there is nothing to go on from, and so nothing to lose
                 self._record.begin(inputs.tasks)
             self._record.leave_out(inputs.tasks.dropped)
-            opened.enter_context(self._preemption.listening())
-            tasks = self._check_and_start(inputs.tasks, console, opened)
+            tasks = self._check_and_start(inputs, console, opened)
             if self._sft_alone:
                 if not self._record.begun:
                     self._record.begin(inputs.tasks)
@@ -201,10 +219,13 @@ class _Session:
             data, policy = self._prepared(tasks, inputs, console)
             current_identity = partial(with_sft, config, inputs, policy, self._before)
             identity = current_identity()
-            self._check_resumed(identity, data)
+            self._check_resumed(identity, data, len(tasks.heldout if tasks.listed else data.heldout))
             if not self._record.begun:
                 self._record.begin(inputs.tasks)
             self._record.write_identity(identity, data)
+            if tasks.listed and data.deferred is not None:
+                self._late = LateCheck(config, data.deferred.tasks)
+                self._record.keep_late_check(self._late)
             training = partial(
                 Training,
                 config=config,
@@ -218,6 +239,7 @@ class _Session:
                 preemption=self._preemption,
                 clock=self._clock,
                 lookup=build_lookup(config, tasks),
+                after_step=self._record.tell_late_check,
             )
             recovery = Recovery(
                 config=config,
@@ -243,25 +265,42 @@ class _Session:
         config = with_cluster_devices(config)
         config = with_choices(config, inputs.policy, None if self._sft_alone else inputs.tasks)
         check_inputs(config, inputs, console, sft_alone=self._sft_alone)
-        if config.prompt.lacks_selector:
-            config, inputs = with_selector(config, inputs, console)
         config, inputs = with_database(config, inputs)
         config = with_planned_cache(config, inputs.policy)
         return located(config, inputs), inputs
 
-    def _check_and_start(self, tasks: TaskSet, console: RunConsole, opened: ExitStack) -> TaskSet:
+    def _start_early(self, inputs: Inputs, opened: ExitStack) -> None:
+        """Lets the processes of a new run start while the driver has long work of its own."""
+        if self._resumed is None and can_keep(self._config):
+            self._start_ray(inputs.tasks, opened)
+            self._launch(inputs)
+
+    def _launch(self, inputs: Inputs) -> None:
+        """Starts the services, if they come next. A policy that the driver evaluates may turn out to need none."""
+        config, policy = self._config, inputs.policy
+        if policy is not None and not config.sft.enabled and not evaluates_natively(config, policy):
+            launch_services(config, policy)
+
+    def _await_late_check(self) -> None:
+        """A short run may end before all of its questions are checked."""
+        if self._late is not None:
+            minutes, elapsed_s = self._config.pipeline.minutes, time.monotonic() - self._started
+            left_s = math.inf if minutes is None else 60 * minutes + self._resources.waited_s - elapsed_s
+            self._late.hurry(min(LATE_CHECK_S, left_s))
+
+    def _check_and_start(self, inputs: Inputs, console: RunConsole, opened: ExitStack) -> TaskSet:
         """Starts Ray, and returns the checked tasks with the queries that a search has found."""
-        config = self._config
+        config, tasks = self._config, inputs.tasks
         if config.cluster.address is not None:  # early, because its machines may not do
             self._start_ray(tasks, opened)
-        tasks = self._checked(tasks, console)
+        tasks = self._checked(tasks, inputs.sample, console)
         searches = can_search(config, tasks)
         if config.sft.enabled and not tasks.sft and not searches:
             self._plan_tuning().skip()
-        if config.cluster.address is None:
-            self._start_ray(tasks, opened)
+        self._start_ray(tasks, opened)
         if self._resumed is None:
-            opened.enter_context(keep_processes(config))
+            if inputs.sample is not None:
+                self._launch(inputs)
             if searches or (config.sft.enabled and tasks.sft):
                 prepare_stage(config, searches=searches)
         if searches:
@@ -272,14 +311,18 @@ class _Session:
         return tasks
 
     def _start_ray(self, tasks: TaskSet, opened: ExitStack) -> None:
-        """Raises RayUnavailable, and QuorumError if no machine can run the SFT stage."""
-        config = self._config
+        """Unless it runs. Raises RayUnavailable, and QuorumError if no machine can run the SFT stage."""
+        if self._has_ray:
+            return
+        config, self._has_ray = self._config, True
         with self._clock.stage("start"):
             opened.enter_context(local_ray(config.cluster, metrics=config.logging.prometheus))
             self._resources.join(config, tasks, self._folder.path, opened)
         has_work = config.sft.enabled and (tasks.sft or can_search(config, tasks))
         if has_work and self._resumed is None and not may_hold(Path(config.sft.cache)):
             check_room_for_sft(config, self._resources.nodes)
+        if self._resumed is None:
+            opened.enter_context(keep_processes(config))
 
     def _open_sinks(self, console: RunConsole, opened: ExitStack) -> Sinks:
         """The sinks for metrics. `opened` closes them."""
@@ -298,12 +341,12 @@ class _Session:
             sinks.append(PrometheusSink(self._config.run.name))
         return Sinks(sinks)
 
-    def _checked(self, tasks: TaskSet, console: RunConsole) -> TaskSet:
+    def _checked(self, tasks: TaskSet, sample: Sample | None, console: RunConsole) -> TaskSet:
         """The tasks whose databases and gold queries can be used. This comes before the SFT stage, so that no broken
         query is imitated.
         """
         with console.stage("checking the data"), self._clock.stage("check"):
-            good = checked(self._config, tasks)
+            good = checked(self._config, tasks, sample)
         self._record.leave_out(good.dropped[len(tasks.dropped) :])
         if good.train:  # rows of messages without golds are only imitated
             check_heldout(self._config.evaluation, good.heldout)
@@ -362,8 +405,10 @@ class _Session:
             logger.info(data.floors.sentence)
         return data
 
-    def _check_resumed(self, identity: Identity, data: PreparedData) -> None:
-        """Reports what changes. Raises ResumeRefused or StreamMismatch when the run was made from other inputs."""
+    def _check_resumed(self, identity: Identity, data: PreparedData, questions: int) -> None:
+        """Reports what changes. The validation set has so many `questions`. Raises ResumeRefused or StreamMismatch when
+        the run was made from other inputs.
+        """
         if self._before is not None:
             self._before.check_policy(identity, self._config)
         if self._resumed:
@@ -377,7 +422,7 @@ class _Session:
                 self._config,
                 saved_facts=saved_facts,
                 facts=identity.facts,
-                questions=len(data.heldout),
+                questions=questions,
             )
             report_changes(path, self._resumed, *segments[-2:])
             self._record.keep_segments(segments)

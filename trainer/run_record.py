@@ -14,6 +14,7 @@ from conf.load import to_yaml
 from conf.options import flat
 from conf.schema.rollout import PromptConfig
 from conf.schema.root import TrainConfig
+from conf.terminal import visible
 from records.checkpoint import Checkpoint, step_of
 from records.files import Json, RecordsDamaged, read_rows
 from records.heldout import HeldoutHistory, read_answers
@@ -33,11 +34,14 @@ from records.weighed import read_weighed
 from rewards.carriers import SqlTask
 from rollout.prompt.cut import CUT, CutPrompt
 from rollout.tasks import Dropped, TaskSet
+from rollout.tasks.check import describe_empty
 from rollout.tasks.jsonl import GROWN
 from rollout.tasks.own_databases import has_own_database
 from trainer.data import PreparedData
 from trainer.deferred import DeferredPrompts
 from trainer.pace import advise_sft
+from trainer.prepared.late import LateCheck
+from trainer.prepared.sample import MANY
 from trainer.result import choose_example, copy_database, describe_result, find_program, write_ask_command
 from trainer.sft.begun import BegunStage
 
@@ -57,6 +61,8 @@ class RunRecord:
         self._dropped: list[Dropped] = []
         self._dropped_before: list[Dropped] = []
         self._deferred: DeferredPrompts | None = None
+        self._late: LateCheck | None = None
+        self._cut: list[CutPrompt] = []
         self._stage: BegunStage | None = None
         self._parent: Path | None = None
         self._segments: Sequence[Segment] = ()
@@ -70,7 +76,7 @@ class RunRecord:
 
     def begin(self, tasks: TaskSet) -> None:
         """Writes the run to its folder and to the run index. Raises QuorumError."""
-        if self._resumed and any(map(has_own_database, tasks.train)):
+        if self._resumed and (len(tasks.train) > MANY or any(map(has_own_database, tasks.train))):
             self._dropped_before = self._folder.dropped()
         if self._config.resume == "auto":
             self._folder.rewind(self._resumed.state.step if self._resumed else None)
@@ -119,12 +125,36 @@ class RunRecord:
         for reason, count in Counter(entry.reason for entry in entries).items():
             report("data_left_out", reason, f"left out {count} x {reason} ({self._folder.path / DROPPED})")
 
+    def keep_late_check(self, late: LateCheck) -> None:
+        self._late = late
+
+    def tell_late_check(self, *, so_far: bool = False) -> None:
+        """Records what the late check has found, once: when it has ended, or with `so_far` now."""
+        late = self._late
+        if late is None or not (so_far or late.has_ended):
+            return
+        self._late, checked = None, late.tasks[: late.checked]
+        self._leave_out_new(late.dropped)
+        if late.empty:
+            golds = sum(task.has_gold for task in checked)
+            logger.warning(visible(describe_empty(len(late.empty), golds, "further training questions", late.empty[0])))
+        if len(checked) < len(late.tasks):
+            logger.info(
+                f"the check of the data has not reached {len(late.tasks) - len(checked):,} training questions: those "
+                "that GRPO drew were checked then, and the next run on this data goes on with the others"
+            )
+
     def _leave_out_drawn(self) -> None:
         """Records the tasks that were found unusable when they were drawn, also before the run was resumed."""
+        self.tell_late_check(so_far=True)
         if self._deferred is not None:
-            drawn = {entry.id: entry for entry in self._dropped_before} | self._deferred.dropped
-            known = {entry.id for entry in self._dropped}
-            self.leave_out([entry for entry in drawn.values() if entry.id not in known])
+            self._leave_out_new([*self._dropped_before, *self._deferred.dropped.values()])
+            if self._deferred.cut:
+                self._folder.write_cut([*self._cut, *self._deferred.cut.values()])
+
+    def _leave_out_new(self, entries: Sequence[Dropped]) -> None:
+        known = {entry.id for entry in self._dropped}
+        self.leave_out(list({entry.id: entry for entry in entries if entry.id not in known}.values()))
 
     def say_what_is_cut(self, data: PreparedData) -> None:
         """Reports for each split how many prompts lack columns of their schema."""
@@ -133,10 +163,10 @@ class RunRecord:
 
     def write_identity(self, identity: Identity, data: PreparedData) -> None:
         """Writes the run's identity, and which prompts lack columns. Called when the data is ready."""
-        cut: list[CutPrompt] = [one for prompts in data.cut.values() for one in prompts]
+        self._cut = [one for prompts in data.cut.values() for one in prompts]
         self._databases = {prompt.task.id: prompt.task.db_id for prompt in data.heldout}
         self._deferred = data.deferred
-        self._folder.write_cut(cut)
+        self._folder.write_cut(self._cut)
         self._folder.write_identity(identity)
 
     def end(self, status: Status, cause: str | None, *, wall_s: float, pending: dict[str, float]) -> bool:

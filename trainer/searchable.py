@@ -15,5 +15,6 @@ def list_open_tasks(config: TrainConfig, tasks: TaskSet) -> list[SqlTask]:
     if config.environment.type != "none":
         return []
     shown = {task.id for task in tasks.sft}
-    with_rows = (task for task in tasks.train if task.answer_only and task.answer and task.answer.rows)
+    training = tasks.list_training() if tasks.listed else tasks.train
+    with_rows = (task for task in training if task.answer_only and task.answer and task.answer.rows)
     return [task for task in with_rows if task.needs_query and not task.dialog and task.id not in shown]

@@ -35,7 +35,7 @@ from rollout.weights.transport import (
 )
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.kept import find_kept
-from trainer.learner.actor import import_deepspeed
+from trainer.learner.actor import import_deepspeed, import_rank
 from trainer.learner.agreement import difference_limit
 from trainer.learner.group import LearnerGroup, LearnerPolicy
 from trainer.learner.saved_limit import SavedLimit
@@ -138,6 +138,14 @@ def start_ahead(config: TrainConfig, policy: Path, *, learner: bool) -> None:
         kept.start_engines(_list_workers(config, str(policy), 0))
         if learner:
             kept.prepare_trainer(import_deepspeed)
+
+
+def launch_services(config: TrainConfig, policy: Path) -> None:
+    """Like `start_ahead`, outside of an event loop, for a run whose first stage is GRPO."""
+    if (kept := find_kept()) is not None:
+        kept.launch_engines(_list_workers(config, str(policy), 0))
+        kept.prepare_trainer(import_rank)
+        kept.prepare_trainer(import_deepspeed)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -7,6 +7,7 @@ records. It has a model only for the evaluations of trainer/evaluation/native_re
 import json
 import logging
 import time
+from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, aclosing
 from dataclasses import dataclass, replace
 from functools import partial
@@ -85,6 +86,7 @@ class Training:
     """The known questions, with evaluation.lookup."""
     wandb: WandbSink | None = None
     """It is among `sinks`, and also takes completions."""
+    after_step: Callable[[], None] = lambda: None
 
     def __post_init__(self) -> None:
         if self.resumed:
@@ -170,7 +172,7 @@ class Training:
 
     async def _run(self) -> None:
         if self.config.reward.functions:
-            columns = list_columns(prompt.task for prompt in self.data.prompts.values())
+            columns = list_columns(self.data.list_tasks())
             self._function_state = FunctionState(self.config, columns, len(self.data.stream), self.folder.metrics())
             self._tell_functions(self._function_state.build(self.done))
         if self.done == 0 and not self._begun:
@@ -190,6 +192,7 @@ class Training:
                 await profiler.after(outcome.step)
                 step_s = time.monotonic() - step_began
                 self._record(outcome, step_s)
+                self.after_step()
                 if PASS_LIMIT in outcome.learner:
                     SavedLimit(self.config, "GRPO").lower(int(outcome.learner[PASS_LIMIT]))
                 if outcome.skipped.updates:

@@ -8,15 +8,17 @@ import asyncio
 import sys
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain
+from dataclasses import dataclass
+from itertools import chain, islice
 from pathlib import Path
 from typing import Any
 
 from benchmarks.carriers import BenchmarkError, Predictions, Question
-from benchmarks.generation.history import rounds
+from benchmarks.generation.history import Asked, rounds
 from benchmarks.generation.progress import Progress, folder_identity, settings, template_identity
 from benchmarks.generation.resources import reserve_engines
-from conf.errors import unwrap_errors
+from benchmarks.generation.slots import work_through
+from conf.errors import QuorumError, unwrap_errors
 from conf.events import Lines, listening
 from conf.schema.benchmark import BenchmarkConfig
 from conf.schema.learner import PretrainedModel
@@ -38,9 +40,18 @@ from rollout.tasks.by_database import order_by_database
 
 QUESTIONS_UNDER_WAY = 128
 """Questions that the engines answer at the same time: enough to keep them busy."""
+FIRST_UNDER_WAY = 16
+"""A long benchmark begins with fewer, since an engine reads the prompts that it has before it finishes an answer."""
 SMALL_MODEL_BYTES = 2**28
 """The weights of a 135M model in bfloat16."""
 NO_COMPLETION: dict[str, Any] = {"text": "", "logprob": None, "tokens": 0}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Round:
+    prompts: Iterator[tuple[Question, Prompt]]
+    first_slots: int
+    """How many questions are under way until the first is answered."""
 
 
 def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Path) -> Predictions:
@@ -57,7 +68,7 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
     with Progress(output, made_with, len(questions)) as progress:
         later = _prompts(config, folder, questions, progress, output)
         if (first := next(later, None)) is not None:
-            prompts = chain([first], later)  # what is wrong with a prompt is known before an engine starts
+            prompts = chain([first], later)  # what is wrong with a question is known before an engine starts
             try:
                 with (
                     local_ray(config.cluster),
@@ -75,30 +86,39 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
 
 def _prompts(
     config: BenchmarkConfig, folder: Path, questions: Sequence[Question], progress: Progress, output: Path
-) -> Iterator[list[tuple[Question, Prompt]]]:
-    """Renders the prompts of each round (history.py); the rounds before must be answered by then. Questions that do not
-    fit are finished at once, with empty answers.
+) -> Iterator[Round]:
+    """The prompts of each round (history.py); the rounds before must be answered by then. The first ones of a round are
+    rendered at once, and the others as they are taken. Questions that do not fit are finished with empty answers.
     """
     renderer, shown = DialogRenderer(config.prompt, open_tokenizer(folder)), list[Prompt]()
-    for together in rounds(config, questions, progress):
-        prompts = []
-        for question, history in together:
+
+    def render(together: Sequence[Asked]) -> Iterator[tuple[Question, Prompt]]:
+        places, fitting = order_by_database([question.task for question, _ in together]), dict[int, Prompt]()
+        for place in places:
+            question, history = together[place]
             try:
-                prompt = renderer.render_turn(question.task, history)
-                prompts.append((question, prompt))
+                fitting[place] = renderer.render_turn(question.task, history)
             except PromptTooLong as error:
                 sys.stderr.write(f"{visible(str(error))}; answered with nothing\n")
                 greedy = NO_COMPLETION if config.sampling.greedy else None
                 progress.add(_record(question, [NO_COMPLETION] * config.sampling.n, greedy, None))
-        if renderer.remark and not shown:
-            sys.stderr.write(f"{renderer.remark}\n")
-        shown += [prompt for _, prompt in prompts]
+                continue
+            if renderer.remark and not shown and len(fitting) == 1:
+                sys.stderr.write(f"{renderer.remark}\n")
+            yield question, fitting[place]
+        shown.extend(fitting[place] for place in sorted(fitting))
         _tell(config, shown, output)
-        yield [prompts[place] for place in order_by_database([question.task for question, _ in prompts])]
+
+    for together in rounds(config, questions, progress):
+        later = render(together)
+        first = list(islice(later, QUESTIONS_UNDER_WAY + 1))
+        if is_long := len(first) > QUESTIONS_UNDER_WAY:
+            renderer.check_texts([question.task for question, _ in together])
+        yield Round(prompts=chain(first, later), first_slots=FIRST_UNDER_WAY if is_long else QUESTIONS_UNDER_WAY)
 
 
 def _tell(config: BenchmarkConfig, prompts: Sequence[Prompt], output: Path) -> None:
-    """Reports the columns that prompts leave out, before they are sampled."""
+    """Reports the columns that prompts leave out."""
     cut = cut_prompts(prompts)
     if cut:
         file = output / CUT
@@ -110,7 +130,7 @@ def _tell(config: BenchmarkConfig, prompts: Sequence[Prompt], output: Path) -> N
 async def _sample(
     config: BenchmarkConfig,
     folder: Path,
-    rounds: Iterable[Sequence[tuple[Question, Prompt]]],
+    rounds: Iterable[Round],
     progress: Progress,
     output: Path,
     started: float,
@@ -125,25 +145,23 @@ async def _sample(
     await pool.start()
     ready = time.perf_counter()
     progress.show_start()
-    episodes, slots = Episodes(pool), asyncio.Semaphore(QUESTIONS_UNDER_WAY)
+    episodes = Episodes(pool)
 
-    async def one(question: Question, prompt: Prompt) -> None:
-        async with slots:
-            # Both at once: behind the other questions' groups the greedy one would finish last.
-            requests = [episodes.group(prompt, id=f"q{question.position}", n=config.sampling.n, sampling=sampling)]
-            if config.sampling.greedy:
-                name = f"q{question.position}-greedy"
-                requests.append(episodes.group(prompt, id=name, n=1, sampling=greedy))
-            group, *best = await asyncio.gather(*requests)
+    async def answer(asked: tuple[Question, Prompt]) -> None:
+        question, prompt = asked
+        # Both at once: behind the other questions' groups the greedy one would finish last.
+        requests = [episodes.group(prompt, id=f"q{question.position}", n=config.sampling.n, sampling=sampling)]
+        if config.sampling.greedy:
+            name = f"q{question.position}-greedy"
+            requests.append(episodes.group(prompt, id=name, n=1, sampling=greedy))
+        group, *best = await asyncio.gather(*requests)
         greedy_one = _kept(best[0])[0] if best else None
         progress.add(_record(question, _kept(group), greedy_one, prompt))
 
     try:
-        with unwrap_errors(RolloutError):
-            for prompts in rounds:
-                async with asyncio.TaskGroup() as tasks:
-                    for question, prompt in prompts:
-                        tasks.create_task(one(question, prompt))
+        with unwrap_errors(QuorumError):
+            for current in rounds:
+                await work_through(current.prompts, answer, first=current.first_slots, most=QUESTIONS_UNDER_WAY)
             done = time.perf_counter()
     finally:
         await pool.close()

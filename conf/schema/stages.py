@@ -96,8 +96,8 @@ class SftConfig(Section):
     stall_timeout_s: PositiveFloat = 3600.0
     """Longest wait for the start, and then for each hundredth of the steps, seconds."""
     cache: Annotated[PathText, Needs()] = "runs/.cache/sft"
-    """Folder of finished SFT stages. A run with the same data and settings uses them again. A submitted run must name
-    it, even without an SFT stage."""
+    """Folder of finished SFT stages and prepared questions. A run with the same data and settings uses them again. A
+    submitted run must name it, even without an SFT stage."""
 
 
 SFT_IRRELEVANT = frozenset(

@@ -7,6 +7,7 @@ question and the evidence are never shortened: if they alone exceed the budget, 
 """
 
 from collections.abc import Sequence
+from contextlib import suppress
 from copy import copy
 from dataclasses import replace
 from typing import Self
@@ -19,7 +20,7 @@ from rollout.carriers import Prompt
 from rollout.described import Described, DescribedColumn, by_table, without_comments
 from rollout.errors import PromptTooLong
 from rollout.linking.linker import Order, build_linker
-from rollout.prompt.chat import Chat, ChatTokenizer, Tools, check_calls, fit_tokenizer, shows_tools
+from rollout.prompt.chat import Chat, ChatTokenizer, Rendered, Tools, check_calls, fit_tokenizer, shows_tools
 from rollout.prompt.cut import find_named, least_relevant_first, least_relevant_tables_first, protect_named
 from rollout.prompt.messages import TEMPLATES, TemplateUnfit
 from rollout.prompt.parsers import VllmParser
@@ -30,6 +31,8 @@ from rollout.prompt.tokens import ControlTokenInData, TextEncoder
 from rollout.prompt.wording import apply_marks
 from rollout.tools.calls import descriptions
 from rollout.tools.definitions import TOOLS
+
+TEXTS_TOGETHER = 200
 
 
 class PromptRenderer:
@@ -62,6 +65,25 @@ class PromptRenderer:
         question = 'How many "dogs" are called <b> & Zoë?'  # what templates escape
         probe = SqlTask(id="", db_id="", question=question, gold_sqls=(), databases=())
         self._chat.render(self._messages(self._config, probe, "CREATE TABLE dog (\n  name TEXT -- e.g. 'Rex'\n);"))
+
+    def check_texts(self, tasks: Sequence[SqlTask]) -> None:
+        """Raises what `render` raises for a task whose own text the template or the tokenizer refuses. It is much
+        faster, because it gives them many texts at once, without a schema.
+        """
+        by_roles: dict[tuple[str, ...], list[SqlTask]] = {}
+        for task in tasks:
+            by_roles.setdefault(tuple(role for role, _ in task.messages), []).append(task)
+        for alike in by_roles.values():
+            for start in range(0, len(alike), TEXTS_TOGETHER):
+                self._check_together(alike[start : start + TEXTS_TOGETHER])
+
+    def _check_together(self, tasks: Sequence[SqlTask]) -> None:
+        try:
+            self._encoder.needs_guard(self._write(_join_texts(tasks), "")[1])
+        except (TemplateUnfit, ControlTokenInData):
+            for task in tasks:
+                with suppress(PromptTooLong):
+                    self.render(task)
 
     def with_tools(self, tools: Tools) -> Self:
         """A renderer whose prompts describe these tools."""
@@ -165,6 +187,18 @@ class PromptRenderer:
 
     def _prompt(self, task: SqlTask, columns: Sequence[DescribedColumn], more: str = "") -> Prompt:
         schema = "" if task.messages else self._serialise(columns, dialect_of(task).quoted) + more
+        rendered, parts = self._write(task, schema)
+        return Prompt(
+            task=task,
+            text=rendered.text,
+            token_ids=self._encoder.encode(parts),
+            opened=rendered.opened,
+            language=self._config.language,
+            learned=self._config.database,
+        )
+
+    def _write(self, task: SqlTask, schema: str) -> tuple[Rendered, tuple[str, ...]]:
+        """The prompt's text, and its parts as the encoder takes them."""
         messages = self._messages(self._config, task, schema)
         rendered = self._chat.render(messages)
         shown = (piece for message in messages for piece in self._chat.list_shown(message))
@@ -174,11 +208,15 @@ class PromptRenderer:
                 "the chat template of the policy's tokenizer changes the text of a message: put one that shows "
                 "messages as they are into chat_template.jinja of its folder"
             )
-        return Prompt(
-            task=task,
-            text=rendered.text,
-            token_ids=self._encoder.encode(parts),
-            opened=rendered.opened,
-            language=self._config.language,
-            learned=self._config.database,
-        )
+        return rendered, parts
+
+
+def _join_texts(tasks: Sequence[SqlTask]) -> SqlTask:
+    """One task with the texts of all. Their messages must have the same roles."""
+    turns = zip(*(task.messages for task in tasks), strict=True)
+    return replace(
+        tasks[0],
+        question="\n".join(task.question for task in tasks),
+        evidence="\n".join(task.evidence for task in tasks).strip(),
+        messages=tuple((said[0][0], "\n".join(content for _, content in said)) for said in turns),
+    )

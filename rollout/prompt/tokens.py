@@ -77,17 +77,22 @@ class TextEncoder:
 
         Raises ControlTokenInData.
         """
-        found = next(filter(None, map(self._named, parts[1::2])), None)
-        if found is None:
+        if not self.needs_guard(parts):
             return tuple(self._tokenizer.encode("".join(parts), add_special_tokens=False))
         if self._guarded is None:
-            if self._backend is None:
-                raise ControlTokenInData(
-                    f"the data holds {found}, a control token of the policy's tokenizer, which can tell it from text "
-                    "only where its folder holds a tokenizer.json"
-                )
+            assert self._backend is not None
             self._guarded = _Guarded(self._backend, self._control)
         return self._guarded.encode(parts)
+
+    def needs_guard(self, parts: Sequence[str]) -> bool:
+        """Whether the data's parts name a control token. Raises ControlTokenInData if they cannot be encoded then."""
+        found = next(filter(None, map(self._named, parts[1::2])), None)
+        if found is not None and self._backend is None:
+            raise ControlTokenInData(
+                f"the data holds {found}, a control token of the policy's tokenizer, which can tell it from text "
+                "only where its folder holds a tokenizer.json"
+            )
+        return found is not None
 
     def _named(self, text: str) -> str | None:
         """A control token whose name is in the text."""

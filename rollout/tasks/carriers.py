@@ -102,6 +102,15 @@ class TaskSet:
     """Questions that the database cannot answer, where they only fit a confidence (evaluation.lookup)."""
     unchecked: tuple[SqlTask, ...] = ()
     """Further training tasks, each of which a run checks when it draws it (trainer/deferred.py)."""
+    listed: tuple[SqlTask, ...] = ()
+    """If `train` is a sample of questions about shared databases: all training tasks, in the source's order."""
+
+    def list_training(self) -> list[SqlTask]:
+        """The checked and the unchecked training tasks, in the order in which a stream gets them."""
+        if not self.listed:
+            return [*self.train, *self.unchecked]
+        remaining = {task.id: task for task in (*self.train, *self.unchecked)}
+        return [remaining[task.id] for task in self.listed if task.id in remaining]
 
     def dropped_counts(self) -> dict[str, int]:
         """The number of dropped items by reason."""

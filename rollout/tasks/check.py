@@ -41,26 +41,56 @@ class Checked:
     """The ids of the remaining tasks with a gold query that returns no rows, or only 0 and NULL."""
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class GoldVerdict:
+    """The part of `Checked` for one task."""
+
+    usable: bool
+    golds: tuple[str, ...] = ()
+    dropped: tuple[Dropped, ...] = ()
+    empty: bool = False
+
+
 def check_golds(
     tasks: Sequence[SqlTask], *, pool: ExecutorPool, reward: RewardConfig, remedy: str = RAISE_IT
 ) -> Checked:
     """The tasks that `reward` can score, with their usable golds. Equal golds run once. `remedy` says how this command
     raises a limit.
     """
-    kept: list[SqlTask] = []
-    dropped: list[Dropped] = []
-    empty: set[str] = set()
+    return collect_verdicts(tasks, _judge_golds(tasks, pool, reward, remedy))
+
+
+def judge_tasks(
+    tasks: Sequence[SqlTask], *, read: Callable[[SqlTask], object], pool: ExecutorPool, reward: RewardConfig
+) -> list[GoldVerdict]:
+    """What `check_databases` and then `check_golds` find for each task."""
+    readable = check_databases(tasks, read)
+    unreadable = {entry.id: GoldVerdict(usable=False, dropped=(entry,)) for entry in readable.dropped}
+    others = iter(_judge_golds([task for task in tasks if task.id not in unreadable], pool, reward, RAISE_IT))
+    return [unreadable.get(task.id) or next(others) for task in tasks]
+
+
+def collect_verdicts(tasks: Sequence[SqlTask], verdicts: Sequence[GoldVerdict]) -> Checked:
+    """The tasks that remain after their verdicts. Those of unreadable databases are listed first."""
+    usable = [(task, verdict) for task, verdict in zip(tasks, verdicts, strict=True) if verdict.usable]
+    dropped = (entry for verdict in verdicts for entry in verdict.dropped)
+    return Checked(
+        tasks=tuple(replace(task, gold_sqls=verdict.golds) for task, verdict in usable),
+        dropped=tuple(sorted(dropped, key=lambda entry: entry.reason != "database unreadable")),
+        empty=frozenset(task.id for task, verdict in usable if verdict.empty),
+    )
+
+
+def _judge_golds(tasks: Sequence[SqlTask], pool: ExecutorPool, reward: RewardConfig, remedy: str) -> list[GoldVerdict]:
+    verdicts = []
     for task, check in zip(tasks, Verdicts(reward, pool, only_faults=True).check_many(tasks), strict=True):
         check = _name_limits(check, task, reward.execution.budget, remedy)
         if not check.usable:
-            dropped.append(_dropped(task, check))
+            verdicts.append(GoldVerdict(usable=False, dropped=(_dropped(task, check),)))
             continue
-        dropped += _removed(task, check)
-        counting = (sql for sql, fault in zip(task.gold_sqls, check.faults, strict=True) if fault is None)
-        kept.append(replace(task, gold_sqls=tuple(counting)))
-        if check.empty:
-            empty.add(task.id)
-    return Checked(tasks=tuple(kept), dropped=tuple(dropped), empty=frozenset(empty))
+        golds = tuple(sql for sql, fault in zip(task.gold_sqls, check.faults, strict=True) if fault is None)
+        verdicts.append(GoldVerdict(usable=True, golds=golds, dropped=tuple(_removed(task, check)), empty=check.empty))
+    return verdicts
 
 
 def describe_empty(empty: int, total: int, kind: str, first: str) -> str:

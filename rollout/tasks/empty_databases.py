@@ -11,9 +11,13 @@ from rollout.tasks.carriers import Dropped
 from rollout.tasks.check import Checked
 
 
-def drop_empty_databases(checked: Checked, *, pool: ExecutorPool, reward: RewardConfig) -> Checked:
-    """Removes the tasks that need a query, and have no row in any instance on which `reward` executes it."""
-    is_empty: dict[tuple[str, ...], bool] = {}
+def drop_empty_databases(
+    checked: Checked, *, pool: ExecutorPool, reward: RewardConfig, known: dict[tuple[str, ...], bool] | None = None
+) -> Checked:
+    """Removes the tasks that need a query, and have no row in any instance on which `reward` executes it. `known`
+    remembers for further calls which databases are empty.
+    """
+    is_empty = {} if known is None else known
     kept, dropped = [], []
     for task in checked.tasks:
         if task.databases not in is_empty:

@@ -29,6 +29,7 @@ from trainer.checks.model_check import check_policy
 from trainer.command import with_written_fixed
 from trainer.plan.advice import applied, shown
 from trainer.plan.choice import checked_plan, choose
+from trainer.plan.data_memory import describe_data, describe_shortage
 from trainer.plan.devices import visible_devices
 from trainer.plan.duration import describe_duration
 from trainer.plan.machine import assumed, here
@@ -63,6 +64,10 @@ def _plan(config: TrainConfig) -> int:
     plan = checked_plan(config, shape, machine_of)
     if sentence := describe_slow_embedding(config, plan):
         say(f"warning: {sentence}")
+    if shortage := describe_shortage(config.data, host_bytes=machine.host_bytes, others_bytes=plan.peak_bytes):
+        say(f"warning: {shortage}")
+    elif line := describe_data(config.data):
+        say(line)
     sys.stdout.write(f"{places(plan)}{transport(config, shape)}\n{describe_disk(config, shape)}\n\n")
     if plan.cost is None:
         sys.stdout.write(f"{describe_duration(config, shape, folder or _find_downloaded(config))}\n")

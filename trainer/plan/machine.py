@@ -14,6 +14,7 @@ from rollout.tasks import TaskSet
 from trainer.plan.advice import applied, shown
 from trainer.plan.build import checkpoint_bytes
 from trainer.plan.choice import checked_plan, choose
+from trainer.plan.data_memory import describe_data, describe_shortage
 from trainer.plan.devices import visible_devices
 from trainer.plan.disk import check_disk
 from trainer.plan.duration import describe_duration
@@ -96,6 +97,12 @@ def host_memory() -> int:
 logger = logging.getLogger(__name__)
 
 
+def check_data_memory(config: TrainConfig, others_bytes: float = 0.0) -> None:
+    """Warns if this machine has no room for the questions beside `others_bytes`. It reads none of them."""
+    if sentence := describe_shortage(config.data, host_bytes=host_memory(), others_bytes=others_bytes):
+        logger.warning(f"warning: {sentence}")
+
+
 def _machine(config: TrainConfig) -> Machine:
     return here(config) if config.cluster.address is None else assumed(config)
 
@@ -162,6 +169,10 @@ def check_plan(config: TrainConfig, policy: Path | None, tasks: TaskSet | None =
         return
     for line in brief(plan):
         logger.info(f"plan: {line}")
+    if line_of_data := describe_data(config.data):
+        logger.info(f"plan: {line_of_data}")
+    if config.cluster.address is None and not describe_shortage(config.data, host_bytes=host_memory()):
+        check_data_memory(config, plan.peak_bytes)
     if sentence := describe_slow_embedding(config, plan):
         logger.warning(f"warning: {sentence}")
     open_ended = config.pipeline.minutes is None and config.resume == "never"

@@ -1,6 +1,6 @@
 """The found queries that the engine has confirmed, each with the answer that SFT imitates for it."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from conf.schema.root import TrainConfig
@@ -10,8 +10,10 @@ from rewards.sql.executor import ExecutorPool
 from rewards.sql.schema import DatabaseUnreadable
 from rewards.verdicts import CHECKED_TOGETHER, Verdicts
 from rollout.tasks.carriers import Trace
-from trainer.data import plain_answers
 from trainer.evaluation.evaluate import evaluation_reward
+from trainer.prepared.cache import reuse
+from trainer.prepared.gold_checks import name_rule
+from trainer.sft.plain_answers import plain_answers
 from trainer.sft.short import short_answers
 
 
@@ -29,8 +31,15 @@ class Labels:
 
     def confirm(self, queries: Mapping[str, str]) -> dict[str, str]:
         """Adds the queries that give their task's answer, and returns them."""
-        pairs = [(self._asked[name], [sql]) for name, sql in queries.items() if name in self._asked]
-        right = {}
+        found = [replace(self._asked[name], gold_sqls=(sql,)) for name, sql in queries.items() if name in self._asked]
+        verdicts = reuse(["found", name_rule(self._config.reward)], found, self._judge)
+        right = {task.id: task.gold_sqls[0] for task, is_right in zip(found, verdicts, strict=True) if is_right}
+        self.add(right)
+        return right
+
+    def _judge(self, found: Sequence[SqlTask]) -> Iterator[bool]:
+        """Whether the query of each task gives the answer that was asked for."""
+        pairs = [(self._asked[task.id], list(task.gold_sqls)) for task in found]
         for start in range(0, len(pairs), CHECKED_TOGETHER):
             part = pairs[start : start + CHECKED_TOGETHER]
             for (task, [sql]), verdict in zip(part, self._verdicts.compare(part), strict=True):
@@ -38,10 +47,7 @@ class Labels:
                     raise DatabaseUnreadable(
                         f"{task.databases[0]}: the query found for {task.id} could not be executed"
                     )
-                if verdict.of(sql).executed.level == RIGHT:
-                    right[task.id] = sql
-        self.add(right)
-        return right
+                yield verdict.of(sql).executed.level == RIGHT
 
     def add(self, queries: Mapping[str, str]) -> None:
         """Adds queries that are confirmed already."""

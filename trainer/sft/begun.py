@@ -55,16 +55,29 @@ def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> 
     return today, False
 
 
+def read_begun_facts(config: TrainConfig, facts: Facts) -> Facts | None:
+    """The identity with which a run that is resumed began its stage, if it had these `facts`. Raises RecordsDamaged."""
+    file = Path(config.run.dir, config.run.name, FILE)
+    if config.resume != "auto" or not file.is_file():
+        return None
+    begun = _read_stage(file).facts
+    return None if differences(begun, facts) else begun
+
+
 def _recorded_name(run: Path, facts: Facts, tasks: TaskSet) -> str | None:
     file = run / FILE
     if not file.is_file():
         return warmup_hash(run, tasks)
+    begun = _read_stage(file)
+    return None if differences(begun.facts, facts) else begun.name
+
+
+def _read_stage(file: Path) -> BegunStage:
     try:
-        begun = TypeAdapter(BegunStage).validate_json(file.read_bytes(), strict=True)
+        return TypeAdapter(BegunStage).validate_json(file.read_bytes(), strict=True)
     except (OSError, ValidationError) as error:
         reason = first_line(error, otherwise="it cannot be read")
         raise RecordsDamaged(f"{file} is damaged ({reason}): remove it to go on without it") from error
-    return None if differences(begun.facts, facts) else begun.name
 
 
 def stage_with(weights: Fact, cache: Path) -> Path | None:

@@ -103,7 +103,7 @@ def build_corpus(
     styles = LOWER_STYLES if prompt.schema_format in SPACED else STYLES
     spelled = Spellings(SchemaReader(prompt.example_values), numbers, styles)
     renderer = DialogRenderer(prompt, tokenizer, spelled)
-    writer = _Writer(tokenizer, end_token, thinking=prompt.thinking)
+    writer = AnswerWriter(tokenizer, end_token, thinking=prompt.thinking)
     rows = TranscriptWriter(renderer, tokenizer, end_token, thinking=prompt.thinking)
     has_schema = prompt.schema_format != "none"
     examples: list[Example] = []
@@ -139,7 +139,7 @@ def build_corpus(
 
 
 def _write(
-    task: SqlTask, tasks: TaskSet, renderer: DialogRenderer, writer: "_Writer", spelled: Spellings
+    task: SqlTask, tasks: TaskSet, renderer: DialogRenderer, writer: "AnswerWriter", spelled: Spellings
 ) -> tuple[tuple[int, ...], list[Written]]:
     """The prompt of a task with its episode or its answer. Raises PromptTooLong."""
     earlier = tuple((question, spelled.sql(task, sql)) for question, sql in task.earlier)
@@ -150,7 +150,7 @@ def _write(
     return writer.answer(rendered, replace(trace, sql=spelled.sql(task, trace.sql)))
 
 
-class _Writer:
+class AnswerWriter:
     """Writes answers and episodes behind a prompt, as the engine would."""
 
     def __init__(self, tokenizer: ChatTokenizer, end_token: int, *, thinking: bool) -> None:
@@ -161,6 +161,11 @@ class _Writer:
     def answer(self, prompt: Prompt, trace: Trace) -> tuple[tuple[int, ...], list[Written]]:
         """All tokens with those of the prompt, and the turns of the policy."""
         return self._turns(prompt, [answer_parts(trace, thinking=self._thinking)], ())
+
+    def write_completion(self, prompt: Prompt, trace: Trace) -> tuple[int, ...] | None:
+        """The tokens of the answer alone; None if they stand for another text."""
+        ids, turns = self.answer(prompt, trace)
+        return ids[turns[0].start :] if self.inexact(ids, turns) is None else None
 
     def played(self, prompt: Prompt, episode: WorkedEpisode) -> tuple[tuple[int, ...], list[Written]]:
         """The same for an agent's episode."""

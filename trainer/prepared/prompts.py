@@ -1,0 +1,55 @@
+"""Renders the prompts of a run, or takes those that earlier runs have kept."""
+
+from collections.abc import Sequence
+from dataclasses import asdict, fields
+from datetime import date
+from pathlib import Path
+from typing import Any
+
+from conf.schema.rollout import PromptConfig
+from records.digests import digest_of, files_digest
+from rewards.carriers import SqlTask
+from rollout.carriers import Prompt
+from rollout.prompt.dialog import DialogRenderer
+from rollout.prompt.tokenizer import open_tokenizer, tokenizer_files
+from rollout.tasks.carriers import Dropped
+from rollout.tasks.check import check_prompts
+from trainer.prepared.cache import reuse
+
+_KEPT = tuple(field.name for field in fields(Prompt) if field.name not in ("task", "learned"))
+"""The other fields are the same in every run that finds the entry, and large."""
+
+
+class PromptMaker:
+    """Makes the prompts for the policy in a folder. Raises QuorumError for an unusable tokenizer."""
+
+    def __init__(self, config: PromptConfig, policy: Path) -> None:
+        self.tokenizer = open_tokenizer(policy)
+        self.renderer = DialogRenderer(config, self.tokenizer)
+        self._learned = config.database
+        self._settings = ["prompts", digest_of([repr(config)]), _name_tokenizer(policy)]
+
+    def make_prompts(self, tasks: Sequence[SqlTask]) -> tuple[list[Prompt], list[Dropped]]:
+        """Like `check_prompts`."""
+        rows = reuse(self._settings, tasks, lambda asked: map(self._render, asked), lasts=_lasts)
+        prompts = [self._read_prompt(task, row) for task, row in zip(tasks, rows, strict=True) if "reason" not in row]
+        return prompts, [Dropped(**row) for row in rows if "reason" in row]
+
+    def _render(self, task: SqlTask) -> dict[str, Any]:
+        prompts, dropped = check_prompts([task], self.renderer.render)
+        return {name: getattr(prompts[0], name) for name in _KEPT} if prompts else asdict(dropped[0])
+
+    def _read_prompt(self, task: SqlTask, row: dict[str, Any]) -> Prompt:
+        tuples = {"token_ids": tuple(row["token_ids"]), "cut_columns": tuple(map(tuple, row["cut_columns"]))}
+        return Prompt(task=task, learned=self._learned, **(row | tuples))
+
+
+def _lasts(row: dict[str, Any]) -> bool:
+    return row.get("reason") != "database unreadable"
+
+
+def _name_tokenizer(policy: Path) -> str:
+    """Some chat templates show the date."""
+    names = [name for name in tokenizer_files(policy) if (policy / name).is_file()]
+    shows_date = any(b"strftime_now" in (policy / name).read_bytes() for name in names)
+    return files_digest(policy, names) + (date.today().isoformat() if shows_date else "")
