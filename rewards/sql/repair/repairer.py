@@ -211,6 +211,9 @@ def _set_period(
         dated = run(Draft(sql=rewrite.sql, changes=(*draft.changes, rewrite.change)))
         if dated is None:
             return repair, False, ""
+        # Sales of this month are rarely meant for every year, but nobody is born next month.
+        if rewrite.reading == "state" or (rewrite.reading == "yearly" and is_trivial(dated.execution)):
+            return repair, False, sentence
         is_same = repair is not None and Counter(repair.execution.rows) == Counter(dated.execution.rows)
         if repair is None or rewrite.verdict == "wrong" or not is_same or is_trivial(dated.execution):
             is_guess = dated.is_guess or rewrite.is_guess or (repair is not None and repair.is_guess)

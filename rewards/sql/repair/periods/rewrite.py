@@ -8,6 +8,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime
+from typing import Literal
 
 from sqlglot import exp
 
@@ -18,6 +19,7 @@ from rewards.sql.repair.facts import Facts
 from rewards.sql.repair.periods.asked import AskedPeriod, read_period
 from rewards.sql.repair.periods.columns import DateColumn, choose_column
 from rewards.sql.repair.periods.conditions import Verdict, judge_condition
+from rewards.sql.repair.periods.days import Period
 from rewards.sql.repair.periods.mentions import UNIT, find_mentions, list_counts
 from rewards.sql.repair.periods.writing import describe_period, write_condition
 from rewards.sql.repair.scopes import Catalog, sources_of
@@ -39,6 +41,9 @@ _SHARE = re.compile(r"\b(?:share|percent\w*|proportion|fraction|ratio)\b|%", re.
 _ELAPSED = frozenset("age ago since recency tenure elapsed".split())
 _LINKS = frozenset("the of in on at to and or a last this".split())
 
+Reading = Literal["state", "yearly"]
+"""state: all days up to the period's end, as for the staff of 2023. yearly: its days in every year, as for birthdays."""
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Rewrite:
@@ -51,6 +56,8 @@ class Rewrite:
     is_guess: bool
     is_added: bool = False
     """The query had no condition on a date."""
+    reading: Reading | None = None
+    """What else the question may mean, if the query's own condition means just that."""
 
 
 def find_asked_period(catalog: Catalog, probe: Probe, known: Sequence[tuple[str, str]] = ()) -> AskedPeriod | None:
@@ -121,18 +128,26 @@ class _Rewriter:
         if not self._asked.is_clear and not self._shares_number(condition):
             return None
 
-        verdict: Verdict = "wrong"
-        if len(dates) == len(columns):
-            is_sqlite = self._text.dialect == "sqlite"
-            verdict = judge_condition(condition, self._asked.readings, self._today, is_sqlite=is_sqlite)
-        if self._failed:
-            verdict = "wrong"
+        is_judged = len(dates) == len(columns) and not self._failed
+        verdict = self._judge(condition, self._asked.readings) if is_judged else "wrong"
+        reading = self._find_reading(condition) if is_judged and verdict == "wrong" else None
         if verdict == "unknown" or (verdict == "wrong" and self._may_mean_other_days(condition)):
             return None
         if verdict == "wrong" and dates and not self._asked.period.reads_clock and self._shares_number(condition):
             verdict = "nearly"  # the translation may have put a fixed bound right
         column = DateColumn(sql=self._text.written(dates[0])) if dates else self._choose_column(tests[0].parent_select)
-        return None if column is None else self._write(groups, column, verdict)
+        return None if column is None else replace(self._write(groups, column, verdict), reading=reading)
+
+    def _judge(self, condition: exp.Expr, periods: Sequence[Period]) -> Verdict:
+        return judge_condition(condition, periods, self._today, is_sqlite=self._text.dialect == "sqlite")
+
+    def _find_reading(self, condition: exp.Expr) -> Reading | None:
+        period = self._asked.period
+        if period.first is None or period.last is None or period.is_yearly:
+            return None
+        if self._judge(condition, [replace(period, first=None)]) in ("right", "nearly"):
+            return "state"
+        return "yearly" if self._judge(condition, [replace(period, is_yearly=True)]) == "right" else None
 
     def _add(self) -> Rewrite | None:
         select = self._tree

@@ -114,6 +114,25 @@ def test_a_dropped_period_is_a_doubt(mend, question, words):
     assert (repaired.sql, repaired.doubt) == (COUNT, f"the query is not limited to {words!r}")
 
 
+@pytest.mark.parametrize(
+    ("question", "words", "where", "count"),
+    [
+        ("How many orders did we have in 2025?", "2025", "placed <= '2025-12-31'", 731),
+        ("How many orders did we have last year?", "last year", "placed < date('now', 'start of year')", 731),
+    ],
+)
+def test_a_query_for_the_state_at_that_time_stays_with_a_doubt(mend, question, words, where, count):
+    repaired = mend(f"{COUNT} WHERE {where}", question)
+    assert (repaired.execution.rows, repaired.amendment) == (((count,),), None)
+    assert repaired.doubt == f"the query is not limited to {words!r}"
+
+
+def test_a_yearly_event_stays_if_the_period_itself_has_no_rows(mend):
+    sql = f"{COUNT} WHERE strftime('%m', placed) = strftime('%m', 'now')"
+    assert mend(sql, "Anniversaries this month", today="2026-05-11").execution.rows == ((62,),)
+    assert mend(sql, "Orders this month").execution.rows == ((28,),)
+
+
 def test_an_invented_date_becomes_the_one_that_the_question_names(mend):
     change = "computed the period of shipped (q2 2025): from 2025-04-01 up to 2025-06-30"
     assert change in mend(f"{COUNT} WHERE quarter = 2", "How many orders did we ship in Q2 2025?").changes
