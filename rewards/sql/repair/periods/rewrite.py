@@ -42,7 +42,7 @@ _ELAPSED = frozenset("age ago since recency tenure elapsed".split())
 _LINKS = frozenset("the of in on at to and or a last this".split())
 
 Reading = Literal["state", "yearly"]
-"""state: all days up to the period's end, as for the staff of 2023. yearly: its days in every year, as for birthdays."""
+"""state: all days up to the period's end, as for the staff of 2023. yearly: its days in each year, as for birthdays."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
