@@ -97,7 +97,7 @@ def load_inputs(config: TrainConfig, before: Saved | None) -> Inputs:
     fetch_s = time.monotonic() - began
     tasks = set_unanswerable_aside(config, tasks)  # first, since `with_sft` makes the saved identity without them
     identity = identity_of(config, tasks, policy)
-    begun = saved if before else read_begun_facts(config, identity.facts)
+    begun = saved if before else read_begun_facts(config, identity)
     sample = choose_sample(config, tasks) if begun is None else read_sample(begun)
     if pinned := commit | select_function_facts(saved) | (sample.facts if sample else {}):
         identity = replace(identity, facts=identity.facts | pinned)

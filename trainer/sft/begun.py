@@ -16,7 +16,7 @@ from conf.errors import first_line
 from conf.schema.root import TrainConfig
 from records.digests import weights_digest
 from records.files import RecordsDamaged, write_atomically
-from records.identity import Fact, Facts, differences
+from records.identity import Fact, Facts, Identity, differences
 from rollout.tasks import TaskSet
 from trainer.sft.cache import CONTINUED, content_hash, stages, unfinished
 from trainer.sft.warmup_hash import warmup_hash
@@ -55,13 +55,13 @@ def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> 
     return today, False
 
 
-def read_begun_facts(config: TrainConfig, facts: Facts) -> Facts | None:
-    """The identity with which a run that is resumed began its stage, if it had these `facts`. Raises RecordsDamaged."""
+def read_begun_facts(config: TrainConfig, now: Identity) -> Facts | None:
+    """The facts with which a resumed run began its stage, unless they differ from `now`. Raises RecordsDamaged."""
     file = Path(config.run.dir, config.run.name, FILE)
     if config.resume != "auto" or not file.is_file():
         return None
     begun = _read_stage(file).facts
-    return None if differences(begun, facts) else begun
+    return None if differences(begun, now.facts) else begun
 
 
 def _recorded_name(run: Path, facts: Facts, tasks: TaskSet) -> str | None:

@@ -160,12 +160,12 @@ def test_a_begun_run_keeps_its_choice(project):
     sample, facts = choose_sample(config, tasks), identity_of(config, tasks, None).facts
     assert sample == Sample(16)
     assert choose_sample(config, replace(tasks, train=tasks.train[:5])) is None
-    assert read_begun_facts(config, facts) is None
+    assert read_begun_facts(config, Identity(facts=facts)) is None
 
     (run := project.folder / "quickstart").mkdir()
     for chosen in (sample, ALL_FOR_SFT, None):
         BegunStage(name="stage", facts=facts | (chosen.facts if chosen else {})).write(run)
-        assert read_sample(read_begun_facts(config, facts)) == chosen
+        assert read_sample(read_begun_facts(config, Identity(facts=facts))) == chosen
 
 
 @pytest.fixture
