@@ -17,6 +17,7 @@ from functools import partial
 from conf.errors import QuorumError
 from conf.processes import module_command
 from conf.schema.root import TrainConfig
+from conf.server_address import SERVERS
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.prompt.schema import SchemaReader
@@ -47,7 +48,9 @@ class LateCheck:
         self._is_empty: dict[tuple[str, ...], bool] = {}
         self._process: subprocess.Popen[bytes] | None = None
         self._lock = threading.Lock()
-        self._closed = self._hurries = False
+        self._closed = False
+        # A private server that the process started would have its priority, also for the queries of the reward.
+        self._hurries = any(task.dialect in SERVERS for task in tasks)
         self._thread = threading.Thread(target=copy_context().run, args=(self._run,), name="late check", daemon=True)
         self._thread.start()
 

@@ -21,6 +21,7 @@ from conf.schema.rollout import EngineConfig, RolloutConfig
 from conf.schema.root import TrainConfig
 from conf.schema.stages import ClusterConfig
 from operate import serve
+from records.identity import Identity
 from rollout import vllm_backend, vllm_parts
 from rollout.errors import EngineStartFailed, ModelFolderMissing
 from rollout.launch import ray_workers, worker_options
@@ -52,7 +53,7 @@ def test_workers_of_a_cluster_need_nothing_of_the_drivers_cache(
     on_cluster, by_name, copied, snapshot, tmp_path, monkeypatch
 ):
     monkeypatch.setattr("trainer.model_commit.model_folder", lambda _: snapshot)
-    monkeypatch.setattr(inputs, "identity_of", lambda *_: None)
+    monkeypatch.setattr(inputs, "identity_of", lambda *_: Identity(facts={}))
     settings = ["model=pretrained", f"model.path={'org/name' if by_name else snapshot}", f"run.dir={tmp_path}/runs"]
     job = config(*settings, *(["cluster.address=auto"] if on_cluster else []))
     found = inputs.load_inputs(job, None)

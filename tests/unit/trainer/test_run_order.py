@@ -296,7 +296,7 @@ def test_an_embedder_whose_package_is_missing_is_refused_before_sft(start, monke
 def test_ctrl_c_ends_the_check_of_the_data_at_once(start, tmp_path, monkeypatch):
     ended = []
 
-    def long_check(config: TrainConfig, tasks: TaskSet) -> TaskSet:
+    def long_check(config: TrainConfig, tasks: TaskSet, sample: object) -> TaskSet:
         os.kill(os.getpid(), signal.SIGINT)
         time.sleep(5)
         ended.append("check")
