@@ -50,7 +50,7 @@ class LateCheck:
         self._lock = threading.Lock()
         self._closed = False
         # A private server that the process started would have its priority, also for the queries of the reward.
-        self._hurries = any(task.dialect in SERVERS for task in tasks)
+        self._hurries = any(f"{task.dialect}:" in SERVERS for task in tasks)
         self._thread = threading.Thread(target=copy_context().run, args=(self._run,), name="late check", daemon=True)
         self._thread.start()
 
