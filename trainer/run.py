@@ -270,8 +270,8 @@ class _Session:
         return located(config, inputs), inputs
 
     def _start_early(self, inputs: Inputs, opened: ExitStack) -> None:
-        """Lets the processes of a new run start while the driver has long work of its own."""
-        if self._resumed is None and can_keep(self._config):
+        """Lets the services of a new run without SFT start while the driver has long work of its own."""
+        if self._resumed is None and can_keep(self._config) and not self._config.sft.enabled:
             self._start_ray(inputs.tasks, opened)
             self._launch(inputs)
 

@@ -45,10 +45,10 @@ class LacksFormat(QuorumError):
 async def probe(
     prompts: Sequence[Prompt], episodes: Episodes, scoring: Scoring, config: TrainConfig, *, imitates: bool
 ) -> None:
-    """Raises WritesNoSql and LacksFormat. Only warns if GRPO `imitates` gold queries or found ones. Samples that could
-    not be scored decide nothing.
+    """Raises WritesNoSql and LacksFormat. Only warns if GRPO `imitates` gold queries or found ones, and then asks
+    fewer questions. Samples that could not be scored decide nothing.
     """
-    chosen, size = evenly_spaced(prompts, QUESTIONS), config.rollout.group_size
+    chosen, size = evenly_spaced(prompts, AT_ONCE if imitates else QUESTIONS), config.rollout.group_size
 
     async def sample(number: int) -> list[tuple[RewardResult, bool]]:
         """Each scored sample, and whether its query stands in prose, where the reward does not look."""

@@ -159,7 +159,7 @@ def probed(scoring: Verdicts, *, imitates: bool = True) -> None:
 
 
 def test_the_probe_ends_at_the_first_sign_of_sql():
-    probed(scoring := Verdicts(running=2))
+    probed(scoring := Verdicts(running=2), imitates=False)
     assert scoring.groups == 4
 
 
@@ -168,5 +168,6 @@ def test_a_model_without_sql_is_refused_with_a_command_that_loads_unless_golds_a
         probed(Verdicts(running=0), imitates=False)
     command = next(line for line in str(refusal.value).splitlines() if "quorum sft" in line)
     assert loaded(*command.split()[2:]).model.path == "HuggingFaceTB/SmolLM2-135M-Instruct"
-    probed(Verdicts(running=0))
+    probed(scoring := Verdicts(running=0))
+    assert scoring.groups == 4
     assert "will learn from the gold queries" in caplog.text
