@@ -1,5 +1,6 @@
 """Days and periods. One that is counted from today keeps its steps, so that its SQL is also right tomorrow."""
 
+from calendar import isleap
 from dataclasses import dataclass, replace
 from datetime import date
 
@@ -83,5 +84,7 @@ class Period:
             days = frozenset(day for day in days if day.isoweekday() % 7 in self.weekdays)
         if self.is_yearly:
             low, high = (first.month, first.day), (last.month, last.day)
+            if high == (2, 28) and low != high and not isleap(last.year):  # the end of February
+                high = (2, 29)
             return frozenset(day for day in days if low <= (day.month, day.day) <= high)
         return frozenset(day for day in days if first <= day <= last)

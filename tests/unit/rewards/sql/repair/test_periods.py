@@ -130,6 +130,7 @@ def test_a_query_for_the_state_at_that_time_stays_with_a_doubt(mend, question, w
 def test_a_yearly_event_stays_if_the_period_itself_has_no_rows(mend):
     sql = f"{COUNT} WHERE strftime('%m', placed) = strftime('%m', 'now')"
     assert mend(sql, "Anniversaries this month", today="2026-05-11").execution.rows == ((62,),)
+    assert mend(sql, "Anniversaries this month", today="2027-02-11").execution.rows == ((85,),)
     assert mend(sql, "Orders this month").execution.rows == ((28,),)
 
 
