@@ -34,7 +34,8 @@ def command(folder: Path) -> list[str]:
 
 
 def records(file: Path) -> list[str]:
-    return file.read_text().splitlines() if file.is_file() else []
+    """A random model also writes the characters that `str.splitlines` takes for the end of a line."""
+    return [line.decode(errors="replace") for line in file.read_bytes().splitlines()] if file.is_file() else []
 
 
 @pytest.fixture
@@ -83,7 +84,7 @@ def test_a_killed_run_continues_where_it_was(policy: Path, tmp_path: Path) -> No
     assert sorted(record["key"] for record in answered) == list(range(QUESTIONS))
     assert all(len(record["completions"]) == N for record in answered)
     assert all(c["logprob"] < 0 and c["tokens"] > 0 for record in answered for c in record["completions"])
-    assert len((tmp_path / "run" / "verdicts.jsonl").read_text().splitlines()) == QUESTIONS
+    assert len((tmp_path / "run" / "verdicts.jsonl").read_bytes().splitlines()) == QUESTIONS
     scores = json.loads((tmp_path / "run" / "scores.json").read_text())
     assert scores["n"] == N
     assert scores["greedy"] is not None
