@@ -11,7 +11,7 @@ sft:
   enabled: true
   search_minutes: 20.0
   templates: 3000
-  # In equal time, these steps beat a shorter stage with GRPO after it, and further ones do not.
+  # In equal time, these steps beat a shorter stage with GRPO after it.
   steps: 360
   minutes: 70
   batch_size: 16
