@@ -13,6 +13,7 @@ from typing import Any
 
 import ray
 
+from conf.garbage import postpone_full_collections
 from conf.schema.reward import RewardConfig
 from rewards.builder import open_scorer
 from rewards.carriers import ScoreRequest
@@ -36,7 +37,8 @@ class RewardActor:
     def __init__(self, config: RewardConfig) -> None:
         check_same_code()
         self._resources = ExitStack()
-        self._scorer = self._resources.enter_context(open_scorer(config))
+        with postpone_full_collections():  # an embedder imports torch
+            self._scorer = self._resources.enter_context(open_scorer(config))
 
     def score_batch(self, requests: Sequence[ScoreRequest]) -> Reply:
         """Scores several groups. The caller sees every exception from here as ActorFailed."""

@@ -7,6 +7,8 @@ instead. MKL then chooses by the instructions that the processor has. Results di
 
 import os
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
 
@@ -50,6 +52,19 @@ def training_environment(*, local: bool, adapters: bool = False) -> dict[str, st
     if adapters:
         variables["GLIBC_TUNABLES"] = f"{JOIN_HOLES}:{variables['GLIBC_TUNABLES']}"  # a user's own come last, and win
     return variables
+
+
+@contextmanager
+def use_one_thread() -> Iterator[None]:
+    """For work on small tensors: torch's threads would wait for one another on the cores where engines start."""
+    import torch
+
+    before = torch.get_num_threads()
+    torch.set_num_threads(1)
+    try:
+        yield
+    finally:
+        torch.set_num_threads(before)
 
 
 def slowed_down(processors: str) -> bool:

@@ -22,6 +22,7 @@ from typing import Any, Protocol, TypeVar
 
 import ray
 
+from conf.imports import import_for_text
 from rewards.ray_calls import CallErrors, answer
 from rewards.ray_files import FilesNotCopied, fetch_folder, is_shared, own_folder
 from rewards.same_code import check_same_code
@@ -188,8 +189,8 @@ class RolloutWorker:
     def start(self) -> int:
         """Starts the engine and returns its policy version. Raises the error of a failed start."""
         check_same_code()
-        from rollout.engine import RolloutEngine
-
+        with import_for_text():
+            from rollout.engine import RolloutEngine
         spec = _with_local_files(self._spec)
         self._loop = EngineLoop(lambda: RolloutEngine(spec))
         return self._loop.wait_ready()

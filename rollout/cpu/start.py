@@ -7,15 +7,15 @@ it was imported before.
 import gc
 import logging
 import os
-import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from importlib import import_module
 from importlib.machinery import PathFinder
 from pathlib import Path
 from typing import Any
 
 from conf.garbage import pause_collections
+from conf.imports import hide_module
 
 
 @contextmanager
@@ -30,6 +30,9 @@ def import_vllm() -> None:
     """Imports the engine, and hides all objects so far from the garbage collector. vLLM collects three times while it
     starts, and then hides them too.
     """
+    import_module("vllm.config")
+    with hide_module("scipy.signal"):  # optional, for sound
+        import_module("vllm.multimodal")
     import_module("vllm.v1.engine.llm_engine")
     _inspect_models_here()
     gc.freeze()
@@ -45,17 +48,9 @@ def _is_not_about_hiding(record: logging.LogRecord) -> bool:
     return not record.getMessage().startswith("Triton not available")
 
 
-@contextmanager
-def _hide_triton() -> Iterator[None]:
+def _hide_triton() -> AbstractContextManager[None]:
     compiles = os.environ.get("TORCHDYNAMO_DISABLE") != "1"
-    if compiles or "triton" in sys.modules or _has_cpu_triton():
-        yield
-        return
-    sys.modules["triton"] = None  # type: ignore[assignment]
-    try:
-        yield
-    finally:
-        del sys.modules["triton"]
+    return nullcontext() if compiles or _has_cpu_triton() else hide_module("triton")
 
 
 def _inspect_models_here() -> None:

@@ -6,8 +6,7 @@ and prediction.py applies them.
 """
 
 import base64
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 
 import numpy as np
 import torch
@@ -17,6 +16,7 @@ from conf.schema.selector import SELECTOR_MARK
 from rollout.linking.alignment import Numbers
 from rollout.linking.features import Graph, join_graphs
 from rollout.linking.prediction import ROUNDS, SHAPES
+from rollout.processor import use_one_thread
 
 BATCH = 64
 """Questions in a step."""
@@ -58,18 +58,7 @@ def _largest(rows: Tensor, group: Tensor, groups: int) -> Tensor:
     return rows.new_zeros(groups, rows.shape[1]).scatter_reduce(0, group[:, None].expand_as(rows), rows, "amax")
 
 
-@contextmanager
-def _one_thread() -> Iterator[None]:
-    """The tensors are small, and threads that wait for one another hold the cores on which engines start."""
-    before = torch.get_num_threads()
-    torch.set_num_threads(1)
-    try:
-        yield
-    finally:
-        torch.set_num_threads(before)
-
-
-@_one_thread()
+@use_one_thread()
 def fit_network(graphs: Sequence[Graph], needed: Sequence[Numbers], *, steps: int, seed: int) -> Network:
     """`needed` has, for each graph, the right probabilities, [columns, outputs]."""
     with torch.random.fork_rng(devices=[]):

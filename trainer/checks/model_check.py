@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Literal
 
 from conf.errors import QuorumError
-from conf.garbage import postpone_full_collections
+from conf.imports import import_for_text
 from conf.processes import cache_folder
 from conf.schema.learner import LoraConfig
 from conf.schema.root import TrainConfig
@@ -98,17 +98,12 @@ def _children_ignore_interrupt() -> Iterator[None]:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
-@postpone_full_collections()
 def _check(
     answering: Connection, folder: str, packing: Packing, longest: int, checkpointing: bool, lora: LoraConfig
 ) -> None:
-    import torch
-
-    from trainer.learner.exactness import check_model
-    from trainer.learner.policy import quiet_transformers
-
-    # Tensors are small, and threads that wait for one another hold the cores of others.
-    torch.set_num_threads(1)
+    with import_for_text():
+        from trainer.learner.exactness import check_model
+        from trainer.learner.policy import quiet_transformers
     quiet_transformers()
     try:
         check_model(folder, packing=packing, longest=longest, checkpointing=checkpointing, lora=lora)

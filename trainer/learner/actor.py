@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from conf.garbage import postpone_full_collections
+from conf.imports import import_for_text
 from conf.schema.learner import LearnerConfig
 from conf.schema.stages import ClusterConfig
 from records.checkpoint import CheckpointFailed
@@ -89,7 +90,7 @@ class LearnerActor:
 
     def prepare(self, load: Callable[[], object]) -> None:
         """Calls a function that imports modules."""
-        with postpone_full_collections():
+        with import_for_text():
             load()
 
     def host(self, make: Callable[..., Any], *arguments: object) -> None:
@@ -126,9 +127,9 @@ class LearnerActor:
         # A rank loads a reference only for a KL term. One that is the policy stays equal to it.
         needed = spec.algo.kl.coefficient > 0 or spec.reference == spec.policy
         reference = fetch_folder(spec.reference) if spec.reference and needed else spec.reference
-        with postpone_full_collections():
+        with import_for_text():
             from trainer.learner.rank import LearnerRank
-
+        with postpone_full_collections():
             self._rank = LearnerRank(replace(spec, policy=fetch_folder(spec.policy), reference=reference), rendezvous)
 
     @property

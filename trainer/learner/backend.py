@@ -34,8 +34,8 @@ def start_engine(module: nn.Module, spec: LearnerSpec, rendezvous: Rendezvous) -
 
     logging.getLogger("DeepSpeed").setLevel(logging.ERROR)
     # For CPU ranks DeepSpeed would compile an all-reduce of its own at a machine's first start, which takes minutes on
-    # two cores, and a compiler; without it gloo serves.
-    deepspeed.ops.__compatible_ops__["deepspeed_shm_comm"] = False
+    # two cores, and a compiler; without it gloo serves. To read the attribute would probe all operators, for seconds.
+    vars(deepspeed.ops).setdefault("__compatible_ops__", {})["deepspeed_shm_comm"] = False
     buffers = {name: buffer.clone() for name, buffer in module.named_buffers()}
     # DeepSpeed writes to stdout.
     with contextlib.redirect_stdout(io.StringIO()):

@@ -18,6 +18,7 @@ from transformers.core_model_loading import revert_weight_conversion
 
 from conf.errors import first_line
 from conf.schema.learner import LoraConfig
+from rollout.processor import use_one_thread
 from trainer.batch.sequences import TrainingSequence
 from trainer.learner.fused import fuse
 from trainer.learner.packing import PACKERS
@@ -68,6 +69,7 @@ class _Values:
     """Gradient of a fixed mixture of both, by parameter."""
 
 
+@use_one_thread()
 def check_model(
     folder: str,
     *,

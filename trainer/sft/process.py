@@ -1,15 +1,13 @@
 """The SFT stage in the actor that hosts it. trainer/sft/task.py is the driver's side, and shows their messages."""
 
-import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
-from conf.garbage import postpone_full_collections
+from conf.imports import hide_module, import_for_text
 from conf.schema.root import TrainConfig
 from records.heldout import Evaluated
 from rewards.same_code import check_same_code
@@ -36,21 +34,9 @@ class Due:
     """Folder of the starting model, with its tokenizer."""
 
 
-@contextmanager
-def _hide_package(name: str) -> Iterator[None]:
-    """In the block, a package that is not imported yet seems not to be installed."""
-    modules: dict[str, Any] = sys.modules
-    modules.setdefault(name, None)
-    try:
-        yield
-    finally:
-        if modules[name] is None:
-            del modules[name]
-
-
 def import_stage() -> Callable[..., Any]:
     """Imports the stage with its libraries. Returns `trainer.sft.stage.tune`."""
-    with postpone_full_collections(), _hide_package("wandb"):  # TRL would import it, for most of a second
+    with import_for_text(), hide_module("wandb"):  # TRL would import it, for most of a second
         from trainer.sft.stage import tune
     return tune
 
@@ -71,7 +57,7 @@ class SftProcess:
         self._messages: SimpleQueue[Any] = SimpleQueue()
         self._accuracies: SimpleQueue[Evaluated] = SimpleQueue()
         thread = ThreadPoolExecutor(1, thread_name_prefix="SFT")
-        alone = _hide_package("deepspeed")(tune)  # accelerate would import it, only to ask whether it wraps the model
+        alone = hide_module("deepspeed")(tune)  # accelerate would import it, only to ask whether it wraps the model
         memory = MemoryChannel(send=self._messages.put, limit=pass_limit, tries_largest=config.tries_largest_pass)
         self._policy = thread.submit(
             alone, config, tasks, self._messages.put, self._evaluated, name=name, memory=memory

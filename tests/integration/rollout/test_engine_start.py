@@ -17,7 +17,7 @@ from conf.schema.rollout import EngineConfig
 from rollout.vllm_backend import environment
 
 pytestmark = pytest.mark.integration
-LEFT_OUT = ("triton",)
+LEFT_OUT = ("triton", "scipy.signal")
 CACHE_GIB = 1.5
 PROGRAM = f"""
 import gc, importlib, json, pathlib, sys
