@@ -34,7 +34,7 @@ from rollout.episodes import Episodes
 from trainer.adapter_policy import describe_adapters, write_untrained
 from trainer.assembly import Assembly, describe_states
 from trainer.checks.notice_watch import NoticeWatch
-from trainer.checks.probe import probe
+from trainer.checks.probe import probe, review_step
 from trainer.checks.responses import ResponseWatch
 from trainer.data import PreparedData, restore
 from trainer.ending import NO_LESSONS, Ending
@@ -193,6 +193,9 @@ class Training:
                 step_s = time.monotonic() - step_began
                 self._record(outcome, step_s)
                 self.after_step()
+                if outcome.step == 1 and self.config.pipeline.probe and self.data.golds:
+                    episodes = Episodes(self.services.pool, self.services.multi_turn)
+                    await review_step(outcome.groups, episodes, self.services.rewards, self.config)
                 if PASS_LIMIT in outcome.learner:
                     SavedLimit(self.config, "GRPO").lower(int(outcome.learner[PASS_LIMIT]))
                 if outcome.skipped.updates:
@@ -206,11 +209,11 @@ class Training:
                 step_began = time.monotonic()
 
     async def _before_the_first_step(self) -> None:
-        if self.config.pipeline.probe:
+        if self.config.pipeline.probe and not self.data.golds:
             with self.console.stage("trying the policy"), self.clock.stage("start"):
                 episodes = Episodes(self.services.pool, self.services.multi_turn)
                 prompts = list(self.data.prompts.values())
-                tried = probe(prompts, episodes, self.services.rewards, self.config, imitates=bool(self.data.golds))
+                tried = probe(prompts, episodes, self.services.rewards, self.config, imitates=False)
                 await self.preemption.interruptible(tried)
         if self.config.evaluation.before:
             await self._evaluate(0)

@@ -120,7 +120,7 @@ class PipelineConfig(Section):
     sft.minutes is set. GRPO gets the rest, and only while its groups teach: it may make no step."""
     probe: bool = False
     """Before the first step, sample a few training questions. A policy that writes no SQL yet, or never in the form
-    that earns a reward, is refused, unless there are gold queries to imitate."""
+    that earns a reward, is refused. With gold queries to imitate, it only gets a warning after step 1."""
     empty_databases: Literal["keep", "skip"] = "keep"
     """What GRPO does with training questions whose database has no rows, so that wrong queries give the right result.
     keep: train on them, with a warning. skip: leave them out."""

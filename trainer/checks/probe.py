@@ -11,6 +11,7 @@ import asyncio
 import logging
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import dataclass, field
 
 from conf.errors import QuorumError
 from conf.load import quoted
@@ -20,7 +21,7 @@ from records.notice_advice import advise_form
 from rewards.carriers import RewardResult
 from rewards.components.format import is_strict
 from rewards.scorer import FORMAT_FLAG
-from rollout.carriers import Prompt
+from rollout.carriers import Group, Prompt, ScoredGroup
 from rollout.episodes import Episodes
 from rollout.tasks.records import evenly_spaced
 from trainer.pipeline.producer import Scoring, score_samples
@@ -49,24 +50,56 @@ async def probe(
     fewer questions. Samples that could not be scored decide nothing.
     """
     chosen, size = evenly_spaced(prompts, AT_ONCE if imitates else QUESTIONS), config.rollout.group_size
+    samples = _Samples(episodes, scoring, config)
 
-    async def sample(number: int) -> list[tuple[RewardResult, bool]]:
-        """Each scored sample, and whether its query stands in prose, where the reward does not look."""
+    async def ask(number: int) -> None:
         group = await episodes.group(chosen[number], id=f"probe-{number}", n=size, sampling=config.rollout.sampling)
-        read = episodes.find_queries(group)
-        scored = await score_samples(scoring, chosen[number], read.trajectories)
-        strict = is_strict(config.reward.format, chosen[number].task)
-        in_prose = (strict and one.sql != written.sql for one, written in zip(read.answers, group.answers, strict=True))
-        return [pair for pair in zip(scored, in_prose, strict=True) if pair[0].status == "scored"]
+        await samples.add(group)
 
-    results: list[RewardResult] = []
-    plain: list[RewardResult] = []
     for first in range(0, len(chosen), AT_ONCE):
-        groups = await asyncio.gather(*map(sample, range(first, min(first + AT_ONCE, len(chosen)))))
-        results += [result for group in groups for result, _ in group]
-        plain += [result for group in groups for result, in_prose in group if not in_prose]
-        if _shows_sql(_drop_gated(plain), len(chosen) * size):
+        await asyncio.gather(*map(ask, range(first, min(first + AT_ONCE, len(chosen)))))
+        if _shows_sql(_drop_gated(samples.plain), len(chosen) * size):
             return
+    _conclude(samples, config, imitates=imitates)
+
+
+async def review_step(groups: Sequence[ScoredGroup], episodes: Episodes, scoring: Scoring, config: TrainConfig) -> None:
+    """Gives the warnings of `probe` from the groups of a step. A run that imitates queries is never refused, so its
+    first step need not wait for a probe.
+    """
+    rewarded = [result for scored in groups for result in scored.results if result.status == "scored"]
+    if _shows_sql(_drop_gated(rewarded), len(rewarded)):
+        return
+    samples = _Samples(episodes, scoring, config)
+    await asyncio.gather(*(samples.add(scored.group) for scored in groups[:QUESTIONS]))
+    _conclude(samples, config, imitates=True)
+
+
+@dataclass
+class _Samples:
+    """Scores samples by their query, also where it stands in prose."""
+
+    episodes: Episodes
+    scoring: Scoring
+    config: TrainConfig
+    results: list[RewardResult] = field(default_factory=list)
+    plain: list[RewardResult] = field(default_factory=list)
+    """Those whose query stands where the reward looks for it."""
+
+    async def add(self, group: Group) -> None:
+        read = self.episodes.find_queries(group)
+        results = await score_samples(self.scoring, group.prompt, read.trajectories)
+        strict = is_strict(self.config.reward.format, group.prompt.task)
+        for result, found, written in zip(results, read.answers, group.answers, strict=True):
+            if result.status != "scored":
+                continue
+            self.results.append(result)
+            if not strict or found.sql == written.sql:
+                self.plain.append(result)
+
+
+def _conclude(samples: _Samples, config: TrainConfig, *, imitates: bool) -> None:
+    results, plain = samples.results, samples.plain
     if _shows_sql(_drop_gated(plain), len(results)):
         return
     if _shows_sql(plain, len(results)):
