@@ -177,7 +177,7 @@ def rendered(config: TrainConfig, tasks: TaskSet, policy: Path) -> PreparedData:
     preparer = QuestionPreparer(config, maker, golds) if tasks.unchecked else None
     unchecked = tasks.unchecked
     if preparer is not None and tasks.listed:
-        maker.renderer.check_texts(unchecked)
+        maker.check_unrendered((*unchecked, *tasks.heldout, *tasks.unasked))
         fitting, unusable = preparer.try_longest(unchecked)
         gone = {entry.id for entry in unusable}
         unchecked = tuple(task for task in unchecked if task.id not in gone)

@@ -15,6 +15,8 @@ from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rollout.carriers import Prompt
 from rollout.prompt.cut import CutPrompt, cut_prompts
+from rollout.prompt.messages import TemplateUnfit
+from rollout.prompt.tokens import ControlTokenInData
 from rollout.tasks import Dropped, TaskSet
 from rollout.tasks.own_databases import OPENED_AT_START, limit_own_databases
 from trainer.prepared.sample import SFT_ROWS_PER_CPU_MINUTE, Sample, take_sample
@@ -99,7 +101,10 @@ class DeferredPrompts:
         """The prompt of the task, or of its substitute."""
         choice, others = random.Random(task.id), self._by_source.get(task.source, self.tasks)
         for candidate in (task, *choice.choices(others, k=SUBSTITUTES_TRIED)):
-            prompt, dropped = self._prepare(candidate)
+            try:
+                prompt, dropped = self._prepare(candidate)
+            except (TemplateUnfit, ControlTokenInData) as error:  # a resume would end at the same question
+                prompt, dropped = None, [Dropped(id=candidate.id, reason="prompt refused", detail=str(error))]
             self.dropped.update((entry.id, entry) for entry in dropped)
             if prompt is not None:
                 self.cut.update((cut.id, cut) for cut in cut_prompts([prompt]))

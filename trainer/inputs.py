@@ -51,7 +51,7 @@ from trainer.prepared.sample import Sample, choose_sample, read_sample, sample_f
 from trainer.published_rate import describe_float32_rate
 from trainer.resume import Saved
 from trainer.sft.begun import read_begun_facts
-from trainer.sft.cache import check_writable, may_hold, seed_of
+from trainer.sft.cache import check_writable, may_hold
 
 logger = logging.getLogger(__name__)
 
@@ -190,9 +190,9 @@ def with_selector(
     weights = carried.prompt.selector if carried else None
     if weights is None:
         tasks: Sequence[SqlTask] = list({task.id: task for task in (*inputs.tasks.train, *inputs.tasks.sft)}.values())
-        seed = seed_of(config)
-        if inputs.sample is not None:  # all seeds share one selector
-            tasks, seed = sample_for_selector(tasks), config.sft.seed or 0
+        seed = config.sft.seed or 0  # all seeds of GRPO share one selector
+        if inputs.sample is not None:
+            tasks = sample_for_selector(tasks)
 
         def learn() -> str:
             usable = teachable(tasks)

@@ -3,7 +3,7 @@
 1. The inputs are checked, so that whatever is wrong is found early (trainer/inputs.py). Nothing has started yet, and a
    new run leaves no folder behind.
 2. The run begins: its configuration is written to its folder, and a row to the run index. The data is checked.
-3. Ray starts, and the process that trains (trainer/kept.py). Queries are searched, the SFT stage makes the policy, and
+3. Ray starts, and the process that trains (trainer/launcher.py). Queries are searched, SFT makes the policy, and
    the prompts are rendered, of many questions only a sample (trainer/prepared). A continued run keeps the stage with
    which it began (trainer/tuning.py). On a cluster, the run waits in the queue before the first stage that needs
    resources (trainer/resources.py).
@@ -42,20 +42,18 @@ from records.sinks.console import RunConsole, open_console
 from records.sinks.prometheus_sink import PrometheusSink
 from records.sinks.wandb_sink import WandbSink, open_wandb
 from records.summary import Status
-from rollout.cluster import local_ray
 from rollout.tasks import TaskSet
 from trainer.bucket import fetch_run, uploading
 from trainer.changes import extend_segments, report_changes
 from trainer.data import PreparedData, check_heldout, checked, rendered, restore
 from trainer.ending import has_ended
+from trainer.evaluation.evaluate import evaluation_reward
 from trainer.evaluation.known_questions import build_lookup
 from trainer.guard import Recovery, last_checkpoint
-from trainer.hosts import check_room_for_sft
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_fitting_prompt, with_selector, with_sft
-from trainer.kept import can_keep, keep_processes
+from trainer.launcher import Launcher
 from trainer.learned_database import with_database
 from trainer.out_of_memory import add_memory_advice
-from trainer.pace import evaluates_natively
 from trainer.parent import SparedCheckpoints, hold_parent
 from trainer.plan.cluster import with_cluster_devices
 from trainer.plan.machine import with_choices, with_planned_cache
@@ -68,8 +66,7 @@ from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders, remove_if_refused
 from trainer.search.stage import with_found_queries
 from trainer.searchable import can_search
-from trainer.services import launch_services
-from trainer.sft.cache import left_out, may_hold
+from trainer.sft.cache import left_out
 from trainer.sft.record import SftRecord
 from trainer.sft.task import fine_tuned, prepare_stage
 from trainer.step_metrics import MemoryWatch
@@ -145,7 +142,6 @@ class _Session:
         self._resources = RunResources()
         self._wandb: WandbSink | None = None
         self._late: LateCheck | None = None
-        self._has_ray = False
         self._preemption = Preemption(grace_s=config.checkpoint.grace_s)
         self._started = time.monotonic() - (resumed.state.wall_s if resumed else 0.0)
 
@@ -198,9 +194,10 @@ class _Session:
         self._config = config
         with ExitStack() as opened:
             opened.enter_context(self._preemption.listening())
+            launcher = self._plan_launch(inputs, opened)
             if config.prompt.lacks_selector:
-                config, inputs = with_selector(config, inputs, console, partial(self._start_early, inputs, opened))
-                self._config = config
+                config, inputs = with_selector(config, inputs, console, launcher.start_services_early)
+                self._config = launcher.config = config
             self._record.keep_prompt(config.prompt)
             if config.pipeline.minutes is not None and not self._sft_alone:
                 logger.info(f"the run ends within pipeline.minutes={config.pipeline.minutes:g}")
@@ -209,53 +206,59 @@ class _Session:
             if self._before is None:  # there is nothing to go on from, and so nothing to lose
                 self._record.begin(inputs.tasks)
             self._record.leave_out(inputs.tasks.dropped)
-            tasks = self._check_and_start(inputs, console, opened)
+            tasks = self._check_and_start(inputs, console, launcher)
             if self._sft_alone:
                 if not self._record.begun:
                     self._record.begin(inputs.tasks)
                 self._folder.write_identity(inputs.identity)
                 self._fine_tune(tasks, inputs, SftRecord(self._folder.path, sinks, memory, seed=config.seed), console)
                 return
-            data, policy = self._prepared(tasks, inputs, console)
-            current_identity = partial(with_sft, config, inputs, policy, self._before)
-            identity = current_identity()
-            self._check_resumed(identity, data, len(tasks.heldout if tasks.listed else data.heldout))
-            if not self._record.begun:
-                self._record.begin(inputs.tasks)
-            self._record.write_identity(identity, data)
-            if tasks.listed and data.deferred is not None:
-                self._late = LateCheck(config, data.deferred.tasks)
-                self._record.keep_late_check(self._late)
-            training = partial(
-                Training,
-                config=config,
-                folder=self._folder,
-                identity=identity,
-                console=console,
-                sinks=sinks,
-                wandb=self._wandb,
-                checkpoints=self._checkpoints,
-                memory=memory,
-                preemption=self._preemption,
-                clock=self._clock,
-                lookup=build_lookup(config, tasks),
-                after_step=self._record.tell_late_check,
-            )
-            recovery = Recovery(
-                config=config,
-                folder=self._folder,
-                checkpoints=self._checkpoints,
-                console=console,
-                clock=self._clock,
-                preemption=self._preemption,
-                policy=policy,
-                current_identity=current_identity,
-                resources=self._resources,
-                started=self._started,
-            )
-            self._resources.reserve_for_grpo()
-            with add_memory_advice(config, "GRPO"):
-                asyncio.run(recovery.train(training, data, self._resumed))
+            self._train(tasks, inputs, console, sinks, memory)
+
+    def _train(self, tasks: TaskSet, inputs: Inputs, console: RunConsole, sinks: Sinks, memory: MemoryWatch) -> None:
+        """SFT and GRPO on checked tasks."""
+        config = self._config
+        data, policy = self._prepared(tasks, inputs, console)
+        current_identity = partial(with_sft, config, inputs, policy, self._before)
+        identity = current_identity()
+        self._check_resumed(identity, data, len(tasks.heldout if tasks.listed else data.heldout))
+        if not self._record.begun:
+            self._record.begin(inputs.tasks)
+        self._record.write_identity(identity, data)
+        if tasks.listed and data.deferred is not None:
+            heldout_reward = evaluation_reward(config.reward, config.evaluation.instances)
+            self._late = LateCheck(config, data.deferred.tasks, tasks.unasked, heldout_reward)
+            self._record.keep_late_check(self._late)
+        training = partial(
+            Training,
+            config=config,
+            folder=self._folder,
+            identity=identity,
+            console=console,
+            sinks=sinks,
+            wandb=self._wandb,
+            checkpoints=self._checkpoints,
+            memory=memory,
+            preemption=self._preemption,
+            clock=self._clock,
+            lookup=build_lookup(config, tasks),
+            after_step=self._record.tell_late_check,
+        )
+        recovery = Recovery(
+            config=config,
+            folder=self._folder,
+            checkpoints=self._checkpoints,
+            console=console,
+            clock=self._clock,
+            preemption=self._preemption,
+            policy=policy,
+            current_identity=current_identity,
+            resources=self._resources,
+            started=self._started,
+        )
+        self._resources.reserve_for_grpo()
+        with add_memory_advice(config, "GRPO"):
+            asyncio.run(recovery.train(training, data, self._resumed))
 
     def _complete_settings(self, inputs: Inputs, console: RunConsole) -> tuple[TrainConfig, Inputs]:
         """Returns the settings with what the model, the machine and the data decide, after a check of all three."""
@@ -269,17 +272,16 @@ class _Session:
         config = with_planned_cache(config, inputs.policy)
         return located(config, inputs), inputs
 
-    def _start_early(self, inputs: Inputs, opened: ExitStack) -> None:
-        """Lets the services of a new run without SFT start while the driver has long work of its own."""
-        if self._resumed is None and can_keep(self._config) and not self._config.sft.enabled:
-            self._start_ray(inputs.tasks, opened)
-            self._launch(inputs)
-
-    def _launch(self, inputs: Inputs) -> None:
-        """Starts the services, if they come next. A policy that the driver evaluates may turn out to need none."""
-        config, policy = self._config, inputs.policy
-        if policy is not None and not config.sft.enabled and not evaluates_natively(config, policy):
-            launch_services(config, policy)
+    def _plan_launch(self, inputs: Inputs, opened: ExitStack) -> Launcher:
+        return Launcher(
+            config=self._config,
+            inputs=inputs,
+            run=self._folder.path,
+            is_new=self._resumed is None,
+            clock=self._clock,
+            resources=self._resources,
+            opened=opened,
+        )
 
     def _await_late_check(self) -> None:
         """A short run may end before all of its questions are checked."""
@@ -288,19 +290,19 @@ class _Session:
             left_s = math.inf if minutes is None else 60 * minutes + self._resources.waited_s - elapsed_s
             self._late.hurry(min(LATE_CHECK_S, left_s))
 
-    def _check_and_start(self, inputs: Inputs, console: RunConsole, opened: ExitStack) -> TaskSet:
+    def _check_and_start(self, inputs: Inputs, console: RunConsole, launcher: Launcher) -> TaskSet:
         """Starts Ray, and returns the checked tasks with the queries that a search has found."""
         config, tasks = self._config, inputs.tasks
         if config.cluster.address is not None:  # early, because its machines may not do
-            self._start_ray(tasks, opened)
+            launcher.start_ray(tasks)
         tasks = self._checked(tasks, inputs.sample, console)
         searches = can_search(config, tasks)
         if config.sft.enabled and not tasks.sft and not searches:
             self._plan_tuning().skip()
-        self._start_ray(tasks, opened)
+        launcher.start_ray(tasks)
         if self._resumed is None:
             if inputs.sample is not None:
-                self._launch(inputs)
+                launcher.start_services_early()
             if searches or (config.sft.enabled and tasks.sft):
                 prepare_stage(config, searches=searches)
         if searches:
@@ -309,20 +311,6 @@ class _Session:
             if not tasks.sft:
                 self._plan_tuning().skip()
         return tasks
-
-    def _start_ray(self, tasks: TaskSet, opened: ExitStack) -> None:
-        """Unless it runs. Raises RayUnavailable, and QuorumError if no machine can run the SFT stage."""
-        if self._has_ray:
-            return
-        config, self._has_ray = self._config, True
-        with self._clock.stage("start"):
-            opened.enter_context(local_ray(config.cluster, metrics=config.logging.prometheus))
-            self._resources.join(config, tasks, self._folder.path, opened)
-        has_work = config.sft.enabled and (tasks.sft or can_search(config, tasks))
-        if has_work and self._resumed is None and not may_hold(Path(config.sft.cache)):
-            check_room_for_sft(config, self._resources.nodes)
-        if self._resumed is None:
-            opened.enter_context(keep_processes(config))
 
     def _open_sinks(self, console: RunConsole, opened: ExitStack) -> Sinks:
         """The sinks for metrics. `opened` closes them."""

@@ -16,6 +16,7 @@ from conf.lengths import describe_excess
 from conf.schema.rollout import PromptConfig
 from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
+from rewards.sql.schema import DatabaseUnreadable
 from rollout.carriers import Prompt
 from rollout.described import Described, DescribedColumn, by_table, without_comments
 from rollout.errors import PromptTooLong
@@ -76,6 +77,16 @@ class PromptRenderer:
         for alike in by_roles.values():
             for start in range(0, len(alike), TEXTS_TOGETHER):
                 self._check_together(alike[start : start + TEXTS_TOGETHER])
+
+    def accepts_schema(self, task: SqlTask) -> bool:
+        """False if the template or the tokenizer refuses the whole schema of a task, with its example values."""
+        try:
+            with suppress(DatabaseUnreadable):  # the check of the task reports it
+                schema = self._serialise(self._schemas.read(task), dialect_of(task).quoted)
+                self._encoder.needs_guard(self._write(task, schema)[1])
+        except (TemplateUnfit, ControlTokenInData):
+            return False
+        return True
 
     def _check_together(self, tasks: Sequence[SqlTask]) -> None:
         try:

@@ -29,6 +29,7 @@ DropReason = Literal[
     "gold order-dependent",
     "gold over budget",
     "gold unscorable",
+    "prompt refused",
     "prompt too long",
     "trace not exact",
     "trace too long",
@@ -104,6 +105,8 @@ class TaskSet:
     """Further training tasks, each of which a run checks when it draws it (trainer/deferred.py)."""
     listed: tuple[SqlTask, ...] = ()
     """If `train` is a sample of questions about shared databases: all training tasks, in the source's order."""
+    unasked: tuple[SqlTask, ...] = ()
+    """Further held-out tasks, which no evaluation asks. They are checked while GRPO runs."""
 
     def list_training(self) -> list[SqlTask]:
         """The checked and the unchecked training tasks, in the order in which a stream gets them."""

@@ -16,13 +16,14 @@ from functools import partial
 
 from conf.errors import QuorumError
 from conf.processes import module_command
+from conf.schema.reward import RewardConfig
 from conf.schema.root import TrainConfig
 from conf.server_address import SERVERS
 from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rollout.prompt.schema import SchemaReader
 from rollout.tasks.carriers import Dropped
-from rollout.tasks.check import GoldVerdict, judge_tasks
+from rollout.tasks.check import Checked, GoldVerdict, judge_tasks
 from rollout.tasks.empty_databases import drop_empty_databases
 from trainer.prepared.gold_checks import check_with
 
@@ -38,10 +39,18 @@ _PROCESS_LOST = (OSError, EOFError, pickle.UnpicklingError)
 class LateCheck:
     """Begins at once, in a thread. Its fields grow until `has_ended`. Close it after use."""
 
-    def __init__(self, config: TrainConfig, tasks: Sequence[SqlTask]) -> None:
+    def __init__(
+        self,
+        config: TrainConfig,
+        tasks: Sequence[SqlTask],
+        heldout: Sequence[SqlTask] = (),
+        heldout_reward: RewardConfig | None = None,
+    ) -> None:
+        """`tasks` are for training. `heldout_reward` judges `heldout`, if the run's own reward does not."""
         self._config, self.tasks = config, tasks
+        self._heldout, self._heldout_reward = heldout, heldout_reward or config.reward
         self.checked = 0
-        """How many of the tasks are done."""
+        """How many of the training tasks are done. The held-out ones come before them."""
         self.dropped: list[Dropped] = []
         self.empty: list[str] = []
         """The ids of the tasks whose gold query finds nothing."""
@@ -50,7 +59,7 @@ class LateCheck:
         self._lock = threading.Lock()
         self._closed = False
         # A private server that the process started would have its priority, also for the queries of the reward.
-        self._hurries = any(f"{task.dialect}:" in SERVERS for task in tasks)
+        self._hurries = any(f"{task.dialect}:" in SERVERS for task in (*tasks, *heldout))
         self._thread = threading.Thread(target=copy_context().run, args=(self._run,), name="late check", daemon=True)
         self._thread.start()
 
@@ -77,9 +86,12 @@ class LateCheck:
         config = self._config
         try:
             with ExecutorPool(1) as pool:
+                for start in range(0, len(self._heldout), TOGETHER):
+                    part = self._heldout[start : start + TOGETHER]
+                    self.dropped += self._check(part, self._heldout_reward, pool).dropped
                 while self.checked < len(self.tasks) and not self._closed:
                     part = self.tasks[self.checked : self.checked + TOGETHER]
-                    found = check_with(partial(self._judge, pool), part, config.reward, config.prompt.example_values)
+                    found = self._check(part, config.reward, pool)
                     if config.pipeline.empty_databases != "keep":
                         found = drop_empty_databases(found, pool=pool, reward=config.reward, known=self._is_empty)
                     self.dropped += found.dropped
@@ -91,23 +103,25 @@ class LateCheck:
         finally:
             self._end_process()
 
-    def _judge(self, pool: ExecutorPool, tasks: list[SqlTask]) -> list[GoldVerdict]:
+    def _check(self, tasks: Sequence[SqlTask], reward: RewardConfig, pool: ExecutorPool) -> Checked:
+        return check_with(partial(self._judge, pool, reward), tasks, reward, self._config.prompt.example_values)
+
+    def _judge(self, pool: ExecutorPool, reward: RewardConfig, tasks: list[SqlTask]) -> list[GoldVerdict]:
         try:
-            return self._ask_process(tasks)
+            return self._ask_process(tasks, reward)
         except _PROCESS_LOST:
             if self._closed or not self._hurries:
                 raise
         read = SchemaReader(self._config.prompt.example_values).read
-        return judge_tasks(tasks, read=read, pool=pool, reward=self._config.reward)
+        return judge_tasks(tasks, read=read, pool=pool, reward=reward)
 
-    def _ask_process(self, tasks: list[SqlTask]) -> list[GoldVerdict]:
+    def _ask_process(self, tasks: list[SqlTask], reward: RewardConfig) -> list[GoldVerdict]:
         """Raises one of _PROCESS_LOST."""
-        messages: list[object] = [[replace(task, columns={}, written={}) for task in tasks]]
+        bare = [replace(task, columns={}, written={}) for task in tasks]
         with self._lock:
             if self._hurries:
                 raise EOFError
             if self._process is None:
-                messages.insert(0, (self._config.reward, self._config.prompt.example_values))
                 command = module_command("trainer.prepared.late_process")
                 # A group of its own, because a terminal sends Ctrl-C to all processes of the driver's.
                 self._process = subprocess.Popen(
@@ -115,8 +129,7 @@ class LateCheck:
                 )
         assert self._process.stdin is not None
         assert self._process.stdout is not None
-        for message in messages:
-            pickle.dump(message, self._process.stdin)
+        pickle.dump((bare, reward, self._config.prompt.example_values), self._process.stdin)
         self._process.stdin.flush()
         verdicts: list[GoldVerdict] = pickle.load(self._process.stdout)
         return verdicts

@@ -1,4 +1,4 @@
-"""The process of trainer/prepared/late.py. It reads pickled settings and then lists of tasks from its standard input,
+"""The process of trainer/prepared/late.py. It reads pickled lists of tasks with settings from its standard input,
 answers each list with its verdicts, and ends when the input does.
 """
 
@@ -22,9 +22,8 @@ def serve() -> None:
 
     with os.fdopen(os.dup(1), "wb") as answers, ExecutorPool(1) as pool, suppress(EOFError, BrokenPipeError):
         os.dup2(2, 1)  # what a library prints must not get between the answers
-        reward, example_values = pickle.load(sys.stdin.buffer)
         while True:
-            tasks = pickle.load(sys.stdin.buffer)
+            tasks, reward, example_values = pickle.load(sys.stdin.buffer)
             pickle.dump(judge_tasks(tasks, read=SchemaReader(example_values).read, pool=pool, reward=reward), answers)
             answers.flush()
 

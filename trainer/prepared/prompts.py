@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import asdict, fields
 from datetime import date
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -34,6 +35,17 @@ class PromptMaker:
         rows = reuse(self._settings, tasks, lambda asked: map(self._render, asked), lasts=_lasts)
         prompts = [self._read_prompt(task, row) for task, row in zip(tasks, rows, strict=True) if "reason" not in row]
         return prompts, [Dropped(**row) for row in rows if "reason" in row]
+
+    def check_unrendered(self, tasks: Sequence[SqlTask]) -> None:
+        """Raises what `make_prompts` would, if the chat template or the tokenizer refuses the text of a task or the
+        description of its database.
+        """
+        self.renderer.check_texts(tasks)
+        examples = list({task.databases[0]: task for task in tasks if not task.messages}.values())
+        verdicts = reuse([*self._settings, "schemas"], examples, partial(map, self.renderer.accepts_schema))
+        refused = {task.databases[0] for task, accepted in zip(examples, verdicts, strict=True) if not accepted}
+        # A prompt may show only a part of its schema, so each must be tried.
+        self.make_prompts([task for task in tasks if task.databases[0] in refused])
 
     def _render(self, task: SqlTask) -> dict[str, Any]:
         prompts, dropped = check_prompts([task], self.renderer.render)

@@ -91,15 +91,19 @@ def take_sample(tasks: TaskSet, sample: Sample, evaluated: int | None) -> TaskSe
     # With the sampled training tasks, whose gold queries GRPO may imitate in the form that SFT gives them.
     shown = sampled | {task.id for task in evenly_spaced(tasks.sft, sample.sft_rows)}
     shown -= {entry.id for entry in readable.dropped}
+    # Twice as many, because some will be left out.
+    heldout = evenly_spaced(tasks.heldout, max(2 * evaluated, MANY) if evaluated else None)
+    asked = {task.id for task in heldout}
+    unasked = check_databases([task for task in tasks.heldout if task.id not in asked], _open_database)
     return replace(
         tasks,
         sft=tuple(task for task in tasks.sft if task.id in shown),
         train=tuple(task for task in readable.tasks if task.id in sampled),
         unchecked=tuple(task for task in readable.tasks if task.id not in sampled),
         listed=readable.tasks,
-        # Twice as many, because some will be left out.
-        heldout=tuple(evenly_spaced(tasks.heldout, max(2 * evaluated, MANY) if evaluated else None)),
-        dropped=(*tasks.dropped, *readable.dropped),
+        heldout=tuple(heldout),
+        unasked=unasked.tasks,
+        dropped=(*tasks.dropped, *readable.dropped, *unasked.dropped),
     )
 
 

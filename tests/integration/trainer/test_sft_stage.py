@@ -309,7 +309,7 @@ def interrupted_run(tmp_path, monkeypatch) -> list[str]:
         raise KeyboardInterrupt
 
     monkeypatch.setattr("trainer.run.fine_tuned", interrupted)
-    monkeypatch.setattr("trainer.run.local_ray", lambda cluster, metrics: nullcontext())
+    monkeypatch.setattr("trainer.launcher.local_ray", lambda cluster, metrics: nullcontext())
     places = [f"run.dir={tmp_path}", f"sft.cache={tmp_path}/cache", f"data.root={tmp_path}/demo"]
     settings = ["experiment=quickstart", *places, "data.sft_size=8", "data.train_size=8", "data.heldout_size=4"]
     with pytest.raises(KeyboardInterrupt):

@@ -90,7 +90,7 @@ def train(tmp_path, monkeypatch):
             yield SimpleNamespace(rewards=rewards, verdicts=verdicts, watch=asyncio.Event().wait, **parts)
             await asyncio.gather(rewards.close(), verdicts.close())
 
-    monkeypatch.setattr(trainer.run, "local_ray", lambda cluster, metrics: contextlib.nullcontext())
+    monkeypatch.setattr("trainer.launcher.local_ray", lambda cluster, metrics: contextlib.nullcontext())
     monkeypatch.setattr(trainer.run, "check_inputs", lambda *_, sft_alone: None)
     monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
     monkeypatch.setattr(trainer.guard, "open_services", services)

@@ -45,6 +45,7 @@ EDGES = (
     "trainer.assembly",
     "trainer.guard",
     "trainer.kept",
+    "trainer.launcher",
     "trainer.resources",
     "trainer.services",
     "trainer.training",

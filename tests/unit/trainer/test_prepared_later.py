@@ -14,6 +14,7 @@ from conf.processes import ROOT
 from conf.schema.root import TrainConfig
 from records.identity import Identity, identity_of
 from records.run_folder import RunFolder
+from rewards.sql.executor import ExecutorPool
 from rollout.prompt.dialog import DialogRenderer
 from rollout.prompt.messages import TemplateUnfit
 from rollout.tasks import DataError, check, load_tasks
@@ -24,6 +25,7 @@ from trainer.prepared.cache import reuse, reuse_whole, use_cache
 from trainer.prepared.late import LateCheck
 from trainer.prepared.sample import Sample, choose_sample, read_sample
 from trainer.run_record import RunRecord
+from trainer.search.templates import write
 from trainer.searchable import list_open_tasks
 from trainer.sft.base_model import train_tokenizer
 from trainer.sft.begun import BegunStage, read_begun_facts
@@ -138,12 +140,46 @@ def test_a_run_is_refused_only_if_no_question_remains(project, fault):
 
 
 def test_a_question_that_the_template_refuses_stops_the_start(project):
-    file = project.folder / "chat_template.jinja"
-    refusal = "{% if 'Rex' in messages[-1].content %}{{ raise_exception('no dogs') }}{% endif %}"
-    file.write_text(refusal + file.read_text())
+    refuse_rex(project)
     project.rows[5]["question"] = "Rex?"
     with pytest.raises(TemplateUnfit, match=r"task 5: .*no dogs"):
         project.prepare()
+
+
+def refuse_rex(project):
+    file = project.folder / "chat_template.jinja"
+    refusal = "{% if 'Rex' in messages[-1].content %}{{ raise_exception('no dogs') }}{% endif %}"
+    file.write_text(refusal + file.read_text())
+
+
+def add_kennel(project):
+    """A database that only a short question outside the sample is about."""
+    execute(project.folder / "kennel.db", "CREATE TABLE pet (name TEXT, age INT); INSERT INTO pet VALUES ('Rex', 99);")
+    project.rows[5].update(question="Who?", database="kennel.db")
+
+
+def test_an_example_value_that_the_template_refuses_stops_the_start(project):
+    refuse_rex(project)
+    add_kennel(project)
+    with pytest.raises(TemplateUnfit, match=r"task 5: .*no dogs"):
+        project.prepare("prompt.example_values=1")
+
+
+def test_a_row_that_the_template_refuses_costs_only_its_question(project):
+    refuse_rex(project)
+    add_kennel(project)
+    data = project.prepare("prompt.example_values=0", "prompt.rows=1")
+    assert {prompt.task.id for prompt in draw_epoch(data)} == EVERY - {"5"}
+    assert [(entry.id, entry.reason) for entry in data.deferred.dropped.values()] == [("5", "prompt refused")]
+
+
+def test_a_held_out_question_that_no_evaluation_asks_can_stop_the_start(project):
+    refuse_rex(project)
+    rows = [row | {"id": f"held{row['id']}"} for row in project.rows]
+    rows[1]["question"] = "Rex?"
+    (project.folder / "held.jsonl").write_text("".join(json.dumps(row) + "\n" for row in rows))
+    with pytest.raises(TemplateUnfit, match=r"task held1: .*no dogs"):
+        project.prepare(f"data.heldout={project.folder}/held.jsonl", "evaluation.after=true", "evaluation.tasks=1")
 
 
 def test_the_search_gets_the_unchecked_questions_too(project):
@@ -247,6 +283,24 @@ def test_nothing_is_kept_of_a_database_that_changes_during_the_work(project):
     with use_cache(project.folder / "cache"):
         assert reuse("work", tasks, lambda asked: ["new"] * len(asked)) == ["old", "new"]
         assert [reuse_whole("whole", tasks, lambda text=text: text) for text in ("new", "newer")] == ["new", "new"]
+
+
+def test_template_questions_are_drawn_again_only_for_another_count_or_database(project, monkeypatch):
+    config = project.configure()
+    tasks, draws, draw = load_tasks(config.data).train, [], write._draw_evenly
+    monkeypatch.setattr(write, "_draw_evenly", lambda *given: draws.append(given[1]) or draw(*given))
+
+    def write_with_cache(count):
+        with use_cache(project.folder / "cache"), ExecutorPool(1) as pool:
+            return write.write_questions(tasks, count, pool, config.reward.execution.budget)
+
+    execute(project.folder / "dogs.db", "INSERT INTO pet VALUES ('Rex', 3), ('Bo', 5), ('Max', 8), ('Ivy', 1)")
+    first = write_with_cache(2)
+    assert (len(first), write_with_cache(2), draws) == (2, first, [2])
+    write_with_cache(3)
+    execute(project.folder / "dogs.db", "UPDATE pet SET age = age + 1")
+    write_with_cache(2)
+    assert draws == [2, 3, 2]
 
 
 def test_a_damaged_cache_is_reported_and_replaced(project, work, caplog):

@@ -141,7 +141,7 @@ def in_place_of_services(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
 
     # Looked at in tests of its own; it imports torch in a process of its own each time.
     monkeypatch.setattr("trainer.inputs.check_policy", lambda config, policy: None)
-    monkeypatch.setattr(trainer.run, "local_ray", lambda cluster, metrics: contextlib.nullcontext())
+    monkeypatch.setattr("trainer.launcher.local_ray", lambda cluster, metrics: contextlib.nullcontext())
     # It runs in a process of its own: tests/unit/trainer/learner/test_architectures.py.
     monkeypatch.setattr("trainer.inputs.check_policy", lambda config, policy: None)
     monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
@@ -283,7 +283,7 @@ CHANGED_SOURCES: dict[str, tuple[Callable[[Place], None], str]] = {
 
 @pytest.mark.parametrize("what", CHANGED_SOURCES)
 def test_a_source_that_holds_something_else_under_the_same_name_is_refused_before_ray(place, monkeypatch, what):
-    monkeypatch.setattr(trainer.run, "local_ray", lambda cluster, metrics: pytest.fail("Ray was started"))
+    monkeypatch.setattr("trainer.launcher.local_ray", lambda cluster, metrics: pytest.fail("Ray was started"))
     change, sentence = CHANGED_SOURCES[what]
     change(place)
     assert re.search(sentence, place.refused(ADAPTERS))

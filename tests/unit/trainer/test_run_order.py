@@ -47,7 +47,7 @@ def start(tmp_path, monkeypatch) -> Callable[..., None]:
     async def fine_tuned(config: TrainConfig, tasks: TaskSet, record: object, *, name: str) -> Path:
         raise SftReached(" ".join(task.id for task in tasks.sft))
 
-    monkeypatch.setattr(trainer.run, "local_ray", lambda cluster, metrics: contextlib.nullcontext())
+    monkeypatch.setattr("trainer.launcher.local_ray", lambda cluster, metrics: contextlib.nullcontext())
     monkeypatch.setattr(trainer.run, "fine_tuned", fine_tuned)
     # It runs in a process of its own: tests/unit/trainer/learner/test_architectures.py.
     monkeypatch.setattr("trainer.inputs.check_policy", lambda config, policy: None)
@@ -105,7 +105,7 @@ REFUSED_AT_ONCE = {
 
 @pytest.mark.parametrize("fault", REFUSED_AT_ONCE)
 def test_what_can_be_known_at_once_starts_nothing_and_leaves_no_folder(start, tmp_path, monkeypatch, fault):
-    monkeypatch.setattr(trainer.run, "local_ray", lambda cluster, metrics: pytest.fail("Ray was started"))
+    monkeypatch.setattr("trainer.launcher.local_ray", lambda cluster, metrics: pytest.fail("Ray was started"))
     monkeypatch.setattr(trainer.run, "checked", lambda *_: pytest.fail("the data was checked"))
     settings, said = REFUSED_AT_ONCE[fault]
     with pytest.raises(QuorumError, match=said):
@@ -153,7 +153,7 @@ def test_wandb_that_does_not_start_leaves_no_folder(start, tmp_path, monkeypatch
         raise WandbUnavailable("log in with `wandb login`")
 
     monkeypatch.setattr(trainer.run, "open_wandb", refuse)
-    monkeypatch.setattr(trainer.run, "local_ray", lambda cluster, metrics: pytest.fail("Ray was started"))
+    monkeypatch.setattr("trainer.launcher.local_ray", lambda cluster, metrics: pytest.fail("Ray was started"))
     with pytest.raises(WandbUnavailable):
         start({"good": GOLD})
     assert not (tmp_path / "runs").exists()
@@ -182,7 +182,7 @@ def test_a_model_that_would_be_computed_wrongly_is_refused_before_ray_starts(sta
         raise QuorumError(f"no good: {folder.name}")
 
     monkeypatch.setattr("trainer.inputs.check_policy", refuse)
-    monkeypatch.setattr(trainer.run, "local_ray", lambda cluster, metrics: pytest.fail("Ray was started"))
+    monkeypatch.setattr("trainer.launcher.local_ray", lambda cluster, metrics: pytest.fail("Ray was started"))
     with pytest.raises(QuorumError, match="no good: policy"):
         start({"good": GOLD}, "model=pretrained", f"model.path={policy}", "plan.refuse=false")
     assert not (tmp_path / "runs").exists()

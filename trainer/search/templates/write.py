@@ -1,5 +1,6 @@
 """Draws template questions about the databases of some tasks. The same tasks give the same questions."""
 
+import json
 import re
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
@@ -15,6 +16,7 @@ from rewards.carriers import SqlTask
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.probe import Probe
 from rewards.sql.query import Query
+from trainer.prepared.cache import reuse_whole
 from trainer.search.databases import MAX_CELLS
 from trainer.search.tables import Tables
 from trainer.search.templates.roles import Roles
@@ -49,11 +51,11 @@ def write_questions(asked: Sequence[SqlTask], count: int, pool: ExecutorPool, bu
     """
     examples = list({task.databases[0]: task for task in asked}.values())
     in_lower_case = 2 * sum(task.question.islower() for task in asked) > len(asked)
+    settings = ["templates", read_kinds(), count, budget.model_dump(mode="json")]
+    drawn = reuse_whole(settings, examples, lambda: json.dumps(_draw_evenly(examples, count, pool, budget)))
     written: list[SqlTask] = []
-    for done, example in enumerate(examples, start=1):
-        query = Query(database=example.databases[0], sql="", budget=budget, dialect=example.dialect)
-        drawn = _draw_questions(Probe(query=query, executors=pool), Random(example.id))
-        for question, sql in islice(drawn, count * done // len(examples) - len(written)):
+    for example, pairs in zip(examples, json.loads(drawn), strict=True):
+        for question, sql in pairs:
             task = SqlTask(
                 id=f"template/{len(written)}",
                 db_id=example.db_id,
@@ -65,6 +67,21 @@ def write_questions(asked: Sequence[SqlTask], count: int, pool: ExecutorPool, bu
             )
             written.append(task)
     return written
+
+
+def _draw_evenly(
+    examples: Sequence[SqlTask], count: int, pool: ExecutorPool, budget: BudgetConfig
+) -> list[list[tuple[str, str]]]:
+    """Returns questions with their queries for the database of each example."""
+    by_example = []
+    total = 0
+    for done, example in enumerate(examples, start=1):
+        query = Query(database=example.databases[0], sql="", budget=budget, dialect=example.dialect)
+        drawn = _draw_questions(Probe(query=query, executors=pool), Random(example.id))
+        pairs = list(islice(drawn, count * done // len(examples) - total))
+        by_example.append(pairs)
+        total += len(pairs)
+    return by_example
 
 
 def fill_template(kind: Kind, slots: Slots, random: Random) -> tuple[str, str]:
