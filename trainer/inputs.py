@@ -47,7 +47,7 @@ from trainer.link import fit_selector, teachable
 from trainer.model_commit import COMMIT_OF, find_begun_folder, find_commit
 from trainer.plan.machine import check_data_memory, check_disk_early, check_gpu, check_plan
 from trainer.prepared.cache import reuse_whole
-from trainer.prepared.sample import Sample, choose_sample, read_sample, sample_for_selector
+from trainer.prepared.sample import SELECTOR_STEPS, Sample, choose_sample, read_sample, sample_for_selector
 from trainer.published_rate import describe_float32_rate
 from trainer.resume import Saved
 from trainer.sft.begun import read_begun_facts
@@ -191,16 +191,17 @@ def with_selector(
     if weights is None:
         tasks: Sequence[SqlTask] = list({task.id: task for task in (*inputs.tasks.train, *inputs.tasks.sft)}.values())
         seed = config.sft.seed or 0  # all seeds of GRPO share one selector
+        steps = STEPS
         if inputs.sample is not None:
-            tasks = sample_for_selector(tasks)
+            tasks, steps = sample_for_selector(tasks), SELECTOR_STEPS
 
         def learn() -> str:
             usable = teachable(tasks)
             before_learning()
             with console.stage("learning the selector"):
-                return fit_selector(usable, SchemaReader(0), steps=STEPS, seed=seed)
+                return fit_selector(usable, SchemaReader(0), steps=steps, seed=seed)
 
-        weights = reuse_whole(["selector", STEPS, seed], tasks, learn)
+        weights = reuse_whole(["selector", steps, seed], tasks, learn)
     return _with_prompt_setting(config, inputs, "selector", weights)
 
 

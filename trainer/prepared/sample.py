@@ -30,6 +30,8 @@ SFT_ROWS_PER_CPU_MINUTE = 100
 machine makes several passes over them."""
 SELECTOR_QUESTIONS, SELECTOR_DATABASES = 2000, 200
 """The most from which a selector learns."""
+SELECTOR_STEPS = 750
+"""With more, a selector learns so few questions by heart, and is worse on other databases."""
 _ALL = "all"
 
 
