@@ -3,6 +3,8 @@
 import sys
 from importlib import import_module
 
+from conf.garbage import collect_rarely
+
 NEEDED = (
     ("torch", "Tensor"),
     ("ray", "init"),
@@ -14,6 +16,7 @@ NEEDED = (
 """A name of each, because some of them import their parts only at the first use."""
 
 if __name__ == "__main__":
+    collect_rarely()
     for package, name in NEEDED:
         sys.stdout.write(f"importing {package}\n")
         sys.stdout.flush()

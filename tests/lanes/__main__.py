@@ -25,6 +25,7 @@ LANE_BYTES = 10 * 2**30
 """Memory for one lane: its largest job holds five engines, or trains a pretrained model. The lane for light jobs lives
 on what the others leave."""
 MOST_LANES = 4
+SLOWEST_FILES = 20
 HEADER = "seconds\tcpu_seconds\toutcome\ttest"
 
 
@@ -37,12 +38,23 @@ def has_passed(ended: Ended, *, filtered: bool) -> bool:
     return ended.code == 0 or (filtered and ended.job.tests and ended.code == pytest.ExitCode.NO_TESTS_COLLECTED)
 
 
+def read_durations(file: Path) -> list[list[str]]:
+    lines = file.read_text(encoding="utf-8").split("\n") if file.is_file() else []
+    return [line.split("\t", 3) for line in lines if line not in ("", HEADER)]
+
+
+def sum_by_file(rows: Sequence[Sequence[str]]) -> Counter[str]:
+    by_file: Counter[str] = Counter()
+    for seconds, _, _, test in rows:
+        by_file[test.partition("::")[0]] += float(seconds)
+    return by_file
+
+
 def merge_durations(logs: Path) -> list[list[str]]:
     """Writes the durations of all jobs to one file, beside those that it has already, and returns its rows."""
     rows = []
     for file in sorted(logs.glob("*.tsv")):
-        lines = file.read_text(encoding="utf-8").split("\n")
-        rows += [line.split("\t", 3) for line in lines if line not in ("", HEADER)]
+        rows += read_durations(file)
         file.unlink()
     rows.sort(key=lambda row: -float(row[0]))
     lines = [HEADER, *("\t".join(row) for row in rows), ""]
@@ -51,9 +63,10 @@ def merge_durations(logs: Path) -> list[list[str]]:
 
 
 def conclude(ended: Sequence[Ended], rows: Sequence[Sequence[str]], seconds: float, *, filtered: bool) -> int:
-    """Prints the result of every job and of all tests. Returns the exit code."""
+    """Prints the slowest files, and the result of every job and of all tests. Returns the exit code."""
     passed = {one.job.name: has_passed(one, filtered=filtered) for one in ended}
-    lines = [f"{one.job.name:20}{one.seconds:6.0f} s  {'ok' if passed[one.job.name] else 'FAILED'}" for one in ended]
+    lines = [f"{taken:6.0f} s  {file}" for file, taken in sum_by_file(rows).most_common(SLOWEST_FILES)]
+    lines += [f"{one.job.name:20}{one.seconds:6.0f} s  {'ok' if passed[one.job.name] else 'FAILED'}" for one in ended]
     lines += [f"FAILED {test}" for _, _, outcome, test in rows if outcome == "failed"]
     counts = ", ".join(f"{count} {outcome}" for outcome, count in Counter(row[2] for row in rows).most_common())
     failed = [name for name, good in passed.items() if not good]
@@ -87,14 +100,16 @@ def main(arguments: list[str]) -> int:
     # Jobs are in sessions of their own, so a signal to this process's group does not reach them.
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
+    seconds = sum_by_file(read_durations(LOGS / "durations.tsv"))
     if asked.after_quick:
         only = list_files_after_quick()
     else:
         shutil.rmtree(LOGS, ignore_errors=True)
     LOGS.mkdir(exist_ok=True)
     lanes, begun = count_lanes(), time.monotonic()
+    jobs = list_jobs(parts, lanes=lanes, only=only, options=options, seconds=seconds)
     try:
-        ended = run_jobs(list_jobs(parts, lanes=lanes, only=only, options=options), lanes=lanes, logs=LOGS)
+        ended = run_jobs(jobs, lanes=lanes, logs=LOGS)
     except KeyboardInterrupt:
         return 130
     finally:

@@ -51,6 +51,7 @@ EXTRA_PARTS = ("quick", "slow")
 """They run only if named. `quick` takes its files from the other parts, and `slow` has the tests that those omit."""
 UNIT_JOBS = 3
 """For each lane. Short jobs leave no core idle for long at the end, but each imports torch again."""
+USUAL_FILE_S = 3.0
 
 
 @dataclass(frozen=True)
@@ -64,10 +65,15 @@ class Job:
 
 
 def list_jobs(
-    parts: Sequence[str], *, lanes: int, only: Collection[str] | None = None, options: Sequence[str] = ()
+    parts: Sequence[str],
+    *,
+    lanes: int,
+    only: Collection[str] | None = None,
+    options: Sequence[str] = (),
+    seconds: Mapping[str, float] | None = None,
 ) -> list[Job]:
     """The jobs of these parts, in the order of PARTS. `only`: the test files to run, if not all. `options` go to
-    pytest.
+    pytest. `seconds`: what the files took in an earlier run.
     """
 
     def share(groups: dict[str, list[str]], *, light: bool = False, marker: str = "not slow") -> list[Job]:
@@ -75,12 +81,13 @@ def list_jobs(
         return [_pytest(name, files, options, light, marker) for name, files in chosen.items() if files]
 
     services = {name: _integration_files(stems) for name, stems in SERVICES.items()}
-    unit, count = _test_files("unit"), UNIT_JOBS * lanes
+    unit = [file for file in _test_files("unit") if only is None or file in only]
+    dealt = deal_files(unit, seconds or {}, UNIT_JOBS * lanes)
     jobs = {
         "training": share({name: _integration_files(stems) for name, stems in TRAINING.items()}),
         "wheel": share({"wheel": _test_files("wheel")}),
         "integration": share(services | {"others": _others()}),
-        "unit": share({f"unit-{first + 1}": unit[first::count] for first in range(count)}, light=True),
+        "unit": share({f"unit-{number}": files for number, files in enumerate(dealt, start=1)}, light=True),
         "quick": share(_match_files(QUICK_TRAININGS)) + share(_match_files(QUICK_UNITS), light=True),
         "slow": share({"slow": _list_slow_files()}, marker="slow"),
     }
@@ -88,6 +95,17 @@ def list_jobs(
     jobs["lint"] = [Job("lint", ("make", "--keep-going", "lint"), light=True)]
     jobs["docs"] = [Job("docs", ("make", "docs"), light=True)]
     return [job for part in (*EXTRA_PARTS, *PARTS) if part in parts for job in jobs[part]]
+
+
+def deal_files(files: Sequence[str], seconds: Mapping[str, float], count: int) -> list[list[str]]:
+    """Divides files among `count` jobs, so that these take about equally long."""
+    jobs: list[list[str]] = [[] for _ in range(count)]
+    loads = [0.0] * count
+    for file in sorted(files, key=lambda file: -seconds.get(file, USUAL_FILE_S)):
+        lightest = loads.index(min(loads))
+        jobs[lightest].append(file)
+        loads[lightest] += seconds.get(file, USUAL_FILE_S)
+    return [sorted(own) for own in jobs]
 
 
 def _match_files(jobs: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:

@@ -35,7 +35,7 @@ class Running:
         self._job, self._log = job, logs / f"{job.name}.log"
         self._shown, self._begun = 0, time.monotonic()
         # Threads that spin while they wait would take the core of another lane.
-        variables = os.environ | {"PYTHONUNBUFFERED": "1", "OMP_WAIT_POLICY": "PASSIVE"}
+        variables = os.environ | {"PYTHONUNBUFFERED": "1", "OMP_WAIT_POLICY": "PASSIVE", "OPENBLAS_NUM_THREADS": "1"}
         with self._log.open("wb") as log:
             # Linux divides the cores between sessions first, so Ray's niced actors keep their share beside another job.
             self._process = subprocess.Popen(

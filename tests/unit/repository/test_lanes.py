@@ -10,7 +10,7 @@ from conf import PACKAGES
 from tests.lanes import parts
 from tests.lanes.__main__ import conclude, merge_durations
 from tests.lanes.affected import NoSuchRevision, find_affected, list_changes
-from tests.lanes.parts import PARTS, ROOT, Job, list_files_after_quick, list_jobs
+from tests.lanes.parts import PARTS, ROOT, Job, deal_files, list_files_after_quick, list_jobs
 from tests.lanes.quick import QUICK
 from tests.lanes.runner import Ended, run_jobs
 
@@ -30,6 +30,21 @@ def test_every_test_file_is_in_one_job(lanes, quick_first):
     named = [ROOT / word for job in jobs for word in job.command if word.startswith("tests/")]
     assert sorted(named) == sorted(file for file in ROOT.glob("tests/**/test_*.py") if file.parent.name != "gpu")
     assert len({job.name for job in jobs}) == len(jobs)
+
+
+def test_files_are_dealt_out_by_their_time():
+    assert deal_files("abcd", {}, 2) == [["a", "c"], ["b", "d"]]
+    assert deal_files("abcd", {"a": 10, "b": 10, "c": 30}, 2) == [["c"], ["a", "b", "d"]]
+
+
+def test_the_slowest_files_are_named_at_the_end(capsys):
+    rows = [
+        ["5", "1", "passed", "a.py::first"],
+        ["4", "1", "passed", "b.py::first"],
+        ["3", "1", "passed", "b.py::last"],
+    ]
+    conclude([], rows, 12.0, filtered=False)
+    assert "     7 s  b.py\n     5 s  a.py\n" in capsys.readouterr().out
 
 
 def test_the_quick_tests_exist_and_cover_every_package():
