@@ -36,10 +36,11 @@ def import_for_text() -> Iterator[None]:
 
 
 def _omit_detection_losses() -> None:
-    """transformers imports SciPy with every model, for the losses of object detection. It asks only once whether
-    SciPy is installed, so other libraries still find it.
+    """transformers imports SciPy with every model, for the losses of object detection. Only transformers is left
+    believing that SciPy is not installed.
     """
     from transformers.utils import is_scipy_available
 
+    is_scipy_available.cache_clear()
     with hide_module("scipy"):
         is_scipy_available()

@@ -17,13 +17,15 @@ from conf.schema.rollout import EngineConfig
 from rollout.vllm_backend import environment
 
 pytestmark = pytest.mark.integration
-LEFT_OUT = ("triton", "scipy.signal")
+LEFT_OUT = ("triton", "scipy.signal", "scipy.optimize")
 CACHE_GIB = 1.5
 PROGRAM = f"""
 import gc, importlib, json, pathlib, sys
 from conf.garbage import skip_last_collection
 from conf.schema.rollout import EngineConfig, SamplingConfig
-from rollout.engine import RolloutEngine
+from conf.imports import import_for_text
+with import_for_text():
+    from rollout.engine import RolloutEngine
 from rollout.port import EngineSpec, GenerationRequest
 
 started = []
