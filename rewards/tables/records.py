@@ -7,22 +7,25 @@ import json
 import os
 import re
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from io import BytesIO
 from math import isfinite, isnan
 from pathlib import Path
-from typing import Any
+from typing import Any, TextIO
 
 from conf.errors import DataError, first_line
 from conf.hub_data import on_hub
 from rewards.tables.cells import CELL_SUFFIXES, Cells, read_cells
 from rewards.tables.hub import read_hub_rows
 from rewards.tables.limits import FileUnreadable
-from rewards.tables.text import read_text
+from rewards.tables.text import open_text, read_text
 
 RECORD_SUFFIXES = (".parquet", *CELL_SUFFIXES, ".jsonl", ".json")
 """The endings that name a format, in any letter case. A file with another one is read as JSON."""
+_PEEKED_CHARS = _PARQUET_BUFFER_BYTES = 2**20
+_PARQUET_BATCH_ROWS = 1024
 _LIST = re.compile(r"\s*\[\s*[{\]]")
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _OF_A_RECORD = frozenset({"question", "messages", "sql", "completion", "candidates"})
@@ -97,12 +100,30 @@ def read_records(file: Path, *, gaps: bool = False) -> list[Record]:
         return [_without_nan(record) if gaps else record for record in records]
     if not suffix and not os.path.lexists(file):
         raise DataError(f"{file} cannot be read: No such file or directory; a data set of the hub is hub:OWNER/NAME")
-    if suffix in CELL_SUFFIXES:
-        try:
+    try:
+        if suffix in CELL_SUFFIXES:
             return cell_records(read_cells(file, shown=True))
-        except FileUnreadable as error:
-            raise DataError(str(error)) from error
-    text = read_lines_text(file)
+        with open_text(file) as opened:
+            has_lines = _begins_with_records(opened)
+            opened.seek(0)
+            if has_lines:  # a large file's text is then never in memory as a whole
+                return _line_records(file, opened, gaps=gaps)
+            return _text_records(file, opened.read(), gaps=gaps)
+    except FileUnreadable as error:
+        raise DataError(str(error)) from error
+
+
+def _begins_with_records(opened: TextIO) -> bool:
+    """Whether the first line is a whole JSON object, and another line follows."""
+    lines = filter(str.strip, iter(partial(opened.readline, _PEEKED_CHARS), ""))
+    try:
+        return isinstance(json.loads(next(lines, "")), dict) and any(lines)
+    except (ValueError, RecursionError):
+        return False
+
+
+def _text_records(file: Path, text: str, *, gaps: bool) -> list[Record]:
+    suffix = file.suffix.lower()
     if holds_list(text):
         return _list_records(file, text, gaps=gaps)
     if suffix != ".jsonl" and (wrapped := _wrapped_records(file, text, gaps=gaps)):
@@ -113,10 +134,10 @@ def read_records(file: Path, *, gaps: bool = False) -> list[Record]:
         )
     if text.lstrip().partition("\n")[0].strip() == "{":
         raise DataError(f"{file} has a JSON object of several lines: write each on one line, or all in a list, [...]")
-    return _line_records(file, text, gaps=gaps)
+    return _line_records(file, text.split("\n"), gaps=gaps)
 
 
-def load_json(text: bytes, *, gaps: bool = False) -> Any:
+def load_json(text: bytes | str, *, gaps: bool = False) -> Any:
     """Reads one JSON value. Raises ValueError, also for Infinity and, without `gaps`, for NaN; and RecursionError."""
     return json.loads(text, parse_constant=_number_or_gap if gaps else _number, parse_float=_number)
 
@@ -168,22 +189,26 @@ def read_parquet(file: Path) -> list[Record]:
     """Reads a Parquet file. A row is treated like a JSON object, and a null like a missing field. Raises DataError."""
     # Imported here: it takes longer than reading a file of JSON lines.
     from pyarrow import ArrowException
-    from pyarrow.parquet import read_table
+    from pyarrow.parquet import ParquetFile
 
     try:
-        content = BytesIO(file.read_bytes())
+        content = file.open("rb") if file.is_file() else BytesIO(file.read_bytes())  # a pipe cannot seek
     except OSError as error:
         raise DataError(f"{file}: cannot be read: {error.strerror}") from error
     try:
-        rows: list[dict[str, Any]] = read_table(content).to_pylist()
+        with content:
+            parquet = ParquetFile(content, buffer_size=_PARQUET_BUFFER_BYTES, pre_buffer=False)
+            if twice := [name for name, count in Counter(parquet.schema_arrow.names).items() if count > 1]:
+                raise DataError(f"{file}: two columns are called {twice[0][:80]!r}: rename one")
+            batches = parquet.iter_batches(_PARQUET_BATCH_ROWS, use_threads=False)
+            return _row_records(file, (row for batch in batches for row in batch.to_pylist()))
     except (ArrowException, OSError, UnicodeDecodeError) as error:
         raise DataError(
             f"{file}: no Parquet file that can be read: {first_line(error, otherwise='damaged')}"
         ) from error
-    return _row_records(file, rows)
 
 
-def _row_records(file: Path, rows: list[dict[str, Any]]) -> list[Record]:
+def _row_records(file: Path, rows: Iterable[dict[str, Any]]) -> list[Record]:
     return [
         Record(
             where=f"{file} row {index}",
@@ -207,7 +232,7 @@ def read_json_list(file: Path) -> list[Record]:
 
 def read_json_lines(file: Path) -> list[Record]:
     """A file with one JSON object a line; blank lines are allowed. Raises DataError."""
-    return _line_records(file, read_lines_text(file))
+    return _line_records(file, read_lines_text(file).split("\n"))
 
 
 def read_lines_text(file: Path) -> str:
@@ -221,7 +246,7 @@ def read_lines_text(file: Path) -> str:
 def _wrapped_records(file: Path, text: str, *, gaps: bool) -> list[Record]:
     """The records of a file that is one object around a list of them, {"questions": [...]}; else []."""
     try:
-        whole = load_json(text.encode(), gaps=gaps)
+        whole = load_json(text.removeprefix("\ufeff"), gaps=gaps)
     except (ValueError, RecursionError):  # JSON lines, or a fault that their reader names
         return []
     if not isinstance(whole, dict) or _OF_A_RECORD & {key.casefold() for key in whole}:
@@ -245,11 +270,11 @@ def _list_records(file: Path, text: str, *, gaps: bool = False) -> list[Record]:
     return [_record(f"{file} entry {index}", index, entry) for index, entry in enumerate(entries)]
 
 
-def _line_records(file: Path, text: str, *, gaps: bool = False) -> list[Record]:
+def _line_records(file: Path, lines: Iterable[str], *, gaps: bool = False) -> list[Record]:
     records: list[Record] = []
-    for number, line in enumerate(text.split("\n"), start=1):
+    for number, line in enumerate(lines, start=1):
         # Files that were joined have a byte order mark where each began.
-        if (written := line.lstrip("\ufeff")).strip():
+        if (written := line.lstrip("\ufeff").removesuffix("\n")).strip():
             entry = _parsed(file, written, line=number, gaps=gaps)
             records.append(_record(f"{file} line {number}", len(records), entry, number))
     return records
@@ -258,7 +283,7 @@ def _line_records(file: Path, text: str, *, gaps: bool = False) -> list[Record]:
 def _parsed(file: Path, text: str, *, line: int, gaps: bool) -> object:
     """Parses JSON. `line` is the line where `text` begins, from 1."""
     try:
-        return load_json(text.encode(), gaps=gaps)
+        return load_json(text.removeprefix("\ufeff"), gaps=gaps)
     except json.JSONDecodeError as error:
         place = f"{file} line {line + error.lineno - 1} column {error.colno}"
         raise DataError(f"{place}: not valid JSON: {error.msg}") from error

@@ -8,8 +8,10 @@ import codecs
 import logging
 import re
 from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
+from typing import TextIO
 
 from rewards.tables.limits import FileUnreadable, check_size
 
@@ -33,10 +35,21 @@ logger = logging.getLogger(__name__)
 
 def read_text(path: Path) -> str:
     """The text of a file, without a byte order mark, and with its line ends as they are. Raises FileUnreadable."""
+    with open_text(path, newline="") as opened:
+        return opened.read()
+
+
+@contextmanager
+def open_text(path: Path, *, newline: str | None = None) -> Iterator[TextIO]:
+    """Opens a file in its own encoding. `newline` is that of `open`. Raises FileUnreadable."""
     encoding = find_encoding(path)
     if encoding == WINDOWS:
         logger.warning("%s %s", path, AS_WINDOWS)
-    return b"".join(_chunks(path)).decode(encoding)
+    try:
+        with path.open(encoding=encoding, newline=newline) as opened:
+            yield opened
+    except OSError as error:
+        raise FileUnreadable(f"{path}: cannot be read: {error.strerror}") from error
 
 
 def find_encoding(path: Path, given: str | None = None) -> str:

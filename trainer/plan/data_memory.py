@@ -9,10 +9,12 @@ from conf.schema.data import DataConfig, JsonlData, MixData, list_files
 from trainer.plan.layout import GIB
 
 BYTES_PER_ROW = 2500
-BYTES_PER_BYTE = 3
-"""A row's text is there as it is read, and in its task."""
+BYTES_PER_BYTE = 1.2
+LIST_BYTES_PER_BYTE = 2.2
+"""The text of a JSON list is in memory beside its rows."""
 SHORTEST_ROW = 100
-"""Bytes. A file with shorter lines has several for a row, and so has one whose lines cannot be counted."""
+"""Bytes. A file whose rows cannot be counted is taken to have such rows."""
+HEAD_ROWS = 256
 HEAD_BYTES = 2**20
 WORTH_SAYING = 0.1 * GIB
 
@@ -36,9 +38,29 @@ def _estimate_file(file: Path) -> float:
             head = opened.read(HEAD_BYTES)
     except OSError:  # its reader reports that
         return 0.0
-    lines = head.count(b"\n")
-    row_bytes = max(SHORTEST_ROW, len(head) / lines) if lines and b"\0" not in head else SHORTEST_ROW
-    return size * (BYTES_PER_BYTE + BYTES_PER_ROW / row_bytes)
+    if file.suffix.lower() == ".parquet":
+        return _estimate_parquet(file)
+    is_list = head.lstrip().startswith(b"[")
+    rows = head.count(b"}" if is_list else b"\n")
+    row_bytes = max(SHORTEST_ROW, len(head) / rows) if rows and b"\0" not in head else SHORTEST_ROW
+    text_bytes = size * (LIST_BYTES_PER_BYTE if is_list else BYTES_PER_BYTE)
+    return text_bytes + BYTES_PER_ROW * size / row_bytes
+
+
+def _estimate_parquet(file: Path) -> float:
+    """Its size says little, because it is compressed."""
+    from pyarrow import ArrowException  # slow to import
+    from pyarrow.parquet import ParquetFile
+
+    try:
+        with file.open("rb") as opened:
+            parquet = ParquetFile(opened, buffer_size=HEAD_BYTES, pre_buffer=False)
+            head = next(parquet.iter_batches(HEAD_ROWS, use_threads=False), None)
+    except (ArrowException, OSError, UnicodeDecodeError):  # its reader reports that
+        return 0.0
+    if not head:
+        return 0.0
+    return float(parquet.metadata.num_rows * (BYTES_PER_ROW + BYTES_PER_BYTE * head.nbytes / len(head)))
 
 
 def describe_data(data: DataConfig) -> str | None:

@@ -316,7 +316,7 @@ def test_a_damaged_cache_is_reported_and_replaced(project, work, caplog):
 
 def test_the_plan_counts_the_memory_of_many_questions(project):
     assert describe_data(project.configure().data) is None
-    project.rows *= 4000
+    project.rows *= 4500
     data = project.configure().data
     assert describe_data(data) == "the questions add about 0.3 GiB to the driver"
     assert describe_shortage(data, host_bytes=2**30) is None
