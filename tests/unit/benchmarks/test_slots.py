@@ -2,7 +2,16 @@
 
 import asyncio
 
+from benchmarks.carriers import Question
+from benchmarks.generation import policy
+from benchmarks.generation.progress import Progress
 from benchmarks.generation.slots import work_through
+from conf.load import load
+from conf.schema.benchmark import BirdBenchmark
+from rewards.carriers import SqlTask
+from rollout.prompt.dialog import DialogRenderer
+from tests.support.databases.dogs import write_dogs
+from tests.support.prompts.word_tokenizer import WordTokenizer
 
 
 def test_work_begins_with_few_items_and_grows_to_the_limit():
@@ -23,3 +32,18 @@ def test_work_begins_with_few_items_and_grows_to_the_limit():
     assert seen[0] == (0, 3, 2)
     assert [item for item, _, _ in seen] == list(range(100))
     assert max(count for _, _, count in seen) == 8
+
+
+def test_a_long_benchmark_renders_its_later_prompts_when_they_are_taken(tmp_path, monkeypatch):
+    write_dogs(database := tmp_path / "dogs.sqlite", [("Rex", 3)])
+    asked = {"db_id": "dogs", "question": "Who?", "gold_sqls": ("SELECT 1",), "databases": (str(database),)}
+    questions = [Question(position=place, key=place, task=SqlTask(id=str(place), **asked)) for place in range(300)]
+    config = load(BirdBenchmark, "benchmark_bird", ["model.path=x", "data.root=x", "output=x"])
+    rendered, render = [], DialogRenderer.render_turn
+    monkeypatch.setattr(DialogRenderer, "render_turn", lambda *given: rendered.append(given) or render(*given))
+    monkeypatch.setattr(policy, "open_tokenizer", lambda folder: WordTokenizer())
+    with Progress(tmp_path, {}, len(questions)) as progress:
+        first = next(policy._prompts(config, tmp_path, questions, progress, tmp_path))
+        assert (len(rendered), first.first_slots) == (129, 16)
+        assert [question for question, _ in first.prompts] == questions
+    assert len(rendered) == 300
