@@ -6,6 +6,7 @@ none. DATA is the folder of public data that CONTRIBUTING.md describes.
 
 import argparse
 import json
+import re
 import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -17,6 +18,8 @@ from rollout.tasks.records import evenly_spaced
 
 Line = dict[str, Any]
 TABLES, SPIDER_QUESTIONS, BIRD_QUESTIONS = 24, 150, 50
+TRADE_QUESTIONS = {"movie_3": 40, "works_cycles": 30}
+_PERIOD_OR_MONEY = re.compile(r"\b(?:(?:19|20)[0-9]{2}|revenue|amount|spen[dt]|money|expensive|total (?!number))\b")
 
 
 def read_lines(file: Path) -> list[Line]:
@@ -48,6 +51,14 @@ def sample_bird(folder: Path) -> Iterator[Line]:
         yield {"question": line["question"], "database": folder / line["database"], "sql": line["sql"]}
 
 
+def sample_trade(data: Path) -> Iterator[Line]:
+    """BIRD's training questions about two firms that name a year or money, as few of the other samples do."""
+    for name, count in TRADE_QUESTIONS.items():
+        lines = [line for line in read_lines(data / name / "train.jsonl") if _PERIOD_OR_MONEY.search(line["question"])]
+        for line in evenly_spaced(lines, count):
+            yield {"question": line["question"], "database": data / name / line["database"], "sql": line["sql"]}
+
+
 @tell_errors
 def main(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(prog="python -m trials.business.open_sets", description=__doc__)
@@ -61,6 +72,7 @@ def main(arguments: Sequence[str]) -> int:
         "wikitablequestions": list(sample_tables(data)),
         "spider": list(sample_spider(data)),
         "bird": list(sample_bird(data / "real" / "mondial_geo")),
+        "trade": list(sample_trade(data)),
     }
     for name, lines in samples.items():
         (given.output / name).mkdir(parents=True)
