@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from rewards.sql.repair import Amendment
+from selection.amendment import Amendment
 from selection.ballots import Ballot, Entry
 from selection.carried import Carried
 from selection.inquiry import Inquiry
@@ -17,14 +17,13 @@ def amend_ballots(
 
     Raises DatabaseUnreadable.
     """
-    firsts = {ballot.place: ballot for ballot in reversed(ballots)}
     by_query: dict[tuple[str, bool], list[Amendment]] = {}
-    for place, ballot in sorted(firsts.items()):
+    for ballot in ballots:
         key = ballot.entry.sql, ballot.entry.known is None
         if key not in by_query:
             by_query[key] = list(_list_amendments(ballot, inquiry, carried, changes_meaning=changes_meaning))
         for amendment in by_query[key]:
-            yield replace(ballot.entry, sql=amendment.sql, amends=place, amendment=amendment)
+            yield replace(ballot.entry, sql=amendment.sql, amends=ballot.place, amendment=amendment)
 
 
 def _list_amendments(

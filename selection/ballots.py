@@ -7,10 +7,11 @@ from dataclasses import dataclass, field, replace
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.probe import Probe
-from rewards.sql.repair import Amendment, Repaired, write_request
+from rewards.sql.repair import Repaired, write_request
 from rewards.sql.schema import DatabaseUnreadable
 from rollout.short.guess import repair_reply
 from rollout.short.learned import seen_joins
+from selection.amendment import Amendment
 from selection.candidate import Candidate, executed_candidates
 
 
@@ -69,8 +70,6 @@ class Ballot:
     """The names of the rules that have changed it."""
     doubt: str = ""
     """A fault that repair has found and that it keeps, as a sentence."""
-    is_mended_elsewhere: bool = False
-    """Another ballot of its entry has no such fault."""
 
     @property
     def is_amended(self) -> bool:
@@ -94,8 +93,7 @@ class Outcomes:
 def cast_ballots(
     entries: Sequence[Entry], *, task: SqlTask, probe: Probe, repair: bool, learned: str | None, outcomes: Outcomes
 ) -> list[Ballot]:
-    """The ballots in the order of the entries. If repair guesses about a query that runs, that query follows the guess
-    as a second ballot. `learned` is the setting prompt.database.
+    """The ballots in the order of the entries. `learned` is the setting prompt.database.
 
     Raises DatabaseUnreadable if the database or an executor is lost.
     """
@@ -114,7 +112,7 @@ def cast_ballots(
         outcome = Repaired(original=entry.sql, before=outcomes.executed[entry.sql])
         if entry.known is None:
             outcome = outcomes.repaired.get(entry.sql, outcome)
-        cast += [(place, version) for version in (outcome, outcome.unamended) if version is not None]
+        cast.append((place, outcome.as_spelled))
 
     candidates = executed_candidates(
         [outcome.sql for _, outcome in cast],
@@ -174,11 +172,8 @@ def _repair_written(
 def _build_ballot(place: int, entry: Entry, candidate: Candidate, outcome: Repaired) -> Ballot:
     changes, is_guess = outcome.changes, outcome.is_guess
     rules: tuple[str, ...] = ()
-    plain = outcome.unamended or outcome
-    if plain.changes:
-        rules = ("repair" if plain.is_guess else "translation",)
-    if outcome.amendment:
-        rules += outcome.amendment.rules
+    if changes:
+        rules = ("repair" if is_guess else "translation",)
     if amendment := entry.amendment:
         changes, rules = (amendment.sentence, *changes), (*amendment.rules, *rules)
         is_guess = is_guess or amendment.is_repair
@@ -192,7 +187,6 @@ def _build_ballot(place: int, entry: Entry, candidate: Candidate, outcome: Repai
         untranslated=outcome.untranslated,
         rules=rules,
         doubt=outcome.doubt,
-        is_mended_elsewhere=outcome.is_unamended,
     )
 
 

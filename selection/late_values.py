@@ -11,11 +11,11 @@ from conf.terminal import visible
 from rewards.carriers import SqlTask
 from rewards.sql.budgets import measure_mib
 from rewards.sql.probe import Probe
-from rewards.sql.repair import Amendment
 from rewards.sql.repair.scopes import Catalog
 from rewards.sql.repair.spelling import respell
 from rewards.sql.repair.text import Draft
 from rewards.sql.schema import Table
+from selection.amendment import Amendment
 from selection.answer import VotedAnswer
 from selection.confidence.doubts import is_sought_text
 from selection.declining import count_words

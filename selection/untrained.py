@@ -50,7 +50,10 @@ def adapt_signals(option: Option, inquiry: Inquiry, first_model: str) -> Option:
     sql = option.ballot.plain_sql
     conflicts = inquiry.review.find_conflicts(sql) if inquiry.review else ()
     weak = sum(conflict.kind == "name" or bool(conflict.part) for conflict in conflicts)
-    findings = len(conflicts) - weak + len(inquiry.find_missed(sql)) + option.ballot.is_mended_elsewhere
+    findings = len(conflicts) - weak + len(inquiry.find_missed(sql))
+    # Words such as "today" may name no period. They do if a candidate has tried to write one, and has missed it.
+    if option.ballot.doubt and any(outcome.has_other_period for outcome in inquiry.outcomes.repaired.values()):
+        findings += 1
     signals = {
         "model": math.log(own + SECOND_SHARE * others + LEAST_MODEL),
         "conflicts": findings,

@@ -49,8 +49,7 @@ def check_comparisons(pair: Comparison) -> Iterator[Conflict]:
         if all(query.words[at][0] != cue.sense[0] for at in operators):
             yield pair.object_to("comparison", places, "does not test for {}", _compare(query, operators, cue.sense))
         elif all(query.words[at] != cue.sense and _is_whole(query, at, value) for at in operators):
-            edits = _compare(query, operators, cue.sense)
-            yield pair.object_to("border", places, "treats the value itself otherwise than {} does", edits)
+            yield pair.object_to("border", places, "treats the value itself otherwise than {} does")
 
 
 def _check_time_ago(pair: Comparison, cue: Cue, value: Mention) -> Iterator[Conflict]:

@@ -95,10 +95,10 @@ class Comparison:
         return next((range(at, at + len(run)) for at in starts if self.words[at : at + len(run)] == run), None)
 
 
-def object_to_part(kind: str, part: str, doing: str, edits: Edits | None = None) -> Conflict:
+def object_to_part(kind: str, part: str, doing: str) -> Conflict:
     """The query does what the question does not ask for."""
     sentence = f"the query {doing}, which the question does not ask for"
-    return Conflict(kind=kind, part=part, sentence=sentence, edits=edits or {})
+    return Conflict(kind=kind, part=part, sentence=sentence)
 
 
 def _is_value(literal: Literal, value: Mention) -> bool:

@@ -22,13 +22,11 @@ def check_names(pair: Comparison) -> Iterator[Conflict]:
     for table in names.of_table:
         place = _find_unserved(pair, stem_name(table))
         if place is not None and (_is_subject(pair, place) or not _refers_to(query, pair.stems[place])):
-            edits = _exchange_table(pair, table)
-            yield pair.object_to("name", range(place, place + 1), f"does not read {_escape(table)}, for {{}}", edits)
+            yield pair.object_to("name", range(place, place + 1), f"does not read {_escape(table)}, for {{}}")
     for table in dict.fromkeys(query.tables.values()):
         for column in sorted(f"{table}.{name}" for name in names.of_table[table]):
             if (place := _find_unserved(pair, names.stem_column(column))) is not None:
-                edits = _exchange_column(pair, column)
-                yield pair.object_to("name", range(place, place + 1), f"lacks {_escape(column)}, for {{}}", edits)
+                yield pair.object_to("name", range(place, place + 1), f"lacks {_escape(column)}, for {{}}")
 
 
 def check_directions(pair: Comparison) -> Iterator[Conflict]:
@@ -47,8 +45,7 @@ def check_directions(pair: Comparison) -> Iterator[Conflict]:
             others = [column for column in columns if _is_end(names, column, end) and are_alike(names, column, old)]
             if len(others) == 1 and not names.is_time(old):
                 places = range(said[end].start - 1, said[end].stop)
-                edits = {**exchange_column(query, old, others[0]), **exchange_column(query, others[0], old)}
-                yield pair.object_to("direction", places, "goes the other way than {}", edits)
+                yield pair.object_to("direction", places, "goes the other way than {}")
 
 
 def _is_end(names: Names, column: str, end: str) -> bool:
@@ -89,15 +86,12 @@ def exchange_column(query: Outline, old: str, new: str) -> Edits:
 
 
 def exchange_table(query: Outline, old: str, new: str) -> Edits:
-    """Reads another table; no edits if that lacks a counterpart of a column."""
+    """Reads another table, which has the same columns, as it has lake_name for city_name."""
     names, edits = query.names, {}
     for at, column in query.columns.items():
-        if column.partition(".")[0] == old:
-            if (counterpart := _find_counterpart(names, column, new)) is None:
-                return {}
-            edits[at] = names.write(counterpart)
-    if len(set(edits.values())) < len({query.columns[at] for at in edits}):  # two columns would become one
-        return {}
+        table, _, name = column.partition(".")
+        if table == old:
+            edits[at] = names.write(f"{new}.{name.replace(old, new)}")
     declared, _ = names.declared[f"{new}.{min(names.of_table[new])}"]
     for at, word in enumerate(query.words):
         if query.tables.get(at) == old or (word.strip('"`') == old and query.word(at + 1) == "."):
@@ -149,45 +143,3 @@ def _refers_to(query: Outline, word: str) -> bool:
 def _is_within(word: str, stems: frozenset[str]) -> bool:
     """Names may run their words together, as labevents does."""
     return word in stems or (len(word) > 3 and any(word in other for other in stems))
-
-
-def _is_named(pair: Comparison, name: Sequence[str]) -> bool:
-    return bool(name) and pair.said.issuperset(set(name) - _GENERAL or name)
-
-
-def _exchange_table(pair: Comparison, new: str) -> Edits:
-    """In place of the first table that the question does not name."""
-    query = pair.query
-    for old in dict.fromkeys(query.tables.values()):
-        if not _is_named(pair, stem_name(old)) and (edits := exchange_table(query, old, new)):
-            return edits
-    return {}
-
-
-def _exchange_column(pair: Comparison, new: str) -> Edits:
-    """In place of the column of its table that the question does not name: one of its sort, or else the one shown."""
-    query, names = pair.query, pair.names
-    table = new.partition(".")[0]
-    with_text = {literal.column for literal in pair.named if literal.is_text and not literal.text[:1].isdigit()}
-    unnamed = [
-        column
-        for column in dict.fromkeys(query.columns.values())
-        if column.startswith(f"{table}.") and column not in with_text and not _is_named(pair, names.stem_column(column))
-    ]
-    shown = query.read_column(query.output)
-    alike = [column for column in unnamed if are_alike(names, column, new)]
-    if shown in unnamed and (shown in alike or not alike):
-        return {query.output[-1]: names.write(new)}
-    return exchange_column(query, alike[0], new) if len(alike) == 1 else {}
-
-
-def _find_counterpart(names: Names, column: str, table: str) -> str | None:
-    """The column of another table with the same name, as lake_name is for city_name, or its only one of this sort."""
-    old, _, name = column.partition(".")
-    for candidate in (name.replace(old, table), name):
-        if candidate in names.of_table[table]:
-            return f"{table}.{candidate}"
-    others = [f"{table}.{other}" for other in names.of_table[table]]
-    alike = [other for other in others if are_alike(names, column, other)]
-    is_measure = names.is_number(column) or names.is_time(column)
-    return alike[0] if is_measure and len(alike) == 1 else None

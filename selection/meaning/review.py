@@ -11,8 +11,8 @@ from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import stated
 from rewards.sql.probe import Probe
-from rewards.sql.repair import Amendment
 from rewards.sql.schema import DatabaseSchema
+from selection.amendment import Amendment
 from selection.lookup import Lookup
 from selection.lookup.literals import Literal
 from selection.lookup.tree import parse_parts
@@ -204,10 +204,8 @@ class Review:
             if len(fitting) < 2 or any("," in text for text in fitting) or not self._holds_names(literal.column):
                 continue
             name = literal.text.strip("%")
-            exact = [text for text in fitting if text.casefold() == name.casefold()]
-            edits = {literal.at: query.names.dialect.quote_text(exact[0])} if exact else {}
             sentence = f"{name!r} fits several of {literal.column}, such as {', '.join(map(repr, fitting))}"
-            yield Conflict(kind="pattern", sentence=sentence, edits=edits)
+            yield Conflict(kind="pattern", sentence=sentence)
 
     def _holds_names(self, column: str) -> bool:
         """Whether each known pattern for this column finds one text. Other columns hold lists or descriptions."""

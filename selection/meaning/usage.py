@@ -102,7 +102,7 @@ class Usage:
         found += self._check_words(pair, parts)
         distinct: dict[tuple[str, bool], Conflict] = {}
         for conflict in sorted(found, key=lambda conflict: not conflict.edits):
-            # "Bottom 3" asks for two things, which are amended one by one.
+            # "Bottom 3" asks for two things.
             distinct.setdefault(
                 (conflict.word or conflict.part or conflict.sentence, conflict.kind == "rows"), conflict
             )
@@ -218,7 +218,7 @@ class Usage:
             if witnesses & name:
                 witnesses = name
             if witnesses and pair.said.isdisjoint(witnesses):
-                yield object_to_part("usage", part, f"tests {query.write(condition)}", query.drop(condition))
+                yield object_to_part("usage", part, f"tests {query.write(condition)}")
 
     def _find_witnesses(self, part: str) -> set[str]:
         """The words that a question always has if its query has this part, and that few others have."""

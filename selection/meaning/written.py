@@ -26,7 +26,7 @@ def check_exact_values(pair: Comparison) -> Iterator[Conflict]:
         at = literals[0].at - 1
         operator = _read_operator(pair, value, literals[0])
         if operator and query.word(at) in ("=", *_INEQUALITIES) and query.word(at) != operator:
-            yield pair.object_to("sign", value.places, f"does not test for {operator} {{}}", {at: operator})
+            yield pair.object_to("sign", value.places, f"does not test for {operator} {{}}")
 
 
 def check_ranges(pair: Comparison) -> Iterator[Conflict]:
@@ -39,8 +39,7 @@ def check_ranges(pair: Comparison) -> Iterator[Conflict]:
         literals = _list_literals(pair, low) + _list_literals(pair, high)
         tested = [literal for literal in query.literals if literal.column in {own.column for own in literals}]
         if len(tested) == 1 and not tested[0].is_text and query.word(tested[0].at - 1) in ("=", *_INEQUALITIES):
-            edits = {tested[0].at - 1: "BETWEEN", tested[0].at: f"{low.value} AND {high.value}"}
-            yield pair.object_to("range", range(low.start - 1, high.end), "tests only one end of {}", edits)
+            yield pair.object_to("range", range(low.start - 1, high.end), "tests only one end of {}")
 
 
 def check_alternatives(pair: Comparison) -> Iterator[Conflict]:
@@ -56,13 +55,11 @@ def check_alternatives(pair: Comparison) -> Iterator[Conflict]:
         [literal] = literals
         stored = [value.stored.get(literal.column, "") for value in (first, second)]
         if all(stored) and query.word(literal.at - 1) == "=" and query.conditions and not pair.list_cues("negation"):
-            both = ", ".join(map(query.names.dialect.quote_text, stored))
-            edits = {literal.at - 1: "IN", literal.at: f"({both})"}
-            yield pair.object_to("alternative", range(first.start, second.end), "takes only one of {}", edits)
+            yield pair.object_to("alternative", range(first.start, second.end), "takes only one of {}")
 
 
 def check_marks(pair: Comparison) -> Iterator[Conflict]:
-    """2.500 is 2500 in many countries. The query may be right, so nothing is amended."""
+    """2.500 is 2500 in many countries."""
     for value in pair.values:
         if _MAY_BE_THOUSANDS.fullmatch(value.written) and _list_literals(pair, value):
             yield Conflict(kind="mark", sentence=f"the query reads {value.written!r} as {float(value.value):g}")

@@ -2,7 +2,10 @@
 
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
+
+from sqlglot import exp
 
 from rewards.carriers import Execution, SqlTask
 from rewards.sql.completion import LEADING_SPACE
@@ -10,12 +13,11 @@ from rewards.sql.equality import is_trivial
 from rewards.sql.executor import ExecutorPool
 from rewards.sql.keys import Key, read_keys
 from rewards.sql.probe import Probe
-from rewards.sql.query import Query
-from rewards.sql.repair.amendment import Amendment
+from rewards.sql.query import ParseFailure, Query
 from rewards.sql.repair.facts import Facts
 from rewards.sql.repair.periods.asked import AskedPeriod
 from rewards.sql.repair.periods.null_bounds import find_null_bound
-from rewards.sql.repair.periods.rewrite import find_asked_period, rewrite_period
+from rewards.sql.repair.periods.rewrite import DatedQuery, find_asked_period
 from rewards.sql.repair.scopes import Catalog, Unconnected, Unmendable
 from rewards.sql.repair.selects import rewrite_query, selects_of
 from rewards.sql.repair.spelling import respell
@@ -41,10 +43,8 @@ class Repair:
     untranslated: str | None = None
     """For a translated query: its text before that, with all other changes. It may not run, but it shows the meaning
     without the casts and patterns of the translation."""
-    amendment: Amendment | None = None
-    """What it guesses about a query that runs without that guess."""
     source: "Repair | None" = None
-    """That query. It may have no changes."""
+    """For a query that runs and has got the stored spellings: the same without these. It may have no changes."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -69,8 +69,8 @@ class Repaired:
     """The query has the asked period, and finds nothing only because of it. So its empty result is an answer."""
     doubt: str = ""
     """A fault that the query keeps, as a sentence."""
-    is_unamended: bool = False
-    """It is the `unamended` of another, which mends that fault."""
+    has_other_period: bool = False
+    """That fault is a range of days in place of the asked period, which has rows."""
 
     @property
     def sql(self) -> str:
@@ -93,17 +93,11 @@ class Repaired:
         return self._used.untranslated if self._used else None
 
     @property
-    def amendment(self) -> Amendment | None:
-        return self._used.amendment if self._used else None
-
-    @property
-    def unamended(self) -> "Repaired | None":
-        """The query without the amendment, which is its doubt then."""
-        if self._used is None or self._used.amendment is None or (source := self._used.source) is None:
-            return None
-        repairs = (source,) if source.changes else ()
-        doubt = self._used.amendment.sentence
-        return Repaired(original=self.original, before=self.before, repairs=repairs, doubt=doubt, is_unamended=True)
+    def as_spelled(self) -> "Repaired":
+        """With the query's own texts, if it runs with them. A chooser lets the stored spellings compete with it."""
+        if self._used is None or (source := self._used.source) is None:
+            return self
+        return replace(self, repairs=(source,) if source.changes else (), is_empty_period=False)
 
     @property
     def _used(self) -> Repair | None:
@@ -127,8 +121,9 @@ def repair_query(
 ) -> Repaired:
     """Executes a query, unless its `execution` is given, and repairs it if it fails, returns no row, or is misread by
     its engine. A query that is too slow or forbidden stays as it is. Tables are also joined along the keys `seen` in
-    gold queries. Only `question` can show that `day > '2024'` is to begin with 2025. The query also gets the period
-    that `question` names, unless the user's `known` questions and queries read it otherwise. Thread-safe.
+    gold queries. Only `question` can show that `day > '2024'` is to begin with 2025. A query whose condition on a date
+    fails gets the period that `question` names. One that runs with other days gets a `doubt`. Neither holds if the
+    user's `known` questions and queries read such a period otherwise. Thread-safe.
 
     Raises DatabaseUnreadable if the database or an executor fails during the repair, and QuorumError for a semantic
     model beside the database that does not fit it.
@@ -150,12 +145,21 @@ def repair_query(
         repair = _repair(quoted, probe.run([quoted.sql])[0], catalog, probe, seen)
     # A keyword may have been taken for a name.
     repair = repair or _repair(Draft(sql=sql), before, catalog, probe, seen)
-    if asked := find_asked_period(catalog, probe, known):
-        repair, is_empty_period, doubt = _set_period(asked, quoted, repair, catalog, probe, seen)
-        untouched = replace(untouched, is_empty_period=is_empty_period, doubt=doubt)
     if repair is not None and (bound := find_null_bound(repair.sql, probe)):
         failure = Execution(status="error", error_kind="runtime", error=f"the date {bound} is NULL")
         repair = replace(repair, execution=failure, changes=(*repair.changes, f"rejected {bound}, which is NULL"))
+    if asked := find_asked_period(probe):
+        with suppress(ParseFailure):
+            plain_sql = (repair.untranslated or repair.sql) if repair else quoted.sql
+            dated = DatedQuery(plain_sql, asked, catalog, probe)
+            is_broken = (
+                repair is None or _fails(repair.execution) or (dated.seeks_words and is_trivial(repair.execution))
+            )
+            if is_broken and dated.condition and not _is_taught_otherwise(asked, known, catalog, probe):
+                repair = _set_period(dated.write(asked.period), repair, catalog, probe, seen)
+            checked = _check_period(untouched, repair, dated, catalog, probe)
+            if not (checked.doubt and _is_taught_otherwise(asked, known, catalog, probe)):
+                untouched = checked
     if repair is None or not repair.changes:
         return untouched
     if repair.execution.status == "ok":
@@ -177,53 +181,61 @@ def _repair(draft: Draft, execution: Execution, catalog: Catalog, probe: Probe, 
     if _fails(translated.execution):
         return _mend(draft, catalog, probe, seen)
     if _is_empty(translated.execution) and (respelled := _respell(draft, catalog, probe)):
-        sentence = "the query spells a text otherwise than the database"
-        return _offer(respelled, replace(translated, is_guess=False), "spelling", sentence)
+        return replace(respelled, source=replace(translated, is_guess=False))
     return replace(translated, is_guess=False)
 
 
-def _offer(guess: Repair, source: Repair | None, rule: str, sentence: str) -> Repair:
-    """Keeps the query that a guess starts from, if that runs, so that the two can compete."""
-    if source is None or source.execution.status != "ok":
-        return guess
-    amendment = Amendment(sql=guess.sql, rules=(rule,), sentence=sentence, is_repair=True)
-    return replace(guess, amendment=amendment, source=source)
-
-
 def _set_period(
-    asked: AskedPeriod, written: Draft, repair: Repair | None, catalog: Catalog, probe: Probe, seen: Sequence[Key]
-) -> tuple[Repair | None, bool, str]:
-    """Returns the repair with the asked period, whether only that period leaves its result empty, and a doubt. `repair`
-    is None if nothing has mended the `written` query.
-    """
+    dated: Draft, broken: Repair | None, catalog: Catalog, probe: Probe, seen: Sequence[Key]
+) -> Repair | None:
+    """Returns `broken` if the query fails with the asked period too."""
+    repair = _repair(dated, probe.run([dated.sql])[0], catalog, probe, seen)
+    if repair is None or broken is None:
+        return repair or broken
+    changes = tuple(dict.fromkeys((*broken.changes, *repair.changes)))
+    return replace(repair, changes=changes, is_guess=repair.is_guess or broken.is_guess)
 
-    def run(draft: Draft) -> Repair | None:
-        return _repair(draft, probe.run([draft.sql])[0], catalog, probe, seen)
 
-    draft = written if repair is None else Draft(sql=repair.untranslated or repair.sql, changes=repair.changes)
-    rewrite = rewrite_period(draft.sql, asked, catalog, probe, failed=repair is None)
-    if rewrite is None:
-        return repair, False, ""
-    sentence = f"the query is not limited to {asked.words!r}"
-    if repair is not None and rewrite.is_added:  # the words may name no period: "How many lamps are there today?"
-        return repair, False, sentence
-    if repair is None or rewrite.verdict != "right":
-        dated = run(Draft(sql=rewrite.sql, changes=(*draft.changes, rewrite.change)))
-        if dated is None:
-            return repair, False, ""
-        # Sales of this month are rarely meant for every year, but nobody is born next month.
-        if rewrite.reading == "state" or (rewrite.reading == "yearly" and is_trivial(dated.execution)):
-            return repair, False, sentence
-        is_same = repair is not None and Counter(repair.execution.rows) == Counter(dated.execution.rows)
-        if repair is None or rewrite.verdict == "wrong" or not is_same or is_trivial(dated.execution):
-            is_guess = dated.is_guess or rewrite.is_guess or (repair is not None and repair.is_guess)
-            dated = replace(dated, is_guess=is_guess, changes=tuple(dict.fromkeys(dated.changes)))
-            repair = _offer(dated, repair, "period", sentence)
-    if repair.execution.status != "ok" or not is_trivial(repair.execution):
-        return repair, False, ""
-    ever = run(Draft(sql=rewrite.without_period))
-    has_rows = ever is not None and (ever.execution.error_kind == "too_large" or not is_trivial(ever.execution))
-    return repair, has_rows, ""
+def _check_period(outcome: Repaired, own: Repair | None, dated: DatedQuery, catalog: Catalog, probe: Probe) -> Repaired:
+    """Returns the outcome with a doubt, if no reading of the asked period gives the query's own result."""
+    doubted = replace(outcome, doubt=f"the query is not limited to {dated.asked.words!r}")
+    if own is None or own.execution.status != "ok":
+        return outcome
+    if dated.condition is None:
+        return doubted if dated.lacks_period else outcome
+
+    has_rows = False
+    for period in dict.fromkeys(dated.asked.readings):
+        execution = _run(dated.write(period), catalog, probe).execution
+        if execution.status != "ok":
+            return outcome
+        if _count_rows(execution) == _count_rows(own.execution):
+            break
+        has_rows = has_rows or not is_trivial(execution)
+    else:
+        # The staff of 2023 was hired up to its end, and nobody with a birthday next month is born then.
+        return replace(doubted, has_other_period=has_rows and not isinstance(dated.condition, exp.LT | exp.LTE))
+    if not is_trivial(own.execution):
+        return outcome
+    ever = _run(dated.write(None), catalog, probe).execution
+    return replace(outcome, is_empty_period=ever.error_kind == "too_large" or not is_trivial(ever))
+
+
+def _count_rows(execution: Execution) -> Counter[tuple[object, ...]]:
+    """Another plan adds up floats in another order, which changes their last digits."""
+    return Counter(tuple(f"{cell:.10g}" if isinstance(cell, float) else cell for cell in row) for row in execution.rows)
+
+
+def _is_taught_otherwise(asked: AskedPeriod, known: Sequence[tuple[str, str]], catalog: Catalog, probe: Probe) -> bool:
+    """Whether a query of the user's may read the same unit in another way, as for a fiscal quarter."""
+    for question, sql in dict.fromkeys(known):
+        taught = find_asked_period(replace(probe, question=question))
+        if taught and taught.units & asked.units:
+            if DatedQuery(sql.strip(), taught, catalog, probe).condition is None:
+                return True
+            if repair_query(replace(probe.query, sql=sql), probe.executors, question=question).doubt:
+                return True
+    return False
 
 
 def _translate(draft: Draft, execution: Execution, catalog: Catalog, probe: Probe) -> Repair:

@@ -4,7 +4,7 @@ from collections.abc import Callable, Container, Iterator
 
 from rewards.sql.query import ParseFailure
 from selection.meaning.conflict import Comparison, Conflict
-from selection.meaning.data_checks import averages, counts, fan_out, filters, measures, rankings, vacuous
+from selection.meaning.data_checks import counts, fan_out, filters, measures, single_rows, vacuous
 from selection.meaning.data_checks.contents import Contents
 from selection.meaning.data_checks.draft import Draft, open_draft
 
@@ -13,11 +13,12 @@ CHECKS: dict[str, Callable[[Draft], Iterator[str]]] = {
     "part of a name": filters.complete_names,
     "dropped value": filters.add_dropped_values,
     "multiplied total": measures.stop_multiplying_totals,
-    "measure": measures.take_asked_measure,
-    "ranked rows": rankings.rank_totals,
+    "false amount": measures.replace_false_amounts,
     "counted rows": counts.count_asked_things,
     "repeated total": fan_out.add_rows_once,
-    "averaged rows": averages.average_over_things,
+    "measure": measures.doubt_measure,
+    "ranked rows": single_rows.doubt_ranked_rows,
+    "averaged rows": single_rows.doubt_averaged_rows,
     "equal counts": vacuous.doubt_equal_counts,
     "hour of a day": vacuous.take_hours_from_times,
 }

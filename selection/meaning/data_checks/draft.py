@@ -1,7 +1,7 @@
 """The syntax tree of one plain SELECT beside its question. The checks change it in place."""
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 from sqlglot import exp
 
@@ -103,14 +103,8 @@ class Draft:
     def set_conditions(self, conditions: Sequence[exp.Expr]) -> None:
         self.tree.set("where", exp.Where(this=exp.and_(*conditions)) if conditions else None)
 
-    def remove_condition(self, condition: exp.Expr) -> None:
-        self.set_conditions([other for other in self.conditions if other != condition])
-
     def add_condition(self, condition: str) -> None:
         self.set_conditions([*self.conditions, self.parse(condition)])
-
-    def group_by(self, fields: Iterable[Field]) -> None:
-        self.tree.set("group", exp.Group(expressions=[self.parse(field.sql) for field in fields]))
 
     def _describe_tables(self, tables: dict[exp.Table, Table]) -> list[Field]:
         fields = []

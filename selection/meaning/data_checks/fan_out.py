@@ -31,11 +31,6 @@ def add_rows_once(draft: Draft) -> Iterator[str]:
         yield f"takes {totals[0].name} again for each row of {child.table.name}"
 
 
-def list_repeated_sources(draft: Draft) -> set[str]:
-    """Returns the tables of the query whose rows a join may repeat."""
-    return {parent.source for _, parent, _ in _list_links(draft)}
-
-
 def _is_booked(draft: Draft, total: Field) -> bool:
     """Whether it belongs to an event. The amount of a tariff is due for each of its contracts."""
     beside = (field for field in draft.fields if field.source == total.source)

@@ -1,4 +1,4 @@
-"""Finds the noun phrases of a question: what it counts, what it asks about, and by what it groups."""
+"""Finds the noun phrases of a question: what it counts, and by what it groups."""
 
 from functools import cached_property
 
@@ -6,7 +6,6 @@ from selection.meaning.conflict import Comparison
 from selection.meaning.data_checks.terms import DISTINCT, TRADING, make_term
 
 _ENDS_PHRASE = frozenset("per every vs versus top between during across".split())
-_OPENS_SUBJECT = frozenset("top bottom best worst most least popular common frequent selling busiest".split())
 _GROUPING = frozenset("by per each every".split())
 _DETERMINERS = frozenset("the our a an each every".split())
 
@@ -75,14 +74,6 @@ class Phrases:
         if not following and pair.word(cue.start) == "count" and cue.start:
             return range(cue.start - 1, cue.start)
         return following if cue.sense == "count" or any(map(self.is_plural, following)) else range(0)
-
-    @cached_property
-    def subject(self) -> range:
-        """The first phrase, without the words that rank it: the shops of "What are our top 3 shops by sales?"."""
-        for place, word in enumerate(self._pair.words):
-            if self._is_content(place) and word not in _OPENS_SUBJECT and not word.endswith("ed"):
-                return self.read_from(place)
-        return range(0)
 
     @cached_property
     def groupings(self) -> list[range]:

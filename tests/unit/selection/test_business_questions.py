@@ -86,7 +86,7 @@ def test_an_answer_that_reads_the_clock_names_its_period(ask, condition, count, 
     ],
 )
 def test_a_computed_period_is_shown_with_its_dates(ask, words, days, start):
-    answer = ask(f"How many orders {words}?", f"{COUNT} WHERE placed = date('now')")
+    answer = ask(f"How many orders {words}?", f"{COUNT} WHERE period_of(placed) = 1")
     assert answer.notes == (f"today is 2026-03-10, so the period meant is {days}",)
     first_day = dialect_named(answer.dialect).parse(answer.sql).find(exp.Between).args["low"]
     assert say_moment(read_moment(first_day)).endswith(f"before the start of {start}")

@@ -69,7 +69,7 @@ _AMBIGUOUS = re.compile(rf"{YEAR}|(?:{MONTH})[.]?|[qh][1-4]|\w+ half")
 class AskedPeriod:
     words: str
     readings: tuple[Period, ...]
-    """What the words can mean. A query that has none of these gets the first."""
+    """What the words can mean. A query that fails gets the first."""
     units: frozenset[str]
     is_clear: bool
     """The words can be nothing but a period."""
@@ -179,7 +179,7 @@ def _read_edges(before: str, after: str) -> Edges:
 
 
 def _join(stretches: Sequence[Stretch], gaps: Sequence[str], today: date) -> Period:
-    opens, closes = _read_edges(gaps[0], gaps[1])
+    opens, closes = _read_edges(gaps[0], gaps[1] if len(stretches) == 1 else "")
     if (opens, closes) == (END, START):
         raise ValueError("the days outside a stretch are two periods")
     if len(stretches) == 2:

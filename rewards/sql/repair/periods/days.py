@@ -1,6 +1,5 @@
 """Days and periods. One that is counted from today keeps its steps, so that its SQL is also right tomorrow."""
 
-from calendar import isleap
 from dataclasses import dataclass, replace
 from datetime import date
 
@@ -75,16 +74,3 @@ class Period:
     @property
     def reads_clock(self) -> bool:
         return any(day.origin is None for day in (self.first, self.last) if day)
-
-    def select(self, days: frozenset[date], today: date) -> frozenset[date]:
-        """Returns those of `days` that lie in the period."""
-        first = self.first.resolve(today) if self.first else date.min
-        last = self.last.resolve(today) if self.last else date.max
-        if self.weekdays:
-            days = frozenset(day for day in days if day.isoweekday() % 7 in self.weekdays)
-        if self.is_yearly:
-            low, high = (first.month, first.day), (last.month, last.day)
-            if high == (2, 28) and low != high and not isleap(last.year):  # the end of February
-                high = (2, 29)
-            return frozenset(day for day in days if low <= (day.month, day.day) <= high)
-        return frozenset(day for day in days if first <= day <= last)

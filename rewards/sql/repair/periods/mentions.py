@@ -76,11 +76,6 @@ def _read_count(parts: dict[str, str]) -> int:
     return _COUNTS.get(count) or int(count)
 
 
-def list_counts(text: str) -> list[int]:
-    """Returns the small numbers of a text in lower case, also those that are spelled out."""
-    return [_read_count(found.groupdict()) for found in re.finditer(rf"\b{_COUNT}\b", text)]
-
-
 def _read_near_day(parts: dict[str, str], year: Day) -> Stretch:
     return _span(TODAY.shift(_NEAR_DAYS[parts["name"]], "day"), "day")
 

@@ -39,16 +39,6 @@ def write_condition(period: Period, column: str, engine: str, today: date) -> st
     return " AND ".join(parts)
 
 
-def describe_period(period: Period, today: date) -> str:
-    """Returns the fixed days of a period. Those that follow the clock are named by the engine (selection/today.py)."""
-    if period.reads_clock:
-        return "counted from today"
-    form = "%d %B" if period.is_yearly else "%Y-%m-%d"
-    ends = {"on": period.first} if period.first == period.last else {"from": period.first, "up to": period.last}
-    words = " ".join(f"{word} {day.resolve(today):{form}}" for word, day in ends.items() if day)
-    return f"{words} of every year" if period.is_yearly else words or "of every week"
-
-
 def _write_yearly(period: Period, column: str, today: date) -> str:
     first, last = (f"'{day.resolve(today):%m-%d}'" if day else "" for day in (period.first, period.last))
     return _write_range(f"strftime('%m-%d', {column})", first, last)

@@ -3,10 +3,12 @@
 import re
 import sqlite3
 from contextlib import closing
+from datetime import date
 
 from sqlglot import exp
 
-from rewards.sql.repair.periods.bounds import count_months, read_bounds
+from rewards.sql.repair.periods.asked import read_period
+from rewards.sql.repair.periods.days import Day
 from rewards.sql.repair.text import function_name
 from rewards.sql.repair.translation.dates import MOST_MODIFIERS, is_now, read_format, write_moment
 from rewards.sql.repair.translation.editor import Editor
@@ -58,40 +60,35 @@ def _is_end_asked(node: exp.Expr, period: exp.Expr, editor: Editor) -> bool:
     closes = isinstance(test, (exp.LTE, exp.Between) if is_left else exp.GTE)
     if isinstance(test, exp.Between) and not is_left:  # '2024' BETWEEN began AND ended
         closes = side.arg_key == "low"
-    if not (opens or closes) or not (months := _read_period(period, editor)):
+    if not (opens or closes) or (stop := _read_stop(period, editor)) is None:
         return False
+    if isinstance(test, exp.Between) and test.args["low"] == test.args["high"]:  # as texts, no day lies between them
+        return True
 
-    is_repeated = sum(other == period for other in editor.tree.find_all(type(period))) > 1
-    for turn in editor.question.splitlines():
-        bounds = read_bounds(turn, year=months.start // 12, today=editor.now.date())
-        asked = bounds.opening if opens else bounds.closing
-        # A query with one range for each of "2023 and 2024" ends the first where it begins the second.
-        is_between_ranges = closes and is_repeated and months.start in bounds.inner and not _is_one_period(test)
-        if months.start in asked or is_between_ranges:
-            return False
-        if months.stop in asked or (closes and _is_one_period(test) and months.stop in bounds.inner):
-            return True
-    return False
-
-
-def _is_one_period(test: exp.Expr | None) -> bool:
-    return isinstance(test, exp.Between) and bool(test.args["low"] == test.args["high"])
+    today = editor.now.date()
+    turns = (read_period(turn, today) for turn in editor.question.splitlines())
+    asked = next(filter(None, turns), None)
+    if asked is None or not (asked.has_cue or asked.period.reads_clock):
+        return False
+    ends = [reading.first if opens else reading.last for reading in asked.readings]
+    meant = stop if opens else stop.shift(-1, "day")
+    return any(end and end.resolve(today) == meant.resolve(today) for end in ends)
 
 
-def _read_period(node: exp.Expr, editor: Editor) -> range:
-    """Returns the months of a literal, or of a strftime of the clock; none if they depend on the row."""
+def _read_stop(node: exp.Expr, editor: Editor) -> Day | None:
+    """Returns the day after the period of a literal, or of a strftime of the clock; None if it depends on the row."""
     text = node.name
     if not isinstance(node, exp.Literal):
         if len(node.expressions) > 2 + MOST_MODIFIERS or not all(one.is_string for one in node.expressions):
-            return range(0)
+            return None
         arguments = [editor.now.isoformat() if is_now(one) else one.name for one in node.expressions]
         with closing(sqlite3.connect(":memory:")) as connection:
             [(text,)] = connection.execute(f"SELECT strftime({', '.join('?' * len(arguments))})", arguments)
-    found = re.fullmatch("([0-9]{4})(?:-([0-9]{2}))?", text or "")
+    found = re.fullmatch("([12][0-9]{3})(?:-([0-9]{2}))?", text or "")
     if found is None:
-        return range(0)
-    start = count_months(int(found[1]), int(found[2] or 1))
-    return range(start, start + (1 if found[2] else 12))
+        return None
+    start = Day(origin=date(int(found[1]), int(found[2] or 1), 1))
+    return start.shift(1, "month" if found[2] else "year")
 
 
 def _is_period(node: exp.Expr, strftime: str) -> bool:

@@ -135,6 +135,14 @@ def test_a_period_that_the_query_lacks_is_a_doubt_and_does_not_decide(ask):
     assert (answer.execution.rows, answer.trust.reasons) == (((2,),), ("the query is not limited to 'today'",))
 
 
+def test_another_period_loses_to_the_asked_one_and_not_to_none(ask):
+    members = "SELECT joined FROM member"
+    other, asked = f"{members} WHERE joined >= '2021-02-01'", f"{members} WHERE joined < '2021-01-01'"
+    question = "Which members joined in 2020?"
+    assert ask(question, Writer({other: 0.6, asked: 0.2})).sql == asked
+    assert ask(question, Writer({other: 0.6, members: 0.2})).sql == other
+
+
 def test_the_second_model_answers_where_the_first_drops_a_value_and_is_named(ask):
     answer = ask(ABOUT_LIMA, Writer({ALL: 0.9}), Writer({IN_LIMA: 0.8}), repair=False)
     found = answer_json(Question(text=ABOUT_LIMA, database=Path("club")), answer)

@@ -36,39 +36,26 @@ INSERT INTO delivery VALUES ('2024-03-01', '09:30:00'), ('2024-03-02', '09:45:00
 CREATE TABLE greaterleedsposts (street VARCHAR(30));
 INSERT INTO greaterleedsposts VALUES ('Leeds Road'), ('Park Row'), ('Park Row');
 """
-LAMP, FAN = "Red Kite - Lamp", "Red Kite - Fan"
 VALUE, ROWS = "sum(line_value) FROM till", "count(*) FROM till"
 BILLS = "sum(total) FROM bill JOIN course ON bill.id = course.bill_id"
-BY_SHOP = [("Castle Row", 100), ("Mill Lane", 270), ("North Quay Market", 80)]
+RANKS_ROWS = "ranks single rows, though each {} may have several"
 WRONG = [
     ("what did Ben take", "sum(quantity * line_value) FROM till WHERE clerk = 'Ben'", [(60,)]),
-    ("turnover per shop", "shop, sum(quantity) FROM till GROUP BY shop", BY_SHOP),
     ("our revenue", "sum(order_no) FROM till", [(450,)]),
     ("our revenue", "sum(revenue) FROM till", [(450,)]),
-    ("revenue from soup", "sum(price) FROM course WHERE dish = 'soup'", [(1400,)]),
     ("total debits", "sum(amount) FROM journal", [(9,)]),
     ("lamp revenue", f"{VALUE} WHERE product = 'Lamp'", [(210,)]),
     ("shops with at least 2 orders", "shop FROM till GROUP BY shop HAVING count(*) >= 2", [("Mill Lane",)]),
-    ("our biggest shop", "shop FROM till ORDER BY line_value DESC LIMIT 1", [("Mill Lane",)]),
-    ("most expensive dish", "dish FROM course ORDER BY qty DESC LIMIT 1", [("fish",)]),
     ("amount for ages 25-34", "sum(amount) FROM journal WHERE age = 25-34", [(12,)]),
-    ("units sold", VALUE, [(30,)]),
     ("number of orders", ROWS, [(5,)]),
     ("how many shops are there", ROWS, [(3,)]),
     ("how many lamps did we sell", ROWS, [(21,)]),
-    ("average order value", "avg(line_value) FROM till", [(90,)]),
     ("red kite revenue", f"{VALUE} WHERE item = 'Red Kite'", [(350,)]),
     ("revenue at the quay", f"{VALUE} WHERE order_no IS NULL", [(80,)]),
     ("revenue of mill lane", f"{VALUE} WHERE clerk = 'mill lane'", [(270,)]),
     ("Mill Lane revenue from desks", f"{VALUE} WHERE item = 'Desk'", [(50,)]),
     ("revenue outside Mill Lane", VALUE, [(180,)]),
     ("revenue of Ann and Ben", f"{VALUE} WHERE clerk = 'Ann'", [(240,)]),
-    ("top 2 items by value", "item FROM till ORDER BY line_value DESC LIMIT 2", [(FAN,), (LAMP,)]),
-    (
-        "which shop has the highest sales",
-        "shop FROM till WHERE line_value = (SELECT max(line_value) FROM till)",
-        [("Mill Lane",)],
-    ),
     ("deliveries by hour", "strftime('%H', delivery_day), count(*) FROM delivery GROUP BY 1", [("09", 2), ("17", 1)]),
     ("our revenue", BILLS, [(7400,)]),
     ("revenue by dish", f"dish, {BILLS} GROUP BY dish", [("fish", 6000), ("soup", 1400)]),
@@ -144,6 +131,26 @@ def test_a_conflict_names_the_stored_text(review):
 @pytest.mark.parametrize(
     ("question", "written", "fault"),
     [
+        (
+            "turnover per shop",
+            "shop, sum(quantity) FROM till GROUP BY shop",
+            "measures by quantity, and not by line_value",
+        ),
+        (
+            "revenue from soup",
+            "sum(price) FROM course WHERE dish = 'soup'",
+            "measures by price, and not by qty * price",
+        ),
+        ("units sold", VALUE, "measures by line_value, and not by quantity"),
+        ("average order value", "avg(line_value) FROM till", "averages over rows, and not over each order_no"),
+        ("average value of an order", "avg(line_value) FROM till", "averages over rows, and not over each order_no"),
+        ("our biggest shop", "shop FROM till ORDER BY line_value DESC LIMIT 1", RANKS_ROWS.format("shop")),
+        ("top 2 items by value", "item FROM till ORDER BY line_value DESC LIMIT 2", RANKS_ROWS.format("item")),
+        (
+            "which shop has the highest sales",
+            "shop FROM till WHERE line_value = (SELECT max(line_value) FROM till)",
+            RANKS_ROWS.format("shop"),
+        ),
         (
             "which room has the most guests",
             "room FROM bill GROUP BY room ORDER BY count(*) DESC LIMIT 1",

@@ -99,12 +99,7 @@ def answer(task, lookup, pool, reply):
         ("Which cat is the youngest?", "SELECT name FROM cat ORDER BY born LIMIT 1", [("Ann",)]),
         ("Which cat is the youngest?", "SELECT name FROM cat ORDER BY age DESC LIMIT 1", [("Ann",)]),
         ("When was the last cat born?", "SELECT min(born) FROM cat", [("2023-01-05",)]),
-        ("What is the lowest weight?", "SELECT weight FROM cat ORDER BY born LIMIT 1", [(3,)]),
-        ("The top 2 cats by age", "SELECT name FROM cat ORDER BY age DESC LIMIT 1", [("Joanna",), ("Tom Berg",)]),
-        ("The two highest ages", "SELECT max(age) FROM cat", [(9,), (5,)]),
-        ("The second oldest cat", "SELECT name FROM cat WHERE age = (SELECT max(age) FROM cat)", [("Tom Berg",)]),
         ("How many cats weigh less than 4?", f"{CATS} WHERE weight > 4", [(1,)]),
-        ("How many cats weigh 4 or more?", f"{CATS} WHERE weight > 4", [(3,)]),
         ("How many cats weigh no more than 3?", f"{CATS} WHERE weight > 3", [(1,)]),
         ("How many cats were born after 2019?", f"{CATS} WHERE strftime('%Y', born) = '2019'", [(2,)]),
         ("How many cats were born after 2019?", f"{CATS} WHERE born LIKE '2019%'", [(2,)]),
@@ -115,31 +110,12 @@ def answer(task, lookup, pool, reply):
         ("How many cats are in germny?", f"{CATS} WHERE home = 'germny'", [(2,)]),
         ("What is the total age of cats?", "SELECT avg(age) FROM cat", [(18,)]),
         ("How many cats are in Germany?", "SELECT name FROM cat WHERE home = 'Germany'", [(2,)]),
-        ("How many dogs are over 4?", f"{CATS} WHERE age > 4", [(1,)]),
-        ("What is the highest weight of a cat?", "SELECT max(age) FROM cat", [(2500,)]),
-        ("What is the sum of prices with the buyer Ben?", BY_OWNER.format("seller", "Ben"), [(100,)]),
-        ("How many cats are from Peru?", f"{CATS} WHERE neutered = 1 AND home = 'Peru'", [(1,)]),
-        ("When was Ann born?", "SELECT born FROM cat WHERE name LIKE '%Ann%'", [("2023-01-05",)]),
-        ("When was the last trip?", "SELECT year FROM trip LIMIT 1", [(2023,)]),
-        ("When was the last trip?", "SELECT year FROM trip", [(2023,)]),
-        ("When was the last trip?", "SELECT year FROM trip WHERE year = 2021", [(2023,)]),
-        ("Where did the first trip end?", "SELECT destination FROM trip WHERE year = 2021", [("Lima",)]),
-        ("Which cat has the lowest weight?", "SELECT name FROM cat", [("Ann",)]),
-        ("The bottom 2 cats by age", "SELECT name FROM cat ORDER BY age DESC LIMIT 1", [("Ann",), ("Kit",)]),
         ("When did the first cat arrive?", "SELECT name FROM cat ORDER BY born LIMIT 1", [("2015-06-01",)]),
-        ("What two cats have the lowest age?", "SELECT name FROM cat ORDER BY age LIMIT 1", [("Ann",), ("Kit",)]),
         ("How many cats eat anything but milk?", f"{CATS} WHERE last_meal = 'milk'", [(3,)]),
         ("How many cats were born more than 2 years ago?", f"{CATS} WHERE born >= {TWO_YEARS_AGO}", [(3,)]),
         ("How many cats were born before 2 years ago?", f"{CATS} WHERE born >= {TWO_YEARS_AGO}", [(3,)]),
         ("How many cats were born less than 2 years ago?", f"{CATS} WHERE born < {TWO_YEARS_AGO}", [(1,)]),
-        ("The total age of cats of Peru and Norway", "SELECT sum(age) FROM cat WHERE home = 'Peru'", [(12,)]),
-        ("How many trips went to Oslo?", "SELECT count(*) FROM trip WHERE origin = 'Oslo'", [(1,)]),
-        ("How many cats have weight < 4?", f"{CATS} WHERE weight > 4", [(1,)]),
-        ("How many cats weigh exactly 4?", f"{CATS} WHERE weight > 4", [(1,)]),
-        ("How many cats have a weight of 4?", f"{CATS} WHERE weight > 4", [(1,)]),
-        ("How many cats weigh between 4 and 5?", f"{CATS} WHERE weight > 4", [(1,)]),
         ("How many cats weigh over 2 k?", f"{CATS} WHERE weight > 2", [(1,)]),
-        ("How many cats live in Peru or Norway?", f"{CATS} WHERE home = 'Peru'", [(2,)]),
     ],
 )
 def test_the_query_of_a_near_question_is_amended(question, wrong, rows, asking, lookup, pool):
@@ -147,6 +123,40 @@ def test_the_query_of_a_near_question_is_amended(question, wrong, rows, asking, 
     amended = review.amend(wrong).sql
     assert run(wrong) != rows
     assert (run(amended), review.find_conflicts(amended)) == (rows, []), amended
+
+
+@pytest.mark.parametrize(
+    ("question", "wrong", "kind"),
+    [
+        ("What is the lowest weight?", "SELECT weight FROM cat ORDER BY born LIMIT 1", "extreme"),
+        ("The top 2 cats by age", "SELECT name FROM cat ORDER BY age DESC LIMIT 1", "rows"),
+        ("The two highest ages", "SELECT max(age) FROM cat", "rows"),
+        ("The second oldest cat", "SELECT name FROM cat WHERE age = (SELECT max(age) FROM cat)", "rows"),
+        ("How many cats weigh 4 or more?", f"{CATS} WHERE weight > 4", "border"),
+        ("How many dogs are over 4?", f"{CATS} WHERE age > 4", "name"),
+        ("What is the highest weight of a cat?", "SELECT max(age) FROM cat", "name"),
+        ("What is the sum of prices with the buyer Ben?", BY_OWNER.format("seller", "Ben"), "name"),
+        ("How many cats are from Peru?", f"{CATS} WHERE neutered = 1 AND home = 'Peru'", "usage"),
+        ("When was Ann born?", "SELECT born FROM cat WHERE name LIKE '%Ann%'", "pattern"),
+        ("When was the last trip?", "SELECT year FROM trip LIMIT 1", "extreme"),
+        ("When was the last trip?", "SELECT year FROM trip", "extreme"),
+        ("When was the last trip?", "SELECT year FROM trip WHERE year = 2021", "fixed time"),
+        ("Where did the first trip end?", "SELECT destination FROM trip WHERE year = 2021", "fixed time"),
+        ("Which cat has the lowest weight?", "SELECT name FROM cat", "extreme"),
+        ("The bottom 2 cats by age", "SELECT name FROM cat ORDER BY age DESC LIMIT 1", "rows"),
+        ("What two cats have the lowest age?", "SELECT name FROM cat ORDER BY age LIMIT 1", "rows"),
+        ("The total age of cats of Peru and Norway", "SELECT sum(age) FROM cat WHERE home = 'Peru'", "alternative"),
+        ("How many trips went to Oslo?", "SELECT count(*) FROM trip WHERE origin = 'Oslo'", "direction"),
+        ("How many cats have weight < 4?", f"{CATS} WHERE weight > 4", "sign"),
+        ("How many cats weigh exactly 4?", f"{CATS} WHERE weight > 4", "sign"),
+        ("How many cats have a weight of 4?", f"{CATS} WHERE weight > 4", "sign"),
+        ("How many cats weigh between 4 and 5?", f"{CATS} WHERE weight > 4", "range"),
+        ("How many cats live in Peru or Norway?", f"{CATS} WHERE home = 'Peru'", "alternative"),
+    ],
+)
+def test_a_rule_that_wins_no_answers_only_doubts(question, wrong, kind, asking, lookup, pool):
+    review, _ = open_review(asking(question), lookup, pool)
+    assert (kind, {}) in [(conflict.kind, conflict.edits) for conflict in review.find_conflicts(wrong)]
 
 
 @pytest.mark.parametrize(

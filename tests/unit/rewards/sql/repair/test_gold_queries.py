@@ -18,11 +18,7 @@ DATES_AS_TEXTS = "as dates"
 """The gold sorts or compares dates such as '28-AUG-2011' by the alphabet."""
 WORD_AS_ZERO = "as numbers"
 """The gold's average counts a text without digits as 0."""
-OTHER_PERIOD = "computed the period of"
-"""The gold has another date than its question, such as 1998 for "in year 2021", or the other side of that date."""
 WRONG_GOLDS = {
-    "bird_dev": dict.fromkeys(("dev-110", "dev-144"), OTHER_PERIOD),
-    "mondial_geo": {"train_rejected-53": OTHER_PERIOD},
     "spider_train": {
         **{f"train_spider-{number}": WORD_AS_ZERO for number in (2225, 2226)},
         **{f"train_spider-{number}": DATES_AS_TEXTS for number in (2406, 2407, 3259, 3260, 3529, 3530)},

@@ -1,4 +1,4 @@
-"""A query gets the period of its question on every engine, and one that may be right stays as it is."""
+"""A query that fails gets the period of its question on every engine. One that runs stays, at most with a doubt."""
 
 from datetime import date, timedelta
 
@@ -80,8 +80,8 @@ def read_days(repaired):
 
 
 @pytest.mark.parametrize("column", ["placed", "shipped", "noted"])
-def test_a_wrong_period_becomes_the_asked_one(mend, column):
-    sql = f"SELECT min(placed), max(placed) FROM orders WHERE date({column}) = date('now')"
+def test_a_failing_period_becomes_the_asked_one(mend, column):
+    sql = f"SELECT min(placed), max(placed) FROM orders WHERE period_of({column}) = 1"
     assert {words: read_days(mend(sql, f"Orders {words}?")) for words in PERIODS} == PERIODS
 
 
@@ -90,20 +90,34 @@ def test_a_wrong_period_becomes_the_asked_one(mend, column):
     [
         ("last quarter", "WHERE placed >= date('now', 'start of quarter')", 92),
         ("last quarter", "WHERE quarter_of(placed) = 4", 92),
-        ("shipped in Q2 2025", "WHERE quarter = 2", 91),
-        ("shipped yesterday", "WHERE paper = 'yesterday'", 1),
-        ("shipped in the past two weeks", "WHERE id <= 2", 15),
-        ("placed in April", "WHERE placed = date('now')", 60),
-        ("on weekends in 2025", "WHERE strftime('%Y', placed) = '2025'", 104),
-        ("on weekdays last week", "WHERE placed > '2020-01-01' AND id > 0 AND placed < '2021-01-01'", 5),
-        ("in January 2025", "WHERE shipped BETWEEN '2025-01-01' AND '2025-01-31'", 31),
-        ("in the last 3 days", "WHERE placed >= date('now', '-3 days')", 4),
-        ("last week\n\nHow many this week?", "WHERE placed = date('now')", 7),
+        ("shipped yesterday", "WHERE noted = 'yesterday'", 1),
+        ("placed on 2025/3/7", "WHERE strftime('%Y', placed) = '2025/3/7'", 1),
+        ("placed in April", "WHERE month_of(placed) = 4", 60),
+        ("on weekends in 2025", "WHERE is_weekend(placed) = 1", 104),
+        ("on weekdays last week", "WHERE placed > monday() AND id > 0 AND placed < friday()", 5),
     ],
 )
-def test_a_period_that_fails_or_is_wrong_is_computed(mend, words, where, count):
+def test_a_period_that_fails_is_computed(mend, words, where, count):
     repaired = mend(f"{COUNT} {where}", f"How many orders {words}")
-    assert (repaired.execution.rows, repaired.is_guess) == (((count,),), False)
+    assert (repaired.execution.rows, repaired.is_guess, repaired.doubt) == (((count,),), False, "")
+
+
+@pytest.mark.parametrize(
+    ("words", "where"),
+    [
+        ("shipped in the past two weeks", "WHERE id <= 2"),
+        ("placed in April", "WHERE placed = date('now')"),
+        ("on weekends in 2025", "WHERE strftime('%Y', placed) = '2025'"),
+        ("on weekdays last week", "WHERE placed > '2020-01-01' AND id > 0 AND placed < '2021-01-01'"),
+        ("in January 2025", "WHERE shipped BETWEEN '2025-01-01' AND '2025-01-31'"),
+        ("in the last 3 days", "WHERE placed >= date('now', '-3 days')"),
+        ("last week\n\nHow many this week?", "WHERE placed = date('now')"),
+    ],
+)
+def test_a_query_that_runs_with_other_days_stays_with_a_doubt(mend, words, where):
+    repaired = mend(f"{COUNT} {where}", f"How many orders {words}")
+    assert repaired.sql == mend(f"{COUNT} {where}").sql
+    assert repaired.doubt.startswith("the query is not limited to")
 
 
 @pytest.mark.parametrize(
@@ -123,30 +137,27 @@ def test_a_dropped_period_is_a_doubt(mend, question, words):
 )
 def test_a_query_for_the_state_at_that_time_stays_with_a_doubt(mend, question, words, where, count):
     repaired = mend(f"{COUNT} WHERE {where}", question)
-    assert (repaired.execution.rows, repaired.amendment) == (((count,),), None)
+    assert (repaired.execution.rows, repaired.has_other_period) == (((count,),), False)
     assert repaired.doubt == f"the query is not limited to {words!r}"
 
 
-def test_a_yearly_event_stays_if_the_period_itself_has_no_rows(mend):
+def test_a_yearly_event_is_no_other_period_if_the_period_itself_has_no_rows(mend):
     sql = f"{COUNT} WHERE strftime('%m', placed) = strftime('%m', 'now')"
     assert mend(sql, "Anniversaries this month", today="2026-05-11").execution.rows == ((62,),)
     assert mend(sql, "Anniversaries this month", today="2027-02-11").execution.rows == ((85,),)
-    assert mend(sql, "Orders this month").execution.rows == ((28,),)
+    assert not mend(sql, "Anniversaries this month", today="2027-02-11").has_other_period
+    assert mend(sql, "Orders this month").has_other_period
 
 
-def test_an_invented_date_becomes_the_one_that_the_question_names(mend):
-    change = "computed the period of shipped (q2 2025): from 2025-04-01 up to 2025-06-30"
-    assert change in mend(f"{COUNT} WHERE quarter = 2", "How many orders did we ship in Q2 2025?").changes
-    assert mend(f"{COUNT} WHERE quarter = 2", "How many orders in Q2 2025?").is_guess
-    units = mend("SELECT sum(units) FROM item WHERE fiscal_year = 2025", "Units shipped last year")
-    assert units.execution.rows == ((7,),)
+def test_no_date_is_guessed_for_an_invented_column(mend):
+    repaired = mend(f"{COUNT} WHERE quarter = 2", "How many orders did we ship in Q2 2025?")
+    assert (repaired.execution.status, repaired.changes) == ("error", ())
 
 
-def test_a_query_with_another_period_stays_beside_its_amendment(mend):
-    repaired = mend(f"{COUNT} WHERE placed = '2026-02-10'", "Orders last week")
-    assert (repaired.execution.rows, repaired.amendment.rules) == (((7,),), ("period",))
-    assert repaired.unamended.execution.rows == ((1,),)
-    assert repaired.unamended.doubt == "the query is not limited to 'last week'"
+@pytest.mark.parametrize(("first", "is_doubted"), [("2026-02-04", False), ("2026-02-05", False), ("2026-02-08", True)])
+def test_only_a_result_that_no_reading_gives_is_doubted(mend, first, is_doubted):
+    repaired = mend(f"{COUNT} WHERE placed BETWEEN '{first}' AND '2026-02-11'", "Orders in the last 7 days")
+    assert (repaired.changes, bool(repaired.doubt), repaired.has_other_period) == ((), is_doubted, is_doubted)
 
 
 @pytest.mark.parametrize(
@@ -160,7 +171,7 @@ def test_a_query_with_another_period_stays_beside_its_amendment(mend):
     ],
 )
 def test_a_stored_query_follows_the_clock(mend, words, later, days):
-    stored = mend("SELECT min(placed), max(placed) FROM orders WHERE placed = '2026-02-10'", f"Orders {words}").sql
+    stored = mend("SELECT min(placed), max(placed) FROM orders WHERE period_of(placed) = 1", f"Orders {words}").sql
     again = mend(stored, today=later)
     assert (read_days(again), again.changes) == (days, ())
 
@@ -190,10 +201,10 @@ def test_a_query_that_may_be_right_stays(mend, question, where):
 
 
 def test_the_users_questions_define_the_periods_that_they_have_taught(mend):
-    autumn = f"{COUNT} WHERE date(placed) BETWEEN '2024-10-01' AND '2024-12-31'"
+    autumn = "SELECT sum(id) FROM orders WHERE date(placed) BETWEEN '2024-10-01' AND '2024-12-31'"
     fiscal = f"{COUNT} WHERE placed BETWEEN '2025-04-01' AND '2025-06-30'"
-    assert mend(fiscal, "Orders in Q1 2025", known=[("Orders in Q3 2024", autumn)]).changes == ()
-    assert mend(fiscal, "Orders in Q1 2025", known=[("Orders in Q4 2024", autumn)]).execution.rows == ((90,),)
+    assert mend(fiscal, "Orders in Q1 2025", known=[("Orders in Q3 2024", autumn)]).doubt == ""
+    assert mend(fiscal, "Orders in Q1 2025", known=[("Orders in Q4 2024", autumn)]).has_other_period
 
 
 def test_a_bound_that_is_null_is_a_failure(mend):

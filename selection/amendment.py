@@ -17,4 +17,4 @@ class Amendment:
     sentence: str
     """For the user: what is wrong with the query that it starts from."""
     is_repair: bool = False
-    """It only supplies a stored text or the asked period. So it counts as the model's own query, also in a vote."""
+    """It only supplies a stored text. So it counts as the model's own query, also in a vote."""
