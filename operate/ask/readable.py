@@ -10,10 +10,11 @@ from sqlglot import exp
 
 from operate.ask.headings import find_outputs, is_percentage, write_headings
 from operate.ask.meaning_dates import read_period
-from operate.ask.meaning_figures import split_call
+from operate.ask.meaning_figures import split_call, strip_casts
 from operate.ask.meaning_names import find_definition
 from operate.ask.written_numbers import Style, write_column
 from rewards.carriers import Value
+from rewards.sql.repair.periods.mentions import WEEKDAYS
 from rewards.words import singular, split_words
 
 Rows = tuple[tuple[Value, ...], ...]
@@ -26,6 +27,8 @@ _CURRENCIES = frozenset("usd eur gbp chf".split())
 _NO_AMOUNTS = frozenset("id key code no number year yr date month".split())
 _NEEDS_PLURAL = frozenset(("unit", "sale", "payment", "charge", "expense", "area"))
 """A column of such a name in the singular may well identify one."""
+_WEEKDAYS = {str(number): name.capitalize() for number, name in enumerate(WEEKDAYS)}
+"""By what the format %w gives."""
 _ADDING = ("sum", "total", "count")
 _CALCULATING = (*_ADDING, "avg", "mean", "median", "stddev", "stddev_samp", "stddev_pop", "variance", "sqrt")
 
@@ -44,8 +47,11 @@ def make_readable(
     headings = columns if outputs is None else write_headings(columns, outputs, dialect)
     written = []
     for place, name in enumerate(columns):
-        style = _choose_style(name, outputs[place] if outputs else None)
-        written.append(write_column([row[place] for row in rows], style))
+        values, output = [row[place] for row in rows], outputs[place] if outputs else None
+        period = read_period(strip_casts(output.unalias())) if output else None
+        if period and period.unit == "weekday":
+            values = [_WEEKDAYS.get(str(value), value) for value in values]
+        written.append(write_column(values, _choose_style(name, output)))
     return tuple(headings), tuple(zip(*written, strict=True)) if columns else tuple(map(tuple, rows))
 
 

@@ -177,3 +177,9 @@ def test_a_terminal_aligns_the_numbers_of_a_real_result():
         found = database.execute(sql)
         lines = format_result(sql, "sqlite", [column[0] for column in found.description], found.fetchall(), width=80)
     assert lines == ["year |     total", "-" * 16, "2023 |      0.30", "2024 | 12,000.00"]
+
+
+def test_a_day_of_the_week_is_shown_by_its_name():
+    assert numbers("strftime('%w', sold)", "0", "1", None) == ["Sunday", "Monday", "NULL"]
+    assert numbers("CAST(strftime('%w', sold) AS INTEGER) AS day", 6) == ["Saturday"]
+    assert numbers("count(strftime('%w', sold))", 1) == ["1"]
