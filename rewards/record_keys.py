@@ -1,7 +1,8 @@
 """Finds the known keys of a record, however a file spells them, and gives the texts of a table their types.
 
 Letter case, spaces and hyphens in a key do not count. A null and an empty cell are a key that is left out. Other keys
-are ignored, and named once. A near miss of a known key is refused, because what it holds would be lost.
+serve only reward functions, and are named once. A near miss of a known key is refused, because what it holds would be
+lost.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -71,7 +72,8 @@ class Keys:
         """Writes one warning with the keys that were left out, once in a process. `chats`: the caller reads them."""
         if self._ignored:
             advice = filter(None, (self._advise_use(name, chats) for name in self._ignored))
-            warn_once(visible("; ".join([f"{file}: ignored {list_keys([*self._ignored])}", *advice])))
+            ignored = f"{file}: only reward functions can read {list_keys([*self._ignored])}"
+            warn_once(visible("; ".join([ignored, *advice])))
 
     def _advise_use(self, name: str, chats: bool) -> str | None:
         """How to use an ignored column that seems to be meant for the prompt."""
