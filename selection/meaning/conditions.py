@@ -41,8 +41,6 @@ def check_comparisons(pair: Comparison) -> Iterator[Conflict]:
         if is_span_of_query(value, pair.wording, query.literals):  # "over the last 30 days" compares nothing with 30
             continue
         literals = [literal for literal, named in pair.named.items() if named == value.places]
-        if not literals and (edits := _add_comparison(pair, cue, value)):
-            yield pair.object_to("comparison", places, "does not test for {}", edits)
         operators = {at: literal for literal in literals if (at := _find_operator(query, literal)) is not None}
         if not operators or _is_denied(pair, cue) or (_is_about_age(pair, cue) and len(value.value) >= 4):
             continue
@@ -138,23 +136,6 @@ def _compare(query: Outline, operators: dict[int, Literal], sign: str) -> Edits:
             start = literal.text.rstrip("%-")
             edits[literal.at] = query.names.dialect.quote_text(f"{start}z" if sign in (">", "<=") else start)
     return edits
-
-
-def _add_comparison(pair: Comparison, cue: Cue, value: Mention) -> Edits:
-    """For "a weight under 5", if the query is on one table with such a column, and has no number in its place."""
-    query, names = pair.query, pair.names
-    has_number = any(not literal.is_text and literal.column for literal in query.literals)
-    if value.kind != "number" or has_number or len(query.tables) != 1 or _is_denied(pair, cue):
-        return {}
-    [table] = query.tables.values()
-    before = set(pair.stems[max(0, min(cue.start, value.start) - NEAR - 1) : cue.start])
-    numbers = [column for column in (f"{table}.{name}" for name in names.of_table[table]) if names.is_number(column)]
-    named = [column for column in numbers if column not in names.keys and before >= {*names.stem_column(column)}]
-    if len(named) != 1 or query.calls.keys() - {query.only_call} or "or" in query.words:
-        return {}
-    last = query.find_end(0, frozenset({"group", "order", "limit"})) - 1
-    keyword = "WHERE" if query.find_outer("where") is None else "AND"
-    return {last: f"{query.tokens[last].text} {keyword} {names.write(named[0])} {cue.sense} {value.value}"}
 
 
 def _has_negation(query: Outline) -> bool:

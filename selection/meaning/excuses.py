@@ -9,7 +9,7 @@ from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.outline import stem
 from selection.wording import text_key
 
-AMENDED_KINDS = frozenset(("comparison", "opposite", "value"))
+AMENDED_KINDS = frozenset(("comparison", "value"))
 """The others are amended only in a project, where a query often is that of a similar question (docs/business.md)."""
 
 

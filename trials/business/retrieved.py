@@ -28,7 +28,7 @@ from trials.business.contestant import BUDGET
 from trials.business.rules import Effect, summarise
 
 MOST_QUESTIONS = 600
-CARRIED = Carried(weights=start_weights(lookup_leads=True), lookup_leads=True)
+CARRIED = Carried(weights=dict(start_weights(lookup_leads=True)), lookup_leads=True)
 
 
 def find_effects(known: Sequence[KnownQuestion], asked: Sequence[KnownQuestion], probe: Probe) -> Iterator[Effect]:

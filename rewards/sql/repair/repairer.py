@@ -152,13 +152,12 @@ def repair_query(
         with suppress(ParseFailure):
             plain_sql = (repair.untranslated or repair.sql) if repair else quoted.sql
             dated = DatedQuery(plain_sql, asked, catalog, probe)
-            is_broken = (
-                repair is None or _fails(repair.execution) or (dated.seeks_words and is_trivial(repair.execution))
-            )
-            if is_broken and dated.condition and not _is_taught_otherwise(asked, known, catalog, probe):
-                repair = _set_period(dated.write(asked.period), repair, catalog, probe, seen)
             checked = _check_period(untouched, repair, dated, catalog, probe)
-            if not (checked.doubt and _is_taught_otherwise(asked, known, catalog, probe)):
+            is_broken = _needs_period(repair, dated, checked)
+            if not (is_broken or checked.doubt) or not _is_taught_otherwise(asked, known, catalog, probe):
+                if is_broken:
+                    repair = _set_period(dated.write(asked.period), repair, catalog, probe, seen)
+                    checked = _check_period(untouched, repair, dated, catalog, probe)
                 untouched = checked
     if repair is None or not repair.changes:
         return untouched
@@ -183,6 +182,14 @@ def _repair(draft: Draft, execution: Execution, catalog: Catalog, probe: Probe, 
     if _is_empty(translated.execution) and (respelled := _respell(draft, catalog, probe)):
         return replace(respelled, source=replace(translated, is_guess=False))
     return replace(translated, is_guess=False)
+
+
+def _needs_period(own: Repair | None, dated: DatedQuery, checked: Repaired) -> bool:
+    """Whether the query fails, or finds nothing because no stored date is spelled as in the question."""
+    if own is None or _fails(own.execution):
+        return dated.condition is not None
+    is_proven = checked.has_other_period or dated.asked.period.reads_clock
+    return is_proven and dated.seeks_words and is_trivial(own.execution)
 
 
 def _set_period(

@@ -42,7 +42,8 @@ def replace_false_amounts(draft: Draft) -> Iterator[str]:
 
 def doubt_measure(draft: Draft) -> Iterator[str]:
     """A question about money is not answered by pieces or by their prices, nor one about pieces by money."""
-    said, summed = draft.phrases.said, draft.list_fields(*draft.list_calls("sum", "avg"))
+    said = draft.phrases.said
+    summed = list(dict.fromkeys(draft.list_fields(*draft.list_calls("sum", "avg"))))
     asks_for_money, asks_for_units = not _ASKS_FOR_MONEY.isdisjoint(said), not QUANTITIES.isdisjoint(said)
     is_named = any(field.topic and field.topic <= said for field in summed)
     if not summed or is_named or asks_for_money == asks_for_units:
@@ -53,8 +54,12 @@ def doubt_measure(draft: Draft) -> Iterator[str]:
         asked = find_turnover(draft, draft.fields)
     elif asks_for_units and has_money and MONEY.isdisjoint(said):
         asked = find_quantity(draft.fields)
+    elif asks_for_money and len(summed) == 2 and find_quantity(summed):
+        # A stored total that is no such product has the discounts that the product lacks.
+        stored = find_turnover(draft, [field for field in draft.fields if field.source == summed[0].source])
+        asked = [field for field in stored if field.is_named_total and not field.profile.factors]
     if asked and {*asked} != {*summed}:
-        yield f"measures by {write_measure([*dict.fromkeys(summed)])}, and not by {write_measure(asked)}"
+        yield f"measures by {write_measure(summed)}, and not by {write_measure(asked)}"
 
 
 def find_quantity(fields: Sequence[Field]) -> Measure:

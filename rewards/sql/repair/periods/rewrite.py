@@ -77,8 +77,7 @@ class DatedQuery:
     def seeks_words(self) -> bool:
         """Whether it takes the question's words for a stored date, as `day = 'yesterday'` does."""
         test, words = self.condition, self.asked.words
-        is_copied = isinstance(test, exp.EQ) and test.right.is_string and test.right.name.lower() == words
-        return is_copied and not re.fullmatch("[0-9]{4}(?:-[0-9]{2})*", words)
+        return isinstance(test, exp.EQ) and test.right.is_string and test.right.name.lower() == words
 
     def write(self, period: Period | None) -> Draft:
         """Returns the query with this period in place of `condition`, or with none."""

@@ -27,6 +27,8 @@ INSERT INTO bill VALUES (1, 7000, 'Cellar'), (2, 400, 'Terrace');
 CREATE TABLE course (id INTEGER PRIMARY KEY, bill_id INTEGER, dish VARCHAR(9), qty INTEGER, price INTEGER,
   FOREIGN KEY (bill_id) REFERENCES bill (id));
 INSERT INTO course VALUES (1, 1, 'soup', 5, 200), (2, 1, 'fish', 2, 3000), (3, 2, 'soup', 2, 200);
+CREATE TABLE ticket (qty INTEGER, price INTEGER, takings INTEGER);
+INSERT INTO ticket VALUES (3, 10, 27), (7, 20, 126), (2, 15, 28);
 CREATE TABLE journal (debit_credit VARCHAR(9), amount INTEGER, age VARCHAR(9));
 INSERT INTO journal VALUES ('Debit', 5, '25-34'), ('Credit', 7, '25-34'), ('Debit', 4, '35-44');
 CREATE TABLE visit (visit_day DATE, seen VARCHAR(30));
@@ -141,6 +143,7 @@ def test_a_conflict_names_the_stored_text(review):
             "sum(price) FROM course WHERE dish = 'soup'",
             "measures by price, and not by qty * price",
         ),
+        ("our revenue", "sum(qty * price) FROM ticket", "measures by qty * price, and not by takings"),
         ("units sold", VALUE, "measures by line_value, and not by quantity"),
         ("average order value", "avg(line_value) FROM till", "averages over rows, and not over each order_no"),
         ("average value of an order", "avg(line_value) FROM till", "averages over rows, and not over each order_no"),

@@ -103,7 +103,6 @@ def answer(task, lookup, pool, reply):
         ("How many cats weigh no more than 3?", f"{CATS} WHERE weight > 3", [(1,)]),
         ("How many cats were born after 2019?", f"{CATS} WHERE strftime('%Y', born) = '2019'", [(2,)]),
         ("How many cats were born after 2019?", f"{CATS} WHERE born LIKE '2019%'", [(2,)]),
-        ("How many cats in Germany have a weight under 4?", f"{CATS} WHERE home = 'Germany'", [(1,)]),
         ("How many cats weigh over 2k?", f"{CATS} WHERE weight > 2", [(1,)]),
         ("How many cats are not in Peru?", f"{CATS} WHERE home = 'Peru'", [(3,)]),
         ("Which homes don't have fish?", "SELECT home FROM cat WHERE last_meal = 'fish'", [("Peru",)]),
@@ -254,6 +253,12 @@ def test_a_near_miss_is_answered_rightly_and_is_not_sure_though_both_sources_mis
     assert (natural.execution.rows, natural.trust.certainty) == (((5,),), "sure")
     near = answer(asking("What is the lowest age of a cat in Germany?"), lookup, pool, highest)
     assert (near.execution.rows, near.trust.certainty) == (((1,),), "unsure")
+
+
+def test_a_dropped_comparison_is_a_doubt(asking, pool):
+    sql = f"{CATS} WHERE home = 'Germany'"
+    found = answer(asking("How many cats in Germany have a weight under 4?"), Lookup(KNOWN[:1], pool=pool), pool, sql)
+    assert (found.sql, found.doubts.missed) == (sql, ("4",))
 
 
 def test_a_conflict_that_nothing_ends_is_said(asking, lookup, pool):

@@ -40,7 +40,7 @@ WRONG_GOLDS = {
 UNSTORED_TEXTS = {
     "spider_dev": {
         "dev": (185, 186, 197, 198, *range(201, 207), *range(215, 219), *range(233, 237), *range(247, 251))
-        + (387, 388, 583, 584, 810, 811)
+        + (387, 388, 554, 583, 584, 786, 810, 811)
     },
 }
 """By set and file: the gold seeks a text that is stored with spaces around it, or in another letter case."""
@@ -51,13 +51,12 @@ REPEATED_THINGS = {
 }
 """The gold counts rows, and the amendment counts each student, film or lake once."""
 CONTRADICTIONS = {
-    "movie_3": {"train_rejected": (4, 47)},
-    "geoquery": {"train": (515,)},
+    "movie_3": {"train_rejected": (47,)},
     "mondial_geo": {"train_rejected": (2, 31, 44, 54)},
 }
-"""The gold takes the other end of an order or a comparison than its question, or lacks a value of it."""
-SPOILT = {"mondial_geo": {"train_rejected": (52, 65)}}
-"""Nothing shows that the amendment is better. The "lowest purchasing power" is the highest inflation."""
+"""The gold takes the other side of a comparison than its question, or lacks a value of it."""
+SPOILT = {"mondial_geo": {"train_rejected": (65,)}}
+"""Nothing shows that the amendment is better."""
 
 
 def read_or_skip(name):

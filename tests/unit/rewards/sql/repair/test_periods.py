@@ -92,6 +92,7 @@ def test_a_failing_period_becomes_the_asked_one(mend, column):
         ("last quarter", "WHERE quarter_of(placed) = 4", 92),
         ("shipped yesterday", "WHERE noted = 'yesterday'", 1),
         ("placed on 2025/3/7", "WHERE strftime('%Y', placed) = '2025/3/7'", 1),
+        ("shipped on 2025-03-07", "WHERE shipped = '2025-03-07'", 1),
         ("placed in April", "WHERE month_of(placed) = 4", 60),
         ("on weekends in 2025", "WHERE is_weekend(placed) = 1", 104),
         ("on weekdays last week", "WHERE placed > monday() AND id > 0 AND placed < friday()", 5),
