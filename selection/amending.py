@@ -3,13 +3,11 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from rewards.sql.repair.scopes import Catalog
-from rewards.sql.repair.spelling import respell
-from rewards.sql.repair.text import Draft
 from selection.amendment import Amendment
 from selection.ballots import Ballot, Entry
 from selection.carried import Carried
 from selection.inquiry import Inquiry
+from selection.late_values import SAMPLING_LINKERS, find_stored_texts
 
 
 def amend_ballots(
@@ -33,10 +31,9 @@ def _list_amendments(
 ) -> Iterator[Amendment]:
     entry, review = ballot.entry, inquiry.review
     if carried.repair and entry.known is None and ballot.candidate.trivial:
-        probe = replace(inquiry.probe, question=inquiry.task.question)
-        catalog = Catalog(schema=probe.dialect.schema(probe.query.database), dialect=probe.dialect)
+        is_sampled = carried.prompt.linking in SAMPLING_LINKERS
         guessed = ballot.changes if ballot.is_guess else ()  # the amendment is made from the repaired query
-        if found := respell(Draft(sql=ballot.plain_sql.lstrip(), changes=guessed), catalog, probe):
-            yield Amendment(sql=found.sql, rules=("spelling",), sentence="; ".join(found.changes), is_repair=True)
+        for found in find_stored_texts(ballot.plain_sql, inquiry.task, inquiry.probe, is_sampled=is_sampled):
+            yield replace(found, sentence="; ".join((*guessed, found.sentence)))
     if changes_meaning and review and (amendment := review.amend(entry.sql)):
         yield amendment

@@ -76,10 +76,9 @@ def test_a_join_without_a_condition_does_not_displace_a_query_that_runs(ask):
     assert answer.notes == ("not every candidate could vote: 1 had too large a result",)
 
 
-def test_a_text_that_is_invented_for_a_value_in_late_rows_is_a_doubt(ask):
+def test_a_value_in_late_rows_takes_the_place_of_an_invented_one(ask):
     answer = ask("How many visits are in buenos aires?", VISITS.format("BOS"))
-    assert (answer.sql, answer.trust.reasons) == (VISITS.format("BOS"), ("no visit.city is 'BOS'",))
-    assert answer.notes[0].startswith(PART)
+    assert (answer.execution.rows, answer.written_sql, answer.notes) == (((2,),), VISITS.format("BOS"), ())
 
 
 @pytest.mark.parametrize(
