@@ -23,6 +23,7 @@ from rewards.sql.repair.selects import rewrite_query, selects_of
 from rewards.sql.repair.spelling import respell
 from rewards.sql.repair.text import FAULTS, Draft
 from rewards.sql.repair.translation import quote_names, translate_query
+from rewards.sql.repair.translation.comparisons import equates_day_and_period
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -185,9 +186,11 @@ def _repair(draft: Draft, execution: Execution, catalog: Catalog, probe: Probe, 
 
 
 def _needs_period(own: Repair | None, dated: DatedQuery, checked: Repaired) -> bool:
-    """Whether the query fails, or finds nothing because no stored date is spelled as in the question."""
+    """Whether the query fails, or seeks a date that no stored one can equal."""
     if own is None or _fails(own.execution):
         return dated.condition is not None
+    if checked.doubt and equates_day_and_period(dated.condition):  # its translation has guessed another period
+        return True
     is_proven = checked.has_other_period or dated.asked.period.reads_clock
     return is_proven and dated.seeks_words and is_trivial(own.execution)
 
@@ -199,6 +202,8 @@ def _set_period(
     repair = _repair(dated, probe.run([dated.sql])[0], catalog, probe, seen)
     if repair is None or broken is None:
         return repair or broken
+    if broken.execution.status == "ok" and not broken.is_guess:  # only a translation, which has been made anew
+        return repair
     changes = tuple(dict.fromkeys((*broken.changes, *repair.changes)))
     return replace(repair, changes=changes, is_guess=repair.is_guess or broken.is_guess)
 

@@ -52,6 +52,14 @@ def compare_whole_periods(node: exp.Expr, editor: Editor) -> None:
             editor.wrap(editor.locate(other), "'{}'", change)
 
 
+def equates_day_and_period(test: exp.Expr | None) -> bool:
+    """Whether a test of a date column asks for a day that equals a year or a month, which no day does."""
+    if not isinstance(test, exp.EQ):
+        return False
+    is_day = isinstance(test.left, exp.Column) or _is_date_call(test.left)
+    return is_day and any(_is_period(test.right, strftime) for strftime in _PERIODS)
+
+
 def _is_end_asked(node: exp.Expr, period: exp.Expr, editor: Editor) -> bool:
     """Whether the comparison can mean the end of its period, and the question has its bound there."""
     side, test = find_user(node)

@@ -90,6 +90,8 @@ def test_a_failing_period_becomes_the_asked_one(mend, column):
     [
         ("last quarter", "WHERE placed >= date('now', 'start of quarter')", 92),
         ("last quarter", "WHERE quarter_of(placed) = 4", 92),
+        ("last week", "WHERE date(placed) = strftime('%Y', 'now')", 7),
+        ("yesterday", "WHERE placed = '2026-02'", 1),
         ("shipped yesterday", "WHERE noted = 'yesterday'", 1),
         ("placed on 2025/3/7", "WHERE strftime('%Y', placed) = '2025/3/7'", 1),
         ("shipped on 2025-03-07", "WHERE shipped = '2025-03-07'", 1),
