@@ -1,4 +1,4 @@
-"""Builds the databases and questions from clones of their repositories, into OUTPUT/dev and OUTPUT/test.
+"""Builds the databases and questions from clones of their repositories, into OUTPUT/dev, /more and /test.
 
 It downloads nothing. If clones are missing, it prints the commands that make them.
 """

@@ -69,7 +69,7 @@ class Original:
 
     def _load_dump(self, scratch: Path, text: str) -> None:
         for statement in _CREATE.findall(text) + _ADD_KEY.findall(text):
-            tree = sqlglot.parse_one(statement, read=self._dialect)
+            tree = _parse_without_schemas(statement, self._dialect)
             table = next(tree.find_all(exp.Table)).name
             if isinstance(tree, exp.Create):
                 columns = ", ".join(map(_declare_column, tree.find_all(exp.ColumnDef)))
@@ -88,10 +88,15 @@ class Original:
 
 def translate(sql: str, dialect: str, target: str) -> str:
     """A query in another dialect, without its comments and the names of schemas. Raises SqlglotError."""
+    return _parse_without_schemas(sql, dialect).sql(target, comments=False, unsupported_level=sqlglot.ErrorLevel.RAISE)
+
+
+def _parse_without_schemas(sql: str, dialect: str) -> exp.Expr:
     tree = sqlglot.parse_one(sql, read=dialect)
     for name in tree.find_all(exp.Table, exp.Column):
         name.set("db", None)
-    return tree.sql(target, comments=False, unsupported_level=sqlglot.ErrorLevel.RAISE)
+        name.set("catalog", None)
+    return tree
 
 
 def _declare_column(column: exp.ColumnDef) -> str:

@@ -12,6 +12,8 @@ from functools import partial
 
 _STATEMENT = r"(?P<sql>(?:select|with|insert|update|delete|create|drop|alter)\b.*?)"
 _NUMBER = r"\d+[a-z]?\.\d*"
+_COMMENT_RUN = r"^[ \t]*--[- \t]*(?:Q?\d+ ?[.):]?)?(?P<question>[^\n]*\n(?:[ \t]*--[^\n]*\n)*)\s*"
+_NUMBERED_BLOCK = r"/\*+\s*\d+\.(?P<question>(?:(?!\*/).)*?)\*+/\s*"
 _STRING = r'"(?:[^"\\]|\\.)*"'
 _TAG = re.compile(r"</?(?:p|c|i|b|ul|li|a|br)\b[^>]*>")
 
@@ -56,7 +58,9 @@ def _remove_markup(question: str) -> str:
 LAYOUTS: dict[str, Callable[[str], Iterator[Published]]] = {
     "numbered_comments": _read_numbered,
     "line_comments": partial(_read_matches, rf"^--(?P<question>[^\n]*)\n(?:--[^\n]*\n)*{_STATEMENT};"),
+    "comment_runs": partial(_read_matches, rf"{_COMMENT_RUN}{_STATEMENT}(?=;|^--|^/\*|\Z)"),
     "block_comments": partial(_read_matches, rf"/\*(?P<question>(?:(?!\*/).)*)\*/\s*{_STATEMENT}(?=;|^/\*|\Z)"),
+    "numbered_blocks": partial(_read_matches, rf"{_NUMBERED_BLOCK}{_STATEMENT}(?=;|^/\*|\Z)"),
     "fields": partial(_read_matches, r"^\|QUESTION\|(?P<question>.*?)^\|QUERY\|(?P<sql>.*?)^\|[A-Z]+\|"),
     "markdown": partial(_read_matches, r"^#+ Question \d+\s+(?P<question>.*?)<details.*?```sql(?P<sql>.*?)```"),
     "turtle": _read_turtle,

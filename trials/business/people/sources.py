@@ -12,7 +12,8 @@ from pydantic import BaseModel, ConfigDict
 from conf.errors import QuorumError
 
 MANIFEST = Path(__file__).with_name("sources.yaml")
-Half = Literal["dev", "test"]
+Half = Literal["dev", "test", "more"]
+"""`more` has development questions that were added after the halves were fixed."""
 Reason = Literal["no_request", "needs_context", "repeated", "wrong_query", "open_answer", "does_not_run", "size"]
 """Why a question is left out. README.md explains each."""
 
@@ -41,7 +42,7 @@ class Source(BaseModel):
     kept: int
     left_out: dict[Reason, tuple[int, ...]] = {}
     on_sqlite: tuple[int, ...] = ()
-    """The queries that group by a key and select other columns of its table. DuckDB refuses that."""
+    """The queries that DuckDB refuses: they use a column that they do not group by, or match a date with LIKE."""
     ordered: tuple[int, ...] = ()
     """The questions that ask for an order, where no rows tie."""
     asked: dict[int, tuple[int, ...]] = {}

@@ -245,3 +245,288 @@ balanced_tree:
     17: [1, 2]
     21: [0, 2]
     22: [0, 1, 2]
+
+car_showroom:
+  half: more
+  credit: Matthew Steel, Steel Data SQL challenges (data, questions); baburam1997 (queries)
+  licence: none stated
+  repository: baburam1997/steeldata
+  commit: 6457327d9293a3c4c08f8d02ed14bc24cccb4e8d
+  data: [sql_challenges/Challenge-1/challenges_1.sql]
+  questions: [sql_challenges/Challenge-1/solution.sql]
+  sha256: c48b0e19e072a595d838ede7e3f9f7739d275329e6b62a1ad7135cd09f341336
+  layout: comment_runs
+  dialect: postgres
+  kept: 7
+  left_out:
+    no_request: [2, 9, 11]
+    open_answer: [1, 5, 7]
+  on_sqlite: [3, 4]
+  asked:
+    3: [1, 4]
+    4: [1, 4]
+    8: [1]
+    10: [1]
+    12: [0, 1]
+    13: [0, 1]
+
+esports:
+  half: more
+  credit: Matthew Steel, Steel Data SQL challenges (data, questions); MaxeR29 (queries)
+  licence: Unlicense (queries), none stated (the rest)
+  repository: MaxeR29/steeldata-SQL
+  commit: 8db46e6f2f23049189cf7c08d3a21acd7dc6ac3e
+  data: [Challenge2/DDL_+_DML.sql]
+  questions: [Challenge2/Tasks_and_Answers.sql]
+  sha256: e44d3685f5806adab606bb754ced5eee11bfdad2ba1d9fac707f1550723a5f68
+  layout: numbered_blocks
+  dialect: sqlite
+  kept: 8
+  left_out:
+    wrong_query: [6, 7]
+  asked:
+    1: [0]
+    2: [2]
+    5: [1, 2]
+    8: [1]
+    9: [1, 2]
+    10: [0, 2, 4]
+
+customer_insights:
+  half: more
+  credit: Matthew Steel, Steel Data SQL challenges (data, questions); MaxeR29 (queries)
+  licence: Unlicense (queries), none stated (the rest)
+  repository: MaxeR29/steeldata-SQL
+  commit: 8db46e6f2f23049189cf7c08d3a21acd7dc6ac3e
+  data: [Challenge3/DDL_+_DML.sql]
+  questions: [Challenge3/Tasks_and_Answers.sql]
+  sha256: 7c502c68d09213a7a8924c4777935a9c5faf9d5cfe62b5a61bd9d26fdbce1630
+  layout: numbered_blocks
+  dialect: sqlite
+  kept: 9
+  left_out:
+    open_answer: [10]
+
+big_bank:
+  half: more
+  credit: Matthew Steel, Steel Data SQL challenges (data, questions); baburam1997 (queries)
+  licence: none stated
+  repository: baburam1997/steeldata
+  commit: 6457327d9293a3c4c08f8d02ed14bc24cccb4e8d
+  data: [sql_challenges/Challenge-4/challenge_4.sql]
+  questions: [sql_challenges/Challenge-4/solutions.sql]
+  sha256: d7ecfffa3335e02ee6b0fa326ecc9a0445378f7bb4d271871cc8c5ecc403c1f6
+  layout: comment_runs
+  dialect: postgres
+  kept: 8
+  left_out:
+    open_answer: [7, 10]
+  asked:
+    5: [0]
+    6: [0, 1]
+    8: [0]
+    9: [0, 1]
+
+pubs:
+  half: more
+  credit: Matthew Steel, Steel Data SQL challenges (data, questions); MaxeR29 (queries)
+  licence: Unlicense (queries), none stated (the rest)
+  repository: MaxeR29/steeldata-SQL
+  commit: 8db46e6f2f23049189cf7c08d3a21acd7dc6ac3e
+  data: [Challenge5/DDL_+_DML.sql]
+  questions: [Challenge5/Tasks_and_Answers.sql]
+  sha256: 4e0fd1f7228ac3fa78ab1ae32defb634f31f687283e7eb41422d803405cd2394
+  layout: numbered_blocks
+  dialect: sqlite
+  kept: 6
+  left_out:
+    open_answer: [6, 8, 10, 11]
+    wrong_query: [9]
+  on_sqlite: [2, 4]
+  asked:
+    3: [0]
+    4: [1, 2]
+
+clinic:
+  half: more
+  credit: Matthew Steel, Steel Data SQL challenges (data, questions); kiransuryaa (queries)
+  licence: none stated
+  repository: kiransuryaa/Steel_data_sql_Challenges
+  commit: a2a631a20d96ca35a9bda0c643c284e9c42b3a89
+  data: [challenge 7 -Healthcare_schema.sql]
+  questions: [Challenge 7 - Healthcare_Analysis.sql]
+  sha256: 44e27206b4a9affb99c7c289f0cc4acbb19756c71c109e4618ed6db7a891d840
+  layout: numbered_comments
+  dialect: mysql
+  kept: 8
+  left_out:
+    repeated: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]
+    open_answer: [15, 19]
+  on_sqlite: [12, 13, 14, 18]
+  ordered: [14, 17, 20]
+  asked:
+    11: [1]
+    12: [1, 2]
+    13: [1]
+    16: [2]
+    18: [1, 2]
+    20: [0, 2]
+
+tiny_shop:
+  half: more
+  credit: Data in Motion (data, questions); keshavdewan (queries)
+  licence: none stated
+  repository: keshavdewan/SQL-Case-Study-Tiny-Shop-Sales
+  commit: 3d89d6a690210f23ea94f19b94ee114f3fd8f52f
+  data: [Creating Tables & Inserting Data.sql]
+  questions: [solutions.sql]
+  sha256: e07704c7e8b4dcd6f982512cc449a585b87967e40ba1731cd92d98b1dc6b0989
+  layout: comment_runs
+  dialect: postgres
+  kept: 3
+  left_out:
+    wrong_query: [2, 4, 7]
+    does_not_run: [5, 9]
+    open_answer: [6, 10]
+  asked:
+    1: [1]
+    3: [1, 2]
+
+pizza_place:
+  half: more
+  credit: Maven Analytics (data); rachit-srh (queries), after a widely copied list of questions
+  licence: none stated
+  repository: rachit-srh/Pizza-Sales-Analysis
+  commit: cf4518da7b72ce7ccf71c918e9d0b91487e64d7b
+  data: [order_details.csv, orders.csv, pizza_types.csv, pizzas.csv]
+  questions: [pizza_sales_queries_and_solutions.sql]
+  sha256: e1da37cd81cf227ee12293cf87dcc4a0f61fa53f86c3954d7f9ecddd437bf086
+  layout: numbered_comments
+  dialect: postgres
+  kept: 7
+  left_out:
+    open_answer: [5, 8, 9, 12, 13]
+    does_not_run: [7]
+  ordered: [10]
+  asked:
+    3: [0]
+    4: [0]
+
+book_store:
+  half: more
+  credit: ChauhanLaxmi, after a widely copied course project
+  licence: none stated
+  repository: ChauhanLaxmi/End-to-End-SQL-Portfolio-Project
+  commit: c1a25f0b915e64d3fad5cf9e0cf7d71d99374c5d
+  data: [Books.csv, Customers.csv, Orders.csv]
+  questions: [Advanced_query_Solutions.sql]
+  sha256: a5ca46db35b65631192947063c04f13717a6ab57f495b31f829ea2d228b20be2
+  layout: comment_runs
+  dialect: tsql
+  kept: 14
+  left_out:
+    no_request: [1, 2]
+    wrong_query: [9, 14]
+    open_answer: [12, 17, 20, 22]
+  ordered: [18]
+  asked:
+    16: [1]
+    18: [1, 5]
+    21: [1]
+
+hospital:
+  half: more
+  credit: sql-practice.com (data, questions); mmutlane02 (queries)
+  licence: none stated
+  repository: mmutlane02/Practise-SQL-Queries
+  commit: b2581ca36d02feb66eb4db7bbcfdebe1b3b1620e
+  data: [admissions.csv, doctors.csv, patients.csv, province_names.csv]
+  questions: ["SQL Answers [EASY].sql", "SQL Answers [Hard].sql", "SQL Answers [Medium].sql"]
+  sha256: 3837ac6bd5ceb965e870b078ce900ef9999eb932b995aaddff036fc60cbdc280
+  layout: numbered_comments
+  dialect: mysql
+  kept: 25
+  left_out:
+    no_request: [5]
+    size: [1, 6, 7, 16, 18, 20, 27, 29, 32, 35, 44]
+    wrong_query: [2, 4, 15, 17, 40, 42, 45]
+    does_not_run: [25]
+  on_sqlite: [8, 13, 34]
+  ordered: [23, 31, 43]
+  asked:
+    30: [0, 2]
+    37: [2]
+
+salespeople:
+  half: more
+  credit: w3resource (data, questions); K14aNB (queries, some rewordings)
+  licence: none stated
+  repository: K14aNB/w3resource-sql
+  commit: 3166a72c909ccbf993a9ca565183d6414fff61ad
+  data: [data/customer.csv, data/emp_department.csv, data/emp_details.csv, data/item_mast.csv, data/orders.csv,
+    data/salesman.csv]
+  questions: [Scripts/aggregate_functions, Scripts/boolean_and_relational_operators,
+    Scripts/querying_multiple_tables, Scripts/wildcard_and_special_operators]
+  sha256: eeea65fa6baad1ec426cb4138cafecd9334e4c70d1bf5107d729dccf249de860
+  layout: comment_runs
+  dialect: tsql
+  kept: 45
+  left_out:
+    open_answer: [14, 15, 25, 29, 32, 33, 35, 41, 63]
+    wrong_query: [16, 38]
+    does_not_run: [34, 52, 53, 54, 55, 56, 57, 58, 59]
+  asked:
+    39: [0, 1]
+    40: [1, 2, 3]
+
+clothing_campaigns:
+  half: more
+  credit: Matthew Steel, Steel Data SQL challenges (data, questions); baburam1997 (queries)
+  licence: none stated
+  repository: baburam1997/steeldata
+  commit: 6457327d9293a3c4c08f8d02ed14bc24cccb4e8d
+  data: [sql_challenges/Challenge-6/challenge_6.sql]
+  questions: [sql_challenges/Challenge-6/solutions.sql]
+  sha256: 60b3f06a6b53631ce9455d867b6421eb82075239b398ab47c7a4c8b7527504b9
+  layout: comment_runs
+  dialect: postgres
+  kept: 3
+  left_out:
+    wrong_query: [1, 6, 8]
+    open_answer: [3, 5, 9, 10]
+  asked:
+    4: [0]
+
+pizza_runner:
+  half: more
+  credit: Danny Ma, 8 Week SQL Challenge (data, questions); Anish-shakya (queries)
+  licence: none stated
+  repository: Anish-shakya/SQL-Case-Studies
+  commit: 67a637f6f7f92b1c814ba7c1cd4963b20679247e
+  data: [CS2_Pizza_Runner/Database.sql]
+  questions: [CS2_Pizza_Runner/ProblemSolution.sql]
+  sha256: 212890deb1df5e76f9b2754fc790314fc1651d1c1d5c0f7dde0e1cdc5ac10224
+  layout: comment_runs
+  dialect: postgres
+  kept: 3
+  left_out:
+    no_request: [7, 9]
+    wrong_query: [3, 4, 6, 8, 10]
+    open_answer: [5, 12]
+
+monday_coffee:
+  half: more
+  credit: najirh, Monday Coffee (data); likitha1656 (questions, queries)
+  licence: none stated
+  repository: likitha1656/Monday-Coffee-Analysis_SQL
+  commit: 99254a069bc553cdd5074b9520f0901fa871fe5c
+  data: [city.csv, customers.csv, products.csv, sales.csv]
+  questions: [monday_coffee_queries.sql]
+  sha256: aa61f75c1edef2d2c5e5d314d8fc6f365b8a91605cc525e01fde0bc05d2c83fa
+  layout: comment_runs
+  dialect: mysql
+  kept: 3
+  left_out:
+    no_request: [4, 7]
+    open_answer: [3]
+    wrong_query: [5]

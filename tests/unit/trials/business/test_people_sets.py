@@ -64,7 +64,7 @@ def source(tmp_path):
 
 
 def test_the_halves_follow_their_rule():
-    sources = read_manifest()
+    sources = {name: source for name, source in read_manifest().items() if source.half != "more"}
     halves = split_halves({name: source.kept for name, source in sources.items()})
     assert halves == {name: source.half for name, source in sources.items()}
     assert sum(source.kept for source in sources.values() if source.half == "test") == 105
@@ -95,6 +95,15 @@ def test_a_set_that_differs_from_its_manifest_is_refused(source, tmp_path, chang
         build_set(source.model_copy(update=change), tmp_path, tmp_path / "bees.sqlite")
 
 
+def test_schemas_are_dropped_from_keys_and_queries(tmp_path):
+    dump = "CREATE TABLE farm.hives (id int);\nCREATE TABLE farm.jars (hive int REFERENCES farm.hives(id));"
+    with closing(Original({"dump.sql": dump}, "postgres")) as original:
+        assert original.run("SELECT count(*) FROM bees.farm.jars") == [(0,)]
+        original.write_sqlite(tmp_path / "bees.sqlite")
+    with closing(sqlite3.connect(tmp_path / "bees.sqlite")) as connection:
+        assert connection.execute("PRAGMA foreign_key_list(jars)").fetchone()[2] == "hives"
+
+
 def test_a_published_query_reads_no_file(tmp_path):
     (tmp_path / "own.csv").write_text("a\n1\n")
     with closing(Original({"data/jars.csv": "grams\n3\n4\n"}, "duckdb")) as original:
@@ -108,6 +117,8 @@ def test_a_published_query_reads_no_file(tmp_path):
     [
         ("line_comments", "--Any jars?\n-- a remark\nSELECT 1;\nSELECT 2;"),
         ("block_comments", "/* A title */\n/*Any\njars?*/\nSELECT 1\n/* The end */"),
+        ("comment_runs", "-- A title\n\n-- 2) Any\n-- jars?\n\nSELECT 1\n-- The end"),
+        ("numbered_blocks", "/* A title */\n/**2. Any\njars?**/\nSELECT 1\n/* The end */"),
         ("fields", "|QUESTION|\nAny <c>jars</c>?\n|QUERY|\nSELECT 1\n|ANSWER|\n"),
         ("markdown", "### Question 1\n\n> Any jars?\n\n<details>\n```sql\nSELECT 1\n```"),
         ("turtle", 'expects a , b ; QandA:prompt "Any jars?" .\nb rdf:type dwt:SqlQuery ; queryText "SELECT 1"'),
@@ -119,5 +130,5 @@ def test_each_layout_gives_the_question_and_its_first_query(layout, text):
 
 def test_missing_clones_are_named_before_anything_is_built(tmp_path, capsys):
     assert main([str(tmp_path), str(tmp_path / "sets")]) != 0
-    assert capsys.readouterr().out.count("git clone https://github.com/") == 7
+    assert capsys.readouterr().out.count("git clone https://github.com/") == 17
     assert not (tmp_path / "sets").exists()
