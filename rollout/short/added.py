@@ -12,7 +12,7 @@ from rewards.sql.repair.keys import describe_key, parallel_keys
 from rewards.sql.repair.repeats import JoinedSelect, repeats_rows
 from rewards.sql.repair.scopes import Catalog, Source, SourceColumn, owners
 from rewards.sql.schema import Table, fold
-from rollout.short.graph import JoinGraph, SeveralKeys
+from rollout.short.graph import JoinGraph, RepeatsRows, SeveralKeys
 from rollout.short.periods import reads_period
 from rollout.short.tokens import NotShort
 
@@ -34,9 +34,8 @@ def add_tables(
     for key in keys:
         if key.child in added or key.parent in added:
             _check_role(key, graph)
-    if repeats_rows(_join(select, sources, by_name | added, keys, catalog)):
-        names = " and ".join(tables[name].name for name in added)
-        raise NotShort(f"its tables need {names} between them, which would repeat rows under an aggregate")
+    if not graph.may_repeat and repeats_rows(_join(select, sources, by_name | added, keys, catalog)):
+        raise RepeatsRows(" and ".join(tables[name].name for name in added))
     return [tables[name] for name in added]
 
 

@@ -33,6 +33,14 @@ class SeveralKeys(NotShort):
         self.paths = paths
 
 
+class RepeatsRows(NotShort):
+    """The tables `between` the listed ones may repeat rows under an aggregate."""
+
+    def __init__(self, between: str) -> None:
+        super().__init__(f"its tables need {between} between them, which would repeat rows under an aggregate")
+        self.between = between
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class JoinGraph:
     """The keys of one database. Tables have folded names.
@@ -49,6 +57,8 @@ class JoinGraph:
     """Those of the user's gold queries. With None, the shortest path always holds."""
     periods: Mapping[Key, tuple[Place, ...]] = field(default_factory=dict)
     """The columns that a key needs beside its own (periods.py)."""
+    may_repeat: bool = False
+    """Tables are added between the listed ones even if they repeat rows under an aggregate."""
 
     def connect(self, tables: Sequence[str]) -> list[Key]:
         """The keys that join the tables, each of which adds one table to the first and those before. Raises

@@ -1,4 +1,5 @@
-"""Guesses the joins of a reply that the graph leaves open: one of several keys, or a key that only the rows show.
+"""Guesses the joins of a reply that the graph leaves open: one of several keys, a key that only the rows show, or a
+path that may repeat rows under an aggregate.
 
 A guess is for answering, and comes with sentences that say so. Training never guesses, so a policy still learns to
 write the condition where a list of tables is not enough.
@@ -20,7 +21,7 @@ from rewards.sql.repair.keys import component_of, describe_key
 from rewards.sql.repair.scopes import Catalog, Source
 from rollout.short.added import add_tables
 from rollout.short.expand import expand
-from rollout.short.graph import JoinGraph, NoKey, SeveralKeys
+from rollout.short.graph import JoinGraph, NoKey, RepeatsRows, SeveralKeys
 from rollout.short.learned import read_graph
 from rollout.short.roles import rate_path
 from rollout.short.tokens import NotShort
@@ -103,6 +104,9 @@ class _Guesser:
                 )
                 rejected += [key for path in several.paths for key in path if key not in best]
                 graph = graph.drop_keys(rejected)
+            except RepeatsRows as repeats:
+                self.changes.append(f"joined over {repeats.between}, which may repeat rows under an aggregate")
+                graph = replace(graph, may_repeat=True)
             else:
                 self.changes.extend(filter(None, (_describe_guess(key, known, rejected) for key in keys)))
                 return graph

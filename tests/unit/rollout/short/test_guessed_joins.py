@@ -88,6 +88,21 @@ def test_every_guess_is_said(probe):
     )
 
 
+@pytest.mark.parametrize(
+    ("reply", "between", "values"),
+    [
+        ("SELECT avg( age) FROM dog AND trick WHERE title = 'sit'", "skill", [5.5]),
+        ("SELECT sum( age) FROM dog AND trick", "skill", [18]),  # Rex knows two tricks
+        ("SELECT sum( age) FROM dog AND sale", "owner", [4]),
+    ],
+)
+def test_a_join_that_may_repeat_rows_says_so_and_is_not_paid_in_training(reply, between, values, task, probe):
+    guess = guess_joins(reply, probe("by buyer"))
+    assert find_values(guess, probe) == values
+    assert f"joined over {between}, which may repeat rows under an aggregate" in guess.changes
+    assert compile_reply(reply, task, None) == reply
+
+
 def test_a_guess_is_repaired_further_and_the_reply_is_kept(probe):
     reply, looking = AT_OSLO.replace("Oslo", "oslo"), probe()
     [failure] = looking.run([reply])
@@ -102,8 +117,6 @@ def test_a_guess_is_repaired_further_and_the_reply_is_kept(probe):
         "SELECT age FROM dog AND owner",  # it needs no guess
         "SELECT age FROM dog AND vet",
         "SELECT surname FROM tutor AND locker",  # other rooms, and each table numbers its own rows
-        "SELECT sum( age) FROM dog AND trick",
-        "SELECT sum( age) FROM dog AND sale",  # in either role, owner would repeat the dogs
         "SELECT age FROM dog AND cat",
         "SELECT FROM",
     ],
