@@ -1,4 +1,4 @@
-"""Writes a fixed sample of the questions of three open data sets: `python -m trials.business.open_sets DATA OUTPUT`.
+"""Writes a fixed sample of the questions of four open data sets: `python -m trials.business.open_sets DATA OUTPUT`.
 
 People wrote these questions, and no shipped model was trained on them. BIRD's evidence is left out, as a user gives
 none. DATA is the folder of public data that CONTRIBUTING.md describes.
@@ -17,7 +17,7 @@ from conf.terminal import tell_errors
 from rollout.tasks.records import evenly_spaced
 
 Line = dict[str, Any]
-TABLES, SPIDER_QUESTIONS, BIRD_QUESTIONS = 24, 150, 50
+TABLES, SPIDER_QUESTIONS, BIRD_QUESTIONS = 72, 150, 50
 TRADE_QUESTIONS = {"movie_3": 40, "works_cycles": 30}
 _PERIOD_OR_MONEY = re.compile(r"\b(?:(?:19|20)[0-9]{2}|revenue|amount|spen[dt]|money|expensive|total (?!number))\b")
 
@@ -59,6 +59,15 @@ def sample_trade(data: Path) -> Iterator[Line]:
             yield {"question": line["question"], "database": data / name / line["database"], "sql": line["sql"]}
 
 
+def sample_defog(folder: Path) -> Iterator[Line]:
+    """All that need no hint. They run on PostgreSQL, and may have several right queries."""
+    for line in read_lines(folder / "questions.jsonl"):
+        if not line.get("evidence"):
+            ordered = line["difficulty"] == "order_by"
+            database = folder / line["database"]
+            yield {"question": line["question"], "database": database, "sql": line["sql"], "ordered": ordered}
+
+
 @tell_errors
 def main(arguments: Sequence[str]) -> int:
     parser = argparse.ArgumentParser(prog="python -m trials.business.open_sets", description=__doc__)
@@ -73,6 +82,7 @@ def main(arguments: Sequence[str]) -> int:
         "spider": list(sample_spider(data)),
         "bird": list(sample_bird(data / "real" / "mondial_geo")),
         "trade": list(sample_trade(data)),
+        "defog": list(sample_defog(data / "real" / "defog")),
     }
     for name, lines in samples.items():
         (given.output / name).mkdir(parents=True)

@@ -27,20 +27,25 @@ class Case:
     period: bool
     columns: tuple[str, ...]
     evidence: str = ""
+    other_answers: tuple[KnownAnswer, ...] = ()
+    """They are as right."""
 
 
 def read_cases(file: Path, reader: Reader) -> list[Case]:
-    """Reads the test cases of one database. A line without rows gets those of its gold query.
+    """Reads the test cases of one database. A line without rows gets those of its gold query, or of each of several.
 
     Raises OSError and DatabaseUnreadable.
     """
     cases = []
     for line in map(json.loads, file.read_text(encoding="utf-8").splitlines()):
-        rows = line["rows"] if "rows" in line else reader.rows(line["sql"])
+        golds = line["sql"] if isinstance(line.get("sql"), list) else [line.get("sql")]
+        results = [line["rows"]] if "rows" in line else reader.read_all(golds)
+        answer, *other_answers = (KnownAnswer(rows=tuple(map(tuple, rows))) for rows in results)
         case = Case(
             question=line["question"],
-            answer=KnownAnswer(rows=tuple(map(tuple, rows))),
-            ordered=line["ordered"] if "ordered" in line else reader.dialect.is_sorted(line["sql"]),
+            answer=answer,
+            other_answers=tuple(other_answers),
+            ordered=line["ordered"] if "ordered" in line else reader.dialect.is_sorted(golds[0]),
             period=line.get("period", False),
             columns=tuple(line.get("columns", ())),
             evidence=line.get("evidence", ""),
@@ -51,6 +56,8 @@ def read_cases(file: Path, reader: Reader) -> list[Case]:
 
 def is_right(case: Case, rows: Sequence[Sequence[Value]], *, extra: int = 0) -> bool:
     """Whether the rows are the answer, with their columns in any order, and with at most `extra` further ones."""
+    if any(is_right(replace(case, answer=other, other_answers=()), rows, extra=extra) for other in case.other_answers):
+        return True
     if not case.answer.rows:  # a query that fails has no rows either
         return False
     wanted = len(case.answer.rows[0])
@@ -67,7 +74,7 @@ def lacks_only_amounts(case: Case, rows: Sequence[Sequence[Value]]) -> bool:
     ranking = case.answer.rows
     if not case.ordered or len(ranking) < 2 or len(ranking[0]) < 2 or isinstance(ranking[0][-1], str):
         return False
-    return is_right(replace(case, answer=KnownAnswer(rows=tuple(row[:-1] for row in ranking))), rows)
+    return is_right(replace(case, answer=KnownAnswer(rows=tuple(row[:-1] for row in ranking)), other_answers=()), rows)
 
 
 def has_columns(case: Case, prompt: str) -> bool:

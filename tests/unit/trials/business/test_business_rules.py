@@ -1,12 +1,18 @@
 """The count of what the rules win, and the file that spares the models a second turn."""
 
+import json
+
 from conf.schema.rollout import SamplingConfig
 from operate.ask.samplers import as_completion
 from rewards.carriers import KnownAnswer, SqlTask
+from rewards.sql.executor import ExecutorPool
+from rewards.sql.reader import Reader
 from selection.replies import Sampled
+from tests.support.databases.kennel import write_kennel
+from trials.business.contestant import BUDGET
 from trials.business.replies import StoredSampler
 from trials.business.rules import Effect, summarise
-from trials.business.verdicts import Case, lacks_only_amounts
+from trials.business.verdicts import Case, is_right, lacks_only_amounts, read_cases
 
 
 class Model:
@@ -47,3 +53,12 @@ def test_a_ranking_without_its_amounts_needs_its_order():
     case = Case(question="Top 2", answer=ranking, ordered=True, period=False, columns=())
     results = ([("tea",), ("soup",)], [("soup",), ("tea",)], ranking.rows)
     assert [lacks_only_amounts(case, rows) for rows in results] == [True, False, False]
+
+
+def test_each_gold_query_of_a_line_gives_a_right_answer(tmp_path):
+    questions = tmp_path / "kennel.jsonl"
+    questions.write_text(json.dumps({"question": "Who has Ace?", "sql": ["SELECT 'Ben'", "SELECT 2"]}))
+    with ExecutorPool(1) as pool:
+        reader = Reader(database=write_kennel(tmp_path).databases[0], pool=pool, budget=BUDGET)
+        [case] = read_cases(questions, reader)
+    assert [is_right(case, [[value]]) for value in ("Ben", 2, "Ann")] == [True, True, False]
