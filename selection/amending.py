@@ -32,8 +32,12 @@ def _list_amendments(
     entry, review = ballot.entry, inquiry.review
     if carried.repair and entry.known is None and ballot.candidate.trivial:
         is_sampled = carried.prompt.linking in SAMPLING_LINKERS
-        guessed = ballot.changes if ballot.is_guess else ()  # the amendment is made from the repaired query
         for found in find_stored_texts(ballot.plain_sql, inquiry.task, inquiry.probe, is_sampled=is_sampled):
-            yield replace(found, sentence="; ".join((*guessed, found.sentence)))
-    if changes_meaning and review and (amendment := review.amend(entry.sql)):
-        yield amendment
+            yield _add_guess(found, ballot)
+    if changes_meaning and review and (amendment := review.amend(ballot.plain_sql if ballot.is_guess else entry.sql)):
+        yield _add_guess(amendment, ballot)
+
+
+def _add_guess(amendment: Amendment, source: Ballot) -> Amendment:
+    """One that is made from a repaired query still rests on that repair."""
+    return replace(amendment, guesses=source.changes) if source.is_guess else amendment

@@ -18,3 +18,5 @@ class Amendment:
     """For the user: what is wrong with the query that it starts from."""
     is_repair: bool = False
     """It only supplies a stored text. So it counts as the model's own query, also in a vote."""
+    guesses: tuple[str, ...] = ()
+    """What a guessing repair has changed before, in words."""

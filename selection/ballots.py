@@ -175,8 +175,10 @@ def _build_ballot(place: int, entry: Entry, candidate: Candidate, outcome: Repai
     if changes:
         rules = ("repair" if is_guess else "translation",)
     if amendment := entry.amendment:
-        changes, rules = (amendment.sentence, *changes), (*amendment.rules, *rules)
-        is_guess = is_guess or amendment.is_repair
+        changes, rules = (*amendment.guesses, amendment.sentence, *changes), (*amendment.rules, *rules)
+        if amendment.guesses and not is_guess:
+            rules = ("repair", *rules)
+        is_guess = is_guess or amendment.is_repair or bool(amendment.guesses)
     return Ballot(
         place=place,
         entry=entry,

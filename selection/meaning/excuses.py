@@ -1,5 +1,5 @@
-"""For a model without known questions: drops the conflicts that these would excuse (usage.py), and makes doubts of
-those whose amendment wins no answers.
+"""For a model without known questions: drops the conflicts that these would excuse (usage.py), and makes doubts of the
+others. Their amendments win answers only in a project, where a query often is that of a similar question.
 """
 
 from collections.abc import Sequence
@@ -9,13 +9,9 @@ from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.outline import stem
 from selection.wording import text_key
 
-AMENDED_KINDS = frozenset(("comparison", "value"))
-"""The others are amended only in a project, where a query often is that of a similar question (docs/business.md)."""
-
 
 def weaken_conflicts(conflicts: Sequence[Conflict], pair: Comparison) -> list[Conflict]:
-    kept = [conflict for conflict in conflicts if not _is_excused(conflict, pair)]
-    return [conflict if conflict.kind in AMENDED_KINDS else replace(conflict, edits={}) for conflict in kept]
+    return [replace(conflict, edits={}) for conflict in conflicts if not _is_excused(conflict, pair)]
 
 
 def _is_excused(conflict: Conflict, pair: Comparison) -> bool:

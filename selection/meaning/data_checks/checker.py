@@ -4,7 +4,7 @@ from collections.abc import Callable, Container, Iterator
 
 from rewards.sql.query import ParseFailure
 from selection.meaning.conflict import Comparison, Conflict
-from selection.meaning.data_checks import counts, fan_out, filters, measures, single_rows, vacuous
+from selection.meaning.data_checks import counts, fan_out, filters, measures, outputs, single_rows, vacuous
 from selection.meaning.data_checks.contents import Contents
 from selection.meaning.data_checks.draft import Draft, open_draft
 
@@ -14,8 +14,10 @@ CHECKS: dict[str, Callable[[Draft], Iterator[str]]] = {
     "dropped value": filters.add_dropped_values,
     "multiplied total": measures.stop_multiplying_totals,
     "false amount": measures.replace_false_amounts,
+    "loose column": outputs.group_loose_columns,
     "counted rows": counts.count_asked_things,
     "repeated total": fan_out.add_rows_once,
+    "ranked amount": outputs.show_ranked_amounts,
     "measure": measures.doubt_measure,
     "ranked rows": single_rows.doubt_ranked_rows,
     "averaged rows": single_rows.doubt_averaged_rows,

@@ -9,7 +9,7 @@ from selection.meaning.data_checks.draft import Draft
 from selection.meaning.data_checks.fields import Field
 from selection.meaning.data_checks.filters import list_used_words
 from selection.meaning.data_checks.measures import find_quantity
-from selection.meaning.data_checks.terms import MONEY, QUANTITIES, ROWS
+from selection.meaning.data_checks.terms import MONEY, QUANTITIES, ROWS, split_name
 
 
 def count_asked_things(draft: Draft) -> Iterator[str]:
@@ -17,19 +17,12 @@ def count_asked_things(draft: Draft) -> Iterator[str]:
     phrase, calls = draft.phrases.counted, draft.list_calls()
     if not phrase or len({draft.write(call) for call in calls}) != 1:
         return
-    call = calls[0]
-    argument = call.expressions[0]
-    field = draft.resolve(argument)
-    if function_name(call) == "count" and (field or isinstance(argument, exp.Star)):
-        fault, count = "counts rows", _write_count(draft, phrase)
-    elif function_name(call) == "sum" and field and draft.phrases.asks_for_count and _is_unasked_money(draft, field):
-        fault, count = f"adds up {field.name}", _write_count(draft, phrase) or "count(*)"
-    else:
-        return
-    if count:
-        for same in calls:
-            draft.replace(same, count)
-        yield f"{fault}, and not {draft.phrases.quote(phrase)}"
+    argument = calls[0].expressions[0]
+    counts_rows = function_name(calls[0]) == "count" and (draft.resolve(argument) or isinstance(argument, exp.Star))
+    if counts_rows and (count := _write_count(draft, phrase)):
+        for call in calls:
+            draft.replace(call, count)
+        yield f"counts rows, and not {draft.phrases.quote(phrase)}"
 
 
 def find_repeated_thing(draft: Draft, phrase: range) -> Field | None:
@@ -44,17 +37,12 @@ def find_repeated_thing(draft: Draft, phrase: range) -> Field | None:
     # A line's own id is named like its table, and says nothing if another column has the thing's name.
     fields = [field for field in fields if head in field.terms] or fields
     field = max(fields, key=lambda other: (other.profile.kind == "identifier", not other.is_primary_key))
+    if head not in (*field.terms, "day") and len(field.terms) > 1:  # a book's reference_num may count references
+        return None
     is_fixed = any(isinstance(test, exp.EQ) and draft.resolve(test.this) in fields for test in draft.conditions)
     if is_fixed or {*fields} & {*map(draft.resolve, draft.groups)} or field.profile.kind == "amount":
         return None
     return field if draft.contents.repeats(field) else None
-
-
-def _is_unasked_money(draft: Draft, field: Field) -> bool:
-    is_certain = (
-        field.is_money and field.profile.kind == "amount" and field.terms[-1] not in ("amount", "total", "valu")
-    )
-    return is_certain and not draft.is_named(field)
 
 
 def _write_count(draft: Draft, phrase: range) -> str:
@@ -74,6 +62,8 @@ def _write_count(draft: Draft, phrase: range) -> str:
     field = find_repeated_thing(draft, phrase)
     if field is None or (is_table and _ends_key(field)):
         return ""
+    if not phrases.asks_for_distinct and _has_own_table(draft, field):
+        return ""
     if not phrases.asks_for_distinct and field.profile.kind != "identifier":
         is_filtered = field in draft.list_fields(*draft.conditions)
         if (
@@ -87,6 +77,12 @@ def _write_count(draft: Draft, phrase: range) -> str:
         if field.is_measure:
             return f"sum({field.sql})" if field.name.lower().endswith("s") else ""
     return f"count(DISTINCT {field.sql})"
+
+
+def _has_own_table(draft: Draft, field: Field) -> bool:
+    """Whether it refers to things in another table. Its rows are then events, which "the cars sold" may count."""
+    things = {split_name(table, draft.phrases.said) for table in draft.pair.names.of_table}
+    return field.thing in things - {field.table_terms}
 
 
 def _ends_key(field: Field) -> bool:

@@ -106,6 +106,16 @@ class Draft:
     def add_condition(self, condition: str) -> None:
         self.set_conditions([*self.conditions, self.parse(condition)])
 
+    def measure_groups(self, count: str) -> tuple[int, int]:
+        """Returns the number of the query's groups, and the largest value of a count in one. Both are 0 if it fails."""
+        sizes = self.tree.copy()
+        sizes.set("expressions", [self.parse(f"{count} AS size")])
+        for clause in ("distinct", "group", "having", "order", "limit", "offset"):
+            sizes.set(clause, None)
+        sizes.group_by(*(key.copy() for key in self.groups), copy=False)
+        rows = self.contents.read_rows(f"SELECT count(*), coalesce(max(size), 0) FROM ({self.write(sizes)}) AS sizes")
+        return (int(str(rows[0][0])), int(str(rows[0][1]))) if rows else (0, 0)
+
     def _describe_tables(self, tables: dict[exp.Table, Table]) -> list[Field]:
         fields = []
         namesakes = Counter(column.name.lower() for table in tables.values() for column in table.columns)

@@ -15,7 +15,6 @@ from selection.wording import text_key
 
 LEAST_LETTERS = 3
 _PREPOSITIONS = frozenset("at in for from with to on via".split())
-_ASKS_FOR_NULL = frozenset("missing blank empty null unknown still yet open".split())
 
 
 class Match(NamedTuple):
@@ -65,7 +64,7 @@ def add_dropped_values(draft: Draft) -> Iterator[str]:
             continue
         if negations and not negated and not draft.tree.find(exp.Not, exp.NEQ, exp.Is):
             continue
-        kept = [condition for condition in draft.conditions if not _is_invented(draft, condition)]
+        kept = draft.conditions
         if rivals := [condition for condition in kept if match.field in draft.list_fields(condition)]:
             is_listed = not {"and", "or", "vs", "versus"}.isdisjoint(draft.pair.words)
             if negated or not is_listed or not isinstance(rivals[0], exp.EQ | exp.In):
@@ -201,20 +200,6 @@ def _is_unstored(draft: Draft, field: Field, text: str) -> bool:
     if not field.holds_texts:
         return field.profile.kind != "date" and not field.profile.is_text
     return text not in field.profile.values and draft.contents.lacks(field, f"= {draft.dialect.quote_text(text)}")
-
-
-def _is_invented(draft: Draft, condition: exp.Expr) -> bool:
-    """Whether the model has written a condition in place of the value that it did not find."""
-    field, pair = draft.resolve(condition.this), draft.pair
-    if field is None:
-        return False
-    if isinstance(condition, exp.Is):
-        is_asked = pair.list_cues("negation") or not _ASKS_FOR_NULL.isdisjoint(pair.words)
-        return not is_asked and draft.contents.lacks(field, "IS NULL")
-    if not isinstance(condition, exp.EQ) or not condition.expression.is_string:
-        return False
-    text = condition.expression.name
-    return not {*text_key(text).split()} <= {*pair.words} and _is_unstored(draft, field, text)
 
 
 def _write_test(draft: Draft, match: Match, *, negated: bool) -> str:

@@ -53,10 +53,6 @@ class Phrases:
     def asks_for_distinct(self) -> bool:
         return not DISTINCT.isdisjoint(self.said)
 
-    @property
-    def asks_for_count(self) -> bool:
-        return any(cue.sense == "count" for cue in self._pair.cues)
-
     @cached_property
     def counted(self) -> range:
         """What a count would be of: the orders of "how many orders", "the most orders" or "orders by status"."""

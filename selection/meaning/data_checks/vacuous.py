@@ -2,8 +2,6 @@
 
 from collections.abc import Iterator
 
-from sqlglot import exp
-
 from rewards.sql.repair.text import function_name
 from selection.meaning.data_checks.draft import Draft
 
@@ -12,13 +10,8 @@ def doubt_equal_counts(draft: Draft) -> Iterator[str]:
     """Groups of one row each have no order by their size."""
     if not draft.groups or not draft.limit or draft.sort_key not in draft.list_calls("count"):
         return
-    sizes = draft.tree.copy()
-    sizes.set("expressions", [draft.parse("count(*) AS size")])
-    sizes.set("group", exp.Group(expressions=[key.copy() for key in draft.groups]))
-    for clause in ("distinct", "having", "order", "limit", "offset"):
-        sizes.set(clause, None)
-    largest = f"SELECT max(size) FROM ({draft.write(sizes)}) AS sizes HAVING count(*) > 1"
-    if draft.contents.read_rows(largest) == ((1,),):
+    groups, largest = draft.measure_groups("count(*)")
+    if groups > 1 and largest == 1:
         yield f"ranks by a count that is 1 for each {draft.write(draft.groups[0])}"
 
 

@@ -35,6 +35,12 @@ CREATE TABLE visit (visit_day DATE, seen VARCHAR(30));
 INSERT INTO visit VALUES ('2024-03-01', '2024-03-01 09:30:00'), ('2024-03-02', '2024-03-02 17:00:00');
 CREATE TABLE delivery (delivery_day DATE, arrival VARCHAR(9));
 INSERT INTO delivery VALUES ('2024-03-01', '09:30:00'), ('2024-03-02', '09:45:00'), ('2024-03-02', '17:00:00');
+CREATE TABLE paper (pid INTEGER, reference_num INTEGER);
+INSERT INTO paper VALUES (1, 4), (2, 4), (3, 4);
+CREATE TABLE bike (bike_id INTEGER PRIMARY KEY);
+CREATE TABLE hire (bike_id INTEGER);
+INSERT INTO bike VALUES (1), (2);
+INSERT INTO hire VALUES (1), (1), (1), (2);
 CREATE TABLE greaterleedsposts (street VARCHAR(30));
 INSERT INTO greaterleedsposts VALUES ('Leeds Road'), ('Park Row'), ('Park Row');
 """
@@ -53,7 +59,7 @@ WRONG = [
     ("how many shops are there", ROWS, [(3,)]),
     ("how many lamps did we sell", ROWS, [(21,)]),
     ("red kite revenue", f"{VALUE} WHERE item = 'Red Kite'", [(350,)]),
-    ("revenue at the quay", f"{VALUE} WHERE order_no IS NULL", [(80,)]),
+    ("revenue at the quay", VALUE, [(80,)]),
     ("revenue of mill lane", f"{VALUE} WHERE clerk = 'mill lane'", [(270,)]),
     ("Mill Lane revenue from desks", f"{VALUE} WHERE item = 'Desk'", [(50,)]),
     ("revenue outside Mill Lane", VALUE, [(180,)]),
@@ -61,6 +67,8 @@ WRONG = [
     ("deliveries by hour", "strftime('%H', delivery_day), count(*) FROM delivery GROUP BY 1", [("09", 2), ("17", 1)]),
     ("our revenue", BILLS, [(7400,)]),
     ("revenue by dish", f"dish, {BILLS} GROUP BY dish", [("fish", 6000), ("soup", 1400)]),
+    ("how many different bikes were hired", "count(*) FROM hire", [(2,)]),
+    ("the 2 best dishes", "dish FROM course GROUP BY dish ORDER BY sum(qty) DESC LIMIT 2", [("fish", 2), ("soup", 7)]),
 ]
 RIGHT = [
     ("how many order lines are there", ROWS),
@@ -78,6 +86,8 @@ RIGHT = [
     ("number of orders", "count(*) FROM (SELECT DISTINCT order_no FROM till) AS orders"),
     ("which shop leads in revenue", "shop FROM till GROUP BY shop ORDER BY sum(line_value) DESC LIMIT 1"),
     ("top 2 dishes by price", "dish FROM course ORDER BY price DESC LIMIT 2"),
+    ("how many papers are there", "count(*) FROM paper"),
+    ("how many bikes were hired", "count(*) FROM hire"),
     ("how many posts stand in Leeds", "count(*) FROM greaterleedsposts"),
     ("the commonest dish", "dish FROM course GROUP BY dish ORDER BY count(*) DESC LIMIT 1"),
     ("visits by hour", "strftime('%H', seen), count(*) FROM visit GROUP BY 1"),
@@ -118,6 +128,32 @@ def test_the_amended_query_gives_the_right_value(probe, review, question, writte
     [execution] = probe.run([amended])
     assert sorted(execution.rows) == rows, amended
     assert list_faults(review(question), amended) == []
+
+
+@pytest.mark.parametrize(
+    ("written", "rows"),
+    [
+        ("dish, count(*) FROM course", [("fish", 1), ("soup", 2)]),
+        ("bill_id, dish, count(*) FROM course GROUP BY bill_id", [(1, "fish", 1), (1, "soup", 1), (2, "soup", 1)]),
+        ("dish, qty FROM course GROUP BY dish HAVING sum(qty) > 2", [("soup", 7)]),
+    ],
+)
+def test_a_column_with_several_values_in_a_group_is_grouped_or_added_up(probe, review, written, rows):
+    amendment = review("the dishes").amend(f"SELECT {written}")
+    assert amendment.rules == ("loose column",)
+    assert sorted(probe.run([amendment.sql])[0].rows) == rows
+
+
+@pytest.mark.parametrize(
+    "written",
+    [
+        "dish, price, count(*) FROM course GROUP BY dish",  # each dish has one price
+        "dish, max(price) FROM course",
+        "dish, count(*) FROM course WHERE qty = 5",
+    ],
+)
+def test_a_column_with_one_value_in_a_group_stays(review, written):
+    assert list_faults(review("the dishes"), f"SELECT {written}") == []
 
 
 @pytest.mark.parametrize(("question", "written"), RIGHT)
@@ -172,9 +208,12 @@ def test_a_fault_without_a_mend_is_a_doubt(review, question, written, fault):
 
 
 def test_an_amendment_names_only_what_it_has_mended(review):
-    sql = "SELECT strftime('%H', visit_day), count(*) FROM visit GROUP BY 1 HAVING count(*) > 5"
-    amendment = review("hours with fewer than 5 visits").amend(sql)
-    assert (amendment.rules, amendment.sentence) == (("comparison",), "the query does not test for 'fewer than'")
+    sql = "SELECT strftime('%H', delivery_day), count(*) FROM delivery GROUP BY 1 HAVING count(*) > 5"
+    reviewed = review("hours with fewer than 5 deliveries")
+    amendment = reviewed.amend(sql)
+    assert amendment.sentence == "the query takes the hour of delivery_day, which holds only days"
+    [left] = reviewed.find_conflicts(amendment.sql)
+    assert (left.sentence, left.edits) == ("the query does not test for 'fewer than'", {})
 
 
 def test_evidence_defines_its_own_measures(review):
