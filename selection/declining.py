@@ -206,8 +206,10 @@ def _spell_names(task: SqlTask) -> set[str]:
 def _list_hidden_names(task: SqlTask, wording: Wording) -> set[str]:
     """The stems of the question's words that a name abbreviates, or runs together with others, as ORDERDATE does."""
     said = {make_term(word): word for word in wording.words}
-    terms = {term for name in _spell_names(task) for term in split_name(name, said)}
-    return {word[:STEM] for term, word in said.items() if term in terms}
+    names = _spell_names(task)
+    terms = {term for name in names for term in split_name(name, said)}
+    endings = {word for word in wording.words if len(word) >= STEM and any(name.endswith(word) for name in names)}
+    return {word[:STEM] for term, word in said.items() if term in terms or word in endings}
 
 
 def _list_names(task: SqlTask) -> set[str]:

@@ -31,7 +31,7 @@ WEIGHTS: Weights = {
 }
 """For the signals of weighing.py. A dropped value counts as a conflict. A conflict is weak if it rests on a name of
 the schema, which a question may have by chance, or on a word that the question lacks."""
-SECOND_SHARE = 0.4
+SECOND_SHARE = 0.7
 """What the probabilities of the model that is asked second count."""
 SETTLED, SETTLED_BY_PARTNER = 0.85, 0.2
 """From this probability of a result without a finding on, the second model is not asked. Where the partner is asked

@@ -19,7 +19,7 @@ from conf.schema.endpoint import EndpointConfig
 from conf.schema.learner import PretrainedModel
 from conf.schema.reward import BudgetConfig
 from conf.schema.rollout import EngineConfig, PromptConfig, SamplingConfig
-from conf.shipped import ANSWERING, PAIR, PARTNER, is_shipped
+from conf.shipped import ANSWERING, PAIR, PARTNERS, SMALL_PARTNER, is_shipped
 from conf.terminal import say
 from operate.ask.endpoint import open_endpoint, read_fallback
 from operate.ask.project import find_named_project, read_project_data
@@ -32,6 +32,7 @@ from records.trained_run import NotUsable, TrainedRun, trained_run
 from records.versions import ROUND, Version, current_version
 from rewards.carriers import SqlTask
 from rewards.sql.budgets import answering_budget
+from rollout.errors import ModelFolderMissing
 from rollout.models.hub import NAME
 from rollout.models.lora_folder import is_adapter
 from rollout.preflight import check_no_adapter
@@ -141,11 +142,9 @@ def open_model(
     server has the weights, so it does not matter here which checkpoint is taken. `fallback`: the settings of an
     endpoint, with its address as `api`. Raises QuorumError.
     """
-    if source == PAIR:
+    if source in PARTNERS:
         first = open_model(ANSWERING, checkpoint, name, served=served, timeout=timeout, fallback=fallback)
-        # It runs in Quorum's own engine, since a process has room for only one of vLLM's.
-        partner = None if served else replace(_open_folder(PARTNER), accelerator="cpu", engine=ENGINES["cpu"])
-        return replace(first, partner=partner)
+        return first if served else replace(first, partner=_open_partner(PARTNERS[source]))
     larger = read_fallback(fallback) if fallback else None
     hosted = source.startswith(("http://", "https://"))
     if name is not None and not hosted:
@@ -265,6 +264,17 @@ def _open_folder(source: str) -> AskedModel:
         engine=ENGINES[accelerator],
         accelerator=accelerator,
     )
+
+
+def _open_partner(name: str) -> AskedModel:
+    """A machine without a network may have only the first model's base, which the small partner shares."""
+    try:
+        partner = _open_folder(name)
+    except ModelFolderMissing as error:
+        say(f"{SMALL_PARTNER} takes the place of {name}, and is less often right: {error}")
+        partner = _open_folder(SMALL_PARTNER)
+    # It runs in Quorum's own engine, since a process has room for only one of vLLM's.
+    return replace(partner, accelerator="cpu", engine=ENGINES["cpu"])
 
 
 def _open_hosted(url: str, name: str | None) -> AskedModel:

@@ -9,13 +9,14 @@ from pathlib import Path
 import pytest
 
 from conf.schema.rollout import PromptConfig
-from conf.shipped import ANSWERING, PAIR, PARTNER
+from conf.shipped import ANSWERING, PAIR, PARTNER, SMALL_PARTNER
 from operate.ask.asker import Question, open_partner, task_of
 from operate.ask.many import answer_json
 from operate.ask.model import AskedModel, open_model
 from operate.ask.samplers import as_completion
 from operate.ask.verified import VerifiedQuestions
 from rewards.sql.executor import ExecutorPool
+from rollout.errors import ModelFolderMissing
 from rollout.linking.spelling import share_sample
 from rollout.typed import MOST_WHOLE
 from selection.carried import Carried
@@ -202,6 +203,34 @@ def test_only_the_default_has_a_partner(monkeypatch, capsys):
     monkeypatch.setenv("QUORUM_ENGINE", "vllm")
     assert open_partner(pair) is None
     assert f"answers without {PARTNER}" in capsys.readouterr().err
+
+
+def test_the_small_partner_answers_by_name_or_without_the_larger_download(monkeypatch, capsys):
+    def open_small(source):
+        if "360m" in source:
+            raise ModelFolderMissing("the hub does not give it")
+        return replace(MODEL, name=source)
+
+    monkeypatch.setattr("operate.ask.model._open_folder", open_small)
+    assert open_model("smollm2_135m_sql_business+smollm2_135m_sql_grpo").partner.name == SMALL_PARTNER
+    assert "takes the place" not in capsys.readouterr().err
+    assert open_model(PAIR).partner.name == SMALL_PARTNER
+    assert f"takes the place of {PARTNER}, and is less often right: the hub" in capsys.readouterr().err
+
+
+def test_an_amendment_of_a_guessed_join_is_a_guess_too(ask):
+    reply = "SELECT title FROM team AND game GROUP BY title ORDER BY sum(goals) DESC LIMIT 2"
+    answer = ask("Top 2 teams by goals", Writer({reply: 0.9}))
+    assert answer.execution.rows == (("Otters", 7), ("Herons", 4))
+    assert (answer.rules, answer.is_guess, answer.written_sql) == (("repair", "ranked amount"), True, reply)
+    assert [change.split()[0] for change in answer.changes] == ["guessed", "the"]
+
+
+def test_a_word_at_the_end_of_a_name_is_about_the_database(ask, tmp_path):
+    broker = write_database(tmp_path / "b.sqlite", "CREATE TABLE sbcustomer (n); INSERT INTO sbcustomer VALUES (1);")
+    writer = Writer({"SELECT count(*) FROM sbcustomer": 0.9})
+    assert not ask("How many customers are there?", writer, database=broker).trust.declined
+    assert ask("How many giraffes are there?", writer, database=broker).trust.declined
 
 
 def test_a_new_user_of_the_shared_index_sees_new_values(tmp_path):
