@@ -3,8 +3,7 @@
 Where the user names no model, two propose queries. The database decides which is asked first, and the other is asked
 unless the first one's answer is likely and passes every check. No answer from here is ever called sure.
 
-The constants were chosen on model-written questions about public exports, and on BIRD's training questions about two
-large databases. Few answers depend on their exact values.
+The constants were chosen on the development questions of trials/business. Few answers depend on their exact values.
 """
 
 import math

@@ -44,17 +44,15 @@ UNSTORED_TEXTS = {
     },
 }
 """By set and file: the gold seeks a text that is stored with spaces around it, or in another letter case."""
-REPEATED_THINGS = {
-    "spider_dev": {"dev": (530, 537, 538, 942)},
-    "movie_3": {"test": (4,), "train": (13,), "train_rejected": (5, 6, 17)},
-    "mondial_geo": {"test": (4, 9, 22), "train_rejected": (48,)},
-}
-"""The gold counts rows, and the amendment counts each student, film or lake once."""
-CONTRADICTIONS = {
+REPEATED_THINGS = {"movie_3": {"train_rejected": (5,)}}
+"""The gold counts rows, and the amendment counts each thing once."""
+DROPPED_VALUES = {
     "movie_3": {"train_rejected": (47,)},
-    "mondial_geo": {"train_rejected": (2, 31, 44, 54)},
+    "mondial_geo": {"train_rejected": (2, 44, 54)},
 }
-"""The gold takes the other side of a comparison than its question, or lacks a value of it."""
+"""The gold lacks a value of its question."""
+BARE_RANKINGS = {"chinook": {"test": (18, 19, 32)}}
+"""The gold is right, and the amendment adds the amounts to its ranking."""
 SPOILT = {"mondial_geo": {"train_rejected": (65,)}}
 """Nothing shows that the amendment is better."""
 
@@ -89,7 +87,8 @@ def test_all_gold_queries_keep_their_results(name):
 
 
 def list_amended(name):
-    files = (groups.get(name, {}) for groups in (UNSTORED_TEXTS, REPEATED_THINGS, CONTRADICTIONS, SPOILT))
+    reasons = UNSTORED_TEXTS, REPEATED_THINGS, DROPPED_VALUES, BARE_RANKINGS, SPOILT
+    files = (groups.get(name, {}) for groups in reasons)
     return {f"{file}-{number}" for listed in files for file, numbers in listed.items() for number in numbers}
 
 
