@@ -21,7 +21,7 @@ def group_loose_columns(draft: Draft) -> Iterator[str]:
         return
     for output in draft.outputs:
         field = draft.resolve(output)
-        if field is None or field in map(draft.resolve, draft.groups):
+        if field is None or field in draft.list_fields(*draft.groups):  # lower(name) merges its values on purpose
             continue
         _, most_values = draft.measure_groups(f"count(DISTINCT {field.sql})")
         if most_values < 2:

@@ -149,6 +149,7 @@ def test_a_column_with_several_values_in_a_group_is_grouped_or_added_up(probe, r
     [
         "dish, price, count(*) FROM course GROUP BY dish",  # each dish has one price
         "dish, max(price) FROM course",
+        "dish, count(*) FROM course GROUP BY length(dish)",
         "dish, count(*) FROM course WHERE qty = 5",
     ],
 )
