@@ -1,0 +1,102 @@
+"""Requests to the trainer service (operate/jobs/service), with the cluster's token.
+
+Every route of the service may be asked twice with the same effect. So a request whose reply is lost is repeated, for
+some time, and a short restart of the service goes unnoticed.
+"""
+
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import cached_property
+from typing import Any
+
+import httpx
+
+from conf.errors import QuorumError, first_line
+from conf.web.access import usable_token
+from conf.web.address import keep_from_proxy
+from conf.web.cluster_token import read_token
+
+CONNECT_S, SILENCE_S = 10.0, 60.0
+PATIENCE_S = 60.0
+"""How long a request is repeated after the service has answered once, seconds."""
+PAUSE_S = 1.0
+_PROXY_FAILURES = (502, 503, 504)
+
+
+class ServiceUnavailable(QuorumError):
+    """The service does not answer, or the connection broke."""
+
+
+class ServiceRefused(QuorumError):
+    """The service has answered with an error."""
+
+    def __init__(self, message: str, status: int) -> None:
+        super().__init__(message)
+        self.status = status
+
+
+class ServiceConnection:
+    """Its methods raise ServiceUnavailable and ServiceRefused. Their options are those of httpx."""
+
+    def __init__(self, address: str, *, has_answered: bool = False) -> None:
+        """Until the service has answered, no request is repeated: a wrong address is told at once."""
+        self.address = address.rstrip("/")
+        self._has_answered = has_answered
+
+    def get(self, route: str, **parameters: Any) -> Any:
+        """The JSON of a route. Parameters that are None are left out."""
+        given = {name: value for name, value in parameters.items() if value is not None}
+        return self.ask("GET", route, params=given)
+
+    def ask(self, method: str, route: str, *, body: Callable[[], Iterator[bytes]] | None = None, **options: Any) -> Any:
+        """The JSON of the reply. `body` makes the pieces of a streamed request, anew for each try."""
+        limit = time.monotonic() + PATIENCE_S
+        while True:
+            try:
+                with self.stream(method, route, content=body() if body else None, **options) as reply:
+                    reply.read()
+                return reply.json()
+            except ServiceUnavailable:
+                if not self._has_answered or time.monotonic() > limit:
+                    raise
+            except ValueError as error:
+                raise ServiceRefused(f"{self.address} is not a trainer service of Quorum", reply.status_code) from error
+            time.sleep(PAUSE_S)
+
+    @contextmanager
+    def stream(self, method: str, route: str, **options: Any) -> Iterator[httpx.Response]:
+        """One try of a request, whose reply the block reads."""
+        try:
+            with self._client.stream(method, self.address + route, **options) as reply:
+                if not reply.is_success:
+                    reply.read()
+                    raise self._explain(reply)
+                self._has_answered = True
+                yield reply
+        except (httpx.RequestError, httpx.InvalidURL) as error:
+            reason = first_line(error, otherwise=type(error).__name__)
+            raise ServiceUnavailable(f"no trainer service answers at {self.address}: {reason}") from error
+
+    @cached_property
+    def _client(self) -> httpx.Client:
+        token = usable_token("RAY_AUTH_TOKEN", {"RAY_AUTH_TOKEN": read_token() or ""})
+        keep_from_proxy(self.address)
+        return httpx.Client(
+            headers={"Authorization": f"Bearer {token}"} if token else {},
+            timeout=httpx.Timeout(SILENCE_S, connect=CONNECT_S),
+            limits=httpx.Limits(max_keepalive_connections=0),  # so nothing is left to close
+        )
+
+    def _explain(self, reply: httpx.Response) -> QuorumError:
+        status = reply.status_code
+        if status in _PROXY_FAILURES:
+            return ServiceUnavailable(f"no trainer service answers at {self.address}: status {status}")
+        if status in (401, 403):
+            advice = "put it into RAY_AUTH_TOKEN or ~/.ray/auth_token"
+            return ServiceRefused(f"{self.address} wants its cluster's token: {advice}", status)
+        try:
+            detail = reply.json()["detail"]
+        except (ValueError, LookupError, TypeError):
+            return ServiceRefused(f"{self.address} is not a trainer service of Quorum (status {status})", status)
+        return ServiceRefused(str(detail), status)

@@ -1,0 +1,132 @@
+"""The JSON that the routes for jobs take and return. Times are Unix times, and accuracies are in 0..1."""
+
+from typing import Annotated, Literal
+
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field
+
+from conf.web.run_address import NAME
+
+Status = Literal["PENDING", "RUNNING", "SUCCEEDED", "FAILED", "STOPPED"]
+State = Literal["waiting", "starting", "running", "stopping", "succeeded", "failed", "stopped"]
+
+
+def _check_text(text: str) -> str:
+    """JSON can hold half of a surrogate pair, which no file or command line can."""
+    text.encode()
+    return text
+
+
+Text = Annotated[str, Field(max_length=100_000, pattern=r"^[^\x00]*$"), AfterValidator(_check_text)]
+Label = Annotated[str, Field(min_length=1, max_length=4096, pattern=r"^[^\x00]*$"), AfterValidator(_check_text)]
+Name = Annotated[str, Field(pattern=f"^{NAME}$")]
+Digest = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$", description="The SHA-256 of a file, in hexadecimal.")]
+
+
+class Message(BaseModel):
+    model_config = ConfigDict(frozen=True, extra="forbid", use_attribute_docstrings=True)
+
+
+class About(Message):
+    service: Literal["quorum"] = "quorum"
+    version: str
+    folder: str
+    """The service's folder on the head."""
+    max_upload_bytes: int
+    """The limit for one uploaded file."""
+
+
+class Submission(Message):
+    """A job that runs `python -m module arguments`, in the unpacked package."""
+
+    python: Label = "python"
+    module: Label
+    arguments: tuple[Text, ...]
+    run: Label
+    """The name of the run."""
+    results: Label
+    """The absolute path of the run's folder on the head, or its address in a bucket."""
+    submitter: Label
+    code: Label
+    """The version of the source code."""
+    package: Digest
+    """An uploaded zip file with the source code and the reward functions."""
+    inputs: Digest | None = None
+    """An uploaded JSON object that maps the relative path of each input file to its digest. The service lays these
+    files out in `inputs/DIGEST` of its folder."""
+    service: Label
+    """The address at which the submitter reaches the service, for the commands in the job's log."""
+    after: tuple[Name, ...] = ()
+    """The runs whose models the job reads. It begins when their earlier jobs have ended."""
+    reserves: bool = True
+    """False for a job that asks for no GPU or CPU, so that no other job waits for it to ask."""
+
+
+class JobView(Message):
+    """The present state of a job."""
+
+    id: str
+    run: str
+    path: str
+    """The run's address below that of the service, such as /runs/NAME."""
+    kind: Literal["training", "benchmark", "other"]
+    submitter: str
+    state: State
+    """A job is starting while its driver checks the data, before it asks for its turn."""
+    status: Status
+    """In the words of Ray. A job without a driver is PENDING."""
+    place: int | None
+    """Its place among the jobs that wait or start, from 1."""
+    waiting: str | None
+    """For what it waits."""
+    resources: dict[str, float]
+    """The GPUs and CPUs that it holds or waits for, once its driver has asked."""
+    stage: Literal["sft", "grpo"] | None
+    step: int | None
+    steps: int | None
+    validation_accuracy: float | None
+    """Of the latest evaluation, or a benchmark's score."""
+    submitted_s: float
+    started_s: float | None
+    """When it first had its resources."""
+    ended_s: float | None
+    interruptions: int
+    stopped_by: str | None
+    results: str
+    code: str
+    command: str
+    message: str
+    """Why it has ended."""
+
+
+class JobList(Message):
+    total: int
+    """The jobs that match, before `offset` and `limit`."""
+    jobs: list[JobView]
+
+
+class Order(Message):
+    """Asks to stop or to resume a job."""
+
+    by: Label
+    """The name of the user who asks."""
+    request: Name | None = None
+    """A random word. A request that repeats the word of an earlier one changes nothing."""
+
+
+class LogPart(Message):
+    text: str
+    position: int
+    """The byte at which the next part begins."""
+    complete: bool
+    """The job has ended, and this part reaches the end of its log."""
+
+
+class FileStamp(Message):
+    path: Label
+    size: int
+    changed_s: int
+    """The time of the last change, in whole seconds."""
+
+
+class Problem(Message):
+    detail: str
