@@ -80,7 +80,7 @@ _ERRORS: tuple[tuple[ErrorKind, str, str], ...] = (
 def _result(choice: random.Random, skill: float, gold: str, wrong: str) -> tuple[str, RewardResult]:
     components: dict[str, float | None]
     if choice.random() < skill:
-        components = {"format": 1.0, "execution": 1.0, "atomic": 1.0, "memory": round(choice.random(), 3)}
+        components = {"format": 1.0, "execution": 2.0, "atomic": 1.0, "memory": round(choice.random(), 3)}
         return gold, RewardResult(status="scored", total=3.0, components=components, sql=gold, correct=True)
     if choice.random() < 0.4 * (1 - skill):
         kind, sql, message = choice.choice(_ERRORS)

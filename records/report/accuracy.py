@@ -31,6 +31,8 @@ class ModelCard:
     certainty: str = ""
     """The interval of the change, in words."""
     note: str = ""
+    imitation: str = ""
+    """For GRPO: the share of groups that imitated the gold query, if any did."""
     kept: bool = True
     """False: the stage's best step, which does not beat the model before the stage."""
 
@@ -73,8 +75,11 @@ def _stage_card(label: str, scores: Sequence[Score], kept: Score, before: Score 
     return _card(label, kept, before, f"Step {kept.step}{among}.")
 
 
-def model_cards(course: Course) -> tuple[ModelCard, ...]:
-    """A card for each model that was evaluated. Each is compared with the model from which its stage started."""
+def model_cards(course: Course, imitation: str = "") -> tuple[ModelCard, ...]:
+    """A card for each model that was evaluated. Each is compared with the model from which its stage started.
+
+    `imitation` is a sentence for the card of GRPO.
+    """
     base, start = course.base, course.before_grpo
     cards = [_card("Base model", base) if base else None]
     if course.sft_kept is not None:
@@ -92,7 +97,8 @@ def model_cards(course: Course) -> tuple[ModelCard, ...]:
         if card and start and course.sft_kept and start.accuracy != course.sft_kept.accuracy:
             again = f"Compared with its own evaluation of the model before it, {number(start.accuracy, 'share')}."
             card = replace(card, note=f"{card.note} {again}")
-        cards.append(card)
+        if card:
+            cards.append(replace(card, imitation=imitation))
     return tuple(card for card in cards if card is not None)
 
 

@@ -105,8 +105,11 @@ def with_lookup(weighed: Weighed | None) -> tuple[Tile, ...]:
     )
 
 
-def costs(summary: Json) -> tuple[Tile, ...]:
-    """Tiles for time, throughput, memory, and what was left out."""
+def costs(summary: Json, *, on_cluster: bool = False) -> tuple[Tile, ...]:
+    """Tiles for time, throughput, memory, and what was left out.
+
+    `on_cluster`: the actors are no descendants of the driver, so their memory was not measured.
+    """
     lost = summary["unscorable"]
     time = Tile(label="Wall time", value=duration(summary["wall_s"]))
     tokens = Tile(label="Tokens trained", value=f"{summary['tokens_trained']:,}")
@@ -126,7 +129,12 @@ def costs(summary: Json) -> tuple[Tile, ...]:
     )
     tiles = (time, tokens, *(of_grpo if summary["completions"] else ()))
     memory = summary["peak_rss_gib"]
-    return (*tiles, Tile(label="Peak memory", value=f"{memory:.1f} GiB")) if memory else tiles
+    if not memory:
+        return tiles
+    peak = Tile(label="Peak memory", value=f"{memory:.1f} GiB")
+    if on_cluster:
+        peak = replace(peak, label="Peak memory of the driver", note="without its actors on the cluster")
+    return (*tiles, peak)
 
 
 LABELS = {"check": "data preparation", "sft": "SFT", "render": "prompts", "start": "start of engines"}

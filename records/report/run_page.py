@@ -20,6 +20,7 @@ from records.report.course import Course, kept_in_sft, scores_of, split_scores
 from records.report.curves import Section, merged, sections, sft_section
 from records.report.headline import StageShare, costs, results, stage_shares, with_lookup
 from records.report.health import Health, describe_optimism, judge_health
+from records.report.imitation import describe_imitation
 from records.report.learning_curve import learning_charts
 from records.report.page import Tile, picture, render
 from records.report.reliability import reliability_chart, reliability_table
@@ -193,7 +194,7 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
         facts=_facts(config, sft_alone=in_sft),
         states=tuple(read_states(path).items()) if status == "running" else (),
         accuracy=accuracy_chart(course),
-        models=model_cards(course),
+        models=model_cards(course, describe_imitation(path, grpo_rows, course)),
         answers=answers_over_time(course),
         results=(
             *with_lookup(weighed),
@@ -201,7 +202,7 @@ def view_of(path: Path, rows: list[Json], events: list[Json], samples: SampleBro
         ),
         reliability=reliability_table(figures) if figures else None,
         answered=reliability_chart(figures),
-        costs=costs(reached),
+        costs=costs(reached, on_cluster=settings.get("cluster.address") is not None),
         stages=tuple(stage_shares(reached["seconds_by_stage"])),
         sections=(*(() if in_sft else sft_section(sft_rows)), *sections(rows, settings)),
         events=tuple(_event(row) for row in reversed(events[-MAX_EVENTS:])),

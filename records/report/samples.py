@@ -17,6 +17,8 @@ from pygments import highlight
 from pygments.formatters import HtmlFormatter
 from pygments.lexers.sql import SqlLexer
 
+from rewards.combine import RIGHT
+
 Json = Mapping[str, Any]
 
 MAX_GROUPS = 48
@@ -25,6 +27,8 @@ FIRST_GROUPS = 8
 MAX_TEXT = 4_000
 MAX_PROMPT = 12_000
 """Longest text shown of a completion and of a prompt, characters."""
+FULL_VALUES = {"execution": RIGHT}
+"""The components whose best raw value is not 1. Execution is 1 for a query that runs and is wrong."""
 
 _CONTROL = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u200b-\u200f\u2028-\u202e\u2066-\u2069\ufeff\ud800-\udfff]")
 _LEXER = SqlLexer(stripnl=False, ensurenl=False)
@@ -39,7 +43,7 @@ class CompletionView:
     """right, wrong or unscorable."""
     total: str
     components: tuple[tuple[str, str, int], ...]
-    """(name, formatted value, width of its bar in percent)."""
+    """(name, formatted raw value, width of its bar in percent)."""
     full: str
     """Components with their full value or more, separated by spaces, for the filter."""
     zero: str
@@ -101,13 +105,14 @@ def _completion(row: Json, count: int) -> CompletionView:
     scored = row["status"] == "scored"
     outcome = ("right" if row["correct"] else "wrong") if scored else "unscorable"
     components = [(name, value) for name, value in row["components"].items() if value is not None]
+    shares = {name: value / FULL_VALUES.get(name, 1) for name, value in components}
     sql = row["sql"]
     return CompletionView(
         count=count,
         outcome=outcome,
         total=_unscorable(row) if row["total"] is None else f"{row['total']:.3f}",
-        components=tuple((name, f"{value:.2f}", _percent(value)) for name, value in components),
-        full=" ".join(name for name, value in components if value >= 1),
+        components=tuple((name, f"{value:.2f}", _percent(shares[name])) for name, value in components),
+        full=" ".join(name for name, share in shares.items() if share >= 1),
         zero=" ".join(name for name, value in components if value <= 0),
         tokens=row["tokens"],
         truncated=row["finish_reason"] == "length",
