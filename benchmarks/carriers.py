@@ -146,8 +146,10 @@ class Predictions:
     predictions: tuple[Prediction, ...]
     start_s: float = 0.0
     """Seconds until the engines were ready, including imports and Ray; 0 without engines."""
+    queue_s: float = 0.0
+    """Seconds that the engines waited for a cluster's resources. They count in no reported time."""
     seconds: float = 0.0
-    """Seconds from then until the last prediction, only of this process; 0 for a file."""
+    """Seconds from when the engines were ready until the last prediction, only of this process; 0 for a file."""
     requests: int = 0
     """Requests to a hosted model, including repeated ones."""
 

@@ -98,7 +98,7 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
         with benchmark.scorer(questions) as scorer:
             scored = list(_blocks(scorer, questions.questions, predictions.predictions))
             scored = leave_out_unasked(scored, predictions.predictions, benchmark.metrics)
-            rescored, repair = _repair(config, benchmark, scorer, questions, predictions, scored, output)
+            rescored, repair, queue_again_s = _repair(config, benchmark, scorer, questions, predictions, scored, output)
         if repair is not None:
             scored = [mark_question(one, benchmark.metrics, official=repair["official"]) for one in rescored]
         refuting = time.perf_counter()
@@ -122,9 +122,9 @@ def run(config: BenchmarkConfig, benchmark: Benchmark) -> int:
         summary["seconds"] = {
             "start": round(predictions.start_s, 3),
             "generate": round(predictions.seconds, 3),
-            "score": round(refuting - scoring, 3),
+            "score": round(refuting - scoring - queue_again_s, 3),
             "refute": round(time.perf_counter() - refuting, 3) if config.refute else 0.0,
-            "all": round(time.perf_counter() - started, 3),
+            "all": round(time.perf_counter() - started - predictions.queue_s - queue_again_s, 3),
         }
         write_report(output / "report.html", summary, scored, benchmark.metrics, tables)
         # Written last: a folder with scores.json holds one whole run.
@@ -158,10 +158,12 @@ def _repair(
     predictions: Predictions,
     scored: Sequence[ScoredQuestion],
     output: Path,
-) -> tuple[list[Rescored], Summary | None]:
-    """Each question with and without repair, and the entry `repair` of scores.json; nothing if repair is off."""
+) -> tuple[list[Rescored], Summary | None, float]:
+    """Each question with and without repair, the entry `repair` of scores.json, and the seconds that sampling again
+    waited in a cluster's queue. There are none of them if repair is off.
+    """
     if not config.repair:
-        return [], None
+        return [], None, 0.0
     asked, metrics, further = questions.questions, benchmark.metrics, None
     with Mender(config.execution, config.prompt.database) as mender:
         rescorer = Rescorer(score=partial(_blocks, scorer), mender=mender, metrics=metrics)
@@ -172,13 +174,14 @@ def _repair(
             further = _generate(resampling(config, predictions), [asked[at] for at in failing], output / RESAMPLED)
             for place, samples in zip(failing, further.predictions, strict=True):
                 rescored[place] = rescorer.resample(asked[place], rescored[place], samples)
-    return rescored, summarise_repair(
+    figures = summarise_repair(
         rescored,
         lambda part: summarise(part, predictions, metrics, benchmark.levels, benchmark.cluster),
         metric=metrics[0],
         official=config.repair == "official",
         further=further,
     )
+    return rescored, figures, further.queue_s if further else 0.0
 
 
 def _predictions(config: BenchmarkConfig, questions: QuestionSet, output: Path) -> Predictions:

@@ -144,5 +144,7 @@ def show(summary: Summary, metrics: Sequence[str], output: Path, tables: Sequenc
     lines += filter(None, (describe_carried(summary["carried"]), describe_repair(summary["repair"])))
     for title, columns, rows in tables:
         lines += ["", title, *aligned([columns, *rows], right=range(1, len(columns))), ""]
+    if main := summary["totals"][metrics[0]]:
+        lines.append(f"score: {100 * main['mean']:.2f} % ({metrics[0]})")  # operate/jobs/progress.py reads this line
     lines.append(f"{summary['seconds']['all']:.1f} s; {output / 'report.html'}")
     sys.stdout.writelines(f"{visible(line)}\n" for line in lines)

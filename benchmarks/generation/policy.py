@@ -63,7 +63,8 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
         check_context(folder, check_model_folder(folder), _length(config))
     except RolloutError as error:
         raise BenchmarkError(str(error)) from error
-    started, start_s, seconds = time.perf_counter(), 0.0, 0.0
+    started = time.perf_counter()
+    start_s = waited_s = seconds = 0.0
     made_with = settings(config, questions, folder_identity(folder)) | template_identity(folder, config.prompt)
     with Progress(output, made_with, len(questions)) as progress:
         later = _prompts(config, folder, questions, progress, output)
@@ -81,7 +82,7 @@ def generate(config: BenchmarkConfig, questions: Sequence[Question], output: Pat
                     f"{error}; the same command continues after {len(progress.done)} questions"
                 ) from error
         predictions = progress.predictions(questions, thinking=config.prompt.thinking)
-    return Predictions(source=config.model.path, predictions=predictions, start_s=start_s, seconds=seconds)
+    return Predictions(source=config.model.path, predictions=predictions, start_s=start_s, queue_s=waited_s, seconds=seconds)
 
 
 def _prompts(

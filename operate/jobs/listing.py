@@ -105,7 +105,7 @@ def _format_step(progress: Progress) -> str | None:
 
 
 def _format_accuracy(progress: Progress) -> str | None:
-    accuracy = progress.validation_accuracy
+    accuracy = progress.accuracy
     return None if accuracy is None else f"{100 * accuracy:.1f} %"
 
 

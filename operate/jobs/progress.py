@@ -1,7 +1,7 @@
-"""Reads how far a training is from its job's log, because the machine that asks may not see the run's folder.
+"""Reads how far a job is from its log, because the machine that asks may not see the run's folder.
 
 The lines are those of records/sinks/console.py, trainer/sft/task.py and trainer/run.py. A job with
-logging.progress=off prints none of them.
+logging.progress=off prints none of them. A benchmark's score is a line of benchmarks/scores.py.
 """
 
 import re
@@ -10,6 +10,7 @@ from typing import Literal
 
 _STEP = re.compile(r"(?P<prefix>SFT |resuming after )?step (?P<step>\d+)(?:/(?P<steps>\d+))?(?:  |$)")
 _ACCURACY = re.compile(r"  greedy EX (\d+\.\d) %")
+_SCORE = re.compile(r"score: (\d+\.\d+) % \(\w+\)")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -22,12 +23,21 @@ class Progress:
     """The steps that the stage plans. A training with a time limit has no such number."""
     validation_accuracy: float | None = None
     """The share of right greedy answers in the latest evaluation, from 0 to 1."""
+    score: float | None = None
+    """The main result of a finished benchmark, from 0 to 1."""
+
+    @property
+    def accuracy(self) -> float | None:
+        """What a list shows: a training's latest evaluation, or a benchmark's score."""
+        return self.validation_accuracy if self.score is None else self.score
 
 
 def read_progress(log: str) -> Progress:
-    """The latest step and the latest evaluation in a log."""
+    """The latest step and the latest evaluation in a log, or the score of a benchmark."""
     progress = Progress()
     for line in reversed(log.splitlines()):
+        if score := _SCORE.fullmatch(line):
+            return Progress(score=round(float(score[1]) / 100, 4))
         found = _STEP.match(line)
         if found is None:
             continue

@@ -1,20 +1,23 @@
 """repair=true in benchmarks, and the settings that a model carries."""
 
 import json
+from collections.abc import Sequence
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from benchmarks import jsonl, run, spider
 from benchmarks.carried import apply_carried
-from benchmarks.carriers import BenchmarkError, Prediction, Predictions
+from benchmarks.carriers import BenchmarkError, Prediction, Predictions, Question
 from benchmarks.comparison import read_run
 from benchmarks.repair import candidates
 from conf.errors import ConfigError
 from conf.own_files import read_command_line
 from conf.paths import absolute
 from conf.schema.benchmark import BenchmarkConfig, DialogBenchmark, JsonlBenchmark, SpiderBenchmark
+from operate.jobs.progress import read_progress
 from records.carried import Carried, write_carried
 from rewards.sql.schema import DatabaseUnreadable
 from tests.support.answering.chat_server import Reply, Serve
@@ -217,6 +220,29 @@ def test_page_and_scores_name_the_settings_that_are_not_the_models(
     assert means(scores) == [0.25, 0.25, 0.75]
     assert "prompt.schema_format=ddl in place of qualified" in (folder / "out/report.html").read_text()
     assert "template: bare" in (folder / "out/config.yaml").read_text()
+
+
+def test_waits_in_a_queue_count_in_no_reported_time(
+    folder: Path, model: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture
+) -> None:
+    clock = SimpleNamespace(now=0.0)
+
+    def answer(config: BenchmarkConfig, questions: Sequence[Question], output: Path) -> Predictions:
+        clock.now += 400 + 60
+        written = tuple(Prediction(candidates=(WRITTEN[question.position],)) for question in questions)
+        return Predictions(source="policy", predictions=written, queue_s=400.0, seconds=60.0)
+
+    monkeypatch.setattr(run, "_generate", answer)
+    monkeypatch.setattr(run, "time", SimpleNamespace(perf_counter=lambda: clock.now))
+    scores, _ = bench(folder, model, "resample=1")
+    assert scores["seconds"] == {"start": 0.0, "generate": 60.0, "score": 60.0, "refute": 0.0, "all": 120.0}
+    assert capsys.readouterr().out.splitlines()[-1].startswith("120.0 s; ")
+
+
+def test_the_list_of_jobs_reads_the_main_score_from_the_log(folder: Path, capsys: pytest.CaptureFixture) -> None:
+    bench(folder, "predictions=written.txt", "repair=true")
+    progress = read_progress(capsys.readouterr().out)
+    assert (progress.score, progress.accuracy, progress.validation_accuracy) == (0.25, 0.25, None)
 
 
 def test_a_plain_model_leaves_the_benchmark_as_it_is(folder: Path) -> None:
