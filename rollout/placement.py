@@ -14,9 +14,10 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from rewards.ray_nodes import NODE_LABEL, node_answers, prefer_nodes
-from rollout.autoscaler import ask_autoscaler
+from rollout.autoscaler import Scaling, ask_autoscaler
 from rollout.capacity import read_capacity
 from rollout.reservations import Resources, add_resources, describe_resources, name_group
+from rollout.turns import Turn
 from rollout.waiting import WaitLimit, WaitLog
 
 logger = logging.getLogger(__name__)
@@ -51,6 +52,15 @@ class Demand:
             return [add_resources(processes) | {"GPU": 1.0}]
         return [add_resources([process]) for process in processes]
 
+    def select_nodes(self, avoid: Sequence[str]) -> list[dict[str, str]]:
+        """Ray's label selector for each bundle. No bundle may lie on the nodes with the ids `avoid`."""
+        selectors = []
+        for bundle in range(len(self.bundles)):
+            has_rank = bundle >= self.rank_bundle(0)
+            avoided = (*avoid, *(self.ranks_avoid if has_rank else ()))
+            selectors.append({NODE_LABEL: f"!in({','.join(avoided)})"} if avoided else {})
+        return selectors
+
     def engine_bundle(self, worker: int) -> int:
         return 0 if self.one_device else worker
 
@@ -72,29 +82,42 @@ class Placement:
         self._group: Any = None
         self.demand: Demand | None = None
         """What the job holds or waits for."""
+        self.turn = Turn()
 
     async def reserve(self, demand: Demand, *, avoid: Sequence[str] = ()) -> None:
         """Gives back what the job holds, and waits until it has all of `demand`, on other nodes than those with the
-        ids `avoid`. Raises ResourcesMissing.
+        ids `avoid`. A job of the trainer service first waits for its turn. Raises ResourcesMissing.
         """
         import ray
 
+        bundles, selectors = demand.bundles, demand.select_nodes(avoid)
+        resources = add_resources(bundles)
+        self.turn.ask_for(resources, shape=repr((bundles, selectors)))  # first, so that it keeps its place
         self.release()
-        bundles = demand.bundles
-        selectors: list[dict[str, str]] = [{} for _ in bundles]
-        for bundle, selector in enumerate(selectors):
-            has_rank = bundle >= demand.rank_bundle(0)
-            if avoided := (*avoid, *(demand.ranks_avoid if has_rank else ())):
-                selector[NODE_LABEL] = f"!in({','.join(avoided)})"
-        name = name_group(self._job)
-        self._group = ray.util.placement_group(bundles, "PACK", name=name, bundle_label_selector=selectors)
-        self.demand = demand
         log, limit = WaitLog(), WaitLimit(bundles=bundles, missing_s=demand.missing_s)
+        while True:
+            await self.turn.wait(log)
+            name = name_group(self._job)
+            self._group = ray.util.placement_group(bundles, "PACK", name=name, bundle_label_selector=selectors)
+            self.demand = demand
+            await self._wait_for_group(log, limit, avoid)
+            if await self.turn.claim(log):
+                break
+            self.release()
+            await asyncio.sleep(SETTLE_S)  # for Ray to give it to the earlier job
+        prefer_nodes(self.list_nodes())
+        log.end(f"got {describe_resources(resources)}")
+
+    async def _wait_for_group(self, log: WaitLog, limit: WaitLimit, avoid: Sequence[str]) -> None:
         group_id = self._group.id.hex()
         while not await self._is_whole_within(EXPLAIN_S):
-            log.tell(limit.check(read_capacity(group_id, avoid), ask_autoscaler(group_id), log.seconds))
-        prefer_nodes(self.list_nodes())
-        log.end(f"got {describe_resources(add_resources(bundles))}")
+            capacity, scaling = read_capacity(group_id, avoid), ask_autoscaler(group_id)
+            reason = limit.check(capacity, scaling, log.seconds)
+            log.tell(reason)
+            if not capacity.could_hold(limit.bundles):
+                self.turn.tell("machines", reason)
+            else:
+                self.turn.tell("growing" if scaling is Scaling.GROWING else "asking", reason)
 
     async def restore(self, *, missing_s: float) -> None:
         """Returns when all bundles can take new actors; the old ones must have ended. A job that has lost a machine for

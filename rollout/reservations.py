@@ -20,6 +20,8 @@ GROUPS_ROUTE = (
 QUEUE = "queue: "
 """Begins each line of a job's log at which a wait starts, changes or ends."""
 WAITING = "waiting for "
+WAITED = " (waited "
+"""Begins the time at the end of a line that repeats the one before."""
 _GROUP_PREFIX = "quorum/"
 
 
@@ -85,6 +87,6 @@ def read_wait(log: str) -> str | None:
     """
     for line in reversed(log.splitlines()):
         if line.startswith(QUEUE):
-            news = line.removeprefix(QUEUE)
+            news = line.removeprefix(QUEUE).partition(WAITED)[0]
             return news if news.startswith(WAITING) else None
     return None

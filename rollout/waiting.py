@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from conf.errors import QuorumError
 from rollout.autoscaler import Scaling
 from rollout.capacity import Capacity
-from rollout.reservations import QUEUE, WAITING, Resources
+from rollout.reservations import QUEUE, WAITED, WAITING, Resources
 
 logger = logging.getLogger(__name__)
 
@@ -20,6 +20,8 @@ REPEAT_S = 15.0
 """A waiting job repeats its reason so often, which is before its console would say that it is "still working"."""
 VERDICT_S = 30.0
 """How long the autoscaler must hold to its refusal. It decides every 5 s, and may not know yet that a job has ended."""
+SLOW_START_S = 600.0
+"""Machines that take longer to start may never come: Ray also counts a pod that no node can hold."""
 
 
 class ResourcesMissing(QuorumError):
@@ -39,9 +41,11 @@ class WaitLog:
         return time.monotonic() - self._began
 
     def tell(self, reason: str) -> None:
-        if reason != self.reason or time.monotonic() - self._said_at >= REPEAT_S:
+        is_new = reason != self.reason
+        if is_new or time.monotonic() - self._said_at >= REPEAT_S:
             self.reason, self._said_at = reason, time.monotonic()
-            logger.info(f"{QUEUE}{WAITING}{reason}")
+            waited = "" if is_new else f"{WAITED}{self.seconds:.0f} s)"
+            logger.info(f"{QUEUE}{WAITING}{reason}{waited}")
 
     def end(self, outcome: str) -> None:
         logger.info(f"{QUEUE}{outcome} after {self.seconds:.0f} s")
@@ -56,6 +60,7 @@ class WaitLimit:
     """Longest wait for machines that nobody is known to bring."""
     _missing_since: float | None = None
     _refused_since: float | None = None
+    _growing_since: float | None = None
 
     def check(self, capacity: Capacity, scaling: Scaling, now: float) -> str:
         """Returns the reason of the wait. `now` is in seconds on any clock. Raises ResourcesMissing."""
@@ -76,7 +81,15 @@ class WaitLimit:
             raise ResourcesMissing(
                 f"the job has waited {self.missing_s:g} s for {reason}; add machines, or ask for less"
             )
-        return f"{reason}; the autoscaler is starting machines" if scaling is Scaling.GROWING else reason
+        self._growing_since = _since(self._growing_since, now) if scaling is Scaling.GROWING else None
+        if self._growing_since is None:
+            return reason
+        if now - self._growing_since < SLOW_START_S:
+            return f"{reason}; the autoscaler is starting machines"
+        return (
+            f"{reason}; the autoscaler is starting machines, but they take long: on Kubernetes, "
+            "`kubectl describe pod` says whether a node can hold a pending worker"
+        )
 
 
 def _since(earlier: float | None, now: float) -> float:

@@ -78,7 +78,7 @@ class RunResources:
             if self._placement is not None:
                 stage = Path(self._config.sft.cache) / name
                 with self._waiting():
-                    turn.enter_context(take_turn(stage, self._job))
+                    turn.enter_context(take_turn(stage, self._job, self._placement.turn))
                     if alone or not stage.is_dir():
                         self._reserve_for_sft(self._placement, alone=alone)
             yield

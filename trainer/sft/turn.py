@@ -4,6 +4,7 @@ The turn is a file lock of the driver, so it passes on when that job fails or is
 while it waits here: the job whose turn it is may be waiting for them.
 """
 
+import asyncio
 import fcntl
 import time
 from collections.abc import Iterator
@@ -12,26 +13,33 @@ from pathlib import Path
 from typing import IO
 
 from conf.errors import QuorumError
+from rollout.turns import Turn
 from rollout.waiting import WaitLog
 
 POLL_S = 0.5
 
 
 @contextmanager
-def take_turn(stage: Path, job: str) -> Iterator[None]:
+def take_turn(stage: Path, job: str, place: Turn | None = None) -> Iterator[None]:
     """The block begins when the folder `stage` is finished, or when no other job is in such a block for it.
+    `place` is the job's turn on the trainer service, whose earlier jobs get the stage first.
 
     Raises QuorumError when the cache cannot be written.
     """
     if stage.is_dir():
         yield
         return
+    place = place or Turn()
+    log = WaitLog()
+    asyncio.run(place.wait(log))
+    if log.reason is not None:
+        log.end("got its turn")
     file = stage.with_name(f".{stage.name}.turn")
     with ExitStack() as opened:
         try:
             stage.parent.mkdir(parents=True, exist_ok=True)
             lock = opened.enter_context(file.open("a+b", buffering=0))
-            _wait(lock, stage, job)
+            _wait(lock, stage, job, place)
         except OSError as error:
             raise QuorumError(f"sft.cache={stage.parent}: cannot be written: {error}") from error
         yield
@@ -39,15 +47,18 @@ def take_turn(stage: Path, job: str) -> Iterator[None]:
             file.unlink(missing_ok=True)
 
 
-def _wait(lock: IO[bytes], stage: Path, job: str) -> None:
+def _wait(lock: IO[bytes], stage: Path, job: str, place: Turn) -> None:
     log = WaitLog()
     while not stage.is_dir() and not _try_lock(lock, job):
         time.sleep(POLL_S)
         lock.seek(0)
         maker = lock.read().decode(errors="replace") or "another job"
         log.tell(f"the SFT stage that {maker} trains")
+        place.tell("stage", log.reason)
+    place.tell("preparing")
     if log.reason is not None:
         log.end("got the SFT stage" if stage.is_dir() else "took over the SFT stage")
+        time.sleep(2 * POLL_S)  # until the earlier jobs that waited here are back in the queue too
 
 
 def _try_lock(lock: IO[bytes], job: str) -> bool:
