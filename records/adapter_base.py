@@ -20,6 +20,8 @@ from rollout.models.lora_folder import CONFIG, AdapterUnfit, read_config
 from rollout.models.trainer_output import VERL_ADAPTER, is_inside_base
 
 BASE = "base.json"
+FETCHED_BASE = "base"
+"""In the copy of a checkpoint from the trainer service: a link to the copy of its base."""
 
 
 class Base(BaseModel):
@@ -78,6 +80,8 @@ def _list_candidates(adapter: Path, named: str, revision: str | None, base: Base
     places = [Path(os.path.expanduser(named)), adapter / named]
     if base and base.relative:
         places.append(Path(os.path.normpath(adapter.resolve() / base.relative)))
+    if (adapter.parent / FETCHED_BASE).is_symlink():
+        places.append((adapter.parent / FETCHED_BASE).resolve())
     # A checkpoint's merged weights may have been removed, and are then made again.
     places = [one.parent if one.name == MERGED and os.path.isfile(one.parent / MANIFEST) else one for one in places]
     folders = [one for one in places if os.path.isdir(one) and not one.samefile(adapter)]

@@ -91,7 +91,12 @@ def download_checkpoint(bucket: Bucket, place: Path) -> None:
 def read_row(bucket: Bucket) -> RunRow | None:
     """None if the folder has no run."""
     content = bucket.read(ROW)
+    return None if content is None else parse_row(content, bucket.address)
+
+
+def parse_row(content: bytes, run: str) -> RunRow:
+    """Reads the ROW of the run at the address or path `run`. Raises BucketFailed."""
     try:
-        return None if content is None else TypeAdapter(RunRow).validate_json(content)
+        return TypeAdapter(RunRow).validate_json(content)
     except ValidationError as error:
-        raise BucketFailed(f"{bucket.address}/{ROW} is damaged: remove it") from error
+        raise BucketFailed(f"{run}/{ROW} is damaged: remove it") from error

@@ -1,0 +1,67 @@
+"""The JSON that the routes for a run's results return."""
+
+import json
+from typing import Annotated, Any
+
+from pydantic import AfterValidator
+
+from operate.jobs.service.messages import Message
+from records.run_index import RunRow
+
+
+def _replace_surrogates(values: dict[str, Any]) -> Any:
+    """A model can write half of a surrogate pair, which UTF-8 cannot hold."""
+    return json.loads(json.dumps(values, ensure_ascii=False).encode("utf-8", "replace"))
+
+
+Values = Annotated[dict[str, Any], AfterValidator(_replace_surrogates)]
+
+
+class Metrics(Message):
+    rows: list[Values]
+
+
+class Events(Message):
+    events: list[Values]
+    position: int
+    """The number of events up to the last of these. It stays valid when the run is resumed."""
+
+
+class CheckpointView(Message):
+    step: int
+    best: bool
+    """It has the best evaluation, so it is the model for which the run stands."""
+    bytes: int
+    """The size of its policy."""
+
+
+class Checkpoints(Message):
+    checkpoints: list[CheckpointView]
+
+
+class Settings(Message):
+    settings: Values
+    """By dotted name."""
+
+
+class Summary(Message):
+    summary: Values | None
+    """A training's summary.json, or a benchmark's scores.json. It is null until the run has ended."""
+
+
+class Listed(Message):
+    row: RunRow | None
+    """What the run index knows of the run."""
+    weights: str | None
+    """A digest of the weights in the newest checkpoint."""
+
+
+class FileView(Message):
+    path: str
+    size: int
+    changed_s: float
+    """The Unix time of the last change."""
+
+
+class Files(Message):
+    files: list[FileView]

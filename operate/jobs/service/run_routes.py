@@ -1,0 +1,189 @@
+"""The routes that read a run: its metrics, events, checkpoints, settings, report and files. None of them writes."""
+
+import json
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from itertools import islice
+from pathlib import Path
+from typing import Annotated, Any, Literal
+
+from fastapi import APIRouter, Depends, FastAPI, Header, HTTPException, Query
+from fastapi.responses import HTMLResponse, StreamingResponse
+
+from benchmarks.folder import SCORES
+from conf.errors import QuorumError, first_line
+from conf.options import flat
+from conf.output import sync_path
+from operate.jobs.service.file_stream import stream_file
+from operate.jobs.service.messages import Problem
+from operate.jobs.service.run_files import RunFiles
+from operate.jobs.service.run_messages import (
+    Checkpoints,
+    CheckpointView,
+    Events,
+    Files,
+    FileView,
+    Listed,
+    Metrics,
+    Settings,
+    Summary,
+)
+from operate.jobs.service.served_run import FindRun
+from records.checkpoint import MANIFEST, POLICY, Manifest, read_as, step_of
+from records.events import EVENTS
+from records.files import Json, read_rows
+from records.index.collect import best_checkpoint, checkpoints
+from records.index.own_row import digest_newest, find_row
+from records.report.run_page import render_report, view
+from records.run_folder import CONFIG, METRICS, REPORT, SFT_METRICS, SUMMARY, read_config
+
+Responses = dict[int | str, dict[str, Any]]
+_PROBLEMS: Responses = {
+    404: {"model": Problem, "description": "There is no such run, or it has no such file."},
+    409: {"model": Problem, "description": "The run's files are damaged."},
+}
+_BYTES = {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}}
+_STREAMED: Responses = {
+    200: {"content": _BYTES, "description": "The whole file, also if it no longer has the ETag in If-Range."},
+    206: {"content": _BYTES, "description": "The range that was asked for."},
+    416: {"model": Problem, "description": "The range begins after the end of the file."},
+}
+_PAGE: Responses = {200: {"content": {"text/html": {"schema": {"type": "string"}}}, "description": "The page."}}
+_FAULTS = (QuorumError, OSError, ValueError, LookupError, TypeError, RecursionError)
+"""What the readers of a run raise for files that another program has written."""
+
+
+def add_run_routes(app: FastAPI, find_run: FindRun) -> None:
+    def open_run(run: str) -> Iterator[RunFiles]:
+        folder = find_run(run).folder
+        with _reading(run):
+            yield RunFiles(folder)
+
+    Run = Annotated[RunFiles, Depends(open_run)]
+    routes = APIRouter(prefix="/api/runs/{run}", tags=["runs"], responses=_PROBLEMS)
+
+    @routes.get("/metrics")
+    def get_metrics(
+        files: Run, stage: Literal["grpo", "sft"] = "grpo", keys: Annotated[list[str] | None, Query()] = None
+    ) -> Metrics:
+        """The rows of a stage. With `keys`: only `step` and these, and only the rows that have one of them."""
+        rows = _read_rows(files, METRICS if stage == "grpo" else SFT_METRICS)
+        return Metrics(rows=list(_select(rows, keys) if keys else rows))
+
+    @routes.get("/events")
+    def get_events(files: Run, position: Annotated[int, Query(ge=0, le=2**53)] = 0) -> Events:
+        """The events after the first `position`."""
+        return read_events(files, position)
+
+    @routes.get("/checkpoints")
+    def get_checkpoints(files: Run) -> Checkpoints:
+        """The checkpoints that the run has now, oldest first."""
+        return Checkpoints(checkpoints=list_checkpoints(files))
+
+    @routes.get("/settings")
+    def get_settings(files: Run) -> Settings:
+        """All settings, once the run has written them."""
+        return Settings(settings=dict(flat(read_config(files.folder))) if files.find(CONFIG) else {})
+
+    @routes.get("/summary")
+    def get_summary(files: Run) -> Summary:
+        """How the run has ended."""
+        file = files.find(SUMMARY if files.kind == "training" else SCORES)
+        return Summary(summary=file and json.loads(file.read_bytes()))
+
+    @routes.get("/row")
+    def get_row(files: Run) -> Listed:
+        """What `quorum runs show` and `compare` need."""
+        if files.kind != "training":
+            return Listed(row=None, weights=None)
+        files.refuse_links()
+        return Listed(row=find_row(files.folder), weights=digest_newest(files.folder))
+
+    # Without a media type of its own, the description leaves errors to be JSON.
+    @routes.get("/report", response_class=StreamingResponse, responses=_PAGE)
+    def get_report(files: Run) -> HTMLResponse:
+        """The report of a training as it is now, or that of a finished benchmark."""
+        return HTMLResponse(read_report(files))
+
+    @routes.get("/files")
+    def get_files(files: Run, folder: str = "") -> Files:
+        """The run's files, or those below `folder`. `checkpoints/STEP/base` has the base model of its adapters."""
+        return Files(files=list(_describe_files(files.list_files(folder))))
+
+    @routes.get("/files/{path:path}", response_class=StreamingResponse, responses=_STREAMED)
+    def get_file(
+        files: Run,
+        path: str,
+        asked: Annotated[str | None, Header(alias="Range")] = None,
+        if_range: Annotated[str | None, Header(alias="If-Range")] = None,
+    ) -> StreamingResponse:
+        """One file of the list, or one range of it."""
+        if file := files.find(path):
+            with suppress(FileNotFoundError):  # the training has just removed it
+                return stream_file(file, asked, if_range)
+        raise HTTPException(404, "the run has no such file")
+
+    app.include_router(routes)
+
+
+def read_events(files: RunFiles, position: int) -> Events:
+    file = files.find(EVENTS)
+    events = [] if file is None else list(islice(read_rows(file), position, None))
+    if file is not None and events:
+        sync_path(file)  # if a power cut took these rows, later events would get their positions
+    return Events(events=events, position=position + len(events))
+
+
+def list_checkpoints(files: RunFiles) -> list[CheckpointView]:
+    if files.kind != "training":
+        return []
+    files.refuse_links()
+    best, found = best_checkpoint(files.folder), []
+    for folder in checkpoints(files.folder):
+        try:
+            sizes = read_as(Manifest, folder / MANIFEST, folder).files
+        except QuorumError:
+            if (folder / MANIFEST).is_file():
+                raise
+            continue  # the training has just removed it
+        policy = sum(size for name, size in sizes.items() if name.startswith(f"{POLICY}/"))
+        found.append(CheckpointView(step=step_of(folder), best=folder == best, bytes=policy))
+    return found
+
+
+def read_report(files: RunFiles) -> bytes:
+    if files.kind == "training":
+        files.refuse_links()
+        return render_report(view(files.folder)).encode("utf-8", "backslashreplace")
+    file = files.find(REPORT)
+    if file is None:
+        raise HTTPException(404, "the run has no report yet")
+    return file.read_bytes()
+
+
+def _read_rows(files: RunFiles, name: str) -> Iterator[Json]:
+    file = files.find(name)
+    return iter(()) if file is None else read_rows(file)
+
+
+def _select(rows: Iterator[Json], keys: list[str]) -> Iterator[Json]:
+    for row in rows:
+        if chosen := {key: row[key] for key in keys if key in row}:
+            yield {"step": row.get("step")} | chosen
+
+
+def _describe_files(files: dict[str, Path]) -> Iterator[FileView]:
+    for name, file in files.items():
+        with suppress(FileNotFoundError):  # the training has just removed it
+            status = os.stat(file)
+            yield FileView(path=name, size=status.st_size, changed_s=status.st_mtime)
+
+
+@contextmanager
+def _reading(run: str) -> Iterator[None]:
+    try:
+        yield
+    except _FAULTS as error:
+        reason = first_line(error, otherwise=type(error).__name__).encode("utf-8", "backslashreplace").decode()
+        raise HTTPException(409, f"the run {run} cannot be read: {reason}") from error
