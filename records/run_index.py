@@ -59,6 +59,7 @@ class RunRow:
     outcome: Outcome
     error: str | None
     steps: int
+    """Until the run has ended, the step of its last checkpoint."""
     scores: dict[str, Any]
     """Accuracies of the summary, 0..1; empty until the run has ended."""
     started: str
@@ -99,6 +100,13 @@ class RunIndex:
             database.conn.execute("BEGIN IMMEDIATE")
             database["runs"].upsert(values, pk="id", alter=True)  # type: ignore[union-attr]
             database.conn.commit()
+
+    def set_steps(self, id: str, steps: int) -> None:
+        """Changes the steps of the run with this id, if the index lists it. Raises IndexUnusable."""
+        if not self.path.is_file():
+            return
+        with self._open() as database, database.conn:
+            database.conn.execute("UPDATE runs SET steps = ? WHERE id = ?", (steps, id))
 
     def rows(self) -> list[RunRow]:
         """All runs, oldest first; none when the index does not exist yet. Raises IndexUnusable."""

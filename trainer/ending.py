@@ -4,10 +4,13 @@ import math
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from conf.errors import QuorumError
 from conf.options import flat
 from conf.schema.root import TrainConfig
 from conf.schema.stages import PipelineConfig
-from records.run_folder import read_config, read_summary
+from conf.terminal import say
+from records.index.register import open_index, record_finished
+from records.run_folder import REPORT, read_config, read_summary
 
 LEAST_S = 45.0
 """The shortest GRPO stage that is worth beginning, seconds."""
@@ -90,3 +93,13 @@ def has_ended(config: TrainConfig, run: Path) -> bool:
     saved = dict(flat(read_config(run)))
     early = summary["steps"] < saved["pipeline.steps"]
     return early and all(saved.get(name) == limit for name, limit in limits.items())
+
+
+def complete_records(config: TrainConfig, run: Path, saved_step: int) -> None:
+    """Writes what is missing of a finished run that was killed at its very end. Any other run stays unchanged."""
+    try:
+        if record_finished(run, saved_step, open_index(config)):
+            say(f"{run} had finished when it was killed, and its records are now complete")
+            say(f"report: {run / REPORT}")
+    except (OSError, QuorumError) as error:  # as at the end of a run, a finished run stays finished
+        say(f"the run's outcome could not be recorded: {error}")

@@ -46,7 +46,7 @@ from rollout.tasks import TaskSet
 from trainer.bucket import fetch_run, uploading
 from trainer.changes import extend_segments, report_changes
 from trainer.data import PreparedData, check_heldout, checked, rendered, restore
-from trainer.ending import has_ended
+from trainer.ending import complete_records, has_ended
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.evaluation.known_questions import build_lookup
 from trainer.guard import Recovery, last_checkpoint
@@ -95,12 +95,14 @@ def run(config: TrainConfig, *, sft_alone: bool = False) -> int:
         checkpoints = CheckpointStore(path / CHECKPOINTS, keep=config.checkpoint.keep, spared=spared)
         resumed = checkpoints.latest() if resume else None
         if resumed and (sft_alone or resumed.state.step >= config.pipeline.steps):
+            complete_records(config, path, resumed.state.step)
             more = "choose another run.name for another stage" if sft_alone else "raise pipeline.steps to go on"
             sys.stderr.write(f"{path} has done its {resumed.state.step} steps: {more}\n")
             if sft_alone:
                 sys.stdout.write(f"{resumed.policy}\n")
             return 0
         if resumed and has_ended(config, path):
+            complete_records(config, path, resumed.state.step)
             more = "raise pipeline.minutes or evaluation.patience to go on"
             sys.stderr.write(f"{path} has ended after {resumed.state.step} steps: {more}\n")
             return 0
@@ -371,8 +373,8 @@ class _Session:
         policy = inputs.policy
         if self._config.sft.enabled and tasks.sft:
             try:
-                with console.stage("SFT"), self._clock.stage("sft"):
-                    policy = self._plan_tuning().make_policy(tasks, inputs)
+                with console.stage("SFT") as end, self._clock.stage("sft"):
+                    policy = self._plan_tuning().make_policy(tasks, inputs, end)
             finally:  # the run's first wait lies in this stage
                 self._clock.add("sft", 0.0, -self._resources.waited_s)
             if policy is None:

@@ -4,6 +4,7 @@ Everything slow happens in actors (rollout workers, reward actors, learner ranks
 records. It has a model only for the evaluations of trainer/evaluation/native_replies.py.
 """
 
+import asyncio
 import json
 import logging
 import time
@@ -22,6 +23,7 @@ from records.files import write_atomically
 from records.group_metrics import wrong_metrics
 from records.heldout import HeldoutHistory
 from records.identity import Identity
+from records.index.register import record_saved_step
 from records.metrics import Sinks, StepMetrics
 from records.run_folder import RunFolder
 from records.sinks.console import RunConsole
@@ -343,6 +345,7 @@ class Training:
             try:
                 await self.checkpoints.save(state, write)
                 self.saved = step
+                await asyncio.to_thread(record_saved_step, self.config, self.folder.path, step)
             except CheckpointFailed as error:
                 if self.config.checkpoint.on_failure == "stop":
                     raise

@@ -15,7 +15,7 @@ from records.carried import carried_by_training
 from records.checkpoint import Checkpoint, CheckpointStore
 from records.identity import SFT_WEIGHTS
 from records.run_folder import RunFolder
-from records.sinks.console import RunConsole
+from records.sinks.console import RunConsole, StageEnd
 from records.sinks.wandb_sink import WandbSink
 from rollout.tasks import DataError, TaskSet
 from trainer.batch.pass_limit import PassTrial
@@ -36,6 +36,7 @@ from trainer.timing import StageClock
 logger = logging.getLogger(__name__)
 
 IN_SFT = "in its SFT stage"
+FROM_CACHE = "taken from the cache"
 
 
 @dataclass(kw_only=True)
@@ -70,21 +71,24 @@ class Tuning:
             )
         logger.info("no question has SQL to imitate, so there is no SFT stage")
 
-    def make_policy(self, tasks: TaskSet, inputs: Inputs) -> Path | None:
+    def make_policy(self, tasks: TaskSet, inputs: Inputs, end: StageEnd) -> Path | None:
         """The policy of the SFT stage: the one with which the run began, or a new one. None if the former is gone and
-        the checkpoint is enough. Raises ResumeRefused, and the errors of the stage.
+        the checkpoint is enough. `end` is told if nothing was trained. Raises ResumeRefused, and the stage's errors.
         """
         config, before = self.config, self.before
         weights = before.facts.get(SFT_WEIGHTS) if before else None
         found = stage_with(weights, Path(config.sft.cache)) if weights else None
         if found is not None:
+            end.outcome = FROM_CACHE
             return found
         name, own = stage_name(config, tasks, self.folder.path, inputs.identity.facts)
         if before is not None and (weights or not own) and before.without_stage(config, self.resumed):
+            end.outcome = "is not repeated: the checkpoint is enough"
             return None
         self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         rows = StageRows(self.folder.path)
         with self.resources.for_sft(name, alone=False), self._in_sft_stage():
+            end.outcome = self._describe_source(name)
             # After its name is known: another machine, with other minutes left, still finds the stage in the cache.
             paced = with_sft_minutes(config, tasks, elapsed_s=self._elapsed_s)
             policy = asyncio.run(self.fine_tune(paced, tasks, self._with_trial(partial(self._report, rows)), name=name))
@@ -94,6 +98,10 @@ class Tuning:
         if rows.sentence:
             logger.info(rows.sentence)
         return policy
+
+    def _describe_source(self, name: str) -> str | None:
+        """Where the stage of this name comes from; None if this run has to train it."""
+        return FROM_CACHE if (Path(self.config.sft.cache) / name).is_dir() else None
 
     @property
     def _elapsed_s(self) -> float:
@@ -130,10 +138,11 @@ class Tuning:
         try:
             with (
                 self.resources.for_sft(name, alone=True),
-                console.stage("SFT"),
+                console.stage("SFT") as end,
                 self.clock.stage("sft"),
                 self._in_sft_stage(),
             ):
+                end.outcome = self._describe_source(name)
                 policy = asyncio.run(
                     self.fine_tune(self.config, tasks, self._with_trial(record), name=name, whole=True)
                 )

@@ -4,23 +4,30 @@ killed.
 
 import dataclasses
 import json
+import logging
 import os
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from importlib import metadata
 from pathlib import Path
 from typing import Any
+
+from pydantic import TypeAdapter
 
 from conf.options import FOLDER
 from conf.schema.root import TrainConfig
 from records.checkpoint import MANIFEST, MERGED, POLICY
 from records.digests import split_digest
-from records.files import Json, RecordsDamaged, read_rows, write_atomically
+from records.files import RecordsDamaged, read_rows, write_atomically
 from records.index.copies import write_home
-from records.run_folder import CHECKPOINTS, CONFIG, METRICS, SUMMARY, is_open, read_config, read_summary
-from records.run_index import RunIndex, RunRow, now, run_id
+from records.run_folder import CHECKPOINTS, CONFIG, METRICS, SFT_METRICS, SUMMARY, is_open, read_config, read_summary
+from records.run_index import IndexUnusable, RunIndex, RunRow, now, run_id
 from records.states import FILE as STATES
-from records.summary import RunSummary, summarise
+from records.summary import RunSummary, Status, summarise
 from rollout.tasks import TaskSet
+
+logger = logging.getLogger(__name__)
 
 CODE_VERSION = "QUORUM_CODE_VERSION"
 """Environment variable with the code version of a submitted job, set by `operate.jobs.command`. The packed working
@@ -119,22 +126,32 @@ class Registration:
 
     def end(self, summary: RunSummary) -> None:
         """Records how the run ended."""
-        fields = summary.as_json()
-        self._put(
-            dataclasses.replace(
-                self._row,
-                outcome=summary.status,
-                error=summary.error,
-                steps=summary.steps,
-                scores={name: fields[name] for name in SCORES},
-                wall_s=summary.wall_s,
-                ended=now(),
-            )
-        )
+        self._put(_end_row(self._row, summary))
 
     def _put(self, row: RunRow) -> None:
         self._row = row
         self._index.put(row)
+
+
+def _end_row(row: RunRow, summary: RunSummary) -> RunRow:
+    fields = summary.as_json()
+    return dataclasses.replace(
+        row,
+        outcome=summary.status,
+        error=summary.error,
+        steps=summary.steps,
+        scores={name: fields[name] for name in SCORES},
+        wall_s=summary.wall_s,
+        ended=now(),
+    )
+
+
+def record_saved_step(config: TrainConfig, folder: Path, step: int) -> None:
+    """Writes the step of a checkpoint to the index, which then shows it also if the driver is killed."""
+    try:
+        open_index(config).set_steps(run_id(folder), step)
+    except (IndexUnusable, OSError) as error:  # the checkpoint is safe, so the training goes on
+        logger.warning(f"step {step} is saved, but the index does not show it: {error}")
 
 
 def record_stopped(folder: Path, cause: str) -> bool:
@@ -148,37 +165,79 @@ def record_stopped(folder: Path, cause: str) -> bool:
     if is_open(folder) or read_summary(folder) is not None:
         return False
     config = read_config(folder)
-    rows = list(read_rows(folder / METRICS)) if (folder / METRICS).is_file() else []
-    try:
-        settings = {
-            "n": config["evaluation"]["n"],
-            "selection": config["evaluation"]["selection"],
-            "seed": config["seed"],
-        }
-        where = index_path(config["run"]["dir"], config["run"].get("index"))
-    except (KeyError, TypeError) as error:
-        raise RecordsDamaged(f"{folder / CONFIG} is not a whole configuration of a run: it lacks {error}") from error
-    summary = _summary(rows, settings, cause)
-    write_atomically(folder / SUMMARY, json.dumps(summary.as_json(), indent=2, allow_nan=False) + "\n")
+    with _reading_settings(folder):
+        index = RunIndex(index_path(config["run"]["dir"], config["run"].get("index")))
+    summary = _write_summary(folder, "stopped", cause)
     (folder / STATES).unlink(missing_ok=True)
-    index = RunIndex(where)
-    identity = run_id(folder)
-    for row in index.rows():
-        if row.id == identity:
-            fields = summary.as_json()
-            scores = {name: fields[name] for name in SCORES}
-            ended: dict[str, Any] = {"steps": summary.steps, "wall_s": summary.wall_s, "ended": now()}
-            index.put(dataclasses.replace(row, outcome="stopped", error=cause, scores=scores, **ended))
+    if row := _find_row(index, folder):
+        index.put(_end_row(row, summary))
     return True
 
 
-def _summary(rows: list[Json], settings: Json, cause: str) -> RunSummary:
+def record_finished(folder: Path, saved_step: int, index: RunIndex) -> bool:
+    """Completes the summary, report and index row of a run that was killed after the checkpoint of its last step.
+    The caller holds the folder's lock. `saved_step` is the step of the newest checkpoint.
+
+    Returns False, and writes nothing, for any other run. Raises QuorumError and OSError.
+    """
+    from records.report.run_page import write_curve, write_report  # slow to import
+
+    stored = read_summary(folder)
+    row = _find_row(index, folder)
+    if stored is None and _has_done_its_steps(folder, saved_step):
+        summary = _write_summary(folder, "finished", None)
+    elif stored is not None and stored["status"] == "finished" and row is not None and row.outcome == "running":
+        summary = TypeAdapter(RunSummary).validate_python(stored)
+    else:
+        return False
+    write_report(folder)
+    write_curve(folder)
+    if row is not None:  # last, as at the end of a run: it tells that nothing else is missing
+        index.put(_end_row(row, summary))
+    return True
+
+
+def _find_row(index: RunIndex, folder: Path) -> RunRow | None:
+    rows = index.rows()
+    identity = run_id(folder) if rows else None
+    return next((row for row in rows if row.id == identity), None)
+
+
+def _has_done_its_steps(folder: Path, saved_step: int) -> bool:
+    """By the settings with which the run last trained. A run that is only an SFT stage saves only at its end."""
+    rows = list(read_rows(folder / METRICS))
+    if any("sft/steps" in row for row in rows):
+        return True
+    with _reading_settings(folder):
+        return saved_step >= read_config(folder)["pipeline"]["steps"]
+
+
+def _write_summary(folder: Path, status: Status, cause: str | None) -> RunSummary:
+    """The summary that the rows allow. It lacks what only the driver knew: the versions, and the conclusion."""
+    config = read_config(folder)
+    with _reading_settings(folder):
+        n, selection, seed = config["evaluation"]["n"], config["evaluation"]["selection"], config["seed"]
+    rows = list(read_rows(folder / METRICS))
     elapsed = [row["perf/elapsed_s"] for row in rows if row.get("perf/elapsed_s") is not None]
-    return summarise(
+    summary = summarise(
         rows,
-        status="stopped",
+        status=status,
         error=cause,
         wall_s=elapsed[-1] if elapsed else 0.0,
+        n=n,
+        selection=selection,
+        seed=seed,
         versions={},
-        **settings,
+        sft_rows=list(read_rows(folder / SFT_METRICS)) if status == "finished" else (),
     )
+    write_atomically(folder / SUMMARY, json.dumps(summary.as_json(), indent=2, allow_nan=False) + "\n")
+    return summary
+
+
+@contextmanager
+def _reading_settings(folder: Path) -> Iterator[None]:
+    """Turns a missing setting into RecordsDamaged."""
+    try:
+        yield
+    except (KeyError, TypeError) as error:
+        raise RecordsDamaged(f"{folder / CONFIG} is not a whole configuration of a run: it lacks {error}") from error

@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass
 from typing import Literal, Protocol
 
 from rich.console import Console, Group, RenderableType
@@ -95,6 +96,14 @@ class Pace:
         return min(left, max(0.0, 60 * self._minutes - (row.get("perf/elapsed_s") or 0.0)))
 
 
+@dataclass(kw_only=True, slots=True)
+class StageEnd:
+    """How a stage has ended, for its last line."""
+
+    outcome: str | None = None
+    """For a stage that did no work: what follows its name in place of its time, such as "taken from the cache"."""
+
+
 class RunConsole(Protocol):
     """A metrics sink that also shows the current stage.
 
@@ -104,7 +113,7 @@ class RunConsole(Protocol):
 
     def write(self, row: Row) -> None: ...
 
-    def stage(self, name: str) -> AbstractContextManager[None]:
+    def stage(self, name: str) -> AbstractContextManager[StageEnd]:
         """Shows `name` as the current stage while the block runs."""
         ...
 
@@ -122,8 +131,8 @@ class SilentConsole:
         """Shows nothing."""
 
     @contextmanager
-    def stage(self, name: str) -> Iterator[None]:
-        yield
+    def stage(self, name: str) -> Iterator[StageEnd]:
+        yield StageEnd()
 
     def note(self, text: str) -> None:
         """Shows nothing."""
@@ -149,11 +158,12 @@ class PlainConsole:
         self.note("  ".join(parts))
 
     @contextmanager
-    def stage(self, name: str) -> Iterator[None]:
+    def stage(self, name: str) -> Iterator[StageEnd]:
         self.note(f"{name} ...")
-        begun = time.monotonic()
-        yield
-        self.note(f"{name} done in {duration(time.monotonic() - begun)}")
+        begun, end = time.monotonic(), StageEnd()
+        yield end
+        outcome = end.outcome or f"done in {duration(time.monotonic() - begun)}"
+        self.note(f"{name} {outcome}")
 
     def note(self, text: str) -> None:
         self._console.print(Text(visible(text, lines=True)), soft_wrap=True)
@@ -182,11 +192,11 @@ class HeartbeatConsole(PlainConsole):
         super().write(row)
 
     @contextmanager
-    def stage(self, name: str) -> Iterator[None]:
+    def stage(self, name: str) -> Iterator[StageEnd]:
         self._activity = (name, time.monotonic())
         try:
-            with super().stage(name):
-                yield
+            with super().stage(name) as end:
+                yield end
         finally:
             self._activity = (self._between_stages, time.monotonic())
 
@@ -243,16 +253,19 @@ class RichConsole:
         self._progress.update(self._task, completed=row["step"] or 0, left=f"left {duration(left)}" if left else "")
 
     @contextmanager
-    def stage(self, name: str) -> Iterator[None]:
+    def stage(self, name: str) -> Iterator[StageEnd]:
         """Shows the stage. Before the first step, stages follow each other directly; later, the time outside of stages
         is training.
         """
         before = self._progress.tasks[self._task].description
         self._progress.update(self._task, description=name)
+        end = StageEnd()
         try:
-            yield
+            yield end
         finally:
             self._progress.update(self._task, description=TRAINING if before == STARTING else before)
+        if end.outcome is not None:
+            self.note(f"{name} {end.outcome}")
 
     def note(self, text: str) -> None:
         self._live.console.print(Text(visible(text, lines=True)), soft_wrap=True)  # a command can be copied
