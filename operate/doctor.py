@@ -1,7 +1,8 @@
 """quorum doctor: shows what is installed, and what it allows.
 
-It reads versions, asks the driver and the compiler, and imports the engines in another process, which takes some
-seconds. It prints its findings as it goes, and changes nothing. The exit code is 1 if no model can be trained here.
+It reads versions, asks the driver and the compiler, and imports the engines in another process, which can take
+minutes at first. It prints its findings as it goes, and changes nothing. The exit code is 1 if no model can be trained
+here.
 
 With --gpu it also trains the tiny model for two steps on this machine's GPUs, in a temporary folder, and names the part
 that fails. Further jobs add what large models use: ZeRO-2, offload, adapters, checkpointing, CUDA graphs and sleep.
@@ -31,7 +32,8 @@ from conf.arguments import parser
 from conf.installation import InstallationBroken, built_version, check_engines, installed, installer, misfits
 from conf.processes import module_command
 from conf.processor import bfloat16_instructions
-from conf.terminal import aligned
+from conf.terminal import aligned, say
+from operate.engine_imports import NEEDED
 from rewards.sql.mysql.server import program as mysql_program
 from rewards.sql.postgres.server import programs
 from rollout.container import free_memory
@@ -82,6 +84,8 @@ def examine(show: Callable[[Findings], None] = _show_nothing) -> Findings:
     show(Findings(installed=facts, obstacles={}))
     cpu, gpu = _build_obstacle("cpu"), _build_obstacle("gpu")
     if cpu is None or gpu is None:
+        packages = ", ".join(package for package, _ in NEEDED)
+        say(f"trying to import {packages}; the first time can take minutes")
         broken = _import_obstacle()
         cpu, gpu = cpu or broken, gpu or broken
     no_compiler = None if compiler else "`cc` compiles nothing: install a C compiler (Debian: build-essential)"

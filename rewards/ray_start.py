@@ -7,6 +7,7 @@ and actors compare it with the driver's (rewards/same_code.py).
 """
 
 import os
+import re
 import secrets
 import shutil
 import signal
@@ -16,6 +17,7 @@ import tempfile
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, chdir, contextmanager, suppress
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -38,6 +40,7 @@ KEEPALIVE, KEEPALIVE_MS = "RAY_grpc_keepalive_timeout_ms", 60_000
 under way, and a healthy worker is replaced."""
 NO_SPARE_WORKERS = {"enable_worker_prestart": False, "prestart_worker_first_driver": False}
 """Ray would start a worker for each core and wait for them. An actor with variables of its own can use none."""
+_MANY_WORKERS = re.compile(r"WARNING: \d+ \w+ worker processes have been started")
 _LONGEST_SOCKET = "ray/session_2026-01-01_00-00-00_000000_4194304/sockets/plasma_store"
 """Longest path of one of Ray's sockets inside its folder."""
 
@@ -87,7 +90,26 @@ def start_private_ray(cpus: int, *, metrics: bool = False) -> None:
 def connect_ray(address: str) -> None:
     """Connects to a running cluster. Raises RayUnavailable."""
     patience = {KEEPALIVE: os.environ.setdefault(KEEPALIVE, str(KEEPALIVE_MS))}
+    _hide_worker_warning()
     _init(f"at {address}", address=address, runtime_env={"env_vars": variables() | patience})
+
+
+@cache
+def _hide_worker_warning() -> None:
+    """A node warns every driver when it has four worker processes for each CPU. Each job has such a process on the
+    head, so a queue of jobs is enough for that, and nothing is wrong. Ray's other messages are still shown.
+
+    Ray has no option for this, so one of its private functions is wrapped.
+    """
+    from ray._private import worker
+
+    show = worker.print_to_stdstream
+
+    def show_others(data: dict[str, Any], ignore_prefix: bool) -> None:
+        if lines := [line for line in data["lines"] if not _MANY_WORKERS.match(line)]:
+            show(data | {"lines": lines}, ignore_prefix)
+
+    worker.print_to_stdstream = show_others
 
 
 def ray_folder() -> str | None:

@@ -259,6 +259,8 @@ def test_the_documented_trl_client(trl_client: dict[str, Any]) -> None:
         assert score([gold], gold="SELECT nothing FROM dog") == [None]
     with pytest.raises(RuntimeError, match="cats"):
         score([gold], db_id="cats")
+    with pytest.raises(RuntimeError, match="answered 422: .*gold_sqls"):
+        score([gold], gold=None)
     trl_client["THINKING"] = True
     assert score(["DROP TABLE dog", [{"role": "assistant", "content": THINK + gold}]]) == [0.0, 4.0]
 

@@ -50,6 +50,14 @@ def test_each_layout_is_tried_with_its_transfer_and_only_a_failure_leaves_its_lo
         assert all(Path(one).is_relative_to(tmp_path) for one in (job.run.dir, job.sft.cache))
 
 
+def test_doctor_says_what_it_tries_before_the_slow_imports(monkeypatch, capsys):
+    said = []
+    monkeypatch.setattr(doctor, "_build_obstacle", lambda accelerator: None)
+    monkeypatch.setattr(doctor, "_import_obstacle", lambda: said.append(capsys.readouterr().err))
+    doctor.examine()
+    assert said[0].startswith("trying to import torch, ray, transformers, trl, deepspeed, vllm; ")
+
+
 def test_doctor_prints_each_finding_before_the_next_slow_step(jobs, monkeypatch, capsys):
     printed = []
 
