@@ -1,6 +1,6 @@
 """Short digests of the inputs of a run: the model's weights and files, the questions, and their databases.
 
-Weights are not read completely: that would take a minute for each 30 GB, and longer over a network. The digest covers
+Weights are seldom read completely: that takes a minute for each 30 GB, and longer over a network. The digest covers
 the name, type, shape, and first and last bytes of each tensor. Headers and sizes alone would not distinguish a base
 model from its instruct version. Training changes every matrix from end to end, so it is noticed; an edit in the middle
 of one tensor is not. All other files are read completely, a database once for each state of its file.
@@ -22,6 +22,8 @@ from rewards.sql.schema import DatabaseUnreadable
 
 SAMPLE_BYTES = 16 * 1024
 """Bytes read at each end of a tensor: in all 7 MB for a model of 3 billion parameters."""
+PIECE_BYTES = 2**22
+"""Bytes read at once where all are read."""
 LONGEST_HEADER = 100 * 2**20
 """Largest header that the safetensors format allows."""
 SHOWN = 16
@@ -93,14 +95,14 @@ def files_digest(folder: Path, names: Iterable[str]) -> str:
     return _digest([name, hashlib.sha256((folder / name).read_bytes()).hexdigest()] for name in found)
 
 
-def weights_digest(folder: Path) -> str:
-    """The digest of the safetensors in a folder. How they are divided into files does not count. Raises
-    WeightsUnreadable.
+def weights_digest(folder: Path, *, whole: bool = False) -> str:
+    """The digest of the safetensors in a folder. How they are divided into files does not count. `whole` reads all of
+    their bytes. Raises WeightsUnreadable.
     """
-    return _digest(sorted(entry for file in folder.glob("*.safetensors") for entry in _tensors(file)))
+    return _digest(sorted(entry for file in folder.glob("*.safetensors") for entry in _tensors(file, whole=whole)))
 
 
-def _tensors(file: Path) -> Iterator[list[Any]]:
+def _tensors(file: Path, *, whole: bool) -> Iterator[list[Any]]:
     try:
         opened = file.open("rb")
     except OSError as error:  # a link to nothing, for instance
@@ -114,12 +116,13 @@ def _tensors(file: Path) -> Iterator[list[Any]]:
             tensors = _HEADER.validate_python(header)
         except (ValueError, RecursionError, ValidationError) as error:
             raise WeightsUnreadable(f"{file} is no safetensors file that can be read") from error
+        size, piece = file.stat().st_size, PIECE_BYTES if whole else SAMPLE_BYTES
         for name, tensor in tensors.items():
             first, end = tensor.data_offsets
             sampled = hashlib.sha256()
-            for start in (first, max(first, end - SAMPLE_BYTES)):
+            for start in range(first, min(end, size), piece) if whole else (first, max(first, end - piece)):
                 opened.seek(8 + length + start)
-                sampled.update(opened.read(max(0, min(SAMPLE_BYTES, end - start))))
+                sampled.update(opened.read(max(0, min(piece, end - start))))
             yield [name, tensor.dtype, tensor.shape, sampled.hexdigest()]
 
 

@@ -39,6 +39,9 @@ def apply_starter(starter: str, base: Path, digest: str, *, name: str, carried_f
     try:
         cache = cached_assets_path("quorum", "models", "starters")
         folder = cache / hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()[:20]
+        described = _describe_model(base)
+        if folder.is_dir() and _describe_model(folder) != described:  # the same weights may have another template
+            folder = folder.with_name(f"{folder.name}-{described}")
         if not folder.is_dir():
             logger.info(f"adding the starter adapters to {about.base}, once")
             with tempfile.TemporaryDirectory(prefix=".adding-", dir=cache) as place:
@@ -53,6 +56,22 @@ def apply_starter(starter: str, base: Path, digest: str, *, name: str, carried_f
     return folder
 
 
+def _describe_model(folder: Path) -> str:
+    """A digest of the files beside the weights, which is the same for a base and its sum. Raises OSError."""
+    contents = {name: (folder / name).read_bytes() for name in _list_copied(folder)}
+    contents["config.json"] = _read_float32_config(folder).encode()
+    digests = [(name, hashlib.sha256(content).hexdigest()) for name, content in contents.items()]
+    return hashlib.sha256(repr(digests).encode()).hexdigest()[:12]
+
+
+def _list_copied(base: Path) -> list[str]:
+    return [name for name in ("generation_config.json", *tokenizer_files(base)) if (base / name).is_file()]
+
+
+def _read_float32_config(base: Path) -> str:
+    return (base / "config.json").read_text(encoding="utf-8").replace('"bfloat16"', '"float32"')
+
+
 def _write_sum(files: list[Path], base: Path, folder: Path) -> None:
     """Raises OSError, StarterUnfit."""
     from rollout.models.summed import AdapterDamaged, write_sum  # it imports numpy
@@ -63,8 +82,7 @@ def _write_sum(files: list[Path], base: Path, folder: Path) -> None:
     except AdapterDamaged as error:
         raise StarterUnfit(f"{files[-1]} is damaged, since {error}: get it again") from error
     (folder / "model.safetensors").chmod(0o644)
-    for name in ("generation_config.json", *tokenizer_files(base)):
-        if (base / name).is_file():
-            shutil.copyfile(base / name, folder / name)
-    config = (base / "config.json").read_text(encoding="utf-8")
-    (folder / "config.json").write_text(config.replace('"bfloat16"', '"float32"'), encoding="utf-8")
+    for name in _list_copied(base):
+        (folder / name).parent.mkdir(exist_ok=True)
+        shutil.copyfile(base / name, folder / name)
+    (folder / "config.json").write_text(_read_float32_config(base), encoding="utf-8")

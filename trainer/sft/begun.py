@@ -18,7 +18,7 @@ from records.digests import weights_digest
 from records.files import RecordsDamaged, write_atomically
 from records.identity import Fact, Facts, Identity, differences
 from rollout.tasks import TaskSet
-from trainer.sft.cache import CONTINUED, content_hash, stages, unfinished
+from trainer.sft.cache import CONTINUED, find_stage_name, stages, unfinished
 from trainer.sft.warmup_hash import warmup_hash
 
 FILE = "sft_stage.json"
@@ -41,14 +41,15 @@ class BegunStage:
 def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> tuple[str, bool]:
     """The stage's folder in sft.cache, and whether that is the finished stage with which the run began.
 
-    `facts` are the run's identity. Raises RecordsDamaged, and the errors of `content_hash`.
+    `facts` are the run's identity. Raises RecordsDamaged, and the errors of `find_stage_name`.
     """
-    cache, today = Path(config.sft.cache), content_hash(config, tasks)
+    cache = Path(config.sft.cache)
     began = _recorded_name(run, facts, tasks) if config.resume == "auto" else None
+    if began is not None and (cache / began).is_dir():
+        return began, True
+    today = find_stage_name(config, tasks)
     if began is None:
         return today, False
-    if (cache / began).is_dir():
-        return began, True
     first = began.removesuffix(CONTINUED)
     if first != today and unfinished(cache / first).is_dir():
         return first + CONTINUED, False
@@ -57,11 +58,14 @@ def stage_name(config: TrainConfig, tasks: TaskSet, run: Path, facts: Facts) -> 
 
 def read_begun_facts(config: TrainConfig, now: Identity) -> Facts | None:
     """The facts with which a resumed run began its stage, unless they differ from `now`. Raises RecordsDamaged."""
+    begun = read_stage_facts(config)
+    return None if begun is None or differences(begun, now.facts) else begun
+
+
+def read_stage_facts(config: TrainConfig) -> Facts | None:
+    """The facts with which a resumed run began its stage, if it did. Raises RecordsDamaged."""
     file = Path(config.run.dir, config.run.name, FILE)
-    if config.resume != "auto" or not file.is_file():
-        return None
-    begun = _read_stage(file).facts
-    return None if differences(begun, now.facts) else begun
+    return _read_stage(file).facts if config.resume == "auto" and file.is_file() else None
 
 
 def _recorded_name(run: Path, facts: Facts, tasks: TaskSet) -> str | None:

@@ -1,8 +1,8 @@
 """Finished SFT stages by content hash. A folder appears by rename, or not at all. It also lists the omitted tasks.
 
-The hash covers everything that decides the weights: model, prompt and SFT settings, the precision, the seed, the
-content of every prompt, every answer, and the versions of the libraries that train. It does not cover the machine, and
-another CPU may round differently.
+The hash covers everything that decides the stage: the model's files, prompt and SFT settings, the precision, the seed,
+the content of every prompt, every answer, and the versions of the libraries that train. It does not cover the machine,
+and another CPU may round differently.
 """
 
 import fcntl
@@ -36,6 +36,8 @@ from rollout.tasks import mix_weights
 from rollout.tasks.carriers import Dropped, TaskSet
 from rollout.tasks.records import evenly_spaced
 from trainer.sft.corpus import trace_of
+from trainer.sft.model_files import digest_model, is_made_from
+from trainer.sft.progress import keeps_base
 
 RECIPE = 12
 """Increase this when trainer/sft writes something else for the same settings."""
@@ -61,6 +63,31 @@ def content_hash(config: TrainConfig, tasks: TaskSet) -> str:
 
     Raises DatabaseUnreadable, WeightsUnreadable.
     """
+    return _add_model_files(hash_without_files(config, tasks), config)
+
+
+def find_stage_name(config: TrainConfig, tasks: TaskSet) -> str:
+    """The content hash, unless sft.cache has the stage only under the name that an earlier release gave it. Raises
+    QuorumError.
+    """
+    cache, earlier = Path(config.sft.cache), hash_without_files(config, tasks)
+    name = _add_model_files(earlier, config)
+    if (cache / name).is_dir() or not (cache / earlier).is_dir():
+        return name
+    assert isinstance(config.model, PretrainedModel)  # any other stage has only one name
+    is_copy = keeps_base(history_of(cache / earlier))
+    fits = is_made_from(cache / earlier, Path(config.model.path), config.prompt, is_copy=is_copy)
+    return earlier if fits else name
+
+
+def _add_model_files(name: str, config: TrainConfig) -> str:
+    if not isinstance(config.model, PretrainedModel):
+        return name
+    return hashlib.sha256(f"{name} {digest_model(Path(config.model.path))}".encode()).hexdigest()[:20]
+
+
+def hash_without_files(config: TrainConfig, tasks: TaskSet) -> str:
+    """The name that releases up to 0.8.0 gave the stage. Of a model's folder it has only a sample of the weights."""
     model, prompt, sft = config.model, config.for_sft().prompt, config.sft
     schemas = SchemaReader(prompt.example_values)
     digest = hashlib.sha256()

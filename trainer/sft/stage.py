@@ -32,7 +32,7 @@ from trainer.model_folder import copy_model
 from trainer.sft.base_model import base_folder
 from trainer.sft.cache import (
     check_writable,
-    content_hash,
+    find_stage_name,
     history_of,
     keep_history,
     keep_left_out,
@@ -78,7 +78,7 @@ def tune(
 
     Raises QuorumError when no task can be learned from, or when the model or the cache cannot be used.
     """
-    folder = Path(config.sft.cache) / (name or content_hash(config, tasks))
+    folder = Path(config.sft.cache) / (name or find_stage_name(config, tasks))
     if folder.is_dir():
         for progress in replay_history(history_of(folder)):
             report(progress)

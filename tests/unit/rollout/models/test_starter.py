@@ -2,6 +2,7 @@
 
 import hashlib
 import sys
+from pathlib import Path
 
 import pytest
 import torch
@@ -60,6 +61,15 @@ def test_the_base_with_its_adapters_is_the_trained_model_and_carries_its_prompt(
     assert torch.allclose(weights["changed"], tuned["changed"], atol=0.02)
     assert weights["frozen"].equal(tuned["frozen"].float())
     assert read_carried(folder) == CARRIED
+
+
+@pytest.mark.parametrize("name", ["chat_template.jinja", "config.json", "generation_config.json"])
+def test_a_changed_file_of_the_base_reaches_the_model(made, name):
+    model = PretrainedModel(path=made[0], starter=str(made[2]))
+    first = model_folder(model)
+    assert model_folder(model) == first
+    Path(made[0], name).write_text('{"changed": true}')
+    assert (model_folder(model) / name).read_text() == '{"changed": true}'
 
 
 def test_a_shipped_model_is_exported_by_its_name(made, tmp_path, monkeypatch):
