@@ -7,7 +7,7 @@ from pathlib import Path
 from conf.terminal import aligned
 from records.checkpoint import step_of
 from records.files import read_rows
-from records.heldout import Evaluated, read_answers
+from records.heldout import HELDOUT, Evaluated, read_answers, read_evaluations
 from records.index.collect import BEST, best_checkpoint
 from records.run_folder import METRICS
 from records.run_index import RunRow
@@ -32,7 +32,7 @@ def ranking(rows: Sequence[RunRow]) -> list[str]:
     scores = [score for score in map(_score, rows) if score is not None]
     if len(scores) < 2:
         return ["not ranked: fewer than two of the runs were evaluated"] if len(rows) > 1 else []
-    if len({_questions_of(score) for score in scores}) > 1:
+    if not _share_questions(scores):
         return ["not ranked: the runs were evaluated on different held-out questions"]
     scores.sort(key=lambda score: -score.share)
     table = [("rank", "run", "greedy EX", "95 % interval", "questions")]
@@ -55,7 +55,20 @@ def _score(row: RunRow) -> _Score | None:
         answers = read_answers(folder, step)
         return _Score(run=row, share=metrics[BEST], questions=questions, answers=answers, asked=asked)
     share = row.scores.get("greedy_ex_after")
-    return None if share is None else _Score(run=row, share=share, questions=None)
+    if share is None:
+        return None
+    evaluations = read_evaluations(folder / HELDOUT)
+    return _Score(run=row, share=share, questions=None, answers=evaluations[-1] if evaluations else None)
+
+
+def _share_questions(scores: Sequence[_Score]) -> bool:
+    """Equal settings may still choose other questions: among those that a run can use, or among a sample of them."""
+    if len({_questions_of(score) for score in scores}) > 1:
+        return False
+    scored = [score.answers.verdicts for score in scores if score.answers is not None]
+    # A question that could not be scored is in no list, so the lists need not be equal.
+    asked = max(_questions_of(scores[0])[1], *map(len, scored), 0)
+    return len({task_id for verdicts in scored for task_id in verdicts}) <= asked
 
 
 def _questions_of(score: _Score) -> tuple[str | None, int]:

@@ -10,6 +10,7 @@ from conf.cli import run_entrypoint
 from conf.errors import ConfigError, QuorumError
 from conf.schema.root import TrainConfig
 from conf.sweep import combinations
+from records.heldout import HELDOUT, Evaluated, write_evaluations
 from records.index.ranking import ranking
 from records.run_index import RunIndex
 from rollout.tasks import load_tasks
@@ -162,6 +163,16 @@ def test_runs_on_other_questions_are_not_ranked(other):
     assert ranking([scored("a", 0.5), scored("b", 0.8, **other)]) == [
         "not ranked: the runs were evaluated on different held-out questions"
     ]
+
+
+@pytest.mark.parametrize(("asked", "is_ranked"), [(range(100), True), (range(99), True), (range(1, 101), False)])
+def test_runs_with_equal_settings_are_ranked_only_if_they_asked_the_same_questions(tmp_path, asked, is_ranked):
+    rows = []
+    for name, ids in (("a", range(100)), ("b", asked)):
+        (tmp_path / name).mkdir()
+        write_evaluations(tmp_path / name / HELDOUT, [Evaluated(step=1, right=(), wrong=tuple(map(str, ids)))])
+        rows.append(scored(name, 0.0, folder=str(tmp_path / name)))
+    assert ranking(rows)[0].startswith("rank" if is_ranked else "not ranked")
 
 
 def test_an_sft_run_is_ranked_by_the_step_that_it_kept(tmp_path):
