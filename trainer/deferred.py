@@ -13,6 +13,7 @@ from dataclasses import replace
 
 from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
+from rewards.sql.schema import DatabaseUnreadable
 from rollout.carriers import Prompt
 from rollout.prompt.cut import CutPrompt, cut_prompts
 from rollout.prompt.messages import TemplateUnfit
@@ -101,10 +102,13 @@ class DeferredPrompts:
         """The prompt of the task, or of its substitute."""
         choice, others = random.Random(task.id), self._by_source.get(task.source, self.tasks)
         for candidate in (task, *choice.choices(others, k=SUBSTITUTES_TRIED)):
+            # These errors must not end the run, because a resume would end at the same question.
             try:
                 prompt, dropped = self._prepare(candidate)
-            except (TemplateUnfit, ControlTokenInData) as error:  # a resume would end at the same question
+            except (TemplateUnfit, ControlTokenInData) as error:
                 prompt, dropped = None, [Dropped(id=candidate.id, reason="prompt refused", detail=str(error))]
+            except DatabaseUnreadable as error:
+                prompt, dropped = None, [Dropped(id=candidate.id, reason="database unreadable", detail=str(error))]
             self.dropped.update((entry.id, entry) for entry in dropped)
             if prompt is not None:
                 self.cut.update((cut.id, cut) for cut in cut_prompts([prompt]))

@@ -7,6 +7,7 @@ and a run that began without it goes on preparing all questions at its start.
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 from conf.schema.data import Taught
 from conf.schema.root import TrainConfig
@@ -15,6 +16,7 @@ from rewards.carriers import SqlTask
 from rewards.sql.dialect import dialect_of
 from rewards.sql.glossary import stated
 from rewards.sql.schema import DatabaseSchema
+from rollout.shape import ShapeUnknown, shape_of
 from rollout.tasks import TaskSet
 from rollout.tasks.check import check_databases
 from rollout.tasks.own_databases import has_own_database
@@ -28,6 +30,11 @@ TRAINING_SAMPLE = 64
 SFT_ROWS_PER_CPU_MINUTE = 100
 """Rows that an SFT stage with a time limit gets on a CPU: about what two cores train the 135M model on. A faster
 machine makes several passes over them."""
+MEASURED_PARAMETERS = 135e6
+"""The size of that model. A smaller one gets more rows in proportion."""
+SPARE_PASSES = 10
+"""A stage with fewer sft.epochs gets more rows in proportion. Otherwise a fast machine or short prompts would finish
+the sample long before the time limit, and leave the other questions unseen."""
 SELECTOR_QUESTIONS, SELECTOR_DATABASES = 2000, 200
 """The most from which a selector learns."""
 SELECTOR_STEPS = 750
@@ -48,9 +55,10 @@ class Sample:
         return {FACT: Fact(value, value, "start another run")}
 
 
-def choose_sample(config: TrainConfig, tasks: TaskSet) -> Sample | None:
+def choose_sample(config: TrainConfig, tasks: TaskSet, policy: Path | None = None) -> Sample | None:
     """For a new run. None if it has few questions, or needs all of them at once: for a tokenizer, a look-up, the turns
     of conversations or the floors of agents. Rows with their own scripts have their own rule (trainer/deferred.py).
+    `policy` is the model's folder, if that is not its path.
     """
     is_plain = config.environment.type == "none" and not isinstance(config.data, Taught)
     needs_all = config.model.type != "pretrained" or config.evaluation.lookup or not is_plain
@@ -58,7 +66,7 @@ def choose_sample(config: TrainConfig, tasks: TaskSet) -> Sample | None:
         return None
     if any(task.dialog or not task.needs_query or has_own_database(task) for task in tasks.train):
         return None
-    return Sample(_count_sft_rows(config))
+    return Sample(_count_sft_rows(config, policy))
 
 
 def read_sample(facts: Facts) -> Sample | None:
@@ -68,7 +76,7 @@ def read_sample(facts: Facts) -> Sample | None:
     return Sample(None if facts[FACT].value == _ALL else int(facts[FACT].value))
 
 
-def _count_sft_rows(config: TrainConfig) -> int | None:
+def _count_sft_rows(config: TrainConfig, policy: Path | None) -> int | None:
     """Twice as many as the stage can use, because some will be left out, and machines differ."""
     sft = config.sft
     if not sft.enabled or config.writes_plans:
@@ -77,8 +85,18 @@ def _count_sft_rows(config: TrainConfig) -> int | None:
     if sft.epochs is None:
         limits.append(2 * sft.steps * sft.batch_size)
     if config.sft_minutes is not None and config.cluster.accelerator == "cpu":
-        limits.append(round(config.sft_minutes * SFT_ROWS_PER_CPU_MINUTE * max(2, sft.threads)))
+        rows = round(config.sft_minutes * SFT_ROWS_PER_CPU_MINUTE * max(2, sft.threads))
+        spare = max(1.0, SPARE_PASSES / sft.epochs) if sft.epochs else 1.0
+        limits.append(rows * max(1, int(spare * _estimate_speed(config, policy))))
     return max(MANY, min(limits)) if limits else None
+
+
+def _estimate_speed(config: TrainConfig, policy: Path | None) -> float:
+    """How many times as fast as the measured model this one trains. One of unknown size counts as that one."""
+    try:
+        return MEASURED_PARAMETERS / shape_of(config.model, policy).parameters
+    except ShapeUnknown:
+        return 1.0
 
 
 def take_sample(tasks: TaskSet, sample: Sample, evaluated: int | None) -> TaskSet:

@@ -323,3 +323,37 @@ def test_the_plan_counts_the_memory_of_many_questions(project):
     assert "need about 0.3 GiB of memory beside 0.9 GiB" in describe_shortage(
         data, host_bytes=2**30, others_bytes=0.9 * 2**30
     )
+
+
+def test_a_damaged_page_that_only_a_prompt_reads_costs_only_its_question(project):
+    file = project.folder / "torn.db"
+    notes = (
+        "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 600) SELECT 'note ' || i AS text FROM n"
+    )
+    execute(file, f"PRAGMA page_size = 1024; CREATE TABLE pet (name TEXT, age INT); CREATE TABLE note AS {notes};")
+    content = file.read_bytes()
+    file.write_bytes(content[:-2048] + bytes(1024) + content[-1024:])
+    project.rows[5].update(question="Who?", database="torn.db")
+    data = project.prepare("prompt.example_values=0", "prompt.linking=values")
+    assert {prompt.task.id for prompt in draw_epoch(data)} == EVERY - {"5"}
+    assert [(entry.id, entry.reason) for entry in data.deferred.dropped.values()] == [("5", "database unreadable")]
+
+
+@pytest.mark.parametrize(
+    ("model", "epochs", "rows"),
+    [
+        ("HuggingFaceTB/SmolLM2-135M-Instruct", 30, 1000),
+        ("HuggingFaceTB/SmolLM2-135M-Instruct", 1, 10_000),
+        ("Qwen/Qwen2.5-Coder-3B-Instruct", 1, 1000),
+    ],
+)
+def test_a_time_limit_leaves_sft_the_questions_that_it_may_reach(project, model, epochs, rows):
+    config = project.configure("model=pretrained", f"model.path={model}", f"sft.epochs={epochs}", "sft.minutes=5")
+    assert choose_sample(config, load_tasks(config.data)) == Sample(rows)
+
+
+def test_a_time_limit_leaves_a_far_smaller_model_far_more_questions(project):
+    sizes = {"hidden_size": 32, "intermediate_size": 32, "num_hidden_layers": 1, "num_attention_heads": 1}
+    (project.folder / "config.json").write_text(json.dumps(sizes | {"model_type": "qwen2", "vocab_size": 400}))
+    config = project.configure("model=pretrained", "model.path=any", "sft.epochs=30", "sft.minutes=1")
+    assert choose_sample(config, load_tasks(config.data), project.folder).sft_rows > 500_000
