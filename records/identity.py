@@ -147,7 +147,7 @@ def differences(saved: Facts, now: Facts) -> list[str]:
     changed = [name for name in saved.keys() & now.keys() if saved[name].value != now[name].value]
     # Other tasks have other contents and databases too: once is enough.
     others = [split for split in _SPLITS if name_ids(split) in changed]
-    implied = {name for split in others for name in (name_contents(split), _databases(split))}
+    implied = {name for split in others for name in (name_contents(split), name_databases(split))}
     return [
         f"{name} was {saved[name].shown} when the run began, and is {now[name].shown}: {saved[name].remedy}"
         for name in sorted(changed)
@@ -194,7 +194,7 @@ def name_contents(split: str) -> str:
     return f"what the {split} tasks ask and take for right"
 
 
-def _databases(split: str) -> str:
+def name_databases(split: str) -> str:
     return f"the content of the {split} databases"
 
 
@@ -202,7 +202,7 @@ def _split_facts(split: str, found: SplitDigest) -> dict[str, Fact]:
     return {
         name_ids(split): _digest_fact(found.ids, f"{found.tasks} tasks", DATA_REMEDY),
         name_contents(split): _digest_fact(found.contents, "", DATA_REMEDY),
-        _databases(split): _digest_fact(found.databases, "", DATA_REMEDY),
+        name_databases(split): _digest_fact(found.databases, "", DATA_REMEDY),
     }
 
 

@@ -170,11 +170,7 @@ class RunFolder:
 
     def dropped(self) -> list[Dropped]:
         """What `write_dropped` has written, if anything. Raises RecordsDamaged."""
-        file = self.path / DROPPED
-        try:
-            return TypeAdapter(list[Dropped]).validate_python(list(read_rows(file))) if file.is_file() else []
-        except ValidationError as error:
-            raise RecordsDamaged(f"{file} is damaged ({first_line(error, otherwise='')}): remove it") from error
+        return read_dropped(self.path)
 
     def write_cut(self, entries: Sequence[CutPrompt]) -> None:
         """Writes which prompts lack columns of their schema, one row for each prompt. Raises RunFolderError."""
@@ -347,6 +343,15 @@ def read_config(path: Path) -> Json:
 def _parse_config(text: str) -> object:
     """A command reads the same file several times, and with a selector in it, each takes a tenth of a second."""
     return OmegaConf.to_container(OmegaConf.load(StringIO(text)))
+
+
+def read_dropped(run: Path) -> list[Dropped]:
+    """What a run has left out of its data. Raises RecordsDamaged."""
+    file = run / DROPPED
+    try:
+        return TypeAdapter(list[Dropped]).validate_python(list(read_rows(file))) if file.is_file() else []
+    except ValidationError as error:
+        raise RecordsDamaged(f"{file} is damaged ({first_line(error, otherwise='')}): remove it") from error
 
 
 def has_rows(path: Path) -> bool:

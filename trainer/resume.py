@@ -121,7 +121,7 @@ def saved(run: Path, checkpoint: Checkpoint | None) -> Saved | None:
     if checkpoint is None:
         if not has_rows(run):
             return None
-        kept = _recorded_identity(run)
+        kept = read_identity(run)
         if kept is None:
             return Saved(where=run, facts={}, whole=False)
         facts = kept.facts | infer_function_facts(kept, run)
@@ -131,7 +131,7 @@ def saved(run: Path, checkpoint: Checkpoint | None) -> Saved | None:
     facts = kept.facts if kept else _without_identity(checkpoint)
     if kept and infer_function_facts(kept, run):
         # A resume that ended before its first checkpoint has rewritten the run's own identity and settings.
-        facts = facts | infer_function_facts(_recorded_identity(run) or kept, run)
+        facts = facts | infer_function_facts(read_identity(run) or kept, run)
     return Saved(
         where=checkpoint.folder,
         facts=facts | _learner_of(checkpoint),
@@ -161,7 +161,8 @@ def _learner_facts(zero_stage: int, ranks: int, lora_rank: int) -> dict[str, Fac
     return {name: setting_fact(name, value) for name, value in facts.items()}
 
 
-def _recorded_identity(run: Path) -> Identity | None:
+def read_identity(run: Path) -> Identity | None:
+    """The identity in a run's folder, if it has one. Raises RecordsDamaged."""
     file = run / FILE
     if not file.is_file():
         return None

@@ -50,9 +50,11 @@ from trainer.ending import complete_records, has_ended
 from trainer.evaluation.evaluate import evaluation_reward
 from trainer.evaluation.known_questions import build_lookup
 from trainer.guard import Recovery, last_checkpoint
+from trainer.inherited import find_inheritance, take_found_queries, with_inherited_sft
 from trainer.inputs import Inputs, check_inputs, load_inputs, located, with_fitting_prompt, with_selector, with_sft
 from trainer.launcher import Launcher
 from trainer.learned_database import with_database
+from trainer.left_out import omit_mended
 from trainer.out_of_memory import add_memory_advice
 from trainer.parent import SparedCheckpoints, hold_parent
 from trainer.plan.cluster import with_cluster_devices
@@ -60,7 +62,6 @@ from trainer.plan.machine import with_choices, with_planned_cache
 from trainer.preemption import Preempted, Preemption, describe_resume
 from trainer.prepared.cache import use_cache
 from trainer.prepared.late import LateCheck
-from trainer.prepared.sample import Sample
 from trainer.resources import RunResources
 from trainer.resume import Saved, saved
 from trainer.run_record import RunRecord, missing_folders, remove_if_refused
@@ -138,6 +139,8 @@ class _Session:
         self._checkpoints = checkpoints
         self._resumed = resumed
         self._before = before
+        self._inheritance = find_inheritance(config) if before is None else None
+        """The folder with what a new run takes over from a damaged one."""
         self._tuned: Path | None = None
         """The policy of a run that is only an SFT stage."""
         self._clock = StageClock()
@@ -294,23 +297,28 @@ class _Session:
 
     def _check_and_start(self, inputs: Inputs, console: RunConsole, launcher: Launcher) -> TaskSet:
         """Starts Ray, and returns the checked tasks with the queries that a search has found."""
-        config, tasks = self._config, inputs.tasks
+        config = self._config
         if config.cluster.address is not None:  # early, because its machines may not do
-            launcher.start_ray(tasks)
-        tasks = self._checked(tasks, inputs.sample, console)
-        searches = can_search(config, tasks)
+            launcher.start_ray(inputs.tasks)
+        teaching = with_inherited_sft(config, inputs.identity.facts)
+        if self._inheritance is not None and teaching.sft.enabled:
+            logger.info(f"there is no SFT stage, but the questions are prepared as in the run of {self._inheritance}")
+        tasks = self._checked(teaching, inputs, console)
+        searches = can_search(teaching, tasks)
         if config.sft.enabled and not tasks.sft and not searches:
             self._plan_tuning().skip()
         launcher.start_ray(tasks)
         if self._resumed is None:
             if inputs.sample is not None:
                 launcher.start_services_early()
-            if searches or (config.sft.enabled and tasks.sft):
+            if config.sft.enabled and (searches or tasks.sft):
                 prepare_stage(config, searches=searches)
         if searches:
+            is_inherited = self._inheritance is not None and take_found_queries(self._inheritance, self._folder.path)
+            again = self._before is None and not is_inherited
             with console.stage("searching for queries"), self._clock.stage("check"):
-                tasks = with_found_queries(config, tasks, self._folder.path, again=self._before is None, cached=True)
-            if not tasks.sft:
+                tasks = with_found_queries(teaching, tasks, self._folder.path, again=again, cached=True)
+            if config.sft.enabled and not tasks.sft:
                 self._plan_tuning().skip()
         return tasks
 
@@ -331,13 +339,13 @@ class _Session:
             sinks.append(PrometheusSink(self._config.run.name))
         return Sinks(sinks)
 
-    def _checked(self, tasks: TaskSet, sample: Sample | None, console: RunConsole) -> TaskSet:
+    def _checked(self, teaching: TrainConfig, inputs: Inputs, console: RunConsole) -> TaskSet:
         """The tasks whose databases and gold queries can be used. This comes before the SFT stage, so that no broken
         query is imitated.
         """
         with console.stage("checking the data"), self._clock.stage("check"):
-            good = checked(self._config, tasks, sample)
-        self._record.leave_out(good.dropped[len(tasks.dropped) :])
+            good = checked(teaching, inputs.tasks, inputs.sample)
+        self._record.leave_out(good.dropped[len(inputs.tasks.dropped) :])
         if good.train:  # rows of messages without golds are only imitated
             check_heldout(self._config.evaluation, good.heldout)
         return good
@@ -369,7 +377,7 @@ class _Session:
     def _prepared(self, tasks: TaskSet, inputs: Inputs, console: RunConsole) -> tuple[PreparedData, Path | None]:
         """The rendered prompts, and the policy from which GRPO starts: None if it is gone and not needed."""
         # A pretrained policy keeps its tokenizer in the SFT stage: what does not fit is known before.
-        data = self._rendered(tasks, inputs.policy, console) if inputs.policy is not None else None
+        data = self._rendered(tasks, inputs, inputs.policy, console) if inputs.policy is not None else None
         policy = inputs.policy
         if self._config.sft.enabled and tasks.sft:
             try:
@@ -379,16 +387,20 @@ class _Session:
                 self._clock.add("sft", 0.0, -self._resources.waited_s)
             if policy is None:
                 assert self._resumed is not None
-                data = data or self._rendered(tasks, self._resumed.policy, console)
+                data = data or self._rendered(tasks, inputs, self._resumed.policy, console)
                 self._record.leave_out_as_before()
                 return data, None
             self._record.leave_out(left_out(policy))
         assert policy is not None  # the schema refuses model=tiny without an SFT stage
-        return data or self._rendered(tasks, policy, console), policy
+        return data or self._rendered(tasks, inputs, policy, console), policy
 
-    def _rendered(self, tasks: TaskSet, policy: Path, console: RunConsole) -> PreparedData:
+    def _rendered(self, tasks: TaskSet, inputs: Inputs, policy: Path, console: RunConsole) -> PreparedData:
+        teaching = with_inherited_sft(self._config, inputs.identity.facts)
         with console.stage("rendering the prompts"), self._clock.stage("render"):
-            data = rendered(self._config, tasks, policy)
+            data = rendered(teaching, tasks, policy)
+            if self._resumed is not None and not inputs.identity.reread:  # with that, a run takes today's reading
+                if earlier := omit_mended(tasks, data, self._folder.dropped(), self._resumed):
+                    data = rendered(teaching, earlier, policy)
         self._record.leave_out(data.dropped[len(tasks.dropped) :])
         self._record.say_what_is_cut(data)
         if data.floors is not None:

@@ -27,7 +27,7 @@ from records.project_paths import find_project
 from records.questions import write_questions
 from records.report.health import describe_optimism
 from records.report.run_page import write_curve, write_report
-from records.run_folder import DROPPED, SFT_METRICS, RunFolder
+from records.run_folder import DROPPED, SFT_METRICS, RunFolder, has_rows
 from records.segments import Segment, write_segments
 from records.summary import Status, engine_versions, summarise
 from records.weighed import read_weighed
@@ -42,6 +42,7 @@ from trainer.deferred import DeferredPrompts
 from trainer.pace import advise_sft
 from trainer.prepared.late import LateCheck
 from trainer.prepared.sample import MANY
+from trainer.recipe_rate import write_recipe_rate
 from trainer.result import choose_example, copy_database, describe_result, find_program, write_ask_command
 from trainer.sft.begun import BegunStage
 
@@ -78,6 +79,8 @@ class RunRecord:
         """Writes the run to its folder and to the run index. Raises QuorumError."""
         if self._resumed and (len(tasks.train) > MANY or any(map(has_own_database, tasks.train))):
             self._dropped_before = self._folder.dropped()
+        if self._resumed is None and not has_rows(self._folder.path):
+            write_recipe_rate(self._config, self._folder.path)
         if self._config.resume == "auto":
             self._folder.rewind(self._resumed.state.step if self._resumed else None)
         self._entry = Registration(self._config, self._folder.path, self._parent)

@@ -4,6 +4,9 @@ from conf.schema.root import TrainConfig
 from rewards.carriers import SqlTask
 from rollout.tasks.carriers import TaskSet
 
+FOUND_QUERIES = "found_queries.jsonl"
+"""The file in which a run keeps the result of its search."""
+
 
 def can_search(config: TrainConfig, tasks: TaskSet) -> bool:
     """Whether a run searches. Agents and conversations do not."""

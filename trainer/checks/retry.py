@@ -2,6 +2,7 @@
 
 The folder retry/ of the damaged run gets the new run's settings, and hard links to the weights from which it starts.
 So the command needs none of the user's own settings files, and still works after the checkpoint has been pruned.
+trainer/inherited.py adds what the new run needs of the SFT stage, which it does not repeat.
 """
 
 import shlex
@@ -22,14 +23,14 @@ from records.index.collect import checkpoints
 from records.parent import read_parent
 from records.project_paths import make_relative
 from records.run_folder import METRICS, read_config
+from trainer.inherited import OWN_SETTINGS, write_inheritance
 from trainer.model_folder import link_or_copy
+from trainer.recipe_rate import read_recipe_rate
 from trainer.result import find_program
 
 RETRY = "retry"
 RATE_DIVISORS = {"float32": 10, "bfloat16": 3}
 """By learner.update_dtype. In bfloat16 a lower rate also leaves more of the steps to be rounded away."""
-SFT_SETTINGS = ("cache", "plans")
-"""The settings of the SFT stage that a run uses without that stage."""
 
 
 def choose_start(accuracies: Mapping[int, float], saved_steps: Collection[int], sound_step: int) -> int:
@@ -64,8 +65,9 @@ def prepare_retry(
     values = config.model_dump(mode="json")
     if step:
         _keep_policy(saved[step], folder)
+        write_inheritance(config, run, folder)
         values["model"] = {"type": "pretrained", "path": str(folder / POLICY)}
-        values["sft"] = {"enabled": False} | {name: values["sft"][name] for name in SFT_SETTINGS}
+        values["sft"] = {"enabled": False} | {name: values["sft"][name] for name in sorted(OWN_SETTINGS)}
         values["pipeline"]["steps"] -= step
     else:
         values["model"] = _read_first_model(run)
@@ -105,14 +107,15 @@ def _find_free_name(run: Path) -> str:
 
 def _lower_rate(config: TrainConfig, run: Path, step: int, notice_steps: Collection[int]) -> float:
     """Starts from the rates that were used between `step` and the next notice, because these did the damage. A schedule
-    may have kept them far below the setting.
+    may have kept them far below the setting. A fraction of a much too high rate may be too high still, so the recipe's
+    own rate is the limit.
     """
     noticed = min((later for later in notice_steps if later > step), default=config.pipeline.steps)
     rows = (row for row in read_rows(run / METRICS) if step < row["step"] <= noticed)
     used = (row.get("policy/learning_rate") or 0.0 for row in rows)
     highest = max(used, default=0.0) or config.learner.learning_rate
     update_dtype = "bfloat16" if config.learner.updates_in_bfloat16 else "float32"
-    return float(f"{highest / RATE_DIVISORS[update_dtype]:.2g}")
+    return min(float(f"{highest / RATE_DIVISORS[update_dtype]:.2g}"), read_recipe_rate(config, run))
 
 
 def _write_settings(file: Path, values: dict[str, Any]) -> None:

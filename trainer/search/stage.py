@@ -31,12 +31,12 @@ from trainer.search.known import TOGETHER, LookupSearcher
 from trainer.search.labels import Labels
 from trainer.search.templates.write import write_questions
 from trainer.search.turns import Worker, take_turns
+from trainer.searchable import FOUND_QUERIES, list_open_tasks
 from trainer.searchable import can_search as can_search
-from trainer.searchable import list_open_tasks
 
 logger = logging.getLogger(__name__)
 
-FILE = "found_queries.jsonl"
+FILE = FOUND_QUERIES
 TEMPLATES_FILE = "template_questions.jsonl"
 HEAD_START, TRIAL, SEARCH_END = 0.4, 0.08, 0.85
 """Shares of sft.search_minutes: what the look-up has before the search may begin; over which the finds of each are

@@ -18,6 +18,7 @@ from records.run_folder import LedgerRow, RunFolder
 from trainer.checks.notice_watch import NoticeWatch
 from trainer.checks.retry import choose_start, prepare_retry
 from trainer.command import TrainingCommand
+from trainer.recipe_rate import write_recipe_rate
 
 TASK_IDS = tuple(map(str, range(100)))
 
@@ -57,8 +58,8 @@ def list_changes(before: TrainConfig, after: TrainConfig) -> dict[str, object]:
     [
         ("experiment=quickstart resume=auto", 3e-5),
         ("experiment=finer_small", 3e-5),
-        ("experiment=finer_3b_spider data.root=spider", 1e-4),
-        ("experiment=finer_3b_bird data.root=bird learner.lora.rank=8 checkpoint.adapters_only=true", 3e-5),
+        ("experiment=finer_3b_spider data.root=spider", 8e-6),
+        ("experiment=finer_3b_bird data.root=bird learner.lora.rank=8 checkpoint.adapters_only=true", 8e-6),
         ("experiment=one_database data.train=questions.jsonl", 3e-5),
         (r"data=jsonl data.train='\${a}.jsonl' model=smollm2_135m algo=dapo", 3e-5),
     ],
@@ -76,6 +77,42 @@ def test_the_command_changes_only_the_start_and_the_rate(tmp_path: Path, setting
     assert (retry.sft.enabled, retry.model.starter) == (False, None)
     others = retry.model_copy(update={"model": config.model, "sft": config.sft})
     assert list_changes(config, others) == expected | {"pipeline.steps": 80}
+
+
+@pytest.mark.parametrize(
+    ("settings", "in_file", "rate"),
+    [
+        ("learner.learning_rate=1e-2", "", 3e-4),
+        ("learner.learning_rate=1e-3", "", 1e-4),
+        ("++learner.learning_rate=1e-2", "", 3e-4),
+        ("", "learner: {learning_rate: 1.0e-2}", 3e-4),
+        ("learner.learning_rate=1e-2", "learner: {learning_rate: 1.0e-4}", 1e-4),
+        ("data=jsonl data.train=q.jsonl model=smollm2_135m learner.learning_rate=1e-2", "", 7e-5),
+        ("experiment=finer_3b_spider data.root=spider learner.learning_rate=1e-3", "", 8e-6),
+        ("experiment=finer_3b_spider data.root=spider", "", 2.7e-6),
+    ],
+)
+def test_the_named_rate_is_not_above_the_recipes(tmp_path: Path, settings: str, in_file: str, rate: float) -> None:
+    (tmp_path / "mine.yaml").write_text(f"seed: 0\n{in_file}")
+    config = configure([f"config={tmp_path}/mine.yaml", *settings.split(), "run.name=7"], tmp_path)
+    run = tmp_path / "runs" / "7"
+    with RunFolder(run) as folder:
+        folder.write_config(to_yaml(config))
+        folder.write({"step": 0, "version": 0})
+    assert paste(prepare_retry(config, run, {}, 0)).learner.learning_rate == rate
+
+    write_recipe_rate(config, run)
+    resumed = configure(["run.name=7", "resume=auto"], tmp_path)
+    assert paste(prepare_retry(resumed, run, {}, 0)).learner.learning_rate == rate
+
+
+def test_a_second_retry_has_a_tenth_of_the_first_ones_rate(tmp_path: Path) -> None:
+    config, run = store_run(tmp_path)
+    first = paste(prepare_retry(config, run, {0: 0.4, 20: 0.5}, 20))
+    with RunFolder(run.with_name(first.run.name)) as folder:
+        folder.write_config(to_yaml(first))
+    assert paste(prepare_retry(first, folder.path, {}, 0)).learner.learning_rate == 3e-6
+    assert first.run.recipe_rate is None
 
 
 @pytest.mark.parametrize(
