@@ -24,6 +24,8 @@ ABBREVIATIONS = dict(
     ).split()
 )
 """In the names of columns."""
+COUNT_CUE, MEAN_CUE = "how many|(?:total )?number of|count", "average|avg|mean"
+"""Patterns of the words by which a question asks for these aggregates."""
 _SINGULARS = {many: one for one, many in IRREGULAR_PLURALS.items()}
 _WORD = re.compile(r"\d+(?:[.,]\d+)*|[^\W\d_]+")
 _WHOLE_WORD = re.compile(r"[^\W_]+")

@@ -36,7 +36,7 @@ from rewards.sql.matching import PAIRS
 _LETTERS: dict[Plain, Plain] = {letter: plain_cell(letter in "yt") for letter in "ytnf"}
 """How databases store yes and no. In an answer, F is more likely a sex or a grade."""
 
-RULE = 2
+RULE = 3
 """Increase this when the same answer accepts other results. Caches of what the rule has chosen depend on it."""
 
 Row = tuple[Plain, ...]
@@ -48,7 +48,9 @@ def answers_task(task: SqlTask, sql: str, execution: Execution) -> bool:
     """Whether a query has run, and its result is the task's known answer."""
     if task.answer is None or execution.status != "ok":
         return False
-    origin = Origin(question=task.question, sql=sql, dialect=task.dialect, columns=execution.columns)
+    origin = Origin(
+        question=task.question, sql=sql, dialect=task.dialect, columns=execution.columns, rounding=task.rounding
+    )
     return _has_reading(task.answer, execution.rows, origin, ordered=task.ordered)
 
 

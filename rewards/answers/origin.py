@@ -11,15 +11,20 @@ from functools import cached_property
 
 from sqlglot import exp
 
+from rewards.answers.units import is_unit
+from rewards.carriers import ROUNDING, Rounding
 from rewards.sql.dialect import dialect_named
 from rewards.sql.query import ParseFailure
 from rewards.tables.currencies import POWERS
-from rewards.words import singular, split_words
+from rewards.words import COUNT_CUE, MEAN_CUE, singular, split_words
 
 _TIMES_100 = re.compile(r"\*[\s(]*100(?:\.0*)?(?![\w.])|(?<![\w.])100(?:\.0*)?[\s)]*\*")
 _ARITHMETIC = (exp.Add, exp.Sub, exp.Mul, exp.Div)
 _TOTALS = frozenset({"count", "sum", "total", "avg", "mean"})
 _CALCULATIONS = _TOTALS | {"round", "median", "sqrt", "stddev", "stddev_pop", "stddev_samp", "variance"}
+_MEANS = frozenset({"avg", "mean", "median"})
+_COUNTED = re.compile(rf"\b(?:{COUNT_CUE})\b ?(\w*)")
+_MEAN = re.compile(rf"\b(?:{MEAN_CUE})\b")
 _POWER_OF_DIVISOR = {float(10**power): power for power in POWERS.values()}
 
 
@@ -39,6 +44,7 @@ class Origin:
     """The names of the result's columns."""
     is_gold: bool = False
     """The user vouches for the query, so whatever the answer leaves open is read in its favour."""
+    rounding: Rounding = ROUNDING
 
     @property
     def gives_percents(self) -> bool:
@@ -61,6 +67,36 @@ class Origin:
             if any(len(word) > 2 or len(words) == 1 for word in words & asked):
                 return True
         return False
+
+    @cached_property
+    def is_related(self) -> bool:
+        """Whether the question names a column behind the outputs, or a table or a text of the query."""
+        parts = (part for output in self._outputs[:1] for part in output.root().find_all(exp.Table, exp.Literal))
+        names = (_stem_words(part.name) for part in parts if not part.is_number)
+        asked = _stem_words(self.question)
+        return self.is_asked_for or any(words and words <= asked for words in names)
+
+    @cached_property
+    def takes_mean(self) -> bool:
+        """Whether the query can make a fraction of whole numbers."""
+        return any(self._find(exp.Div)) or not _MEANS.isdisjoint(map(_name_function, self._find(exp.Func)))
+
+    @cached_property
+    def asks_for_mean(self) -> bool:
+        return _MEAN.search(self._plain_question) is not None
+
+    @cached_property
+    def asks_for_count(self) -> bool:
+        """A mean of counts is none. Nor is "how many hours", with a unit or the name of the result's column."""
+        cue = _COUNTED.search(self._plain_question)
+        if cue is None or self.asks_for_mean:
+            return False
+        names_output = any(singular(cue[1]) in _stem_words(column.name) for column in self._find(exp.Column))
+        return not names_output and not is_unit(cue[1])
+
+    @property
+    def _plain_question(self) -> str:
+        return " ".join(split_words(self.question))
 
     @cached_property
     def gives_truth(self) -> bool:

@@ -1,7 +1,7 @@
 """Decides whether a number of a result is a number of an answer, which may be rounded.
 
 An answer with decimals, a currency or a size is rounded to its last digit. A plain whole number may also be a count or
-a year. The smaller it is, the more wrong results round to it, and the more must show that it is rounded.
+a year. It counts as rounded if its size and the query make that likely, or if the question asks for no count.
 """
 
 from decimal import Decimal
@@ -48,10 +48,32 @@ def find_last_digit(number: Number) -> int:
 
 
 def _may_be_rounded(whole: Number, origin: Origin) -> bool:
-    if origin.is_gold or whole.unit not in ("", MEASURE, ORDINAL):
+    """Release 0.7.0 took every whole number for rounded, and 0.8.0 did not read what the question asks for."""
+    if origin.rounding == "0.7.0" or origin.is_gold or whole.unit not in ("", MEASURE, ORDINAL):
         return True
-    is_year = not whole.unit and int(whole.value) in YEARS
-    if is_year or whole.value == 0 or whole.unit == ORDINAL:
+    if whole.value == 0 or whole.unit == ORDINAL:
+        return False
+    if _is_likely_rounded(whole, origin):
+        return True
+    return origin.rounding != "0.8.0" and _is_asked_as_amount(whole, origin)
+
+
+def _may_be_year(whole: Number) -> bool:
+    return not whole.unit and int(whole.value) in YEARS
+
+
+def _is_asked_as_amount(whole: Number, origin: Origin) -> bool:
+    """Only English questions show that they ask for a count, so a small number also needs a query that suits them."""
+    if not origin.question or origin.asks_for_count:
+        return False
+    if _may_be_year(whole):  # years have a fraction only in their mean
+        return origin.is_related and (origin.asks_for_mean or not origin.takes_mean)
+    return abs(whole.value) >= 10 or origin.is_related or (origin.asks_for_mean and origin.takes_mean)
+
+
+def _is_likely_rounded(whole: Number, origin: Origin) -> bool:
+    """The smaller the number is, the more wrong results round to it, and the more the query must show."""
+    if _may_be_year(whole):
         return False
     if abs(whole.value) < 10:
         return origin.calculates and origin.is_asked_for

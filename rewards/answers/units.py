@@ -45,9 +45,9 @@ def read_measure(text: str, question: str = "") -> Number | None:
             if not gap[0]:
                 is_measure = _is_symbol(unit)
             elif digits.isdigit() and int(digits) in YEARS and not (unit.islower() and unit.isalpha()):
-                is_measure = _is_unit(unit)
+                is_measure = is_unit(unit)
             else:
-                is_measure = _is_unit(unit) or _is_counted(unit, question)
+                is_measure = is_unit(unit) or _is_counted(unit, question)
             return Number(amount.usual, amount.unit or MEASURE) if is_measure else None
     return None
 
@@ -57,10 +57,10 @@ def _is_symbol(unit: str) -> bool:
     if len(unit) == 1 and unit.isascii():
         return unit in "ghlmsx"
     has_no_case = unit.lower() == unit.upper()  # such a script has no spaces either
-    return _is_unit(unit) or (has_no_case and len(unit) <= 2)
+    return is_unit(unit) or (has_no_case and len(unit) <= 2)
 
 
-def _is_unit(words: str) -> bool:
+def is_unit(words: str) -> bool:
     """Whether the words are a unit, or are in lower case and begin with one, as in "years old"."""
     return words.casefold() in _list_units() or (words.islower() and words.split()[0] in _list_units())
 

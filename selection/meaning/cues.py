@@ -4,6 +4,8 @@ import re
 from collections.abc import Container, Iterator, Sequence
 from typing import NamedTuple
 
+from rewards.words import COUNT_CUE, MEAN_CUE
+
 EXTREMES = {
     "high": "highest|largest|biggest|greatest|most|maximum|maximal|max|longest|tallest|heaviest|widest|deepest|densest"
     "|priciest|dearest|costliest|busiest|richest|peak",
@@ -30,8 +32,8 @@ _PHRASES = (
     ("negation", "verb", r"(?:do|doe|did|ha|have|had) not|(?:don|doesn|didn|hasn|haven|hadn) t|dont|didnt|never"),
     ("negation", "value", r"not|(?:isn|aren|wasn|weren) t|no(?! \d| of\b)|non|without|except|exclud\w+|outside"),
     ("negation", "value", r"other than|apart from|aside from|beside|neither|(?:all|any\w+|every\w+) but"),
-    ("aggregate", "count", "how many|(?:total )?number of|count"),
-    ("aggregate", "avg", "average|avg|mean"),
+    ("aggregate", "count", COUNT_CUE),
+    ("aggregate", "avg", MEAN_CUE),
     ("aggregate", "sum", "total|sum|combined|altogether"),
 )
 """Kind, sense, and the phrases in the spelling of `Wording.words`. A bound is a comparison that follows its value. Of

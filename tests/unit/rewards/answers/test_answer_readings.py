@@ -167,6 +167,20 @@ def test_one_value_accepts_what_it_means_and_nothing_near(answer, right, wrong):
         ("What is the lowest speed?", 12, "SELECT min(speed) FROM ship", True),
         ("How fast are they?", 21, "SELECT avg(speed) FROM ship", True),
         ("What does Tern carry?", 311, f"SELECT cargo {TERN}", True),
+        ("How fast is Tern?", 12, f"SELECT speed {TERN}", True),
+        ("What is the draught of Tern?", 2, f"SELECT draught {TERN}", True),
+        ("How deep is Skua?", 2, "SELECT draught FROM ship WHERE name = 'Skua'", True),
+        ("How deep are the ships on average?", 2, "SELECT avg(draught) FROM ship", True),
+        ("How dear are they on average?", 4, "SELECT avg(cost_millions) FROM ship", True),
+        ("How many knots does Tern make?", 12, f"SELECT speed {TERN}", True),
+        ("How many millions was Tern?", 8, f"SELECT cost_millions {TERN}", True),
+        ("What is the average number of ships of a flag?", 2, "SELECT 1.0 * count(*) / 2 FROM ship", True),
+        ("How many ships have a draught below 3?", 2, f"SELECT draught {TERN}", False),
+        ("What is the number of Danish ships?", 2, f"SELECT draught {TERN}", False),
+        ("Quantos navios são dinamarqueses?", 2, "SELECT min(draught) FROM ship", False),
+        ("What is twice the cargo?", 1961, "SELECT 2 * sum(cargo) FROM ship", True),
+        ("When were the ships built, on average?", 1991, "SELECT avg(built) FROM ship", True),
+        ("When was the last ship built?", 1991, "SELECT avg(built) FROM ship", False),
         ("How many were active in 1980?", 0, "SELECT avg(1 - active) FROM ship", False),
         ("When was Auk built?", 1991, "SELECT avg(built) FROM ship", False),
         ("When was Auk built?", 1991, f"SELECT avg(built) {DANISH}", True),
@@ -190,6 +204,16 @@ def test_one_value_accepts_what_it_means_and_nothing_near(answer, right, wrong):
 )
 def test_question_and_query_decide_what_an_answer_leaves_open(question, answer, sql, right, ships, pool):
     assert judge(pool, make_task(ships, answer, question), sql) == [right]
+
+
+@pytest.mark.parametrize(
+    ("rounding", "verdicts"), [("0.7.0", [True, True]), ("0.8.0", [False, False]), ("0.9.0", [True, False])]
+)
+def test_a_task_is_judged_by_the_rounding_of_its_release(rounding, verdicts, ships, pool):
+    amount, count = (
+        replace(make_task(ships, 12, question), rounding=rounding) for question in ("How fast?", "How many trips?")
+    )
+    assert judge(pool, amount, f"SELECT speed {TERN}") + judge(pool, count, f"SELECT speed {TERN}") == verdicts
 
 
 @pytest.mark.parametrize(("answer", "gold"), [(1991, "SELECT avg(built) FROM ship"), ("NO", f"SELECT active {TERN}")])
