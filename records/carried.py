@@ -5,6 +5,7 @@ config.yaml. Nothing about a machine is carried: no engine, no path, no database
 """
 
 import json
+from contextlib import suppress
 from pathlib import Path
 
 from pydantic import ValidationError
@@ -69,7 +70,24 @@ def carried_by_training(config: TrainConfig) -> Carried:
     carried = carried_by_run(RunSettings(file=Path(CONFIG), values=config.model_dump(mode="json")))
     if carried.weights is None:
         return carried
-    return carried.model_copy(update={"weights": dict(start_weights(lookup_leads=False)), "checks_data": True})
+    weights = dict(start_weights(lookup_leads=False))
+    return carried.model_copy(update={"weights": weights, "checks_data": not _continues_earlier_rules(config)})
+
+
+def _continues_earlier_rules(config: TrainConfig) -> bool:
+    """A project from before release 0.8.0 keeps its rules when its run is resumed, and in a round of `quorum improve`,
+    which starts from a run beside its own.
+    """
+    runs = Path(config.run.dir)
+    files = sorted((runs / config.run.name / CHECKPOINTS).glob(f"step-*/{POLICY}/{CARRIED}"), reverse=True)
+    if config.model.type == "pretrained":
+        start = Path(config.model.path)
+        if (run := find_run(start)) and run.resolve().parent == runs.resolve():
+            files.append(find_checkpoint(start) / POLICY / CARRIED)
+    for file in files:
+        with suppress(RecordsDamaged):  # a resume reports a damaged checkpoint, and goes on from an earlier one
+            return _read_file(file).has_earlier_rules
+    return False
 
 
 def find_run(place: Path) -> Path | None:

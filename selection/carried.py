@@ -55,6 +55,11 @@ class Carried(Section):
         return self.candidates or EvaluationConfig().n
 
     @property
+    def has_earlier_rules(self) -> bool:
+        """Whether its weights were fitted before release 0.8.0, and so count on the amendments of meaning/earlier."""
+        return self.weights is not None and not self.checks_data
+
+    @property
     def takes_likeliest(self) -> bool:
         """Whether the likeliest replies may stand in for samples. With thoughts they would differ in their wording, and
         hardly in their queries.

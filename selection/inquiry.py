@@ -40,7 +40,8 @@ class Inquiry:
         if self.task.earlier:
             return None
         if self._lookup is not None and self._lookup.known:
-            return Review(self.task, self._lookup, self.probe, checks_data=self._carried.checks_data)
+            checks_data, earlier_rules = self._carried.checks_data, self._carried.has_earlier_rules
+            return Review(self.task, self._lookup, self.probe, checks_data=checks_data, earlier_rules=earlier_rules)
         if self._values is None or self._carried.weights is not None:
             return None
         names = learn_usage(NO_LOOKUP, self.task).names

@@ -16,7 +16,7 @@ NEAR = 3
 OPPOSITES = {">": "<", "<": ">", ">=": "<=", "<=": ">="}
 _DENIED = {"=": "!=", "==": "!=", ">": "<=", "<": ">=", ">=": "<", "<=": ">", "like": "NOT LIKE", "ilike": "NOT ILIKE"}
 _OF_TIME = frozenset("since until before after prior earlier later".split())
-_UNEQUAL = ("!=", "<>")
+UNEQUAL = ("!=", "<>")
 _FALSE = frozenset({"0", "false", "'n'", "'no'", "'f'", "'0'", "'false'"})
 _MAY_DENY = re.compile(r"(?:un|in|dis)\w{4,}|\w+less|other|another|different|same|but|else|only|lack\w*|miss\w*")
 _SCALED = re.compile(r"-?([0-9.]+)(?:[A-Za-z]+| [A-Za-z]+)")
@@ -41,11 +41,13 @@ def check_comparisons(pair: Comparison) -> Iterator[Conflict]:
         if is_span_of_query(value, pair.wording, query.literals):  # "over the last 30 days" compares nothing with 30
             continue
         literals = [literal for literal, named in pair.named.items() if named == value.places]
-        operators = {at: literal for literal in literals if (at := _find_operator(query, literal)) is not None}
-        if not operators or _is_denied(pair, cue) or (_is_about_age(pair, cue) and len(value.value) >= 4):
+        operators = {at: literal for literal in literals if (at := find_operator(query, literal)) is not None}
+        if not operators or is_denied(pair, cue) or (_is_about_age(pair, cue) and len(value.value) >= 4):
             continue
         if all(query.words[at][0] != cue.sense[0] for at in operators):
-            yield pair.object_to("comparison", places, "does not test for {}", _compare(query, operators, cue.sense))
+            yield pair.object_to(
+                "comparison", places, "does not test for {}", set_operators(query, operators, cue.sense)
+            )
         elif all(query.words[at] != cue.sense and _is_whole(query, at, value) for at in operators):
             yield pair.object_to("border", places, "treats the value itself otherwise than {} does")
 
@@ -63,7 +65,7 @@ def _check_time_ago(pair: Comparison, cue: Cue, value: Mention) -> Iterator[Conf
             operator = opening - 2  # before the function's name
             if query.word(operator) in OPPOSITES and query.word(operator)[0] != sign[0]:
                 edits[operator] = sign
-    if edits and not _is_denied(pair, cue):
+    if edits and not is_denied(pair, cue):
         yield pair.object_to("comparison", range(cue.start, cue.end), "does not test for {}", edits)
 
 
@@ -77,7 +79,7 @@ def check_negations(pair: Comparison) -> Iterator[Conflict]:
             yield pair.object_to("negation", range(cue.start, cue.end), "does not follow the {}", _deny(pair, cue))
     if cues or "!" in pair.wording.text or any(map(_MAY_DENY.fullmatch, pair.wording.words)):
         return
-    if any(query.word(literal.at - 1) in _UNEQUAL for literal in pair.named):
+    if any(query.word(literal.at - 1) in UNEQUAL for literal in pair.named):
         yield object_to_part("negation", "not", "leaves a value out")
     elif ("not", "in") in pairwise(query.words):
         yield object_to_part("negation", "not", "leaves rows out")
@@ -111,12 +113,12 @@ def _is_about_age(pair: Comparison, cue: Cue) -> bool:
     return not {"older", "younger"}.isdisjoint(pair.words[cue.start : cue.end])
 
 
-def _is_denied(pair: Comparison, cue: Cue) -> bool:
+def is_denied(pair: Comparison, cue: Cue) -> bool:
     """After a negation, a comparison may be turned or not."""
     return any(0 <= cue.start - negation.end <= 2 * NEAR for negation in pair.list_cues("negation"))
 
 
-def _find_operator(query: Outline, literal: Literal) -> int | None:
+def find_operator(query: Outline, literal: Literal) -> int | None:
     at = literal.at - 1
     while query.word(at) in ("-", "("):
         at -= 1
@@ -128,7 +130,7 @@ def _is_whole(query: Outline, operator: int, value: Mention) -> bool:
     return query.word(operator + 1).strip("'\"") == value.value
 
 
-def _compare(query: Outline, operators: dict[int, Literal], sign: str) -> Edits:
+def set_operators(query: Outline, operators: dict[int, Literal], sign: str) -> Edits:
     edits = {}
     for at, literal in operators.items():
         edits[at] = sign
@@ -142,7 +144,7 @@ def _has_negation(query: Outline) -> bool:
     for at, word in enumerate(query.words):
         following = query.word(at + 1)
         if (
-            word in (*_UNEQUAL, "except")
+            word in (*UNEQUAL, "except")
             or (word == "not" and following != "null")
             or (word, following) == ("is", "null")
         ):
@@ -171,7 +173,7 @@ def _deny(pair: Comparison, cue: Cue) -> Edits:
             others = f"{query.write(query.output)} NOT IN ({query.write(range(len(query.words)))})"
             removed = [*range(query.output.start), *query.conditions[0]]
             return dict.fromkeys(removed, "") | {0: "SELECT DISTINCT", where: f"WHERE {others}"}
-    operators = [at for literal in literals if (at := _find_operator(query, literal)) is not None]
+    operators = [at for literal in literals if (at := find_operator(query, literal)) is not None]
     edits = {at: _DENIED[query.words[at]] for at in operators}
     for at in operators:
         if query.word(at) == "=" and (single := _find_single_row(query, at)) is not None:

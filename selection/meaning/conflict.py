@@ -28,6 +28,10 @@ class Conflict:
     """Without a word: the table, column or keyword of the query that the question does not ask for."""
     edits: Edits = field(default_factory=dict)
     """What would end it; none if that is not known."""
+    places: range = range(0)
+    """Of the question's words that the query fails."""
+    operands: tuple[str, ...] = ()
+    """What else the check has found, such as the operator or the column that is asked for. earlier/ reads it."""
 
     @property
     def key(self) -> tuple[str, str, str]:
@@ -79,12 +83,20 @@ class Comparison:
         words = self.wording.words
         return frozenset(map(stem, [*words, *(first + second for first, second in pairwise(words))]))
 
-    def object_to(self, kind: str, places: range, failure: str, edits: Edits | None = None) -> Conflict:
+    def object_to(
+        self, kind: str, places: range, failure: str, edits: Edits | None = None, *, operands: tuple[str, ...] = ()
+    ) -> Conflict:
         """The query fails these words of the question. `failure` has {} for them."""
         sentence = f"the query {failure.format(repr(self.wording.written(places.start, places.stop)))}"
-        following = stem(self.word(places.start + 1))
-        word = self.stems[places.start]
-        return Conflict(kind=kind, word=word, following=following, sentence=sentence, edits=edits or {})
+        return Conflict(
+            kind=kind,
+            word=self.stems[places.start],
+            following=stem(self.word(places.start + 1)),
+            sentence=sentence,
+            edits=edits or {},
+            places=places,
+            operands=operands,
+        )
 
     def _locate(self, literal: Literal) -> range | None:
         for value in self.values:
@@ -95,10 +107,10 @@ class Comparison:
         return next((range(at, at + len(run)) for at in starts if self.words[at : at + len(run)] == run), None)
 
 
-def object_to_part(kind: str, part: str, doing: str) -> Conflict:
+def object_to_part(kind: str, part: str, doing: str, *, operands: tuple[str, ...] = ()) -> Conflict:
     """The query does what the question does not ask for."""
     sentence = f"the query {doing}, which the question does not ask for"
-    return Conflict(kind=kind, part=part, sentence=sentence)
+    return Conflict(kind=kind, part=part, sentence=sentence, operands=operands)
 
 
 def _is_value(literal: Literal, value: Mention) -> bool:

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.outline import Edits, Names, Outline, stem, stem_name
 
-_GENERAL = frozenset(
+GENERAL = frozenset(
     map(stem, "name number type date time year month day value total count code title list detail record data".split())
 )
 """Alone, these words say too little to mean one column."""
@@ -22,11 +22,13 @@ def check_names(pair: Comparison) -> Iterator[Conflict]:
     for table in names.of_table:
         place = _find_unserved(pair, stem_name(table))
         if place is not None and (_is_subject(pair, place) or not _refers_to(query, pair.stems[place])):
-            yield pair.object_to("name", range(place, place + 1), f"does not read {_escape(table)}, for {{}}")
+            failure = f"does not read {_escape(table)}, for {{}}"
+            yield pair.object_to("name", range(place, place + 1), failure, operands=(table,))
     for table in dict.fromkeys(query.tables.values()):
         for column in sorted(f"{table}.{name}" for name in names.of_table[table]):
             if (place := _find_unserved(pair, names.stem_column(column))) is not None:
-                yield pair.object_to("name", range(place, place + 1), f"lacks {_escape(column)}, for {{}}")
+                failure = f"lacks {_escape(column)}, for {{}}"
+                yield pair.object_to("name", range(place, place + 1), failure, operands=(column,))
 
 
 def check_directions(pair: Comparison) -> Iterator[Conflict]:
@@ -45,7 +47,7 @@ def check_directions(pair: Comparison) -> Iterator[Conflict]:
             others = [column for column in columns if _is_end(names, column, end) and are_alike(names, column, old)]
             if len(others) == 1 and not names.is_time(old):
                 places = range(said[end].start - 1, said[end].stop)
-                yield pair.object_to("direction", places, "goes the other way than {}")
+                yield pair.object_to("direction", places, "goes the other way than {}", operands=(old, others[0]))
 
 
 def _is_end(names: Names, column: str, end: str) -> bool:
@@ -92,6 +94,12 @@ def exchange_table(query: Outline, old: str, new: str) -> Edits:
         table, _, name = column.partition(".")
         if table == old:
             edits[at] = names.write(f"{new}.{name.replace(old, new)}")
+    return {**edits, **rename_table(query, old, new)}
+
+
+def rename_table(query: Outline, old: str, new: str) -> Edits:
+    """Writes another table's name, also before its columns."""
+    names, edits = query.names, {}
     declared, _ = names.declared[f"{new}.{min(names.of_table[new])}"]
     for at, word in enumerate(query.words):
         if query.tables.get(at) == old or (word.strip('"`') == old and query.word(at + 1) == "."):
@@ -119,12 +127,12 @@ def _find_unserved(pair: Comparison, name: Sequence[str]) -> int | None:
         return next(
             (place for place, word in enumerate(joined) if word == name[0] and place not in pair.in_texts), None
         )
-    if _GENERAL.issuperset(name) or not all(word in pair.plain for word in name):
+    if GENERAL.issuperset(name) or not all(word in pair.plain for word in name):
         return None
     places = [pair.plain[word] for word in name]
     if max(places) - min(places) > len(name):
         return None
-    unserved = [word for word in name if word not in _GENERAL and not _is_within(word, pair.query.name_stems)]
+    unserved = [word for word in name if word not in GENERAL and not _is_within(word, pair.query.name_stems)]
     return pair.plain[unserved[0]] if unserved else None
 
 

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator
 
+from selection.lookup.literals import Literal
 from selection.meaning.conflict import Comparison, Conflict, object_to_part
 from selection.meaning.cues import ORDINALS, Cue
 from selection.meaning.outline import Edits, Extreme, Outline, stem_name
@@ -24,7 +25,7 @@ _DOING = {"count": "counts rows", "avg": "takes an average"}
 def check_extremes(pair: Comparison) -> Iterator[Conflict]:
     """A word like "lowest" needs min or an ascending order, and a query that keeps one end needs such a word."""
     query, cues = pair.query, pair.list_cues("extreme")
-    unasked = [extreme for extreme in query.extremes if not any(_agrees(pair, cue, extreme) for cue in cues)]
+    unasked = list_unasked(pair)
     binding = [cue for cue in cues if not _is_part_of_name(pair, cue) and not _is_period(pair, cue)]
     orders = [*query.extremes, *query.tie_breakers]
     unserved = [cue for cue in binding if not any(_agrees(pair, cue, extreme) for extreme in orders)]
@@ -32,7 +33,7 @@ def check_extremes(pair: Comparison) -> Iterator[Conflict]:
         opposites = [extreme for extreme in unasked if _fits_column(pair, cue, extreme.column)]
         edits = {at: text for extreme in opposites for at, text in query.turn(extreme).items()}
         # A known question excuses only its own way to fail an extreme: "the last prize" may be written as a fixed year.
-        kind = "fixed time" if cue.sense in ("late", "early") and _has_fixed_time(pair) else "extreme"
+        kind = "fixed time" if cue.sense in ("late", "early") and list_fixed_times(pair) else "extreme"
         yield pair.object_to(
             "opposite" if opposites else kind, range(cue.start, cue.end), "does not take the {}", edits
         )
@@ -42,6 +43,12 @@ def check_extremes(pair: Comparison) -> Iterator[Conflict]:
         if extreme.keeps_few:
             end = "highest" if extreme.is_high else "lowest"
             yield object_to_part("extreme", end, f"keeps only the {end}")
+
+
+def list_unasked(pair: Comparison) -> list[Extreme]:
+    """The query's extremes that no word of the question asks for."""
+    cues = pair.list_cues("extreme")
+    return [extreme for extreme in pair.query.extremes if not any(_agrees(pair, cue, extreme) for cue in cues)]
 
 
 def check_count_of_rows(pair: Comparison) -> Iterator[Conflict]:
@@ -57,7 +64,7 @@ def check_count_of_rows(pair: Comparison) -> Iterator[Conflict]:
         is_count = value.kind == "number" and value.value.isdecimal() and 1 < int(value.value) < 1000
         if is_count and (value.start in before or value.end in after) and value.value not in numbers:
             places = range(value.start - 1, value.end) if value.start in before else range(value.start, value.end + 1)
-            yield pair.object_to("rows", places, "does not keep the {}")
+            yield pair.object_to("rows", places, "does not keep the {}", operands=(value.value,))
 
     for place, word in enumerate(pair.words):
         if word not in ORDINALS or place in pair.in_texts or not query.extremes:
@@ -84,7 +91,7 @@ def check_aggregates(pair: Comparison) -> Iterator[Conflict]:
             yield pair.object_to("aggregate", range(cue.start, cue.end), "does not work out {}", test)
         elif not is_served[cue.sense] or (cue.start == 0 and pair.word(0) == "count" and not called):
             is_free = len(cues) == 1 and not pair.list_cues("extreme") and _ASKS_FOR_ROWS.isdisjoint(pair.words)
-            edits = _aggregate(query, cue.sense) if is_free else {}
+            edits = show_aggregate(query, cue.sense) if is_free else {}
             yield pair.object_to("aggregate", range(cue.start, cue.end), "does not work out {}", edits)
 
     call = "" if query.only_call is None else query.calls[query.only_call]
@@ -115,7 +122,7 @@ def _find_test_for_any(query: Outline) -> Edits:
     return dict.fromkeys(ending, "") if is_test else {}
 
 
-def _wants_high(pair: Comparison, cue: Cue, column: str) -> bool:
+def wants_high(pair: Comparison, cue: Cue, column: str) -> bool:
     if cue.sense in ("old", "young"):  # the oldest has the highest age, and the lowest date
         return (cue.sense == "old") != pair.names.is_time(column)
     return cue.sense in ("high", "late")
@@ -129,7 +136,7 @@ def _fits_column(pair: Comparison, cue: Cue, column: str) -> bool:
 
 
 def _agrees(pair: Comparison, cue: Cue, extreme: Extreme) -> bool:
-    return _fits_column(pair, cue, extreme.column) and _wants_high(pair, cue, extreme.column) == extreme.is_high
+    return _fits_column(pair, cue, extreme.column) and wants_high(pair, cue, extreme.column) == extreme.is_high
 
 
 def _is_part_of_name(pair: Comparison, cue: Cue) -> bool:
@@ -148,14 +155,14 @@ def _is_period(pair: Comparison, cue: Cue) -> bool:
     return cue.sense in ("late", "early") and not _PERIODS.isdisjoint(pair.words[cue.end : cue.end + 2])
 
 
-def _has_fixed_time(pair: Comparison) -> bool:
-    """Whether the query tests for a time that the question does not name."""
+def list_fixed_times(pair: Comparison) -> list[Literal]:
+    """The times that the query tests for, though the question does not name them."""
     query = pair.query
     equal = [literal for literal in query.literals if query.word(literal.at - 1) == "="]
-    return any(pair.names.is_time(literal.column) and literal not in pair.named for literal in equal)
+    return [literal for literal in equal if pair.names.is_time(literal.column) and literal not in pair.named]
 
 
-def _aggregate(query: Outline, function: str) -> Edits:
+def show_aggregate(query: Outline, function: str) -> Edits:
     """Shows this aggregate of the query's only output."""
     output = query.output
     if query.only_call is not None:

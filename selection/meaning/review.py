@@ -19,6 +19,7 @@ from selection.lookup.tree import parse_parts
 from selection.meaning.conflict import Comparison, Conflict
 from selection.meaning.cues import find_cues
 from selection.meaning.data_checks import Contents, check_against_data
+from selection.meaning.earlier import add_earlier_edits
 from selection.meaning.excuses import weaken_conflicts
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.precedents import learn_precedents
@@ -70,11 +71,13 @@ class Review:
         values: Sequence[Mention] | None = None,
         *,
         checks_data: bool = False,
+        earlier_rules: bool = False,
     ) -> None:
         """`values` are those that the question names, if the look-up has no known questions to find them by. With
-        `checks_data`, a query is also checked against what the columns hold.
+        `checks_data`, a query is also checked against what the columns hold. `earlier_rules` adds the amendments of
+        earlier/.
         """
-        self._checks_data = checks_data
+        self._checks_data, self._earlier_rules = checks_data, earlier_rules
         self._task, self._lookup, self._probe = task, lookup, probe
         self._usage = learn_usage(lookup, task)
         self.names = self._usage.names
@@ -147,7 +150,8 @@ class Review:
             pair = Comparison(self._wording, self.values, Outline(sql, self._usage.names))
             conflicts = []
             if pair.query.tokens and not self._lookup.has_line(self._task, sql):
-                conflicts = [*self._usage.find_conflicts(pair), *self._check_terms(pair), *self._check_patterns(pair)]
+                conflicts = self._usage.find_conflicts(pair, earlier_rules=self._earlier_rules)
+                conflicts += [*self._check_terms(pair), *self._check_patterns(pair)]
                 if not self._lookup.known:
                     conflicts = weaken_conflicts(conflicts, pair)
                 if self._checks_data:
@@ -205,7 +209,8 @@ class Review:
                 continue
             name = literal.text.strip("%")
             sentence = f"{name!r} fits several of {literal.column}, such as {', '.join(map(repr, fitting))}"
-            yield Conflict(kind="pattern", sentence=sentence)
+            conflict = Conflict(kind="pattern", sentence=sentence, operands=(literal.text, *fitting))
+            yield add_earlier_edits(conflict, pair) if self._earlier_rules else conflict
 
     def _holds_names(self, column: str) -> bool:
         """Whether each known pattern for this column finds one text. Other columns hold lists or descriptions."""

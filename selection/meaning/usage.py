@@ -13,6 +13,7 @@ from selection.lookup.literals import Literal
 from selection.meaning.conditions import check_comparisons, check_negations, check_values
 from selection.meaning.conflict import Comparison, Conflict, object_to_part
 from selection.meaning.cues import Cue, find_cues
+from selection.meaning.earlier import add_earlier_edits, check_dropped_comparisons
 from selection.meaning.names import check_directions, check_doubtful_values, check_names, check_time_asked
 from selection.meaning.outline import Names, Outline, stem
 from selection.meaning.ranks import check_aggregates, check_count_of_rows, check_extremes
@@ -60,6 +61,13 @@ class _Example:
     def conflicts(self) -> frozenset[tuple[str, str, str]]:
         return frozenset(conflict.key for conflict in check_query(self.pair))
 
+    @cached_property
+    def earlier_conflicts(self) -> frozenset[tuple[str, str, str]]:
+        return self.conflicts | {conflict.key for conflict in check_dropped_comparisons(self.pair)}
+
+    def has_conflict(self, conflict: Conflict, *, earlier_rules: bool) -> bool:
+        return conflict.key in (self.earlier_conflicts if earlier_rules else self.conflicts)
+
 
 def check_query(pair: Comparison) -> list[Conflict]:
     """All that the checks find, before any is excused."""
@@ -94,12 +102,17 @@ class Usage:
         self._list_users = lru_cache(maxsize=1_000)(self._find_users)
         self._list_companions = lru_cache(maxsize=10_000)(self._find_companions)
 
-    def find_conflicts(self, pair: Comparison) -> list[Conflict]:
-        """Those that speak against the query, one for each word or part."""
+    def find_conflicts(self, pair: Comparison, *, earlier_rules: bool = False) -> list[Conflict]:
+        """Those that speak against the query, one for each word or part. `earlier_rules` adds those of earlier/."""
         parts = _list_parts(pair)
-        found = [conflict for conflict in check_query(pair) if not self._is_usual(conflict, parts, pair.query)]
+        found = check_query(pair)
+        if earlier_rules:
+            found += check_dropped_comparisons(pair)
+        found = [own for own in found if not self._is_usual(own, parts, pair.query, earlier_rules=earlier_rules)]
         found += self._check_parts(pair)
         found += self._check_words(pair, parts)
+        if earlier_rules:
+            found = [add_earlier_edits(conflict, pair) for conflict in found]
         distinct: dict[tuple[str, bool], Conflict] = {}
         for conflict in sorted(found, key=lambda conflict: not conflict.edits):
             # "Bottom 3" asks for two things.
@@ -147,7 +160,7 @@ class Usage:
         examples = map(self._read, evenly_spaced(numbers, MOST_EXAMPLES))
         return [example for example in examples if part in example.parts]
 
-    def _is_usual(self, conflict: Conflict, parts: frozenset[str], query: Outline) -> bool:
+    def _is_usual(self, conflict: Conflict, parts: frozenset[str], query: Outline, *, earlier_rules: bool) -> bool:
         """It is judged among all questions with its word or part, and among the likest of these."""
         if conflict.word:
             examples = self._list_sayers(conflict.word)
@@ -161,8 +174,11 @@ class Usage:
             groups.append([example for example in examples if {*example.pair.query.tables.values()} == tables])
         # One line with a fixed year for "the last" is likelier stale than a convention.
         least = 2 if conflict.kind == "fixed time" else 1
-        counts = ((sum(conflict.key in example.conflicts for example in group), len(group)) for group in groups)
-        return any(count >= max(least, USUAL * (size + 1)) for count, size in counts)
+        for group in groups:
+            count = sum(example.has_conflict(conflict, earlier_rules=earlier_rules) for example in group)
+            if count >= max(least, USUAL * (len(group) + 1)):
+                return True
+        return False
 
     def _find_companions(self, word: str) -> frozenset[str]:
         """The parts that the query of a question with this word always has."""
@@ -218,7 +234,8 @@ class Usage:
             if witnesses & name:
                 witnesses = name
             if witnesses and pair.said.isdisjoint(witnesses):
-                yield object_to_part("usage", part, f"tests {query.write(condition)}")
+                tested = query.write(condition)
+                yield object_to_part("usage", part, f"tests {tested}", operands=(tested,))
 
     def _find_witnesses(self, part: str) -> set[str]:
         """The words that a question always has if its query has this part, and that few others have."""

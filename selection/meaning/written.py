@@ -26,7 +26,7 @@ def check_exact_values(pair: Comparison) -> Iterator[Conflict]:
         at = literals[0].at - 1
         operator = _read_operator(pair, value, literals[0])
         if operator and query.word(at) in ("=", *_INEQUALITIES) and query.word(at) != operator:
-            yield pair.object_to("sign", value.places, f"does not test for {operator} {{}}")
+            yield pair.object_to("sign", value.places, f"does not test for {operator} {{}}", operands=(operator,))
 
 
 def check_ranges(pair: Comparison) -> Iterator[Conflict]:
@@ -39,7 +39,8 @@ def check_ranges(pair: Comparison) -> Iterator[Conflict]:
         literals = _list_literals(pair, low) + _list_literals(pair, high)
         tested = [literal for literal in query.literals if literal.column in {own.column for own in literals}]
         if len(tested) == 1 and not tested[0].is_text and query.word(tested[0].at - 1) in ("=", *_INEQUALITIES):
-            yield pair.object_to("range", range(low.start - 1, high.end), "tests only one end of {}")
+            places = range(low.start - 1, high.end)
+            yield pair.object_to("range", places, "tests only one end of {}", operands=(low.value, high.value))
 
 
 def check_alternatives(pair: Comparison) -> Iterator[Conflict]:
@@ -53,9 +54,9 @@ def check_alternatives(pair: Comparison) -> Iterator[Conflict]:
         if not is_list or len(literals) != 1:
             continue
         [literal] = literals
-        stored = [value.stored.get(literal.column, "") for value in (first, second)]
+        stored = tuple(value.stored.get(literal.column, "") for value in (first, second))
         if all(stored) and query.word(literal.at - 1) == "=" and query.conditions and not pair.list_cues("negation"):
-            yield pair.object_to("alternative", range(first.start, second.end), "takes only one of {}")
+            yield pair.object_to("alternative", range(first.start, second.end), "takes only one of {}", operands=stored)
 
 
 def check_marks(pair: Comparison) -> Iterator[Conflict]:

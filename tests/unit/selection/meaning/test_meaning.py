@@ -70,19 +70,19 @@ def lookup(pool):
     return Lookup(KNOWN[:-1], pool=pool)
 
 
-def open_review(task, lookup, pool):
+def open_review(task, lookup, pool, **rules):
     query = Query(database=task.databases[0], sql="", budget=BudgetConfig(), dialect=task.dialect)
     probe = Probe(query=query, executors=pool)
-    return Review(task, lookup, probe), lambda sql: list(probe.run([sql])[0].rows)
+    return Review(task, lookup, probe, **rules), lambda sql: list(probe.run([sql])[0].rows)
 
 
-def answer(task, lookup, pool, reply):
-    """By a model of an earlier release, which is sure of its one reply."""
+def answer(task, lookup, pool, reply, *, checks_data=True):
+    """By a model that has not fitted the weights of conflicts, and is sure of its one reply."""
     fitted, signs = ({name: own[name] for name in own if name not in UNFITTED} for own in (SIGNALS, SIGNS))
     confidence = Confidence(weights=signs, target=0.9, threshold=0.9, right=46, of=50)
     sampled = Sampled(completions=(as_completion(reply, "stop", [math.log(0.99)]),), distinct=True)
     answerer = Answerer(
-        carried=Carried(weights=fitted, confidence=confidence),
+        carried=Carried(weights=fitted, confidence=confidence, checks_data=checks_data),
         sampler=SimpleNamespace(sample=lambda tasks, **_: [sampled] * len(tasks)),
         lookup=lookup,
         verdicts=VerifiedQuestions(lookup, None),
@@ -156,6 +156,56 @@ def test_the_query_of_a_near_question_is_amended(question, wrong, rows, asking, 
 def test_a_rule_that_wins_no_answers_only_doubts(question, wrong, kind, asking, lookup, pool):
     review, _ = open_review(asking(question), lookup, pool)
     assert (kind, {}) in [(conflict.kind, conflict.edits) for conflict in review.find_conflicts(wrong)]
+
+
+@pytest.mark.parametrize(
+    ("question", "wrong", "rows"),
+    [
+        ("What is the lowest weight?", "SELECT weight FROM cat ORDER BY born LIMIT 1", [(3,)]),
+        ("The top 2 cats by age", "SELECT name FROM cat ORDER BY age DESC LIMIT 1", [("Joanna",), ("Tom Berg",)]),
+        ("The two highest ages", "SELECT max(age) FROM cat", [(9,), (5,)]),
+        ("The second oldest cat", "SELECT name FROM cat WHERE age = (SELECT max(age) FROM cat)", [("Tom Berg",)]),
+        (
+            "What ages have cats of Germany?",
+            "SELECT age FROM cat WHERE home = 'Germany' ORDER BY 1 LIMIT 1",
+            [(1,), (5,)],
+        ),
+        ("How many cats weigh 4 or more?", f"{CATS} WHERE weight > 4", [(3,)]),
+        ("How many cats in Germany have a weight under 4?", f"{CATS} WHERE home = 'Germany'", [(1,)]),
+        ("How many cats are in Peru?", f"{CATS} WHERE home != 'Peru'", [(1,)]),
+        ("How many dogs are over 4?", f"{CATS} WHERE age > 4", [(1,)]),
+        ("What is the highest weight of a cat?", "SELECT max(age) FROM cat", [(2500,)]),
+        ("What is the sum of prices with the buyer Ben?", BY_OWNER.format("seller", "Ben"), [(100,)]),
+        ("How many cats are from Peru?", f"{CATS} WHERE neutered = 1 AND home = 'Peru'", [(1,)]),
+        ("When was Ann born?", "SELECT born FROM cat WHERE name LIKE '%Ann%'", [("2023-01-05",)]),
+        ("When was the last trip?", "SELECT year FROM trip LIMIT 1", [(2023,)]),
+        ("When was the last trip?", "SELECT year FROM trip", [(2023,)]),
+        ("When was the last trip?", "SELECT year FROM trip WHERE year = 2021", [(2023,)]),
+        ("Where did the first trip end?", "SELECT destination FROM trip WHERE year = 2021", [("Lima",)]),
+        ("Which cat has the lowest weight?", "SELECT name FROM cat", [("Ann",)]),
+        ("The bottom 2 cats by age", "SELECT name FROM cat ORDER BY age DESC LIMIT 1", [("Ann",), ("Kit",)]),
+        ("What two cats have the lowest age?", "SELECT name FROM cat ORDER BY age LIMIT 1", [("Ann",), ("Kit",)]),
+        ("The total age of cats of Peru and Norway", "SELECT sum(age) FROM cat WHERE home = 'Peru'", [(12,)]),
+        ("How many trips went to Oslo?", "SELECT count(*) FROM trip WHERE origin = 'Oslo'", [(1,)]),
+        ("How many cats have weight < 4?", f"{CATS} WHERE weight > 4", [(1,)]),
+        ("How many cats weigh exactly 4?", f"{CATS} WHERE weight > 4", [(1,)]),
+        ("How many cats have a weight of 4?", f"{CATS} WHERE weight > 4", [(1,)]),
+        ("How many cats weigh between 4 and 5?", f"{CATS} WHERE weight > 4", [(1,)]),
+        ("How many cats live in Peru or Norway?", f"{CATS} WHERE home = 'Peru'", [(2,)]),
+    ],
+)
+def test_the_earlier_rules_amend_more(question, wrong, rows, asking, lookup, pool):
+    review, run = open_review(asking(question), lookup, pool, earlier_rules=True)
+    amended = review.amend(wrong).sql
+    assert run(wrong) != rows
+    assert (run(amended), review.find_conflicts(amended)) == (rows, []), amended
+
+
+@pytest.mark.parametrize(("checks_data", "count"), [(False, 1), (True, 2)])
+def test_only_a_project_that_was_fitted_with_the_earlier_rules_gets_them(checks_data, count, asking, lookup, pool):
+    question = asking("How many cats have weight < 4?")
+    found = answer(question, lookup, pool, f"{CATS} WHERE weight > 4", checks_data=checks_data)
+    assert found.execution.rows == ((count,),)
 
 
 @pytest.mark.parametrize(
