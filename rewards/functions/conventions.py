@@ -27,6 +27,8 @@ _WRONG_FORM = {
 """What Python says when code that was written for the other form gets this one."""
 _WRONG_TYPE = ("TypeError", "AttributeError", "KeyError")
 _FILE_READERS = ("open", "read_text", "read_bytes", "basename", "dirname", "stem", "suffix", "parent")
+_TABLE_READERS = ("read_text", "read_bytes", "read_csv", "load", "safe_load", "connect", "environ", "getenv")
+_WRITING_MODE = re.compile(r"[awx][bt]?")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -56,6 +58,8 @@ class ConventionChooser:
         self._values: set[float | None] = set()
         """The function's values, until two of them differ."""
         self._first_cells: dict[str, object] = {}
+        self._unreacting_groups = 0
+        """Those with other cells than the first, while the function has had only one value."""
 
     def fetch(self, call: Call) -> Reply:
         """The function's values for a group. Raises FunctionFailed."""
@@ -69,6 +73,8 @@ class ConventionChooser:
             if (doubt := check(call)) is None:
                 continue
             self._comparisons[check] += 1
+            other = doubt.other.describe_change(self._convention)
+            self.notes.add(f"is called again for some groups, to see whether it needs {other} ({doubt.place})")
             if decided := self._compare(call, reply, doubt, is_last=self._comparisons[check] >= MAX_COMPARISONS):
                 reply = decided
                 del self._comparisons[check]
@@ -152,9 +158,15 @@ class ConventionChooser:
         place = self._locate_cell_text(call)
         self._first_cells = cells | self._first_cells
         varied = [name for name, text in cells.items() if text != self._first_cells[name]]
-        if place is None and len(self._values) < 2:  # it may look its texts up in a file
-            place = self._mentions.locate(*varied)
-        if place is None or self._convention.written_cells:
+        if self._convention.written_cells:
+            return None
+        if place is None and len(self._values) < 2 and (reading := self._mentions.locate(*varied)):
+            # Many a bonus is 0 for long, so that alone is no reason to call the function again.
+            if self._reads_tables():
+                place = reading
+            else:
+                self._count_unreacting_group(reading)
+        if place is None:
             return None
         # With a space, a text equals no literal, and still converts to the same number.
         spaced = {name: f"{text} " for name, text in cells.items()}
@@ -164,6 +176,20 @@ class ConventionChooser:
             control=replace(call, written_cells=call.written_cells | spaced),
             remedy=f"it gets numbers, truth values or None in {', '.join(cells)}",
         )
+
+    def _reads_tables(self) -> bool:
+        """Whether the function may look texts up outside of its code. A file that it opens to write is a log."""
+        names = self._mentions.names
+        writes = any(map(_WRITING_MODE.fullmatch, self._mentions.texts))
+        return any(name in names for name in _TABLE_READERS) or ("open" in names and not writes)
+
+    def _count_unreacting_group(self, place: str) -> None:
+        self._unreacting_groups += 1
+        if self._unreacting_groups == MAX_COMPARISONS:
+            self.notes.add(
+                f"has given one value for {MAX_COMPARISONS} groups with different cells. If it expects their texts, as "
+                f"in Quorum 0.6.0, change {place}: it gets numbers, truth values or None"
+            )
 
     def _doubt_database(self, call: Call) -> _Doubt | None:
         place = self._mentions.locate("database")

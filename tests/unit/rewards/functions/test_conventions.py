@@ -113,6 +113,23 @@ def test_the_comparison_waits_for_a_group_that_decides_but_not_for_ever(caplog):
     assert "may expect prompts and completions as texts" in caplog.text
 
 
+def test_a_bonus_that_is_not_yet_earned_is_called_once_for_each_group(caplog):
+    logged = "print(repr(row['level'][0]), file=open('calls.log', 'a'), flush=True) or row['level'][0] == 4"
+    assert score(CELLS, logged, texts=["a", "b"]) == [0, 0, 0, 0]
+    assert Path("calls.log").read_text().split() == ["2", "2", "3", "3"]
+    assert "reward function" not in caplog.text
+
+
+def test_a_function_that_never_reacts_to_its_cells_is_named(caplog):
+    assert set(score(CELLS, "attempt(lambda: row['level'][0].isdigit())", texts=["a"] * MAX_COMPARISONS)) == {0}
+    assert f"change {Path.cwd()}/mine.py, line 4: it gets numbers" in caplog.text
+
+
+def test_further_calls_are_announced(caplog):
+    assert score(CELLS, "row['level'][0] == '3' and 'cat' in completion") == [0, 0]
+    assert "is called again for some groups" in caplog.text
+
+
 def test_a_passing_failure_changes_no_argument():
     assert score(CELLS, "bool(row['hard'][0]) / (len(CALLS) > 1)") == [0, 1]
 
