@@ -13,9 +13,13 @@ from rewards.sql.schema import DatabaseSchema
 from rollout.tasks.check import describe_empty
 
 FEW = 100
-"""Below this number of training questions, `quorum data grow` is advised."""
+"""Below this number of training questions, `quorum data grow` is advised, and the user's own count as few."""
 SHOWN = 20
 """Most problems that are printed."""
+UNPAID = (
+    "With few or no questions of your own, training a project has not paid: in our trials, `quorum ask --db` without "
+    "training was right as often, or more often (docs/results.md)."
+)
 _KINDS = {(True, False): "with SQL", (False, True): "with an answer", (True, True): "with both"}
 
 
@@ -48,8 +52,10 @@ def describe_questions(project: Project, found: Questions, train: int, heldout: 
 
 
 def describe_next(project: Project, found: Questions, train: int, question: str) -> Iterator[str]:
-    """Advice for questions that are too few or made, and the three commands."""
+    """Advice for questions that are too few or made, and the three commands. `train` includes the made ones."""
     folder = project.folder
+    if found.file is None or len(found.usable) < FEW:
+        yield f"{UNPAID}\n"
     if found.file is None:
         yield f"A score on synthetic questions says little about real ones: put your own into {folder / HELDOUT}.\n"
     elif train < FEW:

@@ -54,6 +54,7 @@ def test_a_project_trains_from_any_folder_and_after_a_move(new, tmp_path, monkey
         part in said
         for part in (
             "grown.jsonl: 12 synthetic questions",
+            "training a project has not paid",
             "Time: ",
             "Memory: about ",
             "Precision: 3 validation questions",
@@ -227,6 +228,7 @@ def test_without_questions_some_are_made(new):  # noqa: F811
     assert len(lines) > 20
     assert all(line["source"].startswith("template: ") and line["database"] == "../dogs.sqlite" for line in lines)
     assert "A score on synthetic questions says little about real ones" in said
+    assert "With few or no questions of your own, training a project has not paid" in said
 
 
 def test_a_model_that_cannot_be_trained_here_gets_its_project_and_a_warning(new):  # noqa: F811
