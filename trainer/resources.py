@@ -72,16 +72,19 @@ class RunResources:
         self._placement = opened.enter_context(open_placement(self._job))
 
     @contextmanager
-    def for_sft(self, name: str, *, alone: bool) -> Iterator[None]:
-        """The block may train the stage of this name, or finds it in the cache. Raises QuorumError."""
+    def for_sft(self, name: str, *, alone: bool) -> Iterator[str | None]:
+        """The block may train the stage of this name, or finds it in the cache. Yields the job that has trained it
+        while this one waited, if any. Raises QuorumError.
+        """
+        maker = None
         with ExitStack() as turn:
             if self._placement is not None:
                 stage = Path(self._config.sft.cache) / name
                 with self._waiting():
-                    turn.enter_context(take_turn(stage, self._job, self._placement.turn))
+                    maker = turn.enter_context(take_turn(stage, self._job, self._placement.turn))
                     if alone or not stage.is_dir():
                         self._reserve_for_sft(self._placement, alone=alone)
-            yield
+            yield maker
 
     def reserve_for_grpo(self) -> None:
         """Raises ResourcesMissing."""

@@ -87,8 +87,8 @@ class Tuning:
             return None
         self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         rows = StageRows(self.folder.path)
-        with self.resources.for_sft(name, alone=False), self._in_sft_stage():
-            end.outcome = self._describe_source(name)
+        with self.resources.for_sft(name, alone=False) as maker, self._in_sft_stage():
+            end.outcome = self._describe_source(name, maker)
             # After its name is known: another machine, with other minutes left, still finds the stage in the cache.
             paced = with_sft_minutes(config, tasks, elapsed_s=self._elapsed_s)
             policy = asyncio.run(self.fine_tune(paced, tasks, self._with_trial(partial(self._report, rows)), name=name))
@@ -99,8 +99,10 @@ class Tuning:
             logger.info(rows.sentence)
         return policy
 
-    def _describe_source(self, name: str) -> str | None:
-        """Where the stage of this name comes from; None if this run has to train it."""
+    def _describe_source(self, name: str, maker: str | None) -> str | None:
+        """Where the stage of this name comes from; None if this run has to train it. `maker`: the job it waited for."""
+        if maker is not None:
+            return f"taken from {maker}"
         return FROM_CACHE if (Path(self.config.sft.cache) / name).is_dir() else None
 
     @property
@@ -137,12 +139,12 @@ class Tuning:
         self.record.keep_stage(BegunStage(name=name, facts=inputs.identity.facts))
         try:
             with (
-                self.resources.for_sft(name, alone=True),
+                self.resources.for_sft(name, alone=True) as maker,
                 console.stage("SFT") as end,
                 self.clock.stage("sft"),
                 self._in_sft_stage(),
             ):
-                end.outcome = self._describe_source(name)
+                end.outcome = self._describe_source(name, maker)
                 policy = asyncio.run(
                     self.fine_tune(self.config, tasks, self._with_trial(record), name=name, whole=True)
                 )

@@ -20,14 +20,15 @@ POLL_S = 0.5
 
 
 @contextmanager
-def take_turn(stage: Path, job: str, place: Turn | None = None) -> Iterator[None]:
+def take_turn(stage: Path, job: str, place: Turn | None = None) -> Iterator[str | None]:
     """The block begins when the folder `stage` is finished, or when no other job is in such a block for it.
     `place` is the job's turn on the trainer service, whose earlier jobs get the stage first.
 
-    Raises QuorumError when the cache cannot be written.
+    Yields the job that has trained the stage while this one waited, if any. Raises QuorumError when the cache cannot
+    be written.
     """
     if stage.is_dir():
-        yield
+        yield None
         return
     place = place or Turn()
     log = WaitLog()
@@ -39,16 +40,16 @@ def take_turn(stage: Path, job: str, place: Turn | None = None) -> Iterator[None
         try:
             stage.parent.mkdir(parents=True, exist_ok=True)
             lock = opened.enter_context(file.open("a+b", buffering=0))
-            _wait(lock, stage, job, place)
+            maker = _wait(lock, stage, job, place)
         except OSError as error:
             raise QuorumError(f"sft.cache={stage.parent}: cannot be written: {error}") from error
-        yield
+        yield maker
         if stage.is_dir():  # before, a new job would lock another file than those that wait
             file.unlink(missing_ok=True)
 
 
-def _wait(lock: IO[bytes], stage: Path, job: str, place: Turn) -> None:
-    log = WaitLog()
+def _wait(lock: IO[bytes], stage: Path, job: str, place: Turn) -> str | None:
+    log, maker = WaitLog(), None
     while not stage.is_dir() and not _try_lock(lock, job):
         time.sleep(POLL_S)
         lock.seek(0)
@@ -59,6 +60,7 @@ def _wait(lock: IO[bytes], stage: Path, job: str, place: Turn) -> None:
     if log.reason is not None:
         log.end("got the SFT stage" if stage.is_dir() else "took over the SFT stage")
         time.sleep(2 * POLL_S)  # until the earlier jobs that waited here are back in the queue too
+    return maker if stage.is_dir() else None
 
 
 def _try_lock(lock: IO[bytes], job: str) -> bool:

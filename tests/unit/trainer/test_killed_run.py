@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from tests.support.runs.scripted_run import (
     OLDEST,
     train,  # noqa: F401 (a fixture)
 )
+from trainer.resources import RunResources
 from trainer.run_record import RunRecord
 from trainer.sft.progress import SftProgress
 from trainer.training import Training
@@ -129,3 +131,9 @@ def test_a_stage_from_the_cache_is_not_called_done(train, monkeypatch, capsys, t
     said = capsys.readouterr().out
     assert "\nSFT taken from the cache\n" in said
     assert "SFT done" not in said
+
+
+def test_a_stage_that_another_job_trained_names_that_job(train, monkeypatch, capsys):  # noqa: F811
+    monkeypatch.setattr(RunResources, "for_sft", lambda *_, alone: nullcontext("first-0104"))
+    train({"sql": OLDEST}, "pipeline.steps=1")
+    assert "\nSFT taken from first-0104\n" in capsys.readouterr().out

@@ -72,6 +72,20 @@ def test_one_job_trains_a_stage_and_one_other_takes_over_if_it_fails(tmp_path, f
     assert list(tmp_path.iterdir()) == [stage]
 
 
+def test_a_job_that_waited_for_a_stage_learns_who_trained_it(tmp_path):
+    stage, lines = tmp_path / "abc", SimpleQueue()
+
+    def find_maker() -> str | None:
+        with take_turn(stage, "second") as maker:
+            return maker
+
+    with listening(Lines(lines.put)), ThreadPoolExecutor(1) as jobs, take_turn(stage, "first") as own:
+        second = jobs.submit(find_maker)
+        lines.get(timeout=60)
+        stage.mkdir()
+    assert (own, second.result(), find_maker()) == (None, "first", None)
+
+
 def test_a_cache_that_cannot_be_written_is_named(tmp_path):
     (tmp_path / "file").touch()
     with pytest.raises(QuorumError, match="file: cannot be written"), take_turn(tmp_path / "file" / "abc", "job"):
