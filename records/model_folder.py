@@ -19,9 +19,9 @@ from records.trained_run import NotUsable, choose_checkpoint
 from records.versions import current_version, is_project
 from rollout.errors import ModelFolderMissing
 from rollout.models.gguf import converted
-from rollout.models.hub import NAME, WITHOUT_WEIGHTS, Patterns, downloaded
+from rollout.models.hub import NAME, WITHOUT_WEIGHTS, Patterns, downloaded, is_downloaded
 from rollout.models.lora_folder import AdapterUnfit, is_adapter
-from rollout.models.starter import apply_starter, read_about
+from rollout.models.starter import apply_starter, is_applied, read_about
 from rollout.models.text_model import has_text_model
 from rollout.models.trainer_output import choose_inner_adapter, refuse_only_checkpoints
 
@@ -106,6 +106,19 @@ def read_shipped(name: str) -> Carried:
     starter = read_choice(name).starter
     assert starter is not None, f"{name} does not come with Quorum"
     return Carried.model_validate_json(read_about(starter).carried)
+
+
+def needs_download(name: str) -> bool:
+    """Whether the hub's cache lacks the base of a model that comes with Quorum. The hub is not asked."""
+    model = read_choice(name)
+    return not is_downloaded(model.path, model.revision)
+
+
+def has_been_opened(name: str) -> bool:
+    """Whether the weights of a model that comes with Quorum have been built on this machine. Raises StarterUnfit."""
+    starter = read_choice(name).starter
+    assert starter is not None, f"{name} does not come with Quorum"
+    return is_applied(starter)
 
 
 def local_folder(path: str) -> Path | None:

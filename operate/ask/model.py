@@ -26,7 +26,7 @@ from operate.ask.project import find_named_project, read_project_data
 from operate.ask.verified import read_own_data
 from records.carried import CARRIED, Carried, carried_by_run, find_checkpoint, find_run, read_carried
 from records.index.collect import checkpoints
-from records.model_folder import model_folder, whole_model
+from records.model_folder import has_been_opened, model_folder, needs_download, whole_model
 from records.run_folder import CHECKPOINTS
 from records.trained_run import NotUsable, TrainedRun, trained_run
 from records.versions import ROUND, Version, current_version
@@ -266,15 +266,27 @@ def _open_folder(source: str) -> AskedModel:
     )
 
 
-def _open_partner(name: str) -> AskedModel:
-    """A machine without a network may have only the first model's base, which the small partner shares."""
-    try:
-        partner = _open_folder(name)
-    except ModelFolderMissing as error:
-        say(f"{SMALL_PARTNER} takes the place of {name}, and is less often right: {error}")
-        partner = _open_folder(SMALL_PARTNER)
-    # It runs in Quorum's own engine, since a process has room for only one of vLLM's.
-    return replace(partner, accelerator="cpu", engine=ENGINES["cpu"])
+def _open_partner(name: str) -> AskedModel | None:
+    """It runs in Quorum's own engine, since a process has room for only one of vLLM's."""
+    if os.environ.get(ENGINE) == "vllm":
+        say(f"{ANSWERING} answers without {name}, which needs Quorum's own engine: vLLM was asked for")
+        return None
+    return replace(_open_or_stand_in(name), accelerator="cpu", engine=ENGINES["cpu"])
+
+
+def _open_or_stand_in(name: str) -> AskedModel:
+    """A machine without a network may have only the first model's base, which the small partner shares. Once that
+    partner has answered here, no start waits for the hub again.
+    """
+    if name != SMALL_PARTNER and needs_download(name) and has_been_opened(SMALL_PARTNER):
+        why = f"the larger one is not downloaded, which `quorum ask {name} --db FILE QUESTION` does"
+    else:
+        try:
+            return _open_folder(name)
+        except ModelFolderMissing as error:
+            why = str(error)
+    say(f"{SMALL_PARTNER} takes the place of {name}, and is less often right: {why}")
+    return _open_folder(SMALL_PARTNER)
 
 
 def _open_hosted(url: str, name: str | None) -> AskedModel:

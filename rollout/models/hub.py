@@ -79,6 +79,11 @@ def find_cached(name: str, revision: str | None) -> Path | None:
     return _cached(name, choose_revision(name, revision), WITHOUT_WEIGHTS)
 
 
+def is_downloaded(name: str, revision: str | None) -> bool:
+    """Whether the hub's cache has the whole model. The hub is not asked."""
+    return _cached(name, choose_revision(name, revision), None) is not None
+
+
 def packaged(name: str) -> Path | None:
     """The GGUF file of an installed package with this model; None when there is none."""
     try:

@@ -34,17 +34,14 @@ def apply_starter(starter: str, base: Path, digest: str, *, name: str, carried_f
             f"model.starter={starter} was made for {about.base} at revision {about.revision}, and model.path={name} "
             "has other weights: choose that model, or set model.starter=null"
         )
-    from huggingface_hub import cached_assets_path
-
     try:
-        cache = cached_assets_path("quorum", "models", "starters")
-        folder = cache / hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()[:20]
+        folder = _locate_sum(files)
         described = _describe_model(base)
         if folder.is_dir() and _describe_model(folder) != described:  # the same weights may have another template
             folder = folder.with_name(f"{folder.name}-{described}")
         if not folder.is_dir():
             logger.info(f"adding the starter adapters to {about.base}, once")
-            with tempfile.TemporaryDirectory(prefix=".adding-", dir=cache) as place:
+            with tempfile.TemporaryDirectory(prefix=".adding-", dir=folder.parent) as place:
                 scratch = Path(place, "model")
                 _write_sum(files, base, scratch)
                 (scratch / carried_file).write_text(about.carried, encoding="utf-8")
@@ -70,6 +67,22 @@ def _list_copied(base: Path) -> list[str]:
 
 def _read_float32_config(base: Path) -> str:
     return (base / "config.json").read_text(encoding="utf-8").replace('"bfloat16"', '"float32"')
+
+
+def is_applied(starter: str) -> bool:
+    """Whether the cache has the published model with these adapters added. Raises StarterUnfit."""
+    try:
+        return _locate_sum(list_starter_files(starter)).is_dir()
+    except OSError:  # the cache cannot be made, so it holds nothing
+        return False
+
+
+def _locate_sum(files: list[Path]) -> Path:
+    """Raises OSError."""
+    from huggingface_hub import cached_assets_path
+
+    cache = cached_assets_path("quorum", "models", "starters")
+    return cache / hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()[:20]
 
 
 def _write_sum(files: list[Path], base: Path, folder: Path) -> None:

@@ -15,9 +15,11 @@ from operate.ask.many import answer_json
 from operate.ask.model import AskedModel, open_model
 from operate.ask.samplers import as_completion
 from operate.ask.verified import VerifiedQuestions
+from records.model_folder import read_choice
 from rewards.sql.executor import ExecutorPool
 from rollout.errors import ModelFolderMissing
 from rollout.linking.spelling import share_sample
+from rollout.models.starter import _locate_sum, list_starter_files
 from rollout.typed import MOST_WHOLE
 from selection.carried import Carried
 from selection.loop import Answerer
@@ -193,7 +195,30 @@ def test_a_join_along_one_of_two_keys_is_a_guess(ask, role, goals):
     assert answer.changes[0].startswith("guessed the join")
 
 
-def test_only_the_default_has_a_partner(monkeypatch, capsys):
+@pytest.fixture
+def empty_caches(monkeypatch, tmp_path):
+    monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path / "hub"))
+    monkeypatch.setattr("huggingface_hub.utils._cache_assets.HF_ASSETS_CACHE", str(tmp_path / "assets"))
+
+
+def test_the_hub_is_not_asked_for_a_partner_that_has_a_stand_in_or_cannot_run(empty_caches, monkeypatch, capsys):
+    opened = []
+    monkeypatch.setattr("operate.ask.model._open_folder", lambda name: opened.append(name) or replace(MODEL, name=name))
+    _locate_sum(list_starter_files(read_choice(SMALL_PARTNER).starter)).mkdir()
+    assert open_model(PAIR).partner.name == SMALL_PARTNER
+    assert f"`quorum ask {PARTNER} --db FILE QUESTION`" in capsys.readouterr().err
+
+    monkeypatch.setenv("QUORUM_ENGINE", "vllm")
+    assert open_model(PAIR).partner is None
+    assert f"answers without {PARTNER}" in capsys.readouterr().err
+    assert opened == [ANSWERING, SMALL_PARTNER, ANSWERING]
+
+    monkeypatch.delenv("QUORUM_ENGINE")
+    monkeypatch.setattr("records.model_folder.is_downloaded", lambda name, revision: True)
+    assert open_model(PAIR).partner.name == PARTNER
+
+
+def test_only_the_default_has_a_partner(empty_caches, monkeypatch, capsys):
     monkeypatch.setattr("operate.ask.model._open_folder", lambda source: replace(MODEL, name=source))
     assert open_model(ANSWERING).partner is None
     assert open_model(PAIR, served=True).partner is None
@@ -205,7 +230,7 @@ def test_only_the_default_has_a_partner(monkeypatch, capsys):
     assert f"answers without {PARTNER}" in capsys.readouterr().err
 
 
-def test_the_small_partner_answers_by_name_or_without_the_larger_download(monkeypatch, capsys):
+def test_the_small_partner_answers_by_name_or_without_the_larger_download(empty_caches, monkeypatch, capsys):
     def open_small(source):
         if "360m" in source:
             raise ModelFolderMissing("the hub does not give it")
